@@ -167,7 +167,8 @@ struct ha {
     /* Reports. They go into the status. */
     /* Where the WAL of a standby ended when it was started; lsn 0: it has got more since. */
     struct pg_position started_end;
-    uint64_t followed_epoch;          /* This daemon has set the upstream for this epoch ... */
+    bool started_end_is_exact; /* Otherwise the control file told it, and there may be more. */
+    uint64_t followed_epoch;   /* This daemon has set the upstream for this epoch ... */
     char followed_slot[PG_NAME_SIZE]; /* ... with this slot ... */
     uint64_t followed_node;           /* ... at this node. */
     uint64_t rewound_epoch;           /* pg_rewind was successful in this epoch. */

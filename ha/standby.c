@@ -36,6 +36,7 @@ static void start_standby(struct ha *ha, const char *why)
         return;
     }
     ha->started_end = ha->facts.wal_end.lsn != 0 ? ha->facts.wal_end : ha->facts.control_end;
+    ha->started_end_is_exact = ha->facts.wal_end.lsn != 0;
     action_start(
         ha,
         (struct pg_action){
@@ -495,22 +496,35 @@ static struct pg_upstream find_source(const struct ha *ha, const struct pg_upstr
 /* LSN 0: nobody knows. */
 static struct pg_position end_to_follow_from(const struct ha *ha)
 {
-    const struct pg_position end = own_end(ha);
+    struct pg_position end = own_end(ha);
 
-    return end.timeline != 0 ? end : ha->started_end; /* It does not tell yet. */
+    if (end.timeline == 0) {
+        return ha->started_end; /* It does not tell yet. */
+    }
+    end.lsn = u64_max(end.lsn, ha->started_end.lsn); /* It tells only what it has replayed. */
+    return end;
+}
+
+/* WAL that nobody has read yet may lie behind the point where the upstream left our timeline. */
+static bool is_end_open(const struct ha *ha, const struct pg_upstream *upstream)
+{
+    return !replay_is_told(&ha->facts) && !(ha->started_end.lsn != 0 && ha->started_end_is_exact) &&
+           end_to_follow_from(ha).timeline != upstream->timeline;
 }
 
 static void follow_now(struct ha *ha, const struct pg_upstream *upstream)
 {
+    struct pg_action action = {
+        .kind = PG_ACTION_FOLLOW,
+        .epoch = upstream->epoch,
+        .end = end_to_follow_from(ha),
+        .upstream = *upstream,
+        .system_identifier = ha->cluster.system_identifier,
+    };
+
+    action.upstream.end_is_open = !upstream->remote && is_end_open(ha, upstream);
     action_start(
-        ha,
-        (struct pg_action){
-            .kind = PG_ACTION_FOLLOW,
-            .epoch = upstream->epoch,
-            .end = end_to_follow_from(ha),
-            .upstream = *upstream,
-            .system_identifier = ha->cluster.system_identifier,
-        },
+        ha, action,
         upstream->remote       ? "standby cluster"
         : upstream->is_standby ? "its tag replicatefrom"
                                : "new primary");

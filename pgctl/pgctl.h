@@ -262,6 +262,7 @@ struct pg_upstream {
     uint64_t node;           /* Raft id; 0: no server, see PG_ACTION_CLONE. */
     bool remote;             /* The primary of another cluster, as `standby_cluster` names it. */
     bool unproven;           /* FOLLOW: ask this server first whether its WAL goes on from ours. */
+    bool end_is_open;        /* ... but ours may go on behind the end that it is asked about. */
     char slot[PG_NAME_SIZE]; /* The slot of this node there; "": it has the name of the node. */
     char name[PG_NAME_SIZE];
     char host[PG_HOST_SIZE];

@@ -105,7 +105,11 @@ uint64_t record_epoch_at(const struct pg_record *record, struct pg_position posi
 void record_follow(
     struct pg_record *record, const struct pg_upstream *upstream, struct pg_position end)
 {
-    record->marker_epoch = upstream->unproven ? upstream->epoch : record_epoch_at(record, end);
+    if (upstream->unproven) {
+        record->marker_epoch = upstream->end_is_open ? 0 : upstream->epoch;
+    } else {
+        record->marker_epoch = record_epoch_at(record, end);
+    }
     record->follow_epoch = upstream->epoch;
     record->follow_timeline = upstream->timeline;
     record->follow_lsn = upstream->marker_lsn;

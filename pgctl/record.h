@@ -29,7 +29,8 @@ uint64_t record_epoch_at(const struct pg_record *record, struct pg_position posi
 /*
  * For a standby whose WAL ends at `end`, and which follows `upstream` from now on. An unproven
  * server was asked whether its WAL goes on from ours. So ours is of its epoch already, whatever
- * timeline that server has by now.
+ * timeline that server has by now. If ours may go on behind the end in that question, it is of no
+ * epoch until it has come to the timeline of that server.
  */
 void record_follow(
     struct pg_record *record, const struct pg_upstream *upstream, struct pg_position end);

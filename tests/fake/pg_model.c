@@ -1079,8 +1079,7 @@ static bool may_follow(struct pg_model *model)
         return false;
     }
     fork = find_fork(model, from);
-    if (model->server == PG_MODEL_RECOVERY ? fork < model->wal.count
-                                           : pg_model_lsn(fork) < model->action.end.lsn) {
+    if (fork < model->wal.count && pg_model_lsn(fork) < model->action.end.lsn) {
         end_action(model, PG_RESULT_DIVERGED, position_of(model, fork), "its WAL diverged");
         return false;
     }

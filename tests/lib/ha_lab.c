@@ -126,6 +126,8 @@ static void set_stopped(struct lab *lab, struct lab_pg *pg, bool cleanly, bool a
     facts->stopped_since_ms = lab->now_ms;
     facts->wal_end = (struct pg_position){.timeline = pg->timeline, .lsn = pg->lsn};
     facts->control_end = facts->wal_end;
+    facts->control_end.lsn -= pg->unreplayed_bytes;
+    facts->wal_end.lsn = pg->hides_end ? 0 : pg->lsn;
     pg->armed_epoch = 0;
     pg->unguarded_ms = 0;
 }
@@ -255,7 +257,7 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
             return PG_RESULT_FAILED;
         }
         if (action->upstream.unproven &&
-            (pg->has_strayed ||
+            ((pg->has_strayed && (pg->unreplayed_bytes == 0 || action->end.lsn >= pg->lsn)) ||
              (action->end.timeline != 0 && action->end.timeline < pg->timeline))) {
             return PG_RESULT_DIVERGED;
         }
@@ -414,8 +416,9 @@ static void stream(struct lab *lab, struct lab_node *node)
                          (facts->run == PG_RUN_UP || facts->run == PG_RUN_STARTING);
     facts->replay_delayed = facts->in_recovery && pg->delays_replay;
     facts->received_lsn = facts->replay_delayed ? 0 : facts->received_lsn;
-    facts->replay_idle = facts->in_recovery && !streams && !facts->replay_delayed;
-    facts->replayed_lsn = facts->in_recovery ? pg->lsn : 0;
+    facts->replay_idle =
+        facts->in_recovery && !streams && !facts->replay_delayed && pg->unreplayed_bytes == 0;
+    facts->replayed_lsn = facts->in_recovery ? pg->lsn - pg->unreplayed_bytes : 0;
 }
 
 /* As pg_stat_replication of this node shows them. */
@@ -451,7 +454,8 @@ static void server_runs(struct lab *lab, struct lab_node *node)
     }
     pg->facts.position = (struct pg_position){.lsn = 0};
     if (pg->facts.run == PG_RUN_UP) {
-        pg->facts.position = (struct pg_position){.timeline = pg->timeline, .lsn = pg->lsn};
+        pg->facts.position =
+            (struct pg_position){.timeline = pg->timeline, .lsn = pg->lsn - pg->unreplayed_bytes};
         if (pg->control_timeline != 0 && pg->facts.in_recovery && !pg->facts.receiver_running) {
             pg->facts.position.timeline = pg->control_timeline;
         }

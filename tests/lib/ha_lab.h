@@ -76,8 +76,10 @@ struct lab_pg {
     bool refuses_rewind;
     bool delays_replay; /* Since its start it has got no WAL, and what it has it replays late. */
     bool has_strayed;   /* A primary outside goes on without its last WAL, until it is rewound. */
-    bool needs_wal;     /* It becomes consistent only with WAL from an upstream. */
-    bool shuts_out;     /* Nobody can log in before it gets WAL from an upstream. */
+    bool hides_end;     /* It is started before anybody has found the end of its WAL. */
+    uint64_t unreplayed_bytes; /* Its last WAL, of which a running server does not tell yet. */
+    bool needs_wal;            /* It becomes consistent only with WAL from an upstream. */
+    bool shuts_out;            /* Nobody can log in before it gets WAL from an upstream. */
     bool fails_to_prepare;     /* Nobody could log in after a stop. */
     bool fails_to_stop;        /* A fast stop does not end, because a session hangs. */
     bool hangs;                /* The next actions never end. */

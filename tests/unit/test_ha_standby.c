@@ -373,6 +373,47 @@ static void test_a_member_of_an_older_version_keeps_the_primary_as_it_is(void **
     lab_until(lab, lab_all_follow_outside, 10000);
 }
 
+/* While a replica is down, the other site fails over and goes on without the last WAL of it. */
+static struct lab_pg *start_a_replica_with_lost_wal(bool hides_end)
+{
+    const uint64_t other = lab_standby_leader(lab) % 3 + 1;
+    struct lab_pg *pg = &lab_node(lab, other)->pg;
+
+    pg->unreplayed_bytes = 100;
+    pg->hides_end = hides_end;
+    pg->has_strayed = true;
+    lab_power_off(lab, other);
+    lab->outside.pg.timeline = 2;
+    lab->outside.pg.history |= 1U << 2;
+    lab->outside.pg.lsn += 1000;
+    lab_run(lab, TTL_MS);
+    lab_power_on(lab, other);
+    return pg;
+}
+
+static void test_wal_that_is_not_replayed_yet_is_compared_too(void **state)
+{
+    const struct lab_pg *pg = start_a_replica_with_lost_wal(false);
+
+    (void)state;
+    lab_run(lab, TTL_MS);
+    assert_false(pg->has_strayed); /* It was rebuilt. */
+}
+
+static void test_a_replica_that_followed_before_it_knew_its_end_asks_again(void **state)
+{
+    struct lab_pg *pg = start_a_replica_with_lost_wal(true);
+
+    (void)state;
+    lab_run(lab, 8000);
+    assert_true(pg->facts.conninfo_set);
+    assert_int_equal(pg->facts.record.marker_epoch, 0); /* It is no candidate with the best WAL. */
+    pg->unreplayed_bytes = 0;
+    pg->hides_end = false;
+    lab_until(lab, lab_all_follow_outside, 20000);
+    assert_int_equal(pg->rewind_count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -407,6 +448,9 @@ int main(void)
             test_what_the_primary_outside_does_not_have_is_rewound, begin_as_primary),
         cmocka_unit_test_setup(
             test_a_member_of_an_older_version_keeps_the_primary_as_it_is, begin_as_primary),
+        cmocka_unit_test_setup(test_wal_that_is_not_replayed_yet_is_compared_too, begin_as_standby),
+        cmocka_unit_test_setup(
+            test_a_replica_that_followed_before_it_knew_its_end_asks_again, begin_as_standby),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
