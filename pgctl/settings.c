@@ -163,8 +163,8 @@ bool settings_has_value(const char *file_text, const char *name)
 static void add_unquoted(const char *value, struct text *out)
 {
     for (; *value != '\0' && *value != '\n'; value++) {
-        if (*value == '\'' && value[1] != '\'') {
-            return;
+        if (value[1] == '\0' || (*value == '\'' && value[1] != '\'')) {
+            return; /* The last quote, or a file that was cut off before it. */
         }
         if (*value == '\\' && (value[1] == 'n' || value[1] == 'r')) {
             text_add(out, value[1] == 'n' ? "\n" : "\r");

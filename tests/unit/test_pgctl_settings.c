@@ -188,6 +188,16 @@ static void test_password_files_are_quoted(void **state)
     assert_string_equal(data, "a\\:b\\\\c*");
 }
 
+static void test_nothing_is_read_behind_a_file_that_was_cut_off(void **state)
+{
+    static const char file[] = "x = 'a\\\0behind'";
+    struct text *got = fresh();
+
+    (void)state;
+    assert_true(settings_get(file, "x", got));
+    assert_int_equal(got->length, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +212,7 @@ int main(void)
         cmocka_unit_test(test_a_value_is_read_as_it_was_written),
         cmocka_unit_test(test_connection_strings_are_quoted),
         cmocka_unit_test(test_password_files_are_quoted),
+        cmocka_unit_test(test_nothing_is_read_behind_a_file_that_was_cut_off),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
