@@ -806,8 +806,11 @@ def who_notices(name, path, seeds):
     seed = simulate(seeds)
     if seed is not None:
         return f"sim: seed {seed}"
-    failing = failing_tests("unit", "UNIT", unit_tests(path))
-    return f"unit: {failing[0]}" if failing else None
+    # One by one, the likeliest first: to link all of them takes longer than to run them.
+    for program in sorted(unit_tests(path), key=lambda name: pathlib.Path(path).stem not in name):
+        if failing := failing_tests("unit", "UNIT", [program]):
+            return f"unit: {failing[0]}"
+    return None
 
 
 def try_mutant(mutant, seeds):
