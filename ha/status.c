@@ -145,9 +145,10 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         facts->pending_restart_reason);
     text_copy_cut(
         status->settings_refused, sizeof status->settings_refused,
-        facts->settings_refused[0] != '\0' ? facts->settings_refused
-        : facts->auto_refused[0] != '\0'   ? facts->auto_refused
-                                           : facts->restore_fault);
+        facts->edit_fault[0] != '\0'         ? facts->edit_fault
+        : facts->settings_refused[0] != '\0' ? facts->settings_refused
+        : facts->auto_refused[0] != '\0'     ? facts->auto_refused
+                                             : facts->restore_fault);
     text_copy_cut(
         status->permanent_slots, sizeof status->permanent_slots,
         facts->writable ? facts->permanent_slots : "");

@@ -434,6 +434,50 @@ enum status files_take_libraries(const struct files *files, bool *taken, struct 
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
+static enum status comment_out(
+    const char *path, const char *text, struct files_line line, struct err *err)
+{
+    const size_t size = strlen(text) + sizeof SETTINGS_COMMENTED;
+    enum status status;
+    struct stat info;
+    struct text out;
+    char *made;
+
+    if (strlen(text) != line.file_bytes || stat(path, &info) == -1) {
+        return ERR(err, REFUSED, "\"%s\" is being changed, or is no text", path);
+    }
+    made = malloc(size);
+    if (made == NULL) {
+        return ERR(err, FULL, "out of memory for \"%s\"", path);
+    }
+    text_init(&out, made, size);
+    status = settings_comment_out(text, line.number, &out)
+                 ? file_replace(path, made, out.length, info.st_mode & 07777, err)
+                 : ERR(err, REFUSED, "\"%s\" has no setting in line %u", path, line.number);
+    free(made);
+    return status;
+}
+
+enum status files_comment_out(
+    const struct files *files, const char *path, struct files_line line, struct err *err)
+{
+    enum status status;
+    char *text = NULL;
+    char *real;
+
+    files_act_begin(files);
+    real = realpath(path, NULL); /* A link stays one. */
+    status = real == NULL ? files_sys_err(err, "find", path)
+                          : file_read_alloc(real, CONF_LIMIT_BYTES, &text, NULL, err);
+    if (status == STATUS_OK) {
+        status = comment_out(real, text, line, err);
+    }
+    files_act_end(files);
+    free(text);
+    free(real);
+    return status;
+}
+
 enum status files_read_copy(const struct files *files, char **text, struct err *err)
 {
     char name[112];

@@ -237,6 +237,16 @@ MUST_CHECK enum status files_give_back_auto(const struct files *files, struct er
  */
 MUST_CHECK enum status files_clean_auto(const struct files *files, bool *cleaned, struct err *err);
 
+struct files_line {
+    uint32_t number;     /* From 1. */
+    uint64_t file_bytes; /* The size that the file had when somebody counted its lines. */
+};
+
+/* Makes a line of a configuration file a comment. The status is REFUSED if the file has changed
+ * since its lines were counted. */
+MUST_CHECK enum status files_comment_out(
+    const struct files *files, const char *path, struct files_line line, struct err *err);
+
 /*
  * Removes the libraries that ALTER SYSTEM has each session load, and keeps the file with them as
  * .refused. `taken` tells whether there were any.

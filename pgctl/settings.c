@@ -199,6 +199,23 @@ bool settings_get(const char *file_text, const char *name, struct text *out)
     return found != NULL;
 }
 
+bool settings_comment_out(const char *file_text, uint32_t number, struct text *out)
+{
+    const char *line = file_text;
+
+    for (uint32_t at = 1; at < number && *line != '\0'; at++) {
+        line += strcspn(line, "\n");
+        line += *line == '\n' ? 1 : 0;
+    }
+    if (number == 0 || strchr("#\n", line[strspn(line, " \t\r")]) != NULL) {
+        return false;
+    }
+    text_add_bytes(out, file_text, (size_t)(line - file_text));
+    text_add(out, SETTINGS_COMMENTED);
+    text_add(out, line);
+    return true;
+}
+
 void settings_add(struct text *out, const char *name, const char *value)
 {
     text_addf(out, "%s = ", name);

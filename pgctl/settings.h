@@ -8,6 +8,7 @@
 #define PGBATON_PGCTL_SETTINGS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <stddef.h>
 
 #include "base/text.h"
@@ -56,6 +57,12 @@ bool settings_has_value(const char *file_text, const char *name);
 
 /* Adds the value of `name` as settings_add() wrote it, but not quoted. False if there is none. */
 bool settings_get(const char *file_text, const char *name, struct text *out);
+
+#define SETTINGS_COMMENTED "# pgbaton cannot work with this line: "
+
+/* Copies the text with SETTINGS_COMMENTED in front of the line with this number, from 1. False if
+ * there is no such line, or if it is a comment already. */
+MUST_CHECK bool settings_comment_out(const char *file_text, uint32_t number, struct text *out);
 
 /* Adds the line "name = 'value'". */
 void settings_add(struct text *out, const char *name, const char *value);

@@ -408,7 +408,7 @@ void local_conf_params(
 /* A replica with the tag nostream has only the archive, if there is one. */
 static void add_upstream(const struct local *local, bool restores, struct text *out)
 {
-    char conninfo[1536];
+    char conninfo[LOCAL_CONNINFO_SIZE];
     char slot[PG_NAME_SIZE];
     struct text text;
 
@@ -755,6 +755,7 @@ struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
     local_conf_params(local, NULL, local_role(local), &local->refused, pgparams);
     note_wanted(local, pgparams);
     find_restore_fault(local, pgparams);
+    job->writes_conf = true;
     job->settings.custom_conf = local->pg.custom_conf;
     begin(&text, CONF_BYTES);
     add_conf(local, pgparams, &text);
@@ -785,4 +786,17 @@ struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
         job->next = NULL;
     }
     return job;
+}
+
+void local_write_files(struct local *local, job_next *next)
+{
+    struct err err;
+    struct job *job = local_conf_job(local, next, &err);
+
+    if (job->next == NULL) {
+        job->next = next;
+        job->work = job_keep_error;
+        job->err = err;
+    }
+    job_submit(job);
 }

@@ -22,7 +22,7 @@
 static void after_follow_files(struct local *local, struct job *job)
 {
     (void)job;
-    local_signal_reload(local);
+    edits_reload(local);
     local->conninfo_in_files = true;
     local->facts.conninfo_set = true;
     local_ok(local);
@@ -232,7 +232,7 @@ static void after_cut_files(struct local *local, struct job *job)
 {
     (void)job;
     local->step_ms = clock_boot_ms();
-    local_signal_reload(local);
+    edits_reload(local);
     if (watch_is_up(local)) {
         ask_settings(local);
     } else {

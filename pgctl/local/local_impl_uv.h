@@ -33,6 +33,7 @@
 #define LOCAL_POLL_MS       10
 #define LOCAL_QUERY_MS      3000  /* Deadline of a small query. */
 #define LOCAL_PROGRAM_MS    20000 /* Deadline of a program that only looks. */
+#define LOCAL_CONNINFO_SIZE 1536
 
 /* Without a logging collector PostgreSQL writes where the daemon does. */
 #define LOCAL_SEE_LOG "its last lines in its log, or in the log of pgbaton, say why"
@@ -85,6 +86,7 @@ struct job {
     char why[PG_TEXT_SIZE];
     struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
     bool writes_record;      /* record_begin() sets it. */
+    bool writes_conf;        /* local_conf_job() sets it. */
     bool fresh;              /* A new data_dir_id is to be drawn. */
     bool is_foreign;         /* The source of a copy is of another cluster. */
     bool keeps_data;         /* The next method makes use of what is in the data directory. */
@@ -95,6 +97,7 @@ struct job {
     enum auto_step auto_step;
     bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
     bool cleaned;   /* See files_clean_auto(). */
+    struct files_line line;
     enum files_server server;
     char lost[PG_NAME_SIZE]; /* See files_find_lost(). */
     struct files_lost lost_wal;
@@ -230,6 +233,19 @@ struct libraries {
     bool locked_out;              /* It was the log-in of the daemon itself that failed. */
     bool took_back;               /* What ALTER SYSTEM had set, and that is not in effect yet. */
     int64_t told_wall_ms;         /* The facts tell of it since then; 0: they do not. */
+};
+
+/* What people change in the configuration files; see edits_uv.c. */
+struct edits {
+    bool running;      /* The question, or the work that follows from its answer. */
+    bool needs_reload; /* Since the last question the daemon has asked for one that it needs ... */
+    bool mends;        /* ... or it had before that question. */
+    uint64_t asked_ms;
+    int64_t conf_wall_ms; /* The settings that were read then have been compared with ours. */
+    bool has_written;     /* This daemon has written the files, ... */
+    uint64_t written_ms;
+    char conninfo[LOCAL_CONNINFO_SIZE]; /* ... with this primary_conninfo. */
+    char mended[PG_TEXT_SIZE];          /* Which line it has made a comment; "" if none. */
 };
 
 /* The question to the server that is followed, if its WAL does not arrive; see missing_uv.c. */
@@ -398,6 +414,7 @@ struct local {
     bool was_mute;          /* It let nobody in when its promotion began. */
     uint64_t first_sync_id; /* The pg_sync with which the server was started. */
     struct libraries libraries;
+    struct edits edits;
     uint64_t archive_ms; /* When we last looked whether WAL is archived. */
     bool rights_checked;
     uint64_t skipped_ms; /* When skipped timelines were last looked at; 0: not yet. */
@@ -660,6 +677,9 @@ enum pgparams_role local_role(const struct local *local);
  */
 struct job *local_conf_job(struct local *local, job_next *next, struct err *err);
 
+/* Makes such a job and submits it beside the action. `next` also gets it if it has failed. */
+void local_write_files(struct local *local, job_next *next);
+
 /*
  * Computes the parameters for the command line and files of this role, without those that are
  * refused. `pgparams` lives until the next refresh. `candidate` is NULL for the settings in effect.
@@ -830,6 +850,18 @@ void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
 /* Call this when the server is gone, or when the daemon ends. */
 void libraries_forget(struct local *local);
+
+/* --- edits_uv.c --- */
+
+/* Keeps facts.edit_fault, and the parameters of the daemon in effect. It is called with each answer
+ * to the status query. */
+void edits_watch(struct local *local);
+/* A reload that has to take effect, even if people have left an error in a file. */
+void edits_reload(struct local *local);
+/* Call this when `conf` has become the generated postgresql.conf. */
+void edits_note_written(struct local *local, const char *conf);
+/* The facts tell no more of the lines that were made comments. */
+void edits_forget_mended(struct local *local);
 
 /* --- rights_uv.c --- */
 
@@ -1059,6 +1091,9 @@ void logical_settle(struct local *local, local_step *next);
 void sync_tend(struct local *local);
 /* The same for a standby that lets nobody in, see mute_uv.c. */
 void sync_tend_mute(struct local *local);
+/* `names` is the synchronous_standby_names in effect. If somebody else has set it, the standbys
+ * that were named last are put into effect again. */
+void sync_take_back(struct local *local, const char *names);
 /* Why every commit waits; "" if they do not, or only for a moment. Call it with each answer to the
  * status query. */
 const char *sync_explain(struct local *local);

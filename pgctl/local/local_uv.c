@@ -314,6 +314,7 @@ void local_configure(
         log_error("%s", err.text);
     }
     check_start(local);
+    edits_forget_mended(local);
     local_guard_configure(local);
 }
 

@@ -464,7 +464,7 @@ bool promote_reads_rest(const struct local *local)
 static void after_hurry_files(struct local *local, struct job *job)
 {
     (void)job;
-    local_signal_reload(local);
+    edits_reload(local);
     local->step_ms = clock_boot_ms();
     ask_replay(local);
 }

@@ -80,6 +80,9 @@ static void after_work(uv_work_t *request, int uv_status)
     if (job->writes_record) {
         record_written(local, job);
     }
+    if (job->writes_conf && job->status == STATUS_OK) {
+        edits_note_written(local, job->settings.conf);
+    }
     if (job->generation != 0) {
         ASSERT(local->jobs_in_flight > 0);
         local->jobs_in_flight--;

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
@@ -65,7 +66,7 @@ static void after_files(struct local *local, struct job *job)
         log_error("%s", job->err.text);
         return; /* Tried again with one of the next status queries. */
     }
-    local_signal_reload(local);
+    edits_reload(local);
     ask(local);
 }
 
@@ -79,20 +80,10 @@ static bool may_write(const struct local *local)
 
 static void write_files(struct local *local)
 {
-    struct err err;
-    struct job *job;
-
-    if (!may_write(local)) {
-        return;
+    if (may_write(local)) {
+        local->sync.writes = true;
+        local_write_files(local, after_files);
     }
-    job = local_conf_job(local, after_files, &err);
-    if (job->next == NULL) {
-        job->next = after_files;
-        job->work = job_keep_error;
-        job->err = err;
-    }
-    local->sync.writes = true;
-    job_submit(job);
 }
 
 /* --- What is in effect. --- */
@@ -374,15 +365,36 @@ const char *sync_explain(struct local *local)
                : "every commit waits, because too few synchronous standbys get WAL: repair them";
 }
 
+static void begin(struct local *local)
+{
+    local->sync.tries = 0;
+    local->sync.tried_ms = 0;
+    local->facts.sync_id = local->facts.sync_lsn = 0;
+    sync_tend(local);
+}
+
 void local_set_sync(struct local *local, const struct pg_sync *sync)
 {
     ASSERT(sync->id > local->sync.wanted.id);
     local->sync.wanted = *sync;
     local->sync.was_on = local->sync.was_on || sync->holds || sync->wanted > 0;
-    local->sync.tries = 0;
-    local->sync.tried_ms = 0;
-    local->facts.sync_id = local->facts.sync_lsn = 0;
-    sync_tend(local);
+    begin(local);
+}
+
+void sync_take_back(struct local *local, const char *names)
+{
+    char wanted[PG_SYNC_SIZE];
+
+    print_names(local, wanted);
+    if (!text_equal(names, wanted)) {
+        log_error(
+            "somebody has set synchronous_standby_names to '%s' in a file, and it is set back; "
+            "change synchronous_mode with " CTL_NAME " edit-config instead",
+            names);
+        local->sync.was_on = true;
+        begin(local);
+        local_flush(local);
+    }
 }
 
 void sync_forget(struct local *local)

@@ -201,7 +201,7 @@ static void close_connection(struct local *local)
     local->watch_failed = false;
     local->watch_refused = local->watch_switches = false;
     local->query_running = false;
-    local->slots_running = false;
+    local->slots_running = local->edits.running = false;
     local->facts.sql_ok = false;
 }
 
@@ -310,6 +310,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     replay_watch(local);
     missing_watch(local);
     libraries_watch(local);
+    edits_watch(local);
     archive_watch(local);
     promote_archive_skipped(local);
     slots_tend(local);
@@ -601,7 +602,7 @@ static void forget_server(struct local *local)
     facts->received_lsn = facts->replayed_lsn = facts->marker_lsn = 0;
     facts->replica_count = 0;
     facts->progress[0] = '\0';
-    facts->archive_fault[0] = '\0';
+    facts->archive_fault[0] = facts->edit_fault[0] = '\0';
     local->archive_ms = 0;
     /* What the control file says of a server that runs is what it was before the start. */
     facts->shut_down_cleanly = facts->was_primary = false;

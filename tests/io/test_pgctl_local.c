@@ -1597,6 +1597,68 @@ static struct pg_sync wait_for_standby(const char *name)
 }
 
 /* The session of the status query is older than these lines, and has come through the socket. */
+static void append(const struct node_under_test *node, const char *name, const char *lines)
+{
+    char path[TEST_PATH_SIZE];
+    FILE *file;
+
+    test_path(path, node->data, name);
+    file = fopen(path, "a");
+    assert_non_null(file);
+    assert_true(fputs(lines, file) >= 0);
+    assert_int_equal(fclose(file), 0);
+}
+
+static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
+{
+    static const char *const words = "somebody has set synchronous_standby_names to ''";
+
+    (void)state;
+    set_sync(a, (struct pg_sync){.wanted = 1, .count = 1, .standbys = {{.name = "b"}}}, "\"b\"");
+    log_text[0] = '\0';
+    append(a, "postgresql.conf", "synchronous_standby_names = ''\n");
+    sql(a, "SELECT pg_reload_conf()", NULL, 0);
+    WAIT_FOR(a, count_in_log(words) == 1 && a->facts.sync_id != 0);
+    assert_sql(a, "SHOW synchronous_standby_names", "\"b\"");
+
+    /* This file is read after all that the daemon writes. */
+    append(a, "late.conf", "synchronous_standby_names = ''\n");
+    append(a, "postgresql.auto.conf", "include 'late.conf'\n");
+    sql(a, "SELECT pg_reload_conf()", NULL, 0);
+    WAIT_FOR(a, count_in_log(words) == 2 && a->facts.sync_id != 0);
+    assert_sql(a, "SHOW synchronous_standby_names", "\"b\"");
+    assert_non_null(strstr(a->facts.edit_fault, "late.conf:1: only the daemon sets"));
+    sql(a, "ALTER SYSTEM RESET ALL", NULL, 0);
+    set_sync(a, (struct pg_sync){.wanted = 0}, "");
+    reload_with(a, "{}");
+    WAIT_FOR(a, a->facts.edit_fault[0] == '\0');
+}
+
+static void test_an_upstream_that_somebody_sets_in_a_file_is_set_back(void **state)
+{
+    (void)state;
+    log_text[0] = '\0';
+    append(b, "postgresql.conf", "primary_conninfo = ''\n");
+    sql(b, "SELECT pg_reload_conf()", NULL, 0);
+    WAIT_FOR(b, count_in_log("somebody has changed primary_conninfo") == 1);
+    WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
+}
+
+static void test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut(void **state)
+{
+    (void)state;
+    append(b, "postgresql.base.conf", "work_mem = 64 MB\nwrok_mem = 64MB\n");
+    WAIT_FOR(b, strstr(b->facts.edit_fault, "syntax error; correct this line") != NULL);
+    assert_true(text_starts_with(b->facts.edit_fault, "postgresql.base.conf:"));
+    assert_true(file_has(b, "postgresql.base.conf", "\nwork_mem = 64 MB\n"));
+    do_simple(b, PG_ACTION_CUT, 0);
+    assert_true(file_has(b, "postgresql.base.conf", "line: work_mem = 64 MB\n"));
+    assert_true(file_has(b, "postgresql.base.conf", "line: wrok_mem = 64MB\n"));
+    assert_non_null(strstr(b->facts.edit_fault, "the line is a comment now"));
+    do_towards(b, PG_ACTION_FOLLOW, a);
+    WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
+}
+
 static void test_the_names_are_read_where_the_socket_is_closed_now(void **state)
 {
     (void)state;
@@ -3834,6 +3896,9 @@ int main(void)
         cmocka_unit_test(test_another_clusters_primary_is_not_followed),
         cmocka_unit_test(test_commits_wait_for_the_standby_that_is_named),
         cmocka_unit_test(test_a_standby_that_does_not_answer_is_told),
+        cmocka_unit_test(test_names_that_somebody_sets_in_a_file_are_set_back),
+        cmocka_unit_test(test_an_upstream_that_somebody_sets_in_a_file_is_set_back),
+        cmocka_unit_test(test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut),
         cmocka_unit_test(test_the_names_are_read_where_the_socket_is_closed_now),
         cmocka_unit_test(test_that_every_commit_waits_is_told),
         cmocka_unit_test(test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect),

@@ -198,6 +198,18 @@ static void test_nothing_is_read_behind_a_file_that_was_cut_off(void **state)
     assert_int_equal(got->length, 1);
 }
 
+static void test_one_line_becomes_a_comment(void **state)
+{
+    static const char file[] = "a = 1\n # b\n\nc 4 MB";
+
+    (void)state;
+    assert_true(settings_comment_out(file, 4, fresh()));
+    assert_string_equal(data, "a = 1\n # b\n\n" SETTINGS_COMMENTED "c 4 MB");
+    assert_false(settings_comment_out(file, 2, fresh()));
+    assert_false(settings_comment_out(file, 3, fresh()));
+    assert_false(settings_comment_out(file, 5, fresh()));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -213,6 +225,7 @@ int main(void)
         cmocka_unit_test(test_connection_strings_are_quoted),
         cmocka_unit_test(test_password_files_are_quoted),
         cmocka_unit_test(test_nothing_is_read_behind_a_file_that_was_cut_off),
+        cmocka_unit_test(test_one_line_becomes_a_comment),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
