@@ -23,6 +23,7 @@
 
 #define CONF_BYTES     ((size_t)256 * 1024)
 #define PASSFILE_BYTES 4096
+#define PROGRAM_SIZE   80
 
 /* Sections of the password file. */
 #define SERVICE_REPLICATION PRODUCT_NAME "-replication"
@@ -464,21 +465,29 @@ static void add_sync(const struct local *local, struct text *out)
     settings_add(out, "synchronous_standby_names", names);
 }
 
-/* A standby whose restore_command is not found ends, and so does each one that is cloned. */
-static void find_restore_fault(struct local *local, const struct pgparams *pgparams)
+/* A standby whose restore_command is not found ends, and so does each one that is cloned. Without
+ * the program of recovery_end_command, each promotion ends it. */
+static bool lacks_program(const struct pgparam *param, char program[PROGRAM_SIZE])
 {
     const char *path = getenv("PATH");
-    char program[80];
+
+    return (text_equal_nocase(param->name, "restore_command") ||
+            text_equal_nocase(param->name, "recovery_end_command")) &&
+           programs_miss(param->value, path == NULL ? "" : path, program, PROGRAM_SIZE);
+}
+
+static void find_restore_fault(struct local *local, const struct pgparams *pgparams)
+{
+    char program[PROGRAM_SIZE];
     char fault[PG_TEXT_SIZE] = "";
 
     for (uint32_t i = 0; i < pgparams->recovery_count; i++) {
         const struct pgparam *param = &pgparams->recovery[i];
 
-        if (text_equal_nocase(param->name, "restore_command") &&
-            programs_miss(param->value, path == NULL ? "" : path, program, sizeof program)) {
+        if (lacks_program(param, program)) {
             (void)snprintf(
                 fault, sizeof fault,
-                "restore_command: there is no program \"%s\" here; install it, then run reload",
+                "%.20s: there is no program \"%s\" here; install it, then run reload", param->name,
                 program);
         }
     }
@@ -497,7 +506,7 @@ static bool may_restore(const struct local *local, const struct pgparam *param)
     if (local->rewind_restores && local->action.kind == PG_ACTION_REWIND && local->busy) {
         return true; /* No server reads it. */
     }
-    if (!local->following || local->facts.restore_fault[0] != '\0') {
+    if (!local->following) {
         return false;
     }
     if (!pg_reloads_restore_command(local->data_version) && param->value[0] != '\0') {
@@ -521,9 +530,10 @@ static bool add_recovery(
         const struct pgparam *param = &pgparams->recovery[i];
         const bool is_restore = text_equal_nocase(param->name, "restore_command");
         const bool is_delay = text_equal_nocase(param->name, "recovery_min_apply_delay");
+        char program[PROGRAM_SIZE];
 
-        if ((is_restore && !may_restore(local, param)) || (is_delay && local->hurry) ||
-            !check_is_known(&local->refused, param->name)) {
+        if (lacks_program(param, program) || (is_restore && !may_restore(local, param)) ||
+            (is_delay && local->hurry) || !check_is_known(&local->refused, param->name)) {
             continue;
         }
         has_restore = has_restore || is_restore;

@@ -953,6 +953,9 @@ static void test_a_restore_command_without_its_program_is_told(void **state)
     reload_with(
         a, "{\"postgresql\": {\"recovery_conf\": {\"restore_command\": \"no-such-program %f\"}}}");
     assert_non_null(strstr(a->facts.restore_fault, "there is no program \"no-such-program\""));
+    reload_with(a, "{\"postgresql\": {\"parameters\": {\"recovery_end_command\": \"/no/end\"}}}");
+    assert_non_null(strstr(a->facts.restore_fault, "recovery_end_command: there is no program"));
+    assert_false(file_has(a, "postgresql.conf", "/no/end"));
     reload_with(a, "{\"postgresql\": {\"recovery_conf\": {\"restore_command\": \"cp /a/%f %p\"}}}");
     assert_string_equal(a->facts.restore_fault, "");
     reload_with(a, "{}");
