@@ -235,3 +235,30 @@ bool candidates_may_complete(
     ASSERT(input->moment == CHOOSE_STOPPED);
     return why_not == CHOOSE_ELIGIBLE || why_not == CHOOSE_INCOMPLETE;
 }
+
+/* What a standby has received may end in a part of a record, which the primary drops when it
+ * recovers. So only whole records count: those that were replayed, or found in the files. */
+bool candidates_outrun(const struct ha *ha, uint64_t primary, struct pg_position end)
+{
+    const struct ha_status *own = ha_known_status(ha, primary);
+    const struct cluster_grant *writer;
+
+    ASSERT(own != NULL);
+    writer = cluster_grant_of(&ha->cluster, own->marker_epoch);
+    if (writer == NULL || writer->node != primary) {
+        return false; /* It has followed another node since. */
+    }
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_status *status = ha_known_status(ha, ha->raft.members[i].id);
+
+        if (status != NULL && status != own && status->data == PG_DATA_VALID &&
+            status->system_identifier == own->system_identifier &&
+            status->marker_epoch == own->marker_epoch &&
+            status->position.timeline == end.timeline &&
+            (status->in_recovery ? status->replayed_lsn : status->position.lsn) >
+                end.lsn + WAL_HEADER_BYTES_MAX) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -648,6 +648,9 @@ void candidates_add(const struct ha *ha, struct choose_input *input, uint64_t no
 enum choose_why_not candidates_judge_again(const struct ha *ha, const struct ha_status *status);
 /* The newest position that is known of the last epoch that served; 0: none is known. */
 uint64_t candidates_last_lsn(const struct ha *ha);
+/* True if another node has more of the WAL that `primary` wrote than its own files, where it ends
+ * at `end`. Then these files are an old copy. A status of `primary` must be known. */
+bool candidates_outrun(const struct ha *ha, uint64_t primary, struct pg_position end);
 /* STOPPED: true if the candidate has all WAL of the last primary, or may still get it. */
 bool candidates_may_complete(
     const struct choose_input *input, const struct choose_candidate *candidate);

@@ -391,6 +391,15 @@ static bool was_proven(const struct ha *ha, const struct cluster_sync *rule, str
     return last->served && is_older && !is_behind(end, start);
 }
 
+/* Somebody has put an old copy of its files back. So it may lack what it has acknowledged. */
+static bool was_rolled_back(const struct ha *ha, uint64_t primary, struct end end)
+{
+    const struct cluster_grant *served = cluster_last_served(&ha->cluster);
+
+    return (served != NULL && served->node == primary && end.marker_epoch < served->epoch) ||
+           candidates_outrun(ha, primary, end.at);
+}
+
 static bool is_proven(const struct ha *ha, const struct cluster_sync *rule, struct end end)
 {
     struct end other;
@@ -399,7 +408,8 @@ static bool is_proven(const struct ha *ha, const struct cluster_sync *rule, stru
     if (was_proven(ha, rule, end)) {
         return true;
     }
-    if (find_end(ha, rule->owner, rule->data_dir_id, &other) && has_all_of(end, other)) {
+    if (find_end(ha, rule->owner, rule->data_dir_id, &other) && has_all_of(end, other) &&
+        !was_rolled_back(ha, rule->owner, other)) {
         return true; /* The primary itself had all that it acknowledged. */
     }
     for (uint32_t i = 0; i < rule->count; i++) {

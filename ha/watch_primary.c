@@ -15,8 +15,6 @@
 #define END_PATIENCE_MS   2500 /* Its files are being read; where its WAL ends is not known yet. */
 #define SWITCHOVER_MS     5000 /* Then the old primary goes on. */
 
-#define WAL_PAGE_BYTES 8192 /* The end of a record may be told with a page's header. */
-
 static bool runs_postgres(const struct ha *ha, uint64_t node)
 {
     const struct ha_status *status = ha_known_status(ha, node);
@@ -210,17 +208,16 @@ enum files {
     FILES_OLD,
 };
 
-/* Nobody can have more WAL than the last primary, unless its files are an old copy: a snapshot was
- * put back, say. A standby that runs would have been chosen already. This is about those that are
- * on their way, after all nodes were down. */
-static enum files compare_files(const struct ha *ha, const struct ha_stopped *stopped)
+/* After all nodes were down, the standbys are still on their way. Each one that is heard may show
+ * that the files of the last primary are an old copy. */
+static enum files compare_files(const struct ha *ha)
 {
     const struct cluster_grant *served = cluster_last_served(&ha->cluster);
     const struct ha_status *old = ha_known_status(ha, ha->cluster.last.node);
     uint32_t voters = 0;
     uint32_t told = 0;
 
-    ASSERT(old != NULL && stopped->end_final);
+    ASSERT(old != NULL && old->stopped.end_final);
     if (served != NULL && served->node == ha->cluster.last.node &&
         old->marker_epoch < served->epoch) {
         return FILES_OLD;
@@ -233,14 +230,10 @@ static enum files compare_files(const struct ha *ha, const struct ha_stopped *st
             status != NULL && (status->data != PG_DATA_UNKNOWN || status->member.witness);
 
         voters += ha->raft.members[i].voter ? 1 : 0;
-        if (!has_looked || (has_data && status->position.lsn == 0)) {
-            continue;
-        }
-        told += ha->raft.members[i].voter ? 1 : 0;
-        if (has_data && status != old && status->run != PG_RUN_UP &&
-            status->marker_epoch == old->marker_epoch &&
-            status->position.lsn > stopped->end.lsn + WAL_PAGE_BYTES) {
-            return FILES_OLD;
+        if (has_looked && !(has_data && status->position.lsn == 0)) {
+            told += ha->raft.members[i].voter ? 1 : 0;
+        } else if (ha_fresh_status(ha, ha->raft.members[i].id) != NULL) {
+            return FILES_UNKNOWN;
         }
     }
     return told * 2 > voters ? FILES_NEWEST : FILES_UNKNOWN;
@@ -248,7 +241,11 @@ static enum files compare_files(const struct ha *ha, const struct ha_stopped *st
 
 static void after_death(struct ha *ha, const struct ha_stopped *stopped)
 {
-    const enum files files = stopped->end_final ? compare_files(ha, stopped) : FILES_UNKNOWN;
+    const bool is_outrun =
+        stopped->end_final && candidates_outrun(ha, ha->cluster.last.node, stopped->end);
+    const enum files files = is_outrun            ? FILES_OLD
+                             : stopped->end_final ? compare_files(ha)
+                                                  : FILES_UNKNOWN;
     const uint64_t since_ms = time_since(ha->now_ms, ha->handover_ms);
     const bool heard = ha_fresh_status(ha, ha->cluster.last.node) != NULL;
     const bool in_place =
@@ -266,7 +263,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     describe_end(ha, heard, why);
     if (!leader_may_hand_over(ha)) {
         leader_revoke(ha, "PostgreSQL of the grantee died before it served");
-    } else if (complete != 0) {
+    } else if (complete != 0 && !is_outrun) {
         (void)snprintf(reason, sizeof reason, "%s; a standby has all WAL", why);
         hand_over(ha, complete, stopped, reason);
     } else if (files == FILES_OLD) {

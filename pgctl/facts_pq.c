@@ -140,8 +140,6 @@ static const char settings_tail[] =
     " WHERE pg_catalog.lower(f.name) OPERATOR(pg_catalog.=) 'synchronous_commit'"
     " ORDER BY f.seqno DESC LIMIT 1), pg_catalog.current_setting('fsync') FROM changed";
 
-#define WAL_HEADER_BYTES_MAX 40 /* Of the first page of a segment. */
-
 enum column {
     COLUMN_IN_RECOVERY,
     COLUMN_FLUSH_LSN,

@@ -10,6 +10,10 @@
 
 #include "base/attr.h"
 
+/* The header of the first page of a segment. Programs tell the end of a record that fills a page
+ * with the next header or without it. */
+#define WAL_HEADER_BYTES_MAX 40
+
 struct pg_position {
     uint32_t timeline; /* 0: unknown */
     uint64_t lsn;      /* bytes; 0: unknown */

@@ -8,8 +8,8 @@
 #define PGBATON_PGCTL_SETTINGS_H
 
 #include <stdbool.h>
-#include <stdint.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/text.h"
 

@@ -1136,6 +1136,20 @@ static void test_a_last_primary_whose_files_were_rolled_back_gives_way(void **st
     }
 }
 
+static void test_it_gives_way_even_if_it_lacks_only_a_few_commits(void **state)
+{
+    struct lab_pg old;
+
+    (void)state;
+    running(3);
+    settle();
+    old = lab_node(lab, 1)->pg;
+    old.lsn -= 200;
+    power_cut_with_old_files(&old);
+    lab_until(lab, lab_all_is_well, 20000);
+    assert_int_not_equal(lab_primary(lab), 1);
+}
+
 /* --- PostgreSQL alone. --- */
 
 static void test_when_postgres_dies_a_complete_standby_takes_over(void **state)
@@ -3406,6 +3420,7 @@ int main(void)
         TEST(test_a_primary_that_still_serves_is_granted_again),
         TEST(test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss),
         TEST(test_a_last_primary_whose_files_were_rolled_back_gives_way),
+        TEST(test_it_gives_way_even_if_it_lacks_only_a_few_commits),
         TEST(test_when_postgres_dies_a_complete_standby_takes_over),
         TEST(test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place),
         TEST(test_a_dead_primary_whose_control_file_cannot_be_read_gives_way),

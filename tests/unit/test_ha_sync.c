@@ -924,6 +924,30 @@ static void test_the_mode_is_switched_off_when_the_old_lease_is_over(void **stat
 
 #define TEST(name) cmocka_unit_test(name)
 
+/* Only n2 has the last commits. The old copy of n1's files has even less than n3. */
+static void test_a_primary_whose_files_were_rolled_back_proves_nothing(void **state)
+{
+    struct lab_pg *primary;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    primary = &lab_node(lab, 1)->pg;
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 200);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    primary->lsn = lab_node(lab, 3)->pg.lsn - 200;
+    primary->facts.wal_end.lsn = primary->facts.control_end.lsn = primary->lsn;
+    lab_power_on(lab, 1);
+    lab_power_on(lab, 3);
+    lab_run(lab, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 0);
+    lab_power_on(lab, 2);
+    lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -969,6 +993,7 @@ int main(void)
         TEST(test_a_switchover_need_not_wait_for_the_lease_before),
         TEST(test_the_mode_is_switched_off_when_the_old_lease_is_over),
         TEST(test_the_membership_changes_when_the_old_lease_is_over),
+        cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
