@@ -264,6 +264,8 @@ static void look_at_schedule(struct ha *ha)
         why = "PostgreSQL was already started again";
     } else if (time_since(ha->wall_ms, restart->at_wall_ms) > SCHEDULE_LATE_MS) {
         why = "its time has passed";
+    } else if (ha->dynamic.pause) {
+        why = "the cluster is paused";
     } else {
         why = why_no_restart(ha, restart);
     }

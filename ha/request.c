@@ -15,12 +15,19 @@
 /* An hour that is over for longer is not made up for: nobody expects the switchover any more. */
 #define LATE_MS 15000
 
+/* In a pause nothing happens by itself. A standby cluster is not paused. */
+static bool falls_into_pause(const struct ha *ha)
+{
+    return ha->cluster.request.scheduled_wall_ms != 0 && ha->dynamic.pause &&
+           !ha->cluster.last.standby;
+}
+
 bool request_is_due(const struct ha *ha)
 {
     const struct cluster_request *request = &ha->cluster.request;
 
     return request->kind != CLUSTER_REQUEST_NONE && request->scheduled_wall_ms <= ha->wall_ms &&
-           (request->from == 0 || request->from == ha->cluster.last.node);
+           !falls_into_pause(ha) && (request->from == 0 || request->from == ha->cluster.last.node);
 }
 
 bool request_is_late(const struct ha *ha)
@@ -141,6 +148,10 @@ void request_tick(struct ha *ha)
         if (is_being_carried_out(ha)) {
             return;
         }
+    }
+    if (falls_into_pause(ha)) {
+        end_request(ha, "the cluster is paused");
+        return;
     }
     why_not = request_judge(ha, request, why, sizeof why);
     if (choose_why_not_lasts(why_not) != CHOOSE_BY_RIGHT && !request_is_late(ha) &&

@@ -315,6 +315,37 @@ static void test_it_is_restarted_as_a_primary_if_somebody_asks(void **state)
     lab_until(lab, says_primary, LONG_MS);
 }
 
+static void test_what_was_scheduled_does_not_happen_in_a_pause(void **state)
+{
+    const uint64_t at_ms = lab->now_ms + 5000;
+    const uint64_t start_id = postgres(OTHER)->facts.start_id;
+
+    (void)state;
+    set_pause(false);
+    lab_until(lab, is_over, 1000);
+    lab_local_with(
+        lab, OTHER,
+        &(struct ha_local){.kind = HA_LOCAL_RESTART, .id = 7, .restart.at_wall_ms = at_ms});
+    lab_ask(
+        lab, PRIMARY,
+        &(struct command){
+            .kind = COMMAND_REQUEST_SET,
+            .request = {
+                        .kind = CLUSTER_REQUEST_SWITCHOVER,
+                        .id = 8,
+                        .from = PRIMARY,
+                        .scheduled_wall_ms = at_ms}
+    });
+    lab_run(lab, 1000);
+    assert_int_equal(lab_reply(lab, OTHER, 7)->code, 202);
+    set_pause(true);
+    lab_run(lab, 10000);
+    assert_int_equal(lab_cluster(lab)->epoch, 1);
+    assert_int_equal(postgres(OTHER)->facts.start_id, start_id);
+    assert_string_equal(
+        cluster_outcome(lab_cluster(lab), 8)->text, "Switchover failed: the cluster is paused");
+}
+
 static void test_a_daemon_that_starts_in_a_pause_leaves_postgresql_alone(void **state)
 {
     (void)state;
@@ -552,6 +583,7 @@ int main(void)
         TEST(test_a_replica_streams_after_each_start),
         TEST(test_a_primary_that_was_started_as_a_standby_comes_back),
         TEST(test_it_is_restarted_as_a_primary_if_somebody_asks),
+        TEST(test_what_was_scheduled_does_not_happen_in_a_pause),
         TEST(test_a_daemon_that_starts_in_a_pause_leaves_postgresql_alone),
         TEST(test_a_daemon_that_starts_apart_leaves_postgresql_alone),
         TEST(test_a_daemon_that_has_not_applied_its_log_knows_of_the_pause),
