@@ -21,10 +21,18 @@
 #define LEAVE_LEADER_MS   2000
 #define LEAVE_HANDOVER_MS 3000 /* PostgreSQL is stopped, and nobody takes over. */
 
+/* At other times the cluster starts it by itself. */
+static bool is_stopped_in_pause(const struct ha *ha)
+{
+    return ha->dynamic.pause && pause_stands(ha) && ha->facts.run == PG_RUN_STOPPED &&
+           ha->facts.data == PG_DATA_VALID;
+}
+
 static const char *why_no_restart(const struct ha *ha, const struct ha_restart *restart)
 {
     const struct pg_facts *facts = &ha->facts;
-    const char *role = ha_role_name(facts->in_recovery ? HA_ROLE_REPLICA : HA_ROLE_PRIMARY);
+    const bool is_primary = facts->run == PG_RUN_UP ? !facts->in_recovery : ha_is_granted(ha);
+    const char *role = ha_role_name(is_primary ? HA_ROLE_PRIMARY : HA_ROLE_REPLICA);
 
     if (ha->restart_wanted) {
         return "restart already in progress";
@@ -32,7 +40,7 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
     if (ha->reinit_wanted) {
         return "reinitialize already in progress";
     }
-    if (facts->run != PG_RUN_UP) {
+    if (facts->run != PG_RUN_UP && !is_stopped_in_pause(ha)) {
         return "PostgreSQL is not running";
     }
     if (restart->role[0] != '\0' && !text_equal(restart->role, role)) {
@@ -49,7 +57,7 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
 
 static void begin_restart(struct ha *ha, const struct ha_restart *restart, uint64_t reply)
 {
-    ASSERT(!ha->restart_wanted && ha->facts.run == PG_RUN_UP);
+    ASSERT(!ha->restart_wanted && (ha->facts.run == PG_RUN_UP || is_stopped_in_pause(ha)));
     ha->restart_wanted = true;
     ha->restart_reply = reply;
     ha->restart_start_id = ha->facts.start_id;

@@ -458,7 +458,9 @@ static void report_stopped(struct ha *ha)
     if (stopped->epoch != last->epoch) {
         *stopped = (struct ha_stopped){
             .epoch = last->epoch,
-            .planned = ha->stopping_epoch == last->epoch,
+            /* In a pause people may have stopped it, and then ask for its restart. */
+            .planned =
+                ha->stopping_epoch == last->epoch || (ha->restart_wanted && ha->dynamic.pause),
             .restart = ha->restart_wanted,
             .end = stopped->end_final && ha->stopping_epoch == last->epoch
                        ? stopped->end

@@ -315,6 +315,21 @@ static void test_it_is_restarted_as_a_primary_if_somebody_asks(void **state)
     lab_until(lab, says_primary, LONG_MS);
 }
 
+static void test_a_restart_starts_what_users_have_stopped(void **state)
+{
+    (void)state;
+    for (uint64_t id = CANDIDATE; id >= PRIMARY; id--) {
+        lab_shut_down_by_hand(lab, id);
+        lab_run(lab, 1000);
+        lab_local(lab, id, HA_LOCAL_RESTART, 7);
+        lab_run(lab, 3000);
+        assert_int_equal(lab_reply(lab, id, 7)->code, 200);
+        assert_true(lab_all_is_well(lab));
+        assert_int_equal(lab_primary(lab), PRIMARY);
+    }
+    lab_until(lab, is_free, 1000);
+}
+
 static void test_what_was_scheduled_does_not_happen_in_a_pause(void **state)
 {
     const uint64_t at_ms = lab->now_ms + 5000;
@@ -583,6 +598,7 @@ int main(void)
         TEST(test_a_replica_streams_after_each_start),
         TEST(test_a_primary_that_was_started_as_a_standby_comes_back),
         TEST(test_it_is_restarted_as_a_primary_if_somebody_asks),
+        TEST(test_a_restart_starts_what_users_have_stopped),
         TEST(test_what_was_scheduled_does_not_happen_in_a_pause),
         TEST(test_a_daemon_that_starts_in_a_pause_leaves_postgresql_alone),
         TEST(test_a_daemon_that_starts_apart_leaves_postgresql_alone),
