@@ -212,7 +212,10 @@ static void explain_standby(
 {
     const struct ha_status *status = &member->status;
 
-    if (status->replay_paused) {
+    if (ha->cluster.phase == CLUSTER_REVOKED && status->pledged_epoch != ha->cluster.epoch &&
+        status->why_failed[0] != '\0') {
+        text_addf(out, "cannot tell where its WAL ends: %s", status->why_failed);
+    } else if (status->replay_paused) {
         text_add(out, "its replay is paused: run SELECT pg_wal_replay_resume() there");
     } else if (
         should_stream(ha) && !status->streaming && !status->restores_wal && member->leader &&

@@ -22,6 +22,9 @@
 /* While somebody installs PostgreSQL's programs anew, they are missing for a moment. */
 #define CONTROL_PATIENCE_MS 10000
 
+/* A reload, and a log-in that shows its effect. */
+#define SYNC_PATIENCE_MS 10000
+
 /* How far its WAL goes is known when all of it is replayed. */
 static bool replays_still(const struct pg_facts *facts)
 {
@@ -118,6 +121,22 @@ static bool has_served(const struct ha *ha)
            time_since(ha->now_ms, ha->served_ms) < cluster_ttl_max(&ha->cluster);
 }
 
+/* If its disk is full, or PostgreSQL ignores the reload, somebody else shall try. */
+static void await_sync(struct ha *ha)
+{
+    const uint64_t epoch = ha->cluster.epoch;
+
+    if (ha->sync_awaited_epoch != epoch) {
+        ha->sync_awaited_epoch = epoch;
+        ha->sync_awaited_ms = ha->now_ms;
+    }
+    if (ha->facts.sync_failed) {
+        postgres_give_up_grant(ha, epoch, ha->facts.progress);
+    } else if (time_since(ha->now_ms, ha->sync_awaited_ms) >= SYNC_PATIENCE_MS) {
+        postgres_give_up_grant(ha, epoch, "its PostgreSQL did not take synchronous_standby_names");
+    }
+}
+
 static void prepare(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -166,8 +185,11 @@ static void prepare(struct ha *ha)
         return;
     }
     /* Its first commits have to follow the rule that was decided with the grant. */
-    if (ha->sync.id == 0 || (facts->in_recovery && cluster_newest_sync(&ha->cluster) != NULL &&
-                             !sync_is_in_effect(ha))) {
+    if (ha->sync.id == 0) {
+        return;
+    }
+    if (facts->in_recovery && cluster_newest_sync(&ha->cluster) != NULL && !sync_is_in_effect(ha)) {
+        await_sync(ha);
         return;
     }
     if (facts->run == PG_RUN_STOPPED) {

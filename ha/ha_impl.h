@@ -163,6 +163,8 @@ struct ha {
     uint64_t retry_ms; /* The last action failed, so no new one begins before this time. */
     uint32_t failures; /* How often `failed_kind` has failed in a row. */
     enum pg_action_kind failed_kind;
+    uint64_t sync_awaited_epoch; /* The promotion waits for the rule of this grant ... */
+    uint64_t sync_awaited_ms;    /* ... since then. */
 
     /* Reports. They go into the status. */
     /* Where the WAL of a standby ended when it was started; lsn 0: it has got more since. */

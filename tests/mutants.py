@@ -166,7 +166,7 @@ MUTANTS = [
      "return last->served && is_older && !is_behind(end, start);",
      "return (is_older || true) && !is_behind(end, start);"),
     ("sync-gate", "a standby is promoted before its commits wait", "ha/grantee.c",
-     "!sync_is_in_effect(ha))) {", "false)) {"),
+     "!= NULL && !sync_is_in_effect(ha)) {", "!= NULL && !sync_is_in_effect(ha) && false) {"),
     ("sync-followed", "a primary that was followed acknowledges on", "ha/sync.c",
      "newest->owner != ha->self : was_followed(ha)", "newest->owner != ha->self : false"),
     ("wal-turn", "all replicas without WAL are cloned at the same time", "ha/supply.c",

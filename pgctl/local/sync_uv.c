@@ -52,6 +52,7 @@ static void finish(struct local *local, uint64_t lsn)
         print_names(local, names);
         log_info("synchronous_standby_names in effect: '%s'", names);
     }
+    local->sync.why_failed[0] = '\0';
     local->facts.sync_id = local->sync.wanted.id;
     local->facts.sync_lsn = lsn;
     local_flush(local);
@@ -64,6 +65,7 @@ static void after_files(struct local *local, struct job *job)
     local->sync.writes = false;
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
+        text_copy_cut(local->sync.why_failed, sizeof local->sync.why_failed, job->err.text);
         return; /* Tried again with one of the next status queries. */
     }
     edits_reload(local);
@@ -347,6 +349,10 @@ const char *sync_explain(struct local *local)
     } else if (local->sync.alone_ms == 0) {
         local->sync.alone_ms = clock_boot_ms();
     }
+    local->facts.sync_failed = local->sync.why_failed[0] != '\0';
+    if (facts->sync_failed) {
+        return local->sync.why_failed;
+    }
     if (facts->writable && has_impostor(local)) {
         return "commits may be lost: a program of another role than authentication.replication "
                "confirms them with the application_name of a node: end it, or rename it";
@@ -367,6 +373,8 @@ const char *sync_explain(struct local *local)
 
 static void begin(struct local *local)
 {
+    local->sync.why_failed[0] = '\0';
+    local->facts.sync_failed = false;
     local->sync.tries = 0;
     local->sync.tried_ms = 0;
     local->facts.sync_id = local->facts.sync_lsn = 0;
@@ -401,6 +409,8 @@ void sync_forget(struct local *local)
 {
     local->facts.sync_id = local->facts.sync_lsn = 0;
     local->sync.alone_ms = local->sync.alone_lsn = local->sync.apply_ms = 0;
+    local->sync.why_failed[0] = '\0';
+    local->facts.sync_failed = false;
     local->sync.was_off = false; /* The next server reads the names when it starts. */
     if (local->sync.sql != NULL) {
         drop(local);

@@ -275,6 +275,9 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
         record_follow(&facts->record, &action->upstream, facts->position);
         return PG_RESULT_OK;
     case PG_ACTION_CUT:
+        if (pg->fails_to_cut) {
+            return PG_RESULT_FAILED;
+        }
         pg->upstream = 0;
         facts->conninfo_set = false;
         pg->delays_replay = pg->delays_replay && !action->hurries;

@@ -70,6 +70,7 @@ struct lab_pg {
     bool is_damaged;       /* It ends as soon as it follows, until it is cloned. */
     bool machine_at_fault; /* It ends too, and a clone does not help. */
     bool fails_to_promote;
+    bool fails_to_cut;
     bool fails_to_initialise;
     bool fails_to_record;  /* Its disk is full: it is neither left to users nor taken back. */
     uint32_t start_deaths; /* It dies this often while it starts. */

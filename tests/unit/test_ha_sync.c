@@ -948,6 +948,37 @@ static void test_a_primary_whose_files_were_rolled_back_proves_nothing(void **st
     assert_int_equal(lab_primary(lab), 2);
 }
 
+static void test_a_candidate_that_does_not_take_its_rule_gives_way(void **state)
+{
+    (void)state;
+    for (int is_disk_full = 0; is_disk_full <= 1; is_disk_full++) {
+        struct lab_pg *pg;
+
+        running(3, HA_SYNC_QUORUM, false);
+        pg = &lab_node(lab, 2)->pg;
+        pg->ignores_sync = true;
+        pg->facts.sync_failed = is_disk_full;
+        text_copy_cut(pg->facts.progress, sizeof pg->facts.progress, "No space left on device");
+        lab_switchover(lab, 1, 1, 2, 7);
+        lab_run(lab, is_disk_full ? 2 * TTL_MS : 15000);
+        assert_int_equal(lab_cluster(lab)->epoch, 3);
+        assert_int_not_equal(lab_primary(lab), 0);
+    }
+}
+
+static void test_people_read_why_a_standby_does_not_pledge(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    lab_node(lab, 2)->pg.fails_to_cut = true;
+    lab_power_off(lab, 1);
+    lab_run(lab, 3 * TTL_MS);
+    ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
+    assert_string_equal(view.members[1].problem, "cannot tell where its WAL ends: it failed");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -994,6 +1025,8 @@ int main(void)
         TEST(test_the_mode_is_switched_off_when_the_old_lease_is_over),
         TEST(test_the_membership_changes_when_the_old_lease_is_over),
         cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
+        cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
+        cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
