@@ -172,6 +172,8 @@ struct ha {
     bool started_end_is_exact; /* Otherwise the control file told it, and there may be more. */
     uint64_t followed_epoch;   /* This daemon has set the upstream for this epoch ... */
     char followed_slot[PG_NAME_SIZE]; /* ... with this slot ... */
+    char followed_host[PG_HOST_SIZE]; /* ... and this address ... */
+    uint16_t followed_port;
     uint64_t followed_node;           /* ... at this node. */
     uint64_t rewound_epoch;           /* pg_rewind was successful in this epoch. */
     uint64_t followed_ms;             /* When the upstream was set last. */

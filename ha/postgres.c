@@ -242,6 +242,8 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         ha->followed_ms = ha->now_ms;
         ha->followed_epoch = ha->action.epoch;
         text_copy_cut(ha->followed_slot, sizeof ha->followed_slot, ha->action.upstream.slot);
+        text_copy_cut(ha->followed_host, sizeof ha->followed_host, ha->action.upstream.host);
+        ha->followed_port = ha->action.upstream.port;
         ha->followed_node = ha->action.upstream.node;
         return;
     case PG_ACTION_RELOAD:

@@ -571,6 +571,13 @@ bool standby_has_nothing_of_its_own(const struct ha *ha)
                      REJOIN_FOLLOW;
 }
 
+/* A stream that runs is kept: the server may take its new address only when it is restarted. */
+static bool has_moved(const struct ha *ha, const struct pg_upstream *upstream)
+{
+    return !text_equal(ha->facts.receiver_state, "streaming") &&
+           (ha->followed_port != upstream->port || !text_equal(ha->followed_host, upstream->host));
+}
+
 static bool follows_already(const struct ha *ha, const struct pg_upstream *upstream)
 {
     const struct pg_record *record = &ha->facts.record;
@@ -582,7 +589,8 @@ static bool follows_already(const struct ha *ha, const struct pg_upstream *upstr
     /* After a start of this daemon once more: the same files, and the stream goes on. */
     return ha->facts.conninfo_set && ha->followed_epoch == upstream->epoch &&
            ha->followed_node == upstream->node && text_equal(ha->followed_slot, upstream->slot) &&
-           record->follow_epoch == upstream->epoch && record->follow_timeline == upstream->timeline;
+           !has_moved(ha, upstream) && record->follow_epoch == upstream->epoch &&
+           record->follow_timeline == upstream->timeline;
 }
 
 /* A standby asks each upstream for the newest timeline that it has seen since its start. If no

@@ -223,6 +223,22 @@ static void test_commits_never_wait_for_a_tagged_replica(void **state)
     assert_int_equal(upstream(3), 2);
 }
 
+static void test_a_replica_without_a_stream_takes_the_new_address_of_its_upstream(void **state)
+{
+    struct lab_node *replica;
+
+    (void)state;
+    running(3);
+    replica = lab_node(lab, 2);
+    lab_node(lab, PRIMARY)->ha->settings.member.pg_port = 5433;
+    lab_run(lab, TTL_MS);
+    assert_int_equal(replica->ha->followed_port, 5432);
+    replica->pg.gets_no_wal = true;
+    lab_run(lab, TTL_MS);
+    assert_int_equal(replica->ha->followed_port, 5433);
+    assert_int_equal(lab_cluster(lab)->epoch, 1);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -234,6 +250,7 @@ int main(void)
         cmocka_unit_test(test_a_tagged_replica_can_take_over),
         cmocka_unit_test(test_in_a_pause_it_goes_round_the_other_one_and_restarts_for_no_slot),
         cmocka_unit_test(test_commits_never_wait_for_a_tagged_replica),
+        cmocka_unit_test(test_a_replica_without_a_stream_takes_the_new_address_of_its_upstream),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
