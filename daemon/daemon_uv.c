@@ -170,12 +170,18 @@ static void on_reload_signal(uv_signal_t *handle, int number)
     daemon_reload(daemon);
 }
 
-static void report_changes(const struct conf *old, const struct conf *fresh)
+/* `waiting` becomes one of those that need a restart; "" if none does. */
+static void report_changes(
+    const struct conf *old, const struct conf *fresh, char waiting[HA_SETTING_SIZE])
 {
     struct conf_change changes[32];
     const size_t count = conf_diff(old, fresh, changes, ARRAY_SIZE(changes));
 
+    waiting[0] = '\0';
     for (size_t i = 0; i < count; i++) {
+        if (changes[i].needs_restart) {
+            text_copy_cut(waiting, HA_SETTING_SIZE, changes[i].path);
+        }
         log_info(
             "setting %s has changed%s", changes[i].path,
             changes[i].needs_restart ? "; it takes effect at the next start of this daemon" : "");
@@ -183,7 +189,8 @@ static void report_changes(const struct conf *old, const struct conf *fresh)
 }
 
 /* The settings as they are now, but for those that need a restart. False if they are wrong. */
-static bool load_again(struct daemon *daemon, struct conf_file *fresh)
+static bool load_again(
+    struct daemon *daemon, struct conf_file *fresh, char waiting[HA_SETTING_SIZE])
 {
     const struct conf *running = &daemon->conf.conf;
     struct problems *problems = &daemon->problems;
@@ -196,7 +203,7 @@ static bool load_again(struct daemon *daemon, struct conf_file *fresh)
         return false;
     }
     daemon_report_problems(problems, true);
-    report_changes(running, &fresh->conf);
+    report_changes(running, &fresh->conf, waiting);
     problems_init(problems);
     conf_keep_running(&fresh->conf, &fresh->tree, running, daemon->conf_path, problems);
     if (problems->error_count == 0) {
@@ -231,10 +238,11 @@ void daemon_reload(struct daemon *daemon)
     struct conf_file fresh;
     struct conf_file old = daemon->conf;
     struct ha_settings settings;
+    char waiting[HA_SETTING_SIZE];
     struct err err;
 
     notify_reloading();
-    if (!load_again(daemon, &fresh)) {
+    if (!load_again(daemon, &fresh, waiting)) {
         refuse_reload(daemon);
         notify_state("READY=1");
         return;
@@ -244,6 +252,7 @@ void daemon_reload(struct daemon *daemon)
         log_error("%s", err.text);
     }
     settings_ha(daemon, &settings);
+    text_copy_cut(settings.waiting, sizeof settings.waiting, waiting);
     if (daemon->local != NULL) {
         local_ask_reload(daemon->local);
     }

@@ -56,6 +56,8 @@ struct ha_dynamic {
     bool standby_cluster;       /* The cluster follows a primary outside of it. */
 };
 
+#define HA_SETTING_SIZE 64 /* Of the path of a setting. */
+
 struct ha_settings {
     uint64_t self;
     uint64_t start_id;            /* A random number that is not 0. */
@@ -79,7 +81,8 @@ struct ha_settings {
     uint64_t kill_budget_ms;   /* The fence begins this long before the lease ends; 0: by ttl. */
     struct ha_dynamic initial_dynamic; /* From initial_config, with defaults. */
     char tags[HA_TAGS_SIZE];
-    char fault[PG_TEXT_SIZE]; /* Why a newer settings file is not in effect; "" if it is. */
+    char fault[PG_TEXT_SIZE];      /* Why a newer settings file is not in effect; "" if it is. */
+    char waiting[HA_SETTING_SIZE]; /* One of it that needs a new daemon; "" if none does. */
     /* bootstrap.dcs as JSON text; borrowed as long as struct ha lives. NULL: there is none. */
     const char *initial_config;
 };

@@ -149,6 +149,11 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         : facts->settings_refused[0] != '\0' ? facts->settings_refused
         : facts->auto_refused[0] != '\0'     ? facts->auto_refused
                                              : facts->restore_fault);
+    if (status->settings_refused[0] == '\0' && ha->settings.waiting[0] != '\0') {
+        (void)snprintf(
+            status->settings_refused, sizeof status->settings_refused,
+            "%s has changed in its settings file: restart its daemon", ha->settings.waiting);
+    }
     text_copy_cut(
         status->permanent_slots, sizeof status->permanent_slots,
         facts->writable ? facts->permanent_slots : "");

@@ -878,6 +878,8 @@ bool files_is_in_production(const struct files *files)
 
 /* Lines of postmaster.pid, from 0. A server that is starting leaves the last one out, or says so.
  */
+#define START_LINE      2
+#define PORT_LINE       3
 #define SOCKET_DIR_LINE 4
 #define STATE_LINE      7
 
@@ -910,7 +912,7 @@ static void take_socket_dir(
 }
 
 enum files_server files_ask_server(
-    const struct files *files, pid_t pid, char socket_dir[FILES_SOCKET_DIR_SIZE])
+    const struct files *files, pid_t pid, struct files_socket *socket)
 {
     char path[FILES_PATH_SIZE];
     char text[2048];
@@ -919,7 +921,7 @@ enum files_server files_ask_server(
     ssize_t length;
     int fd;
 
-    socket_dir[0] = '\0';
+    *socket = (struct files_socket){.port = 0};
     if (files_path(path, files->data_dir, "postmaster.pid", &err) != STATUS_OK) {
         return FILES_SERVER_COMING;
     }
@@ -933,7 +935,9 @@ enum files_server files_ask_server(
     if (length > 0 && strtol(text, NULL, 10) != pid) {
         return FILES_SERVER_ANOTHER;
     }
-    take_socket_dir(files, find_line(text, SOCKET_DIR_LINE), socket_dir);
+    take_socket_dir(files, find_line(text, SOCKET_DIR_LINE), socket->dir);
+    socket->port = (uint16_t)strtoul(find_line(text, PORT_LINE), NULL, 10);
+    socket->since_wall_ms = strtoull(find_line(text, START_LINE), NULL, 10) * 1000;
     line = find_line(text, STATE_LINE);
     if (text_starts_with(line, "stopping")) {
         return FILES_SERVER_ENDING;

@@ -506,14 +506,20 @@ enum files_server {
 /* The longest path of a socket, and its end. */
 #define FILES_SOCKET_DIR_SIZE 108
 
+/* A server keeps these until it is restarted, whatever the settings say by then. */
+struct files_socket {
+    char dir[FILES_SOCKET_DIR_SIZE]; /* Of its first Unix socket; "": none, or not told yet. */
+    uint16_t port;                   /* 0: not told yet. */
+    uint64_t since_wall_ms;          /* When the server was started, in whole seconds. */
+};
+
 /*
  * Reads what postmaster.pid says of the server `pid`. Ask this before you connect: each attempt
  * before the server is ready leaves a line in its log, and another server may listen there.
- * `socket_dir` becomes the directory of its first Unix socket, or "" if it has none or does not say
- * so yet. This reads one cached page, so the loop may call it.
+ * `socket` becomes where it listens. This reads one cached page, so the loop may call it.
  */
 enum files_server files_ask_server(
-    const struct files *files, pid_t pid, char socket_dir[FILES_SOCKET_DIR_SIZE]);
+    const struct files *files, pid_t pid, struct files_socket *socket);
 
 /*
  * True if the control file says that the running server is a primary. You can ask this even if the

@@ -198,15 +198,15 @@ static void run_command(struct local *local)
         return;
     }
     /* With a password any client can use the address; without one "peer" lets it in. */
-    if (local->socket_dir[0] != '\0' && !local->by_tcp &&
+    if (local->socket.dir[0] != '\0' && !local->by_tcp &&
         (local->pg.use_unix_socket || local->pg.superuser.password == NULL)) {
-        text_copy_cut(host, sizeof host, local->socket_dir);
+        text_copy_cut(host, sizeof host, local->socket.dir);
     } else {
         local_host(local, host, sizeof host);
     }
     text_init(&text, conninfo, sizeof conninfo);
     local_conninfo(
-        local, host, local->pg.listen.port, &local->pg.superuser, local_database(local), &text);
+        local, host, local_port(local), &local->pg.superuser, local_database(local), &text);
     local_script_spec(local, &spec);
     text_init(&text, options, sizeof options);
     session_add_script_options(&session, &text);

@@ -197,6 +197,15 @@ void local_host(const struct local *local, char *host, size_t size)
     }
 }
 
+/* A server from before this daemon may have the port of older settings. Whoever starts one on
+ * another port later wants no clients: pg_upgrade would wait for the end of our session. */
+uint16_t local_port(const struct local *local)
+{
+    return local->socket.port != 0 && local->socket.since_wall_ms <= local->opened_wall_ms
+               ? local->socket.port
+               : local->pg.listen.port;
+}
+
 /* --- Programs. --- */
 
 void local_set_version(struct local *local, uint32_t version)

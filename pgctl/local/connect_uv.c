@@ -68,7 +68,7 @@ static enum status open_target(
 /* Without a name for the user the client library cannot tell whose socket it is. */
 static bool has_socket(const struct local *local)
 {
-    return local->socket_dir[0] != '\0' && local->files.user.name[0] != '\0';
+    return local->socket.dir[0] != '\0' && local->files.user.name[0] != '\0';
 }
 
 enum status connect_here(
@@ -87,12 +87,12 @@ enum status connect_here(
     struct target target;
 
     if (has_socket(local) && !local->by_tcp) {
-        set_target(local, local->socket_dir, local->pg.listen.port, user, limits.database, &target);
+        set_target(local, local->socket.dir, local_port(local), user, limits.database, &target);
         add(&target, "requirepeer", local->files.user.name);
         settings.user = local->files.change_user ? &local->files.user : NULL;
     } else {
         local_host(local, host, sizeof host);
-        set_target(local, host, local->pg.listen.port, user, limits.database, &target);
+        set_target(local, host, local_port(local), user, limits.database, &target);
         add_tls(user, &target);
         settings.listener = (pid_t)local->status.server_pid;
     }

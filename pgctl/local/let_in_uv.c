@@ -100,7 +100,7 @@ void local_let_in(struct local *local)
 {
     struct job *job;
 
-    if (local->closing || local->socket_dir[0] == '\0' ||
+    if (local->closing || local->socket.dir[0] == '\0' ||
         (local->let_in_ms != 0 && time_since(clock_boot_ms(), local->let_in_ms) < TRY_AGAIN_MS) ||
         !is_our_file(local)) {
         return;

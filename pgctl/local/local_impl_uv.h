@@ -378,13 +378,14 @@ struct local {
     /* Watch. */
     uv_timer_t tick;
     bool closely;
-    char socket_dir[FILES_SOCKET_DIR_SIZE]; /* Of the server; "" if it has none. */
-    bool by_tcp;                            /* The server refuses us at its socket. */
-    char socket_trouble[160];               /* Why. */
-    bool locked_out;                        /* The server does not let the daemon's role in. */
-    uint64_t let_in_ms;                     /* When local_let_in() last wrote; 0: never. */
-    uint64_t template_ms; /* We use template1 since then, because the database of the settings
-                             cannot be used. 0: we use the database of the settings. */
+    struct files_socket socket; /* Of the server. */
+    uint64_t opened_wall_ms;    /* When this daemon was started. */
+    bool by_tcp;                /* The server refuses us at its socket. */
+    char socket_trouble[160];   /* Why. */
+    bool locked_out;            /* The server does not let the daemon's role in. */
+    uint64_t let_in_ms;         /* When local_let_in() last wrote; 0: never. */
+    uint64_t template_ms;       /* We use template1 since then, because the database of the settings
+                                   cannot be used. 0: we use the database of the settings. */
     struct sql *watch;
     bool watch_up;
     bool watch_failed;   /* The connection failed and can be opened again. */
@@ -723,6 +724,7 @@ void local_conninfo_there(
 
 /* The address at which the server of this node can be reached from here. */
 void local_host(const struct local *local, char *host, size_t size);
+uint16_t local_port(const struct local *local);
 
 /* Notes the version of the data directory. If programs of several versions are installed, those of
  * this version are used. */

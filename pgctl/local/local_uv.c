@@ -368,6 +368,7 @@ enum status local_open(
     local->events = events;
     local->owner = owner;
     local->generation = 1;
+    local->opened_wall_ms = clock_wall_ms();
     local->files.daemon_id = clock_random_u64();
     text_copy_cut(local->guard_path, sizeof local->guard_path, guard_path);
     tree_init(&local->tree, local->tree_memory, TREE_BYTES);

@@ -190,9 +190,9 @@ static bool has_sign(const struct local *local)
 
 static enum status work_look(struct job *job, struct err *err)
 {
-    char socket_dir[FILES_SOCKET_DIR_SIZE];
+    struct files_socket socket;
 
-    job->server = files_ask_server(&job->files, job->pid, socket_dir);
+    job->server = files_ask_server(&job->files, job->pid, &socket);
     files_find_lost(&job->files, job->pid, job->lost);
     return files_keep_places(&job->files, err); /* Somebody may have made a tablespace. */
 }

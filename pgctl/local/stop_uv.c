@@ -98,7 +98,7 @@ static void hash_sender(void *context, pid_t pid, const char *title)
 static void note_movement(struct local *local)
 {
     const pid_t server = (pid_t)local->status.server_pid;
-    uint32_t progress = proc_hash_unsent(server, local->pg.listen.port);
+    uint32_t progress = proc_hash_unsent(server, local_port(local));
 
     proc_each_child(server, "walsender", hash_sender, &progress);
     proc_each_child(server, "archiver", hash_title, &progress);

@@ -373,7 +373,7 @@ static bool may_connect(struct local *local)
     if (local->data_version == 0) {
         return false;
     }
-    switch (files_ask_server(&local->files, (pid_t)local->status.server_pid, local->socket_dir)) {
+    switch (files_ask_server(&local->files, (pid_t)local->status.server_pid, &local->socket)) {
     case FILES_SERVER_READY:
         return overdue || !local->watch_refused;
     case FILES_SERVER_COMING:

@@ -105,6 +105,22 @@ def test_a_reload_of_the_settings_changes_nothing(lab):
     assert_untouched(lab, lab.primary(), reload)
 
 
+def test_a_new_port_waits_for_the_daemon_and_then_for_postgresql(lab):
+    name = lab.primary()
+    node = lab.node(name)
+    before = node.settings_file.read_text()
+    node.change_settings({"postgresql": {"listen": "0.0.0.0:5433"}})
+    lab.signal_daemon(name, signal.SIGHUP)
+    lab.wait_for(lambda: "postgresql.listen has changed" in lab.ctl("list").stdout, "the hint of list")
+    kill_and_start(lab, name)
+    lab.wait_for(lambda: lab.members()[name].get("pending_restart"), "a pending restart")
+    lab.wait_until_healthy()
+    assert lab.primary() == name
+    node.settings_file.write_text(before)
+    kill_and_start(lab, name)
+    lab.wait_until_healthy()
+
+
 def test_a_reload_brings_changed_settings_to_postgresql(lab):
     """Parameters, pg_hba and a rotated password, on SIGHUP alone, as `systemctl reload` sends it."""
     before = {node: node.settings_file.read_text() for node in lab.nodes.values()}

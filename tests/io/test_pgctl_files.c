@@ -1182,20 +1182,22 @@ static void test_a_server_is_asked_for_by_its_number(void **state)
         {"nonsense",                                      FILES_SERVER_ANOTHER, ""    },
     };
     struct world *world = *state;
-    char socket_dir[FILES_SOCKET_DIR_SIZE];
+    struct files_socket socket;
     char path[TEST_PATH_SIZE];
 
     fill(world);
-    assert_int_equal(files_ask_server(&world->files, 4711, socket_dir), FILES_SERVER_COMING);
+    assert_int_equal(files_ask_server(&world->files, 4711, &socket), FILES_SERVER_COMING);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         put(world, "postmaster.pid", cases[i].text);
-        assert_int_equal(files_ask_server(&world->files, 4711, socket_dir), cases[i].server);
-        assert_string_equal(socket_dir, cases[i].socket_dir);
+        assert_int_equal(files_ask_server(&world->files, 4711, &socket), cases[i].server);
+        assert_string_equal(socket.dir, cases[i].socket_dir);
     }
     put(world, "postmaster.pid", "4711\n/data\n1\n5432\n..\n*\n  123  45\nready\n");
-    assert_int_equal(files_ask_server(&world->files, 4711, socket_dir), FILES_SERVER_READY);
+    assert_int_equal(files_ask_server(&world->files, 4711, &socket), FILES_SERVER_READY);
     test_path(path, world->files.data_dir, "..");
-    assert_string_equal(socket_dir, path);
+    assert_string_equal(socket.dir, path);
+    assert_int_equal(socket.port, 5432);
+    assert_int_equal(socket.since_wall_ms, 1000);
 }
 
 /* It has ended, and keeps its number until waitpid(). */
