@@ -98,8 +98,8 @@ int cmd_lost(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK && form == ROWS_PRETTY) {
         text_add(
             &ctl->text, "The reports are on these members, in <data_dir>.lost, with the WAL.\n"
-                        "Commits that still waited for a synchronous replica are among them. Their "
-                        "clients got no answer.\n");
+                        "If a commit still waited for a synchronous replica, its client got no "
+                        "answer.\n");
         status = ctl_print(ctl);
     }
     return all ? status : CTL_FAILED;

@@ -177,6 +177,13 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             status->trouble, sizeof status->trouble,
             "fsync is off: a power cut destroys its data, and commits that it has acknowledged");
     }
+    if (status->trouble[0] == '\0' && facts->writable && facts->files_commit_alone &&
+        ha->dynamic.sync_mode != HA_SYNC_OFF) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "with its synchronous_commit, commits wait for no replica, and a failover may lose "
+            "them in spite of synchronous_mode: set it to on");
+    }
     if (status->trouble[0] == '\0' && facts->writable && facts->lone_slot[0] != '\0') {
         (void)snprintf(
             status->trouble, sizeof status->trouble,

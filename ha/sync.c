@@ -443,6 +443,17 @@ bool sync_has_everything(const struct ha *ha, uint64_t node)
     return true;
 }
 
+/* A role, a database or a file says that commits wait for no standby. */
+static bool some_commit_alone(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        if (ha->peers[i].heard_ms != 0 && ha->peers[i].status.commits_alone) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, size_t size)
 {
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
@@ -459,6 +470,8 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
     if ((status == NULL || !status->writable) &&
         !(sync_covers_all(ha) && sync_has_everything(ha, grantee))) {
         text_add(&text, "none, commits may be lost: ");
+    } else if (some_commit_alone(ha)) {
+        text_add(&text, "with a lower synchronous_commit, commits may be lost; other ");
     }
     text_addf(&text, "commits of %s waited for %u of", ha_name(ha, newest->owner), newest->wanted);
     for (uint32_t i = 0; i < newest->count; i++) {
@@ -473,17 +486,6 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
             text_addf(&text, " %s %s", member->name, lsn);
         }
     }
-}
-
-/* A role, a database or a file says that commits wait for no standby. */
-static bool some_commit_alone(const struct ha *ha)
-{
-    for (uint32_t i = 0; i < ha->peer_count; i++) {
-        if (ha->peers[i].heard_ms != 0 && ha->peers[i].status.commits_alone) {
-            return true;
-        }
-    }
-    return false;
 }
 
 bool sync_may_be_proven(const struct ha *ha, const struct cluster_sync *rule)

@@ -431,6 +431,7 @@ enum status facts_pq_read_settings(
     memory->settings_wall_ms = load_ms;
     alone = sql_cell(result, 0, SETTINGS_COLUMN_COMMITS_ALONE);
     memory->file_commits_alone = alone != NULL && text_equal(alone, "t");
+    facts->files_commit_alone = memory->file_commits_alone;
     facts->commits_alone = memory->role_commits_alone || memory->file_commits_alone;
     fsync = sql_cell(result, 0, SETTINGS_COLUMN_FSYNC);
     facts->fsync_off = fsync != NULL && text_equal(fsync, "off");

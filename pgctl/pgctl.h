@@ -172,6 +172,7 @@ struct pg_facts {
     char address_fault[PG_TEXT_SIZE]; /* Why `vip` is not here; "" if it is, or need not be. */
     char archive_fault[PG_TEXT_SIZE]; /* Why WAL is not archived; "" if it is, or need not be. */
     char overridden[80];              /* What ALTER SYSTEM has set and the cluster decides. */
+    bool files_commit_alone;          /* synchronous_commit of the files waits for no standby. */
     bool fsync_off;                   /* The setting: commits are not on disk. */
     /* A standby has read a logical slot of its primary. The copy takes effect with a restart. */
     bool slots_wait;

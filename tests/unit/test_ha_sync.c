@@ -979,6 +979,21 @@ static void test_people_read_why_a_standby_does_not_pledge(void **state)
     assert_string_equal(view.members[1].problem, "cannot tell where its WAL ends: it failed");
 }
 
+static void test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    lab_node(lab, 1)->pg.facts.commits_alone = lab_node(lab, 1)->pg.facts.files_commit_alone = true;
+    lab_run(lab, TTL_MS);
+    ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[0].problem, "commits wait for no replica"));
+    lab_power_off(lab, 1);
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    assert_proof("with a lower synchronous_commit, commits may be lost; other commits of n1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1027,6 +1042,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
+        cmocka_unit_test(test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
