@@ -48,6 +48,21 @@ static bool read_time(
            refuse(refusal, 400, "Timezone information is mandatory for the scheduled %s", what);
 }
 
+/* A list in place of a name must not count as no name, and one in place of a time not as "now". */
+static bool has_only_texts(const struct node *body, struct request_refusal *refusal)
+{
+    static const char *const keys[] = {"leader", "candidate", "member", "scheduled_at"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        const struct node *field = tree_child(body, keys[i]);
+
+        if (field != NULL && (field->kind == NODE_LIST || field->kind == NODE_MAP)) {
+            return refuse(refusal, 400, "\"%s\" should be a string", keys[i]);
+        }
+    }
+    return true;
+}
+
 bool request_change_read(
     const struct node *body, enum cluster_request_kind kind, struct request_change *change,
     struct request_refusal *refusal)
@@ -55,6 +70,9 @@ bool request_change_read(
     const char *scheduled = field_text(body, "scheduled_at");
 
     ASSERT(kind != CLUSTER_REQUEST_NONE);
+    if (!has_only_texts(body, refusal)) {
+        return false;
+    }
     *change = (struct request_change){
         .kind = kind,
         .leader = field_text(body, "leader"),

@@ -60,6 +60,18 @@ static void test_what_is_not_said_is_not_there(void **state)
     assert_int_equal(change.scheduled_wall_ms, 0);
 }
 
+static void test_a_list_is_no_candidate(void **state)
+{
+    struct request_change change;
+    struct request_refusal refusal;
+
+    (void)state;
+    put_text("leader", "n1");
+    tree_put(&tree, body, "candidate", tree_list(&tree));
+    assert_false(request_change_read(body, CLUSTER_REQUEST_SWITCHOVER, &change, &refusal));
+    assert_int_equal(refusal.code, 400);
+}
+
 static void test_the_candidate_may_be_called_member(void **state)
 {
     struct request_change change;
@@ -232,6 +244,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_a_switchover_names_who_and_whom_and_when),
         TEST(test_what_is_not_said_is_not_there),
+        TEST(test_a_list_is_no_candidate),
         TEST(test_the_candidate_may_be_called_member),
         TEST(test_a_failover_that_names_the_leader_is_a_switchover),
         TEST(test_a_time_without_zone_is_400_and_no_time_is_422),
