@@ -40,10 +40,28 @@ static const struct cluster_member *find_rival(
     return NULL;
 }
 
+static void note_refusal(struct ha *ha, uint64_t leader, uint32_t code, const char *text)
+{
+    if (ha->not_admitted_ms != 0 && time_since(ha->now_ms, ha->not_admitted_ms) < AGAIN_AFTER_MS) {
+        return;
+    }
+    ha->not_admitted_ms = ha->now_ms;
+    ha_note(
+        ha, HA_NOTE_NOT_ADMITTED, 0, leader, "%s; %s", text,
+        code == CODE_TOO_OLD
+            ? "install the version that the other nodes have"
+            : "give this node its own in its settings and restart its daemon, or, if it replaces "
+              "that member, remove the old one first: " CTL_NAME " member remove NAME");
+}
+
 static void tell(struct ha *ha, uint64_t node, uint32_t code, const char *text)
 {
     struct ha_message *message;
 
+    if (node == ha->self) { /* A member that came back with the name of another one still leads. */
+        note_refusal(ha, node, code, text);
+        return;
+    }
     if (ha->refused_node == node && time_since(ha->now_ms, ha->refused_ms) < TELL_EVERY_MS) {
         return;
     }
@@ -85,14 +103,5 @@ bool admission_is_too_old(struct ha *ha, uint64_t node, uint32_t level)
 
 void admission_refused(struct ha *ha, const struct ha_message *message)
 {
-    if (ha->not_admitted_ms != 0 && time_since(ha->now_ms, ha->not_admitted_ms) < AGAIN_AFTER_MS) {
-        return;
-    }
-    ha->not_admitted_ms = ha->now_ms;
-    ha_note(
-        ha, HA_NOTE_NOT_ADMITTED, 0, message->from, "%s; %s", message->refusal.text,
-        message->refusal.code == CODE_TOO_OLD
-            ? "install the version that the other nodes have"
-            : "give this node its own in its settings and restart its daemon, or, if it replaces "
-              "that member, remove the old one first: " CTL_NAME " member remove NAME");
+    note_refusal(ha, message->from, message->refusal.code, message->refusal.text);
 }

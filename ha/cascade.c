@@ -96,8 +96,8 @@ static bool is_near(const struct ha *ha, uint64_t node)
 /* True if this replica follows another one. */
 static bool cascades(const struct ha *ha)
 {
-    return ha->followed_epoch == ha->cluster.epoch && ha->followed_node != 0 &&
-           ha->followed_node != cluster_grantee(&ha->cluster);
+    return ha->followed_epoch == ha->cluster.epoch && ha->followed.node != 0 &&
+           ha->followed.node != cluster_grantee(&ha->cluster);
 }
 
 void cascade_tick(struct ha *ha)
@@ -105,7 +105,7 @@ void cascade_tick(struct ha *ha)
     struct ha_cascade *cascade = &ha->cascade;
     const bool streams = text_equal(ha->facts.receiver_state, "streaming");
 
-    if (!cascades(ha) || cascade_is_source(ha, ha->followed_node)) {
+    if (!cascades(ha) || cascade_is_source(ha, ha->followed.node)) {
         cascade->lost_ms = 0;
     } else if (cascade->lost_ms == 0) {
         cascade->lost_ms = ha->now_ms;
@@ -135,7 +135,7 @@ uint64_t cascade_choose(const struct ha *ha)
         is_in_circle(ha, above) || sync_waits_for(ha, ha->self)) {
         return primary;
     }
-    if (cascades(ha) && ha->followed_node == above->id) {
+    if (cascades(ha) && ha->followed.node == above->id) {
         return cascade->lost_ms != 0 && time_since(ha->now_ms, cascade->lost_ms) >= PATIENCE_MS
                    ? primary
                    : above->id;

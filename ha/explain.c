@@ -232,6 +232,14 @@ static void explain_standby(
     }
 }
 
+static bool claims_another_name(const struct ha *ha, const struct ha_member_view *member)
+{
+    const struct cluster_member *rival =
+        cluster_find_name(&ha->cluster, member->status.member.name);
+
+    return rival != NULL && rival->id != member->id;
+}
+
 void explain_member(
     const struct ha *ha, const struct ha_member_view *member, char *sentence, size_t size)
 {
@@ -255,6 +263,12 @@ void explain_member(
                 &text, "; the clients of its PgBouncer wait until then, or until somebody runs on "
                        "that node: psql -p 6432 -U pgbouncer pgbouncer -c RESUME");
         }
+    } else if (claims_another_name(ha, member)) {
+        text_addf(
+            &text,
+            "its settings have the name of the member \"%s\": give it its own, and restart its "
+            "daemon",
+            status->member.name);
     } else if (status->member.level < cluster_level_in_use(&ha->cluster)) {
         text_add(
             &text, "runs an older version than this cluster needs: install the version that the "

@@ -169,19 +169,16 @@ struct ha {
     /* Reports. They go into the status. */
     /* Where the WAL of a standby ended when it was started; lsn 0: it has got more since. */
     struct pg_position started_end;
-    bool started_end_is_exact; /* Otherwise the control file told it, and there may be more. */
-    uint64_t followed_epoch;   /* This daemon has set the upstream for this epoch ... */
-    char followed_slot[PG_NAME_SIZE]; /* ... with this slot ... */
-    char followed_host[PG_HOST_SIZE]; /* ... and this address ... */
-    uint16_t followed_port;
-    uint64_t followed_node;           /* ... at this node. */
-    uint64_t rewound_epoch;           /* pg_rewind was successful in this epoch. */
-    uint64_t followed_ms;             /* When the upstream was set last. */
-    uint64_t strayed_epoch;           /* The server that it was to follow has other WAL ... */
-    uint64_t strayed_lsn;             /* ... from here on. */
-    uint64_t no_rewind_epoch;         /* In this epoch pg_rewind was refused ... */
-    uint32_t no_rewind_count;         /* ... this often ... */
-    uint64_t no_rewind_ms;            /* ... the last time at this time ... */
+    bool started_end_is_exact;   /* Otherwise the control file told it, and there may be more. */
+    uint64_t followed_epoch;     /* This daemon has set the upstream for this epoch ... */
+    struct pg_upstream followed; /* ... and this is it. */
+    uint64_t rewound_epoch;      /* pg_rewind was successful in this epoch. */
+    uint64_t followed_ms;        /* When the upstream was set last. */
+    uint64_t strayed_epoch;      /* The server that it was to follow has other WAL ... */
+    uint64_t strayed_lsn;        /* ... from here on. */
+    uint64_t no_rewind_epoch;    /* In this epoch pg_rewind was refused ... */
+    uint32_t no_rewind_count;    /* ... this often ... */
+    uint64_t no_rewind_ms;       /* ... the last time at this time ... */
     char why_no_rewind[PG_TEXT_SIZE]; /* ... and this is the newest reason. */
     uint64_t cut_epoch;               /* The upstream was removed for this epoch. */
     uint64_t pledged_epoch;

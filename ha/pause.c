@@ -176,7 +176,7 @@ static bool is_left_alone(const struct ha *ha)
         return ha->dynamic.pause && (!ha->was_stopped || facts->data != PG_DATA_VALID);
     }
     return somebody_serves(ha) && ha->followed_epoch == ha->cluster.epoch &&
-           ha->followed_node == cascade_choose(ha);
+           ha->followed.node == cascade_choose(ha);
 }
 
 /* While the primary is restarted or moved in a pause, no PAUSE stands for a moment. A new cluster

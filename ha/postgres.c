@@ -241,10 +241,7 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         ha->started_end.lsn = 0; /* Its timeline counts until the server has got WAL. */
         ha->followed_ms = ha->now_ms;
         ha->followed_epoch = ha->action.epoch;
-        text_copy_cut(ha->followed_slot, sizeof ha->followed_slot, ha->action.upstream.slot);
-        text_copy_cut(ha->followed_host, sizeof ha->followed_host, ha->action.upstream.host);
-        ha->followed_port = ha->action.upstream.port;
-        ha->followed_node = ha->action.upstream.node;
+        ha->followed = ha->action.upstream;
         return;
     case PG_ACTION_RELOAD:
         ha->update->callback = PG_CALLBACK_RELOAD;

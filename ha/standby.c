@@ -212,6 +212,17 @@ static void set_server(struct pg_upstream *upstream, const struct cluster_member
     text_copy_cut(upstream->host, sizeof upstream->host, member->pg_host);
 }
 
+/* Commits wait for names, and the cluster refuses a name that another member has. So the name that
+ * counts is the one in the member table, whatever the settings of this node say. */
+static void set_own_names(const struct ha *ha, struct pg_upstream *upstream)
+{
+    const struct cluster_member *known = cluster_find(&ha->cluster, ha->self);
+    const struct cluster_member *self = known != NULL ? known : &ha->settings.member;
+
+    text_copy_cut(upstream->own_name, sizeof upstream->own_name, self->name);
+    cluster_slot_name(&ha->cluster, self, upstream->slot);
+}
+
 /* Before a standby gets WAL it goes by its control file, which may name an older timeline than the
  * files. */
 static struct pg_position own_end(const struct ha *ha)
@@ -265,7 +276,7 @@ static bool find_upstream(const struct ha *ha, struct pg_upstream *upstream)
         .marker_lsn = at.lsn,
     };
     set_server(upstream, member);
-    cluster_slot_name(&ha->cluster, &ha->settings.member, upstream->slot);
+    set_own_names(ha, upstream);
     return true;
 }
 
@@ -575,7 +586,7 @@ bool standby_has_nothing_of_its_own(const struct ha *ha)
 static bool has_moved(const struct ha *ha, const struct pg_upstream *upstream)
 {
     return !text_equal(ha->facts.receiver_state, "streaming") &&
-           (ha->followed_port != upstream->port || !text_equal(ha->followed_host, upstream->host));
+           (ha->followed.port != upstream->port || !text_equal(ha->followed.host, upstream->host));
 }
 
 static bool follows_already(const struct ha *ha, const struct pg_upstream *upstream)
@@ -588,9 +599,9 @@ static bool follows_already(const struct ha *ha, const struct pg_upstream *upstr
     }
     /* After a start of this daemon once more: the same files, and the stream goes on. */
     return ha->facts.conninfo_set && ha->followed_epoch == upstream->epoch &&
-           ha->followed_node == upstream->node && text_equal(ha->followed_slot, upstream->slot) &&
-           !has_moved(ha, upstream) && record->follow_epoch == upstream->epoch &&
-           record->follow_timeline == upstream->timeline;
+           ha->followed.node == upstream->node && text_equal(ha->followed.slot, upstream->slot) &&
+           text_equal(ha->followed.own_name, upstream->own_name) && !has_moved(ha, upstream) &&
+           record->follow_epoch == upstream->epoch && record->follow_timeline == upstream->timeline;
 }
 
 /* A standby asks each upstream for the newest timeline that it has seen since its start. If no

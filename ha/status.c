@@ -128,7 +128,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->was_primary = ha->was_primary && ha->cluster.last.epoch == 0;
     status->marker_epoch = postgres_marker(ha);
     status->follows_epoch = facts->conninfo_set ? facts->record.follow_epoch : 0;
-    status->upstream = facts->conninfo_set && ha->followed_epoch != 0 ? ha->followed_node : 0;
+    status->upstream = facts->conninfo_set && ha->followed_epoch != 0 ? ha->followed.node : 0;
     /* People read at once what is only borne for a while. */
     text_copy_cut(
         status->progress, sizeof status->progress,

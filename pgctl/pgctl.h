@@ -267,6 +267,7 @@ struct pg_upstream {
     bool unproven;           /* FOLLOW: ask this server first whether its WAL goes on from ours. */
     bool end_is_open;        /* ... but ours may go on behind the end that it is asked about. */
     char slot[PG_NAME_SIZE]; /* The slot of this node there; "": it has the name of the node. */
+    char own_name[PG_NAME_SIZE]; /* Its application_name there; "": the name of its settings. */
     char name[PG_NAME_SIZE];
     char host[PG_HOST_SIZE];
     uint16_t port;

@@ -436,7 +436,8 @@ static void add_upstream(const struct local *local, bool restores, struct text *
     if (pg_has_require_auth(local->data_version)) {
         quote_conninfo(&text, "require_auth", login_require_auth(&local->pg.replication));
     }
-    quote_conninfo(&text, "application_name", local->conf->name);
+    quote_conninfo(
+        &text, "application_name", or_default(local->upstream.own_name, local->conf->name));
     if (pg_follows_standby(&local->upstream) && pg_says_that_it_is_standby(local->data_version)) {
         /* If somebody makes it writable by hand, what it writes is not to come here. */
         quote_conninfo(&text, "target_session_attrs", "standby");

@@ -994,6 +994,30 @@ static void test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mo
     assert_proof("with a lower synchronous_commit, commits may be lost; other commits of n1");
 }
 
+/* Somebody has copied the settings file of the synchronous standby. */
+static void test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it(void **state)
+{
+    static struct ha_view view;
+    struct lab_node *copy;
+
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    copy = lab_node(lab, 3);
+    lab_daemon_dies(lab, 3);
+    text_copy_cut(copy->settings.member.name, sizeof copy->settings.member.name, "n2");
+    lab_daemon_starts(lab, 3);
+    lab_run(lab, 2 * TTL_MS);
+    assert_string_equal(copy->ha->followed.own_name, "n3");
+    assert_string_equal(copy->ha->followed.slot, "n3");
+    ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[2].problem, "have the name of the member \"n2\""));
+
+    lab->leader = 3; /* It refuses itself, and goes on. */
+    lab->term++;
+    lab_run(lab, 2 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1043,6 +1067,7 @@ int main(void)
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
         cmocka_unit_test(test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode),
+        cmocka_unit_test(test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
