@@ -407,6 +407,7 @@ static void put_fixed(struct builder *builder)
 static const char *why_deadly(const struct node *node, bool for_primary, bool is_synchronous)
 {
     const char *value = node_text(node);
+    bool is_on = false;
 
     if (!value_is_parameter(node->key)) {
         return "is not the name of a parameter, and no configuration file with it can be read; use "
@@ -425,6 +426,10 @@ static const char *why_deadly(const struct node *node, bool for_primary, bool is
         value[0] != '\0') {
         return "is refused, because a file of this name would make a second primary; use "
                "`pgbatonctl switchover` or `pgbatonctl failover`";
+    }
+    if (text_equal_nocase(node->key, "db_user_namespace") && node_bool(node, &is_on) && is_on) {
+        return "is refused, because the daemon and the replicas could not log in any more; remove "
+               "it";
     }
     if (text_equal_nocase(node->key, "default_transaction_isolation") && !for_primary &&
         text_equal_nocase(value, "serializable")) {

@@ -375,6 +375,8 @@ static void test_what_would_be_deadly_later_is_refused_wherever_it_is_given(void
         {"parameters_primary: {synchronous_standby_names: n2}",               "every write would hang"                        },
         {"parameters: {promote_trigger_file: /tmp/x}",                        "would make a second primary"                   },
         {"recovery_conf: {trigger_file: /tmp/x}",                             "would make a second primary"                   },
+        {"parameters: {db_user_namespace: 'on'}",                             "could not log in any more"                     },
+        {"parameters: {db_user_namespace: off}",                              NULL                                            },
         {"parameters: {promote_trigger_file: ''}",                            NULL                                            },
         {"parameters: {synchronous_standby_names: ''}",                       NULL                                            },
         {"parameters: {default_transaction_isolation: serializable}",
