@@ -16,8 +16,10 @@ static const char *const states_of_files[] = {
     "58P01", /* A file is missing. */
 };
 
-/* These have such a SQLSTATE too, but a disk is not mounted or a library is not loaded. */
+/* These have such a SQLSTATE too, but a disk is not mounted, a library is not loaded, or
+ * restore_command has ended badly. */
 static const char *const words_of_machine[] = {
+    ENDED_BY_RESTORE,
     "required WAL directory",
     "pg_tblspc/",
     "resource manager with ID",

@@ -12,6 +12,9 @@
 #include "base/attr.h"
 #include "pgctl/pgctl.h"
 
+/* The first words of a standby that ends because of its restore_command. */
+#define ENDED_BY_RESTORE "could not restore file "
+
 /* Arguments of PostgreSQL. They have to be the last ones. */
 #define ENDED_LOG_ARGS                                                                 \
     "--logging_collector=off", "--log_destination=stderr", "--log_line_prefix=%b|%e|", \

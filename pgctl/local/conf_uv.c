@@ -147,6 +147,7 @@ enum status local_take_settings(
     local->dynamic_parameters = effective->parameters;
     local->warn = true;
     local->let_in_ms = 0;
+    local->restore_ends = false;
     find_programs(local);
     if (local->files.data_dir[0] == '\0') {
         const enum status status = set_paths(local, err);
@@ -501,6 +502,12 @@ static void find_restore_fault(struct local *local, const struct pgparams *pgpar
                 program);
         }
     }
+    if (local->restore_ends) {
+        text_copy_cut(
+            fault, sizeof fault,
+            "restore_command: it ends PostgreSQL, because it cannot run a program that it needs; "
+            "install this program, then run reload");
+    }
     if (fault[0] != '\0' && !text_equal(fault, local->facts.restore_fault)) {
         log_warning("%s; left out", fault);
     }
@@ -516,7 +523,7 @@ static bool may_restore(const struct local *local, const struct pgparam *param)
     if (local->rewind_restores && local->action.kind == PG_ACTION_REWIND && local->busy) {
         return true; /* No server reads it. */
     }
-    if (!local->following) {
+    if (!local->following || local->restore_ends) {
         return false;
     }
     if (!pg_reloads_restore_command(local->data_version) && param->value[0] != '\0') {

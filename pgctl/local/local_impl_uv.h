@@ -344,6 +344,7 @@ struct local {
     bool warn;          /* The next look at the parameters logs what is wrong with them. */
     bool following;     /* `upstream` goes into the files. */
     bool hurry;         /* The server is about to be promoted, so nothing may delay replay. */
+    bool restore_ends;  /* Its restore_command has ended the server, and is left out. */
     char *rest_command; /* Reads the archive of the site that we have followed; see promote_uv.c. */
     struct pg_upstream upstream;
     bool keeps_passfile;               /* A look at the password file is under way. */

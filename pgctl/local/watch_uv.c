@@ -651,6 +651,11 @@ static void after_read_observed(struct local *local, struct job *job)
         return;
     }
     facts->files_at_fault = ended_parse(job->text, facts->why_ended);
+    /* The shell says "command not found" or "command not executable". */
+    if (text_starts_with(facts->why_ended, ENDED_BY_RESTORE) &&
+        strstr(facts->why_ended, "command not ") != NULL) {
+        local->restore_ends = true;
+    }
     trial_explain_listen(job->text, local->pg.listen.port, why);
     if (why[0] != '\0') {
         text_copy_cut(facts->why_ended, sizeof facts->why_ended, why);

@@ -3609,6 +3609,26 @@ static void test_a_standby_that_lets_nobody_in_is_promoted_all_the_same(void **s
     do_simple(b, PG_ACTION_PROMOTE, 27);
 }
 
+static void test_a_restore_command_that_ends_a_standby_is_left_out(void **state)
+{
+    struct pg_action start = new_action(PG_ACTION_START_STANDBY);
+
+    (void)state;
+    start.observed = true;
+    configure(a, "{\"postgresql\": {\"parameters\": {\"restore_command\": \"env no-such %f\"}}}");
+    expect_ok(a, &start);
+    do_towards(a, PG_ACTION_FOLLOW, b);
+    WAIT_FOR(a, a->facts.why_ended[0] != '\0');
+    assert_false(a->facts.files_at_fault);
+    WAIT_FOR(a, a->facts.control_end.lsn != 0);
+    do_simple(a, PG_ACTION_START_STANDBY, 0);
+    do_towards(a, PG_ACTION_FOLLOW, b);
+    assert_false(file_has(a, "postgresql.conf", "no-such"));
+    assert_non_null(strstr(a->facts.restore_fault, "it ends PostgreSQL"));
+    do_stop(a, PG_STOP_FAST);
+    configure(a, "{}");
+}
+
 static void test_an_observed_standby_says_why_it_ends(void **state)
 {
     struct pg_action start = new_action(PG_ACTION_START_STANDBY);
@@ -3984,6 +4004,7 @@ int main(void)
         cmocka_unit_test(test_a_promotion_skips_wal_that_subscribers_may_have_read),
         cmocka_unit_test(test_a_standby_that_lets_nobody_in_is_promoted_all_the_same),
         cmocka_unit_test(test_an_observed_standby_says_why_it_ends),
+        cmocka_unit_test(test_a_restore_command_that_ends_a_standby_is_left_out),
 
         cmocka_unit_test(test_wal_of_a_timeline_that_was_given_up_is_not_measured),
         cmocka_unit_test(test_a_standby_that_somebody_made_writable_is_marked),
