@@ -148,7 +148,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         facts->edit_fault[0] != '\0'         ? facts->edit_fault
         : facts->settings_refused[0] != '\0' ? facts->settings_refused
         : facts->auto_refused[0] != '\0'     ? facts->auto_refused
-                                             : facts->restore_fault);
+                                             : facts->program_fault);
     if (status->settings_refused[0] == '\0' && ha->settings.waiting[0] != '\0') {
         (void)snprintf(
             status->settings_refused, sizeof status->settings_refused,

@@ -165,7 +165,7 @@ struct pg_facts {
     /* Settings with which PostgreSQL would not start. They have their value of before, or none. ""
      * if all settings are in effect, or will be after a restart. */
     char settings_refused[PG_TEXT_SIZE];
-    char restore_fault[PG_TEXT_SIZE]; /* Why a command of recovery is left out; "" if none is. */
+    char program_fault[PG_TEXT_SIZE]; /* Which setting lacks its program; "" if none does. */
     char auto_refused[PG_TEXT_SIZE];  /* The same for what ALTER SYSTEM set last. */
     char edit_fault[PG_TEXT_SIZE];  /* A wrong line in a configuration file; "" if there is none. */
     char login_fault[PG_TEXT_SIZE]; /* Why clients cannot log in and we can; "" if they can. */

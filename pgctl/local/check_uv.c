@@ -408,6 +408,9 @@ static void on_run_done(void *owner, const struct run_result *result)
     } else if (result->timed_out || result->killed || result->exit_code >= 126) {
         run_explain(result, why, sizeof why);
         log_warning("could not ask PostgreSQL about the settings: %s", why);
+        if (check->restarts && !result->timed_out && !result->killed) {
+            text_copy_cut(local->why_not, sizeof local->why_not, why); /* It cannot be run. */
+        }
         check->hash = 0;
         finish(check);
     } else if (check->listens) {

@@ -103,13 +103,18 @@ static void find_programs(struct local *local)
     const char *postgres = or_default(local->pg.bin_name.postgres, "postgres");
     const char *path = getenv("PATH");
 
+    local->keeps_bin_dir = false;
     if (local->pg.bin_dir != NULL) {
-        text_copy_cut(local->bin_dir, sizeof local->bin_dir, local->pg.bin_dir);
-        if (strchr(postgres, '/') == NULL && !programs_are_in(local->bin_dir, postgres)) {
+        if (strchr(postgres, '/') == NULL && !programs_are_in(local->pg.bin_dir, postgres)) {
             log_error(
                 "postgresql.bin_dir: there is no program \"%s\" in %s; give the directory that "
                 "has it",
-                postgres, local->bin_dir);
+                postgres, local->pg.bin_dir);
+            local->keeps_bin_dir =
+                local->bin_dir[0] != '\0' && programs_are_in(local->bin_dir, postgres);
+        }
+        if (!local->keeps_bin_dir) {
+            text_copy_cut(local->bin_dir, sizeof local->bin_dir, local->pg.bin_dir);
         }
         return;
     }
@@ -487,7 +492,7 @@ static bool lacks_program(const struct pgparam *param, char program[PROGRAM_SIZE
            programs_miss(param->value, path == NULL ? "" : path, program, PROGRAM_SIZE);
 }
 
-static void find_restore_fault(struct local *local, const struct pgparams *pgparams)
+static void find_program_fault(struct local *local, const struct pgparams *pgparams)
 {
     char program[PROGRAM_SIZE];
     char fault[PG_TEXT_SIZE] = "";
@@ -508,10 +513,15 @@ static void find_restore_fault(struct local *local, const struct pgparams *pgpar
             "restore_command: it ends PostgreSQL, because it cannot run a program that it needs; "
             "install this program, then run reload");
     }
-    if (fault[0] != '\0' && !text_equal(fault, local->facts.restore_fault)) {
+    if (local->keeps_bin_dir) {
+        text_copy_cut(
+            fault, sizeof fault,
+            "postgresql.bin_dir: PostgreSQL's programs are not there; correct it, then run reload");
+    }
+    if (fault[0] != '\0' && !text_equal(fault, local->facts.program_fault)) {
         log_warning("%s; left out", fault);
     }
-    text_copy_cut(local->facts.restore_fault, sizeof local->facts.restore_fault, fault);
+    text_copy_cut(local->facts.program_fault, sizeof local->facts.program_fault, fault);
 }
 
 /*
@@ -781,7 +791,7 @@ struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
     ASSERT(pgparams != NULL);
     local_conf_params(local, NULL, local_role(local), &local->refused, pgparams);
     note_wanted(local, pgparams);
-    find_restore_fault(local, pgparams);
+    find_program_fault(local, pgparams);
     job->writes_conf = true;
     job->settings.custom_conf = local->pg.custom_conf;
     begin(&text, CONF_BYTES);

@@ -439,6 +439,7 @@ struct local {
     bool conninfo_in_files;
     uint32_t data_version; /* Of PostgreSQL, as 15; 0 unknown. local_set_version() sets it. */
     char bin_dir[FILES_PATH_SIZE]; /* Of its programs; "" if they are not found. */
+    bool keeps_bin_dir;            /* That of newer settings has no programs. */
     bool control_known;
     struct controldata control;
     struct measure measure;

@@ -105,6 +105,20 @@ def test_a_reload_of_the_settings_changes_nothing(lab):
     assert_untouched(lab, lab.primary(), reload)
 
 
+def test_a_reload_takes_no_directory_without_the_programs(lab):
+    name = lab.replicas()[0]
+    node = lab.node(name)
+    before = node.settings_file.read_text()
+    node.change_settings({"postgresql": {"bin_dir": "/usr/lib/postgresql/99/bin"}})
+    lab.signal_daemon(name, signal.SIGHUP)
+    lab.wait_for(lambda: "postgresql.bin_dir" in lab.ctl("list").stdout, "the hint of list")
+    assert lab.rest(name, "/restart", "POST", {})[0] == 200
+    node.settings_file.write_text(before)
+    lab.signal_daemon(name, signal.SIGHUP)
+    lab.wait_for(lambda: "postgresql.bin_dir" not in lab.ctl("list").stdout, "its end")
+    lab.wait_until_healthy()
+
+
 def test_a_new_port_waits_for_the_daemon_and_then_for_postgresql(lab):
     name = lab.primary()
     node = lab.node(name)

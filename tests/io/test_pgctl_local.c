@@ -952,12 +952,12 @@ static void test_a_restore_command_without_its_program_is_told(void **state)
     (void)state;
     reload_with(
         a, "{\"postgresql\": {\"recovery_conf\": {\"restore_command\": \"no-such-program %f\"}}}");
-    assert_non_null(strstr(a->facts.restore_fault, "there is no program \"no-such-program\""));
+    assert_non_null(strstr(a->facts.program_fault, "there is no program \"no-such-program\""));
     reload_with(a, "{\"postgresql\": {\"parameters\": {\"recovery_end_command\": \"/no/end\"}}}");
-    assert_non_null(strstr(a->facts.restore_fault, "recovery_end_command: there is no program"));
+    assert_non_null(strstr(a->facts.program_fault, "recovery_end_command: there is no program"));
     assert_false(file_has(a, "postgresql.conf", "/no/end"));
     reload_with(a, "{\"postgresql\": {\"recovery_conf\": {\"restore_command\": \"cp /a/%f %p\"}}}");
-    assert_string_equal(a->facts.restore_fault, "");
+    assert_string_equal(a->facts.program_fault, "");
     reload_with(a, "{}");
 }
 
@@ -2379,6 +2379,19 @@ static void test_a_crashed_server_starts_again_in_place(void **state)
     WAIT_FOR(b, b->facts.record.marker_epoch == 4);
 }
 
+static void test_a_restart_without_the_programs_is_refused(void **state)
+{
+    struct pg_action prepare = new_action(PG_ACTION_PREPARE_STOP);
+
+    (void)state;
+    prepare.restarts = true;
+    remove_programs(a);
+    (void)run_action(a, &prepare);
+    install_programs(a);
+    assert_int_equal(a->done.result, PG_RESULT_REFUSED);
+    assert_non_null(strstr(a->done.text, "No such file"));
+}
+
 /* Replay on `b` waits for its end, for ever. */
 static pid_t start_reader(void)
 {
@@ -3624,7 +3637,7 @@ static void test_a_restore_command_that_ends_a_standby_is_left_out(void **state)
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     assert_false(file_has(a, "postgresql.conf", "no-such"));
-    assert_non_null(strstr(a->facts.restore_fault, "it ends PostgreSQL"));
+    assert_non_null(strstr(a->facts.program_fault, "it ends PostgreSQL"));
     do_stop(a, PG_STOP_FAST);
     configure(a, "{}");
 }
@@ -3960,6 +3973,7 @@ int main(void)
         cmocka_unit_test(test_a_crash_is_seen_and_the_end_of_wal_found),
         cmocka_unit_test(test_the_end_of_wal_is_found_when_the_programs_are_back),
         cmocka_unit_test(test_a_crashed_server_starts_again_in_place),
+        cmocka_unit_test(test_a_restart_without_the_programs_is_refused),
         cmocka_unit_test(test_a_session_that_does_not_end_holds_up_a_promotion_once),
         cmocka_unit_test(test_a_crashed_primary_is_rewound),
         cmocka_unit_test(test_a_start_that_fails_is_followed_by_one_with_the_settings_of_before),
