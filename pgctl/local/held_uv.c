@@ -66,6 +66,14 @@ static const char lockers_query[] =
                   " AND NOT EXISTS (SELECT FROM pg_catalog.pg_stat_get_activity(strong.pid)"
                   " WHERE wait_event OPERATOR(pg_catalog.=) 'SyncRep'))");
 
+/* The clients that have temporary files beside the data. The name of each file has their pid. */
+static const char fillers_query[] =
+    "SELECT pid FROM pg_catalog.pg_stat_get_activity(NULL)"
+    " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'"
+    " AND pid::pg_catalog.text OPERATOR(pg_catalog.=) ANY (ARRAY("
+    "SELECT pg_catalog.substring(name, '^pgsql_tmp([0-9]+)')"
+    " FROM pg_catalog.pg_ls_dir('base/pgsql_tmp', true, false) AS file (name))) ORDER BY pid";
+
 /* The clients with the most locks: what the others have fills less than half of the table. */
 static const char holders_query[] =
     "SELECT pid FROM (SELECT pid, pg_catalog.sum(locks) OVER (ORDER BY locks, pid) AS sum"
@@ -210,5 +218,27 @@ void held_make_room(struct local *local)
         sql_query(local->watch, holders_query, LOCAL_QUERY_MS, on_holders, local, &err) !=
             STATUS_OK) {
         log_debug("%s", err.text); /* The next log-in that fails asks again. */
+    }
+}
+
+/* --- A volume that is full. --- */
+
+static void on_fillers(void *owner, const struct sql_result *result)
+{
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_warning("it is not known who has temporary files: %s", result->text);
+        return;
+    }
+    held_end(owner, result, "their temporary files leave no room for the settings of PostgreSQL");
+}
+
+void held_free_disk(struct local *local)
+{
+    struct err err;
+
+    if (watch_is_up(local) &&
+        sql_query(local->watch, fillers_query, LOCAL_QUERY_MS, on_fillers, local, &err) !=
+            STATUS_OK) {
+        log_debug("%s", err.text); /* The next write that fails asks again. */
     }
 }

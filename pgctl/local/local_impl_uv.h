@@ -822,6 +822,10 @@ void held_watch(struct local *local);
  * most of the locks. */
 void held_make_room(struct local *local);
 
+/* Call this if the configuration files found no room. Without them no standby can pledge or follow.
+ * It ends the sessions that have temporary files. */
+void held_free_disk(struct local *local);
+
 /* Some sessions got SIGTERM, and `first` is the first of them; 0: there are none. True if it has
  * been the same one for seconds: then only SIGKILL ends it. */
 bool held_is_deaf(struct local *local, pid_t first);

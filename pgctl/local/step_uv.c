@@ -82,6 +82,8 @@ static void after_work(uv_work_t *request, int uv_status)
     }
     if (job->writes_conf && job->status == STATUS_OK) {
         edits_note_written(local, job->settings.conf);
+    } else if (job->status == STATUS_FULL && (job->writes_conf || job->writes_record)) {
+        held_free_disk(local);
     }
     if (job->generation != 0) {
         ASSERT(local->jobs_in_flight > 0);

@@ -121,6 +121,22 @@ def test_a_primary_that_has_no_room_for_rows_refuses_them_and_stays(lab):
     lab.assert_nothing_lost(probe)
 
 
+def test_temporary_files_of_tenants_do_not_prevent_a_failover(lab):
+    old = lab.primary()
+    with contextlib.ExitStack() as stack:
+        for name in lab.replicas():
+            tenant = stack.enter_context(contextlib.closing(lab.connect(name)))
+            tenant.cursor().execute(
+                "SET work_mem = 64; DECLARE kept CURSOR WITH HOLD FOR"
+                " SELECT repeat('x', 1000) FROM generate_series(1, 40000)"
+            )
+            stack.enter_context(full(lab.nodes[name].home))
+        lab.kill_node(old)
+        lab.wait_for_another_primary(old)
+    lab.start(old)
+    lab.wait_until_healthy()
+
+
 def test_a_standby_that_has_no_room_catches_up_when_it_has_some(lab):
     standby = lab.replicas()[0]
     with lab.undisturbed() as primary:
