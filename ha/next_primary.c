@@ -178,8 +178,9 @@ static uint64_t patience_with(const struct ha *ha, const struct ha_status *statu
         return ha_ttl(ha); /* It is heard; the revocation does not get to it. */
     }
     /* Before the first epoch any of them may have been the primary. Afterwards, one that shuts out
-     * its own daemon is not coming up: its volume is full, say. */
-    if (ha->cluster.last.epoch == 0 || (node == ha->cluster.last.node && !status->shut_out)) {
+     * its own daemon is not coming up: its volume is full, say. Nor is one without a guard. */
+    if (ha->cluster.last.epoch == 0 ||
+        (node == ha->cluster.last.node && !status->shut_out && status->run != PG_RUN_UNKNOWN)) {
         return leader_time_to_start(ha);
     }
     return 2 * ha_ttl(ha) + 1000;

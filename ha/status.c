@@ -12,7 +12,8 @@
 #include "ha/ha_impl.h"
 
 #define STATUS_EVERY_MS 1000
-#define STATUS_GAP_MS   5 /* Two changes within it travel in one status. */
+#define STATUS_GAP_MS   5    /* Two changes within it travel in one status. */
+#define GUARD_MS        3000 /* A guard that was started answers by then. */
 
 static enum ha_member_state member_state(const struct ha *ha)
 {
@@ -166,6 +167,12 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
                                           : facts->slots_fault);
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
+    if (status->trouble[0] == '\0' && facts->run == PG_RUN_UNKNOWN && !facts->guard_ok &&
+        !ha->settings.witness && time_since(ha->now_ms, ha->start_ms) >= GUARD_MS) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "its guard does not answer, so its PostgreSQL cannot be started: its log says why");
+    }
     if (status->trouble[0] == '\0') {
         cascade_explain(ha, status->trouble, sizeof status->trouble);
     }

@@ -119,6 +119,35 @@ void clients_close(struct clients *clients)
     }
 }
 
+bool clients_are_gone(const struct clients *clients)
+{
+    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+        if (clients->items[i].fd != -1) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void clients_keep_socket(struct clients *clients)
+{
+    struct stat info;
+    struct err err;
+
+    if (stat(clients->path, &info) == 0 || errno != ENOENT ||
+        fstat(clients->lock_fd, &info) == -1 || info.st_nlink == 0) {
+        return;
+    }
+    (void)close(clients->listen_fd);
+    if (make_socket(clients, &err) == STATUS_OK) {
+        log_warning("somebody has removed \"%s\", and it is made again", clients->path);
+    } else {
+        log_error("%s", err.text);
+        (void)close(clients->listen_fd);
+        clients->listen_fd = -1;
+    }
+}
+
 static bool is_trusted(int fd)
 {
     struct ucred client;

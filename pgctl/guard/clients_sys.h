@@ -41,6 +41,13 @@ struct clients {
 MUST_CHECK enum status clients_open(struct clients *clients, const char *path, struct err *err);
 void clients_close(struct clients *clients);
 
+/* True if no client is connected. */
+bool clients_are_gone(const struct clients *clients);
+
+/* Makes the socket again if somebody has removed it, and has left the lock. Otherwise no daemon
+ * would reach this guard, and no other guard could start. This may wait for a disk. */
+void clients_keep_socket(struct clients *clients);
+
 /* Call this when listen_fd is readable. */
 void clients_accept(struct clients *clients);
 

@@ -536,6 +536,8 @@ static void set_timer_fd(struct loop *loop)
     loop->timer_fd_ms = loop->wake_ms;
 }
 
+#define SOCKET_EVERY_MS 1000
+
 enum {
     POLL_SIGNAL,
     POLL_TIMER,
@@ -544,6 +546,12 @@ enum {
     POLL_ADOPTED,
     POLL_PEERS
 };
+
+/* A guard with a deadline does nothing that may wait for a disk. */
+static bool looks_at_socket(const struct loop *loop)
+{
+    return loop->core.armed_epoch == 0 && clients_are_gone(&loop->clients);
+}
 
 static void wait_for_something(struct loop *loop, struct pollfd fds[POLL_PEERS + CLIENTS_MAX])
 {
@@ -560,7 +568,10 @@ static void wait_for_something(struct loop *loop, struct pollfd fds[POLL_PEERS +
         };
     }
     set_timer_fd(loop);
-    rc = poll(fds, POLL_PEERS + CLIENTS_MAX, -1);
+    rc = poll(fds, POLL_PEERS + CLIENTS_MAX, looks_at_socket(loop) ? SOCKET_EVERY_MS : -1);
+    if (rc == 0) {
+        clients_keep_socket(&loop->clients);
+    }
     ASSERT(rc != -1 || errno == EINTR);
     if (fds[POLL_TIMER].revents != 0) {
         uint64_t expirations;

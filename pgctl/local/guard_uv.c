@@ -15,11 +15,21 @@
 #define RENEW_POLL_MS 20
 #define RENEW_MS      5000
 
+/* A guard that does not come up is not started as fast as the daemon tries to connect. */
+#define SPAWNS_AT_ONCE 20
+#define SPAWN_EVERY_MS 1000
+
 static void spawn(struct local *local)
 {
     const struct guard_spawn how = {.program = local->guard_path, .out_fd = -1, .err_fd = -1};
     struct err err;
 
+    if (local->spawns >= SPAWNS_AT_ONCE &&
+        time_since(clock_boot_ms(), local->spawn_ms) < SPAWN_EVERY_MS) {
+        return;
+    }
+    local->spawns++;
+    local->spawn_ms = clock_boot_ms();
     if (guard_client_spawn(&local->guard, &how, &err) != STATUS_OK) {
         log_error("could not start the guard: %s", err.text);
     }
@@ -51,6 +61,7 @@ static void on_up(void *owner)
 
     local->facts.guard_ok = true;
     local->guard_is_old = false;
+    local->spawns = 0;
     local->adopt_tried = false;
     local->adopt_request = 0;
     address_begin(local);

@@ -355,6 +355,8 @@ struct local {
     /* Guard. */
     struct guard_client guard;
     bool guard_open;
+    uint32_t spawns;   /* How often one was started since the last one was up, ... */
+    uint64_t spawn_ms; /* ... and when last. */
     uint64_t lease_ms; /* The longest lease; 0: not known yet. */
     bool guard_is_old; /* It was started by an older version of the daemon. */
     bool adopt_tried;  /* We have looked for a server that the guard did not start. */

@@ -1073,6 +1073,18 @@ static bool second_has_exited(struct world *world)
     return waitpid(world->second_pid, &world->second_status, WNOHANG) == world->second_pid;
 }
 
+static void test_a_socket_that_somebody_has_removed_is_made_again(void **state)
+{
+    struct world *world = *state;
+
+    spawn(world, false);
+    assert_int_equal(unlink(world->socket_path), 0);
+    close_client(world);
+    open_client(world);
+    wait_for(world, is_up);
+    accepted(world, guard_client_shutdown(&world->client));
+}
+
 static void test_a_second_guard_is_refused(void **state)
 {
     struct world *world = *state;
@@ -1456,6 +1468,7 @@ int main(int argc, char **argv)
         TEST(test_a_daemon_that_comes_back_finds_the_same_start),
         TEST(test_without_a_daemon_the_deadline_does_its_work),
         TEST(test_a_second_guard_is_refused),
+        TEST(test_a_socket_that_somebody_has_removed_is_made_again),
         TEST(test_sigterm_stops_the_server_then_the_guard),
         TEST(test_the_path_of_the_socket_may_be_long),
         TEST(test_nonsense_costs_only_the_one_who_talks_it),

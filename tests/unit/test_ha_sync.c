@@ -1018,6 +1018,24 @@ static void test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_
     assert_int_equal(lab_primary(lab), 1);
 }
 
+static void test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up(void **state)
+{
+    static struct ha_view view;
+    struct pg_facts *facts;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    facts = &lab_node(lab, 1)->pg.facts;
+    lab_power_off(lab, 1);
+    facts->run = PG_RUN_UNKNOWN;
+    facts->guard_ok = facts->crashed = false;
+    lab_daemon_starts(lab, 1);
+    lab_run(lab, 5 * TTL_MS);
+    assert_true(lab_primary(lab) > 1);
+    ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[0].problem, "its guard does not answer"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1068,6 +1086,7 @@ int main(void)
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
         cmocka_unit_test(test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode),
         cmocka_unit_test(test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it),
+        cmocka_unit_test(test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
