@@ -379,7 +379,10 @@ static enum status keep_places(const struct files *files, struct places *places,
     if (status == STATUS_OK) {
         status = sync_new_places(files, places, err);
     }
-    return status == STATUS_OK ? write_list(files, places, err) : status;
+    if (status == STATUS_OK) {
+        status = write_list(files, places, err);
+    }
+    return status == STATUS_OK ? files_keep_volume(files, err) : status;
 }
 
 enum status files_keep_places(const struct files *files, struct err *err)
@@ -552,6 +555,9 @@ enum status files_wipe(const struct files *files, struct files_plan *plan, struc
     }
     if (status == STATUS_OK) {
         status = files_set_partial(files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_forget_volume(files, err); /* Somebody may have given it up. */
     }
     if (status == STATUS_OK) {
         files_act_begin(files);

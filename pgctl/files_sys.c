@@ -599,6 +599,22 @@ static bool can_tell(const struct files *files, const char *name)
     return fd != -1 || errno == ENOENT || errno == ENOTDIR || errno == EACCES;
 }
 
+static enum pg_data judge_empty(const struct files *files, struct files_look *look)
+{
+    char dir[FILES_PATH_SIZE];
+
+    if (!files_lack_volume(files, dir)) {
+        return PG_DATA_EMPTY;
+    }
+    look->lost = PG_LOST_DISK;
+    (void)snprintf(
+        look->broken, sizeof look->broken,
+        "its volume is not mounted at \"%.60s\": mount it, or run `" CTL_NAME
+        " reinit` to go on without it",
+        dir);
+    return PG_DATA_BROKEN;
+}
+
 static enum pg_data judge(const struct files *files, struct files_look *look)
 {
     const int content = find_content(files->data_dir);
@@ -607,7 +623,7 @@ static enum pg_data judge(const struct files *files, struct files_look *look)
         return unreadable(look);
     }
     if (content == CONTENT_NOTHING) {
-        return PG_DATA_EMPTY;
+        return judge_empty(files, look);
     }
     if (is_somebody_elses(files, look)) {
         return PG_DATA_BROKEN;

@@ -30,8 +30,8 @@ enum pg_data {
 /* What is missing from a BROKEN data directory of this cluster. Without it no server may start. */
 enum pg_lost {
     PG_LOST_NOTHING,
-    PG_LOST_DISK,  /* There is nothing where the link of pg_wal or of a tablespace leads. The disk
-                    * may come back. */
+    PG_LOST_DISK, /* Its volume is not mounted, or there is nothing where the link of pg_wal or of a
+                   * tablespace leads. The disk may come back. */
     PG_LOST_FILES, /* The control file or the WAL, for example. They do not come back. */
 };
 

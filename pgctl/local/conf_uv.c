@@ -54,6 +54,7 @@ static enum status set_paths(struct local *local, struct err *err)
     struct text passfile;
     struct text trial;
     struct text places;
+    struct text volume;
     enum status status;
 
     if (!text_copy(files->data_dir, sizeof files->data_dir, or_default(pg->data_dir, "")) ||
@@ -79,6 +80,8 @@ static enum status set_paths(struct local *local, struct err *err)
     text_addf(&marker, "%s/partial", or_default(local->conf->raft.data_dir, "."));
     text_init(&places, files->places_path, sizeof files->places_path);
     text_addf(&places, "%s/places", or_default(local->conf->raft.data_dir, "."));
+    text_init(&volume, files->volume_path, sizeof files->volume_path);
+    text_addf(&volume, "%s/volume", or_default(local->conf->raft.data_dir, "."));
     if (pg->pgpass != NULL && pg->pgpass[0] == '/') {
         text_init(&passfile, files->passfile_path, sizeof files->passfile_path);
         text_add(&passfile, pg->pgpass);
@@ -92,7 +95,8 @@ static enum status set_paths(struct local *local, struct err *err)
     }
     text_init(&trial, files->trial_dir, sizeof files->trial_dir);
     text_addf(&trial, "%s." TRIAL_DIR, files->passfile_path);
-    return text_overflowed(&marker) || text_overflowed(&places) || text_overflowed(&trial)
+    return text_overflowed(&marker) || text_overflowed(&places) || text_overflowed(&volume) ||
+                   text_overflowed(&trial)
                ? ERR(err, INVALID, "a path is too long")
                : STATUS_OK;
 }

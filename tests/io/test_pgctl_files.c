@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -71,6 +72,7 @@ static int set_up(void **state)
     text_copy_cut(files->base_name, sizeof files->base_name, "postgresql");
     (void)snprintf(files->marker_path, sizeof files->marker_path, "%s/partial", world.dir);
     (void)snprintf(files->places_path, sizeof files->places_path, "%s/places", world.dir);
+    (void)snprintf(files->volume_path, sizeof files->volume_path, "%s/mounted-at", world.dir);
     (void)snprintf(files->passfile_path, sizeof files->passfile_path, "%s/data.pgpass", world.dir);
     test_ok(files_make_dir(files, &world.err), &world.err);
     *state = &world;
@@ -787,6 +789,32 @@ static void test_a_directory_that_has_lost_files_is_broken(void **state)
     assert_lost(world, PG_LOST_FILES);
     make_link(world, "pg_wal", "/not/mounted");
     assert_lost(world, PG_LOST_DISK);
+}
+
+static void test_a_volume_that_is_not_mounted_is_no_empty_directory(void **state)
+{
+    struct world *world = *state;
+    const char *dir = world->files.data_dir;
+    struct files_look look;
+
+    if (mount("none", dir, "tmpfs", 0, "mode=700") == -1) {
+        skip(); /* Only root may. */
+    }
+    give(world, dir);
+    fill(world);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    assert_int_equal(umount(dir), 0);
+    assert_lost(world, PG_LOST_DISK);
+
+    assert_int_equal(mount("none", dir, "tmpfs", 0, "mode=700"), 0); /* A new disk. */
+    give(world, dir);
+    files_look_at(&world->files, &look);
+    assert_int_equal(umount(dir), 0);
+    assert_int_equal(look.data, PG_DATA_EMPTY);
+
+    test_ok(files_wipe(&world->files, &world->plan, &world->err), &world->err); /* reinit */
+    files_look_at(&world->files, &look);
+    assert_int_equal(look.data, PG_DATA_EMPTY);
 }
 
 /* PostgreSQL would start, and serve the tables of the tablespace without their rows. */
@@ -1506,6 +1534,7 @@ int main(void)
         TEST(test_a_data_directory_behind_a_link_is_one_like_any_other),
         TEST(test_a_shared_tablespace_folder_loses_only_what_is_of_this_server),
         TEST(test_a_tablespace_that_is_not_mounted_is_missed),
+        TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
         TEST(test_places_elsewhere_are_known_after_the_data_disk_is_lost),
         TEST(test_files_that_may_be_another_servers_are_refused),
