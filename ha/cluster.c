@@ -149,10 +149,19 @@ static bool begins_era(const struct cluster *cluster, uint32_t i)
            cluster_era(cluster->history[i].epoch) != cluster_era(cluster->history[i - 1].epoch);
 }
 
+/* A standby cluster may have heard of timelines outside of which it has no WAL. Its promotion goes
+ * past those, and only SERVING tells how far. */
+static bool took_unknown_timeline(const struct cluster *cluster, uint32_t i)
+{
+    const struct cluster_grant *grant = &cluster->history[i];
+
+    return i > 0 && cluster->history[i - 1].standby && !grant->standby && !grant->served;
+}
+
 /*
  * The timeline that this grant begins if its server is promoted. A grant that did not serve may
  * have begun one all the same, and then died before any other node heard of it. So each of them
- * counts, and some more for what lost nodes may have begun.
+ * counts, and some more for what lost nodes or the primary outside may have begun.
  */
 static uint32_t own_timeline(const struct cluster *cluster, const struct cluster_grant *grant)
 {
@@ -171,6 +180,9 @@ static uint32_t own_timeline(const struct cluster *cluster, const struct cluster
                 newest, one->served ? one->served_at.timeline : one->start.timeline);
             newest += one->served || one->standby ? 0 : 1;
             newest += begins_era(cluster, i) ? CLUSTER_ERA_TIMELINES : 0;
+            newest += one->epoch < grant->epoch && took_unknown_timeline(cluster, i)
+                          ? CLUSTER_ERA_TIMELINES
+                          : 0;
         }
     }
     return newest;

@@ -1122,6 +1122,27 @@ static void test_no_two_members_have_the_same_slot(void **state)
 
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
+/* Seed 3023529: B and C had the history of timeline 5 from outside, and both began timeline 6. */
+static void test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further(void **state)
+{
+    struct command standby = grant(2, A, true);
+
+    (void)state;
+    standby.standby = true;
+    APPLY(revoke(2));
+    APPLY(standby);
+    APPLY(serving(2));
+    APPLY(revoke(3));
+    APPLY(grant(3, B, false));
+    assert_int_equal(cluster_free_timeline(&cluster), 5); /* The next one, as users expect. */
+    APPLY(revoke(4));
+    APPLY(grant(4, C, false));
+    assert_int_equal(cluster_free_timeline(&cluster), 6 + CLUSTER_ERA_TIMELINES);
+    APPLY(revoke(5));
+    APPLY(grant(5, B, false));
+    assert_int_equal(cluster_free_timeline(&cluster), 7 + CLUSTER_ERA_TIMELINES);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1171,6 +1192,7 @@ int main(void)
         TEST(test_a_proof_is_handed_on_while_older_leases_may_run),
         TEST(test_no_command_is_void_always),
         TEST(test_what_commands_are_about),
+        TEST(test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
