@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/file_sys.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
 #include "pgctl/wal.h"
@@ -256,17 +257,20 @@ static bool find_start(
 /* Those without WAL count here: at the first of them a reader sees that WAL has ended. */
 static bool find_end(DIR *dir, struct wal_shape shape, struct files_wal *wal)
 {
+    const uint64_t first_lsn = wal->start_lsn - wal->start_lsn % shape.segment_bytes;
     const struct dirent *entry;
+    uint64_t found_bytes = 0;
 
     while ((entry = file_next_entry(dir)) != NULL) {
         uint32_t timeline = 0;
         uint64_t lsn = 0;
 
-        if (wal_segment_parse(entry->d_name, shape, &timeline, &lsn) && timeline == wal->timeline &&
-            lsn + shape.segment_bytes > wal->end_lsn) {
-            wal->end_lsn = lsn + shape.segment_bytes;
+        if (wal_segment_parse(entry->d_name, shape, &timeline, &lsn) && timeline == wal->timeline) {
+            wal->end_lsn = u64_max(wal->end_lsn, lsn + shape.segment_bytes);
+            found_bytes += lsn >= first_lsn ? shape.segment_bytes : 0;
         }
     }
+    wal->is_whole = first_lsn + found_bytes == wal->end_lsn;
     return errno == 0;
 }
 

@@ -435,6 +435,7 @@ struct files_wal {
     uint32_t timeline;
     uint64_t start_lsn;
     uint64_t end_lsn;
+    bool is_whole; /* No segment is missing between the two. */
 };
 
 /*

@@ -134,7 +134,9 @@ struct measure {
     struct controldata control;
     struct wal_shape shape;
     struct pg_position start;
-    uint64_t end_lsn; /* Of the last segment. */
+    uint64_t end_lsn;           /* Of the last segment. */
+    struct pg_position flushed; /* The last word of a primary that this daemon saw running. */
+    uint64_t least_lsn; /* The search begins near this end, and must get there; 0: at `start`. */
 };
 
 /* A stop that is under way; see stop_uv.c. */

@@ -5,6 +5,9 @@
  * found changed: pg_controldata, a look at pg_wal for the timeline that goes on, then pg_waldump to
  * the end of what can be read. After a clean shutdown the end is that of the checkpoint's
  * record, and nothing is searched. While the server still runs only the control file is read.
+ *
+ * If a primary has just died, the search begins a little before what it had flushed. So it takes
+ * the same time whatever was written since the last checkpoint.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,7 +21,11 @@
 /* Reading WAL goes at some 500 MB/s; whoever has more than this to replay needs not know. */
 #define SCAN_LIMIT_MS 20000
 
+/* Some record begins in so many bytes, unless the last one is huge. */
+#define NEAR_BYTES 65536
+
 static void read_control(struct local *local);
+static void scan(struct local *local);
 
 static void finish(struct local *local)
 {
@@ -65,6 +72,17 @@ static void run(struct local *local, const struct run_spec *spec, const struct r
     local->measure.run = run_start(local->loop, spec, events, local);
 }
 
+/* The search near the end has failed. Returns false if it was the search through all of WAL. */
+static bool scan_again(struct local *local)
+{
+    if (local->measure.least_lsn == 0 || local->closing) {
+        return false;
+    }
+    local->measure.least_lsn = 0;
+    scan(local);
+    return true;
+}
+
 /* --- 3. The last record, whose end is the end. --- */
 
 static void publish_end(struct local *local, uint64_t lsn)
@@ -72,6 +90,9 @@ static void publish_end(struct local *local, uint64_t lsn)
     struct pg_facts *facts = &local->facts;
     const struct measure *measure = &local->measure;
 
+    if (lsn < measure->least_lsn && scan_again(local)) {
+        return;
+    }
     facts->wal_end = (struct pg_position){.timeline = measure->start.timeline, .lsn = lsn};
     watch_note_epoch(local, facts->wal_end); /* After a crash the control file knows of less. */
     facts->redo_bytes = lsn > measure->control.redo_lsn ? lsn - measure->control.redo_lsn : 0;
@@ -90,7 +111,7 @@ static void after_record(struct local *local, struct job *job)
 {
     if (job->status == STATUS_OK) {
         publish_end(local, wal_record_next(job->record_at.lsn, job->record_bytes, job->shape));
-    } else {
+    } else if (!scan_again(local)) {
         log_warning("the end of WAL could not be found: %s", job->err.text);
         finish(local);
     }
@@ -132,7 +153,9 @@ static void on_scanned(void *owner, const struct run_result *result)
         read_last_record(local, lsn);
         break;
     case WAL_STOP_UNKNOWN:
-        give_up(local, result, "pg_waldump");
+        if (!scan_again(local)) {
+            give_up(local, result, "pg_waldump");
+        }
         break;
     }
     local_unhold(local);
@@ -146,14 +169,16 @@ static void scan(struct local *local)
 {
     static const struct run_events events = {.done = on_scanned};
     const struct measure *measure = &local->measure;
+    const uint64_t lsn =
+        measure->least_lsn != 0 ? measure->least_lsn - NEAR_BYTES : measure->start.lsn;
     char first[WAL_SEGMENT_NAME_SIZE];
     char last[WAL_SEGMENT_NAME_SIZE];
     char start[PG_LSN_TEXT_SIZE];
     struct run_spec spec;
 
-    wal_segment_print(measure->start.timeline, measure->start.lsn, measure->shape, first);
+    wal_segment_print(measure->start.timeline, lsn, measure->shape, first);
     wal_segment_print(measure->start.timeline, measure->end_lsn - 1, measure->shape, last);
-    pg_lsn_print(measure->start.lsn, start);
+    pg_lsn_print(lsn, start);
     local_spec(local, &spec, SCAN_LIMIT_MS);
     local_program(local, NULL, "pg_waldump", &spec);
     run_spec_arg(&spec, "--path=%s/pg_wal", local->files.data_dir);
@@ -173,7 +198,9 @@ static void after_timeline(struct local *local, struct job *job)
 {
     struct measure *measure = &local->measure;
     const struct controldata *control = &measure->control;
+    const struct pg_position flushed = measure->flushed;
 
+    measure->flushed = (struct pg_position){0}; /* Later the files may be other ones. */
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
         finish(local);
@@ -184,6 +211,10 @@ static void after_timeline(struct local *local, struct job *job)
     if (job->wal.timeline > control->timeline) {
         measure->start =
             (struct pg_position){.timeline = job->wal.timeline, .lsn = job->wal.start_lsn};
+    }
+    if (job->wal.is_whole && flushed.timeline == measure->start.timeline &&
+        flushed.lsn > measure->start.lsn + NEAR_BYTES && flushed.lsn <= measure->end_lsn) {
+        measure->least_lsn = flushed.lsn;
     }
     scan(local);
 }
@@ -197,6 +228,7 @@ static void find_end(struct local *local)
     measure->shape = (struct wal_shape){
         .segment_bytes = control->segment_bytes, .page_bytes = control->page_bytes};
     measure->start = (struct pg_position){.timeline = control->timeline, .lsn = control->redo_lsn};
+    measure->least_lsn = 0;
     if (control->state == CONTROL_STATE_SHUT_DOWN) {
         read_last_record(local, control->checkpoint_lsn);
         return;

@@ -288,6 +288,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     facts->conninfo_set = local->conninfo_in_files || local->memory.conninfo_in_effect;
     note_stream(local);
     note_waits(local);
+    local->measure.flushed = facts->in_recovery ? (struct pg_position){0} : facts->position;
     /* After a restart of the daemon: the record went to disk just before the marker did. */
     if (!facts->in_recovery && !local->busy && facts->start_epoch != 0 &&
         facts->record.marker_epoch == facts->start_epoch && !facts->writable) {
@@ -614,6 +615,7 @@ static void forget_server(struct local *local)
 static void note_new_start(struct local *local)
 {
     local->checkpoint_due = false;
+    local->measure.flushed = (struct pg_position){0};
     local->seen_start_id = local->status.start_id;
     local->by_tcp = local->locked_out = false;
     local->template_ms = local->let_in_ms = 0;

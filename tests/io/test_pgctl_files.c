@@ -1502,6 +1502,25 @@ static void test_a_control_file_that_cannot_be_looked_at_is_not_missing(void **s
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void test_a_missing_segment_behind_the_checkpoint_is_noticed(void **state)
+{
+    struct world *world = *state;
+    const struct controldata control = {
+        .timeline = 1, .redo_lsn = 0x3000028, .segment_bytes = 0x1000000, .page_bytes = 8192};
+    struct files_wal wal;
+
+    make_dir(world, "pg_wal");
+    put(world, "pg_wal/000000010000000000000001", "");
+    put(world, "pg_wal/000000010000000000000003", "");
+    put(world, "pg_wal/000000010000000000000005", "");
+    test_ok(files_find_wal(&world->files, &control, &wal, &world->err), &world->err);
+    assert_int_equal(wal.end_lsn, 0x6000000);
+    assert_false(wal.is_whole);
+    put(world, "pg_wal/000000010000000000000004", "");
+    test_ok(files_find_wal(&world->files, &control, &wal, &world->err), &world->err);
+    assert_true(wal.is_whole);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1559,6 +1578,7 @@ int main(void)
         TEST(test_skipped_timelines_are_archived_unless_the_archive_has_them),
         TEST(test_a_skipped_timeline_is_never_the_newest_of_a_standby),
         TEST(test_a_timeline_without_wal_is_forgotten),
+        TEST(test_a_missing_segment_behind_the_checkpoint_is_noticed),
     };
 
     return cmocka_run_group_tests_name("pgctl/files_sys", tests, NULL, NULL);

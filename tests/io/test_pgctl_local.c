@@ -2337,6 +2337,8 @@ static void test_a_crash_is_seen_and_the_end_of_wal_found(void **state)
     (void)state;
     sql(a, "INSERT INTO t SELECT generate_series(1, 20000)", NULL, 0);
     lsn = sql_lsn(a, "SELECT pg_current_wal_flush_lsn()");
+    /* The search for the end begins here. The next test finds the same end from the checkpoint. */
+    WAIT_FOR(a, a->facts.position.lsn >= lsn);
     assert_true(proc_signal(postmaster(a), SIGKILL));
     WAIT_FOR(a, a->facts.run == PG_RUN_STOPPED && a->facts.wal_end.lsn != 0);
     assert_true(a->facts.crashed);
