@@ -13,6 +13,8 @@ static void on_received(
 
     if (channel == FRAME_CHANNEL_API) {
         http_received(daemon, from_id, bytes, size);
+    } else if (channel == FRAME_CHANNEL_WAL) {
+        postgres_received(daemon, from_id, bytes, size);
     } else {
         engine_received(daemon->engine, daemon_time(), from_id, channel, bytes, size);
     }

@@ -20,6 +20,21 @@ static void on_done(void *owner, const struct pg_action_done *done)
     }
 }
 
+static void on_send(void *owner, uint64_t node, const uint8_t *bytes, uint32_t size)
+{
+    peers_send(owner, node, FRAME_CHANNEL_WAL, bytes, size);
+}
+
+/* WAL has the rows of the database, so only members get it. */
+void postgres_received(struct daemon *daemon, uint64_t from, const uint8_t *bytes, uint32_t size)
+{
+    const struct cluster_member *member = cluster_find(ha_cluster(engine_ha(daemon->engine)), from);
+
+    if (daemon->local != NULL && !daemon->closing && member != NULL && !member->witness) {
+        local_receive(daemon->local, from, bytes, size);
+    }
+}
+
 static void on_local_closed(void *owner)
 {
     daemon_closed_part(owner);
@@ -28,6 +43,7 @@ static void on_local_closed(void *owner)
 static const struct local_events local_events = {
     .facts = on_facts,
     .done = on_done,
+    .send = on_send,
     .closed = on_local_closed,
 };
 

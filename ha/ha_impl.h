@@ -163,6 +163,7 @@ struct ha {
     uint64_t retry_ms; /* The last action failed, so no new one begins before this time. */
     uint32_t failures; /* How often `failed_kind` has failed in a row. */
     enum pg_action_kind failed_kind;
+    uint64_t fetched_epoch; /* It has fetched the tail of the WAL of this epoch, or tried to. */
     uint64_t sync_awaited_epoch; /* The promotion waits for the rule of this grant ... */
     uint64_t sync_awaited_ms;    /* ... since then. */
 
@@ -538,6 +539,14 @@ void supply_clone_ended(struct ha *ha, bool succeeded);
  * longer each time. */
 void supply_note_copy(struct ha *ha);
 bool supply_may_copy(const struct ha *ha);
+
+/* --- tail.c --- */
+
+/* True if this standby fetches what it lacks of the primary's WAL, now or when PostgreSQL dies
+ * there. */
+bool tail_may_fetch(const struct ha *ha);
+/* Begins with this if it is time, and returns true then. An action must be possible. */
+bool tail_fetch(struct ha *ha);
 
 /* --- cascade.c --- */
 

@@ -148,7 +148,8 @@ struct ha_status {
     bool noloadbalance;
     bool nosync;
     int32_t sync_priority;
-    bool nostream; /* It follows the archive, and needs no slot. */
+    bool nostream;  /* It follows the archive, and needs no slot. */
+    bool may_fetch; /* I fetch what I lack of the WAL of the primary if its PostgreSQL dies. */
     bool clonefrom;
     char replicatefrom[PG_NAME_SIZE]; /* The tag; "": none. */
     uint64_t upstream;                /* The node that it follows in `follows_epoch`; 0: none. */

@@ -81,6 +81,7 @@ static const struct field status_fields[] = {
     FIELD_BOOL("noloadbalance", struct ha_status, noloadbalance),
     FIELD_BOOL("clonefrom", struct ha_status, clonefrom),
     FIELD_BOOL("nostream", struct ha_status, nostream),
+    FIELD_BOOL("fetches", struct ha_status, may_fetch),
     FIELD_TEXT("replicatefrom", struct ha_status, replicatefrom),
     FIELD_UINT("upstream", struct ha_status, upstream),
     FIELD_BOOL("nosync", struct ha_status, nosync),

@@ -201,6 +201,7 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         ha->prepared_epoch = ha->action.epoch;
         ha->prepared_ms = ha->now_ms;
         return;
+    case PG_ACTION_FETCH:
     case PG_ACTION_FREE:
     case PG_ACTION_TAKE_BACK:
         return;
@@ -290,7 +291,9 @@ void postgres_done(struct ha *ha, const struct pg_action_done *done)
     if (done->kind == PG_ACTION_FREE || done->kind == PG_ACTION_TAKE_BACK) {
         pause_done(ha, done);
     }
-    if (done->result == PG_RESULT_OK) {
+    if (done->kind == PG_ACTION_FETCH) {
+        ha->fetched_epoch = ended.epoch; /* If it has failed, the leader goes on without it. */
+    } else if (done->result == PG_RESULT_OK) {
         succeed(ha, done);
     } else if (done->result == PG_RESULT_DIVERGED) {
         note_strayed(ha, done);
@@ -320,6 +323,7 @@ void postgres_done(struct ha *ha, const struct pg_action_done *done)
         case PG_ACTION_STOP:
         case PG_ACTION_CLONE:
         case PG_ACTION_REWIND:
+        case PG_ACTION_FETCH:
         case PG_ACTION_RELOAD:
         case PG_ACTION_FREE:
         case PG_ACTION_TAKE_BACK:

@@ -741,6 +741,9 @@ static void follow(struct ha *ha)
     if (facts->data != PG_DATA_VALID) {
         return;
     }
+    if (tail_fetch(ha)) {
+        return;
+    }
     if (ha->restart_wanted && facts->run == PG_RUN_UP && facts->start_id == ha->restart_start_id) {
         action_stop_server(ha, PG_STOP_FAST, "restart");
         return;

@@ -41,6 +41,7 @@ static enum ha_member_state member_state(const struct ha *ha)
     case PG_ACTION_PREPARE_STOP:
     case PG_ACTION_STOP:
     case PG_ACTION_REWIND:
+    case PG_ACTION_FETCH:
     case PG_ACTION_RELOAD:
     case PG_ACTION_BOOTSTRAP_SQL:
     case PG_ACTION_FREE:
@@ -248,6 +249,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .held = ha->hold.is_done && ha->hold.since_ms != 0 ? ha->hold.id : 0,
         .failed_epoch = ha->failed_epoch,
         .rest_ms = postgres_rest_left(ha),
+        .may_fetch = tail_may_fetch(ha),
         .wants_clone = supply_wishes(ha),
         .state = member_state(ha),
         .role = member_role_now(ha),
@@ -421,7 +423,7 @@ static bool has_other_plans(const struct ha_status *a, const struct ha_status *b
     return a->left_alone != b->left_alone || a->wants_clone != b->wants_clone ||
            a->leaving != b->leaving || a->stopping != b->stopping ||
            a->restart.at_wall_ms != b->restart.at_wall_ms || a->hold != b->hold ||
-           a->held != b->held;
+           a->held != b->held || a->may_fetch != b->may_fetch;
 }
 
 /* While a change of primary is under way, it depends on what each node receives. */

@@ -12,7 +12,7 @@
 
 #define CATCH_UP_MS       150  /* A standby that has not yet all of a dead primary's WAL ... */
 #define CATCH_UP_LEAST_MS 60   /* ... and its word that nothing comes in any more. */
-#define END_PATIENCE_MS   2500 /* Its files are being read; where its WAL ends is not known yet. */
+#define END_PATIENCE_MS   2500 /* Its files are being read: for their end, or for a standby. */
 #define SWITCHOVER_MS     5000 /* Then the old primary goes on. */
 
 static bool runs_postgres(const struct ha *ha, uint64_t node)
@@ -103,6 +103,21 @@ static bool somebody_streams(const struct ha *ha)
     for (uint32_t i = 0; i < input.count; i++) {
         if (input.candidates[i].streaming &&
             candidates_may_complete(&input, &input.candidates[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A standby that may take over gets the rest of the WAL from the primary's daemon; see tail.c. */
+static bool somebody_fetches(const struct ha *ha)
+{
+    struct choose_input input;
+
+    find_successors(ha, 0, &input);
+    for (uint32_t i = 0; i < input.count; i++) {
+        if (candidates_may_complete(&input, &input.candidates[i]) &&
+            ha_known_status(ha, input.candidates[i].node)->may_fetch) {
             return true;
         }
     }
@@ -254,9 +269,11 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         request_named(ha) == 0 ? 0 : find_complete(ha, stopped, request_named(ha));
     const uint64_t complete = named != 0 ? named : find_complete(ha, stopped, 0);
     /* A start in place needs to know the end as well. */
-    const uint64_t patience_ms = in_place && files == FILES_UNKNOWN ? END_PATIENCE_MS
-                                 : somebody_streams(ha)             ? CATCH_UP_MS
-                                                                    : CATCH_UP_LEAST_MS;
+    const uint64_t patience_ms =
+        (in_place && files == FILES_UNKNOWN) || (stopped->end_final && somebody_fetches(ha))
+            ? END_PATIENCE_MS
+        : somebody_streams(ha) ? CATCH_UP_MS
+                               : CATCH_UP_LEAST_MS;
     char reason[CLUSTER_REASON_SIZE];
     char why[END_SIZE];
 

@@ -27,6 +27,7 @@ enum frame_channel {
     FRAME_CHANNEL_RAFT,     /* See raft/wire.h. */
     FRAME_CHANNEL_HA,       /* See ha/message_msgpack.h. */
     FRAME_CHANNEL_API,      /* See api/passed_json.h. */
+    FRAME_CHANNEL_WAL,      /* See pgctl/tail.h. */
     FRAME_CHANNELS,
 };
 

@@ -492,6 +492,21 @@ uint32_t files_list_lost(const struct files *files, struct pg_lost_wal reports[P
 MUST_CHECK enum status files_set_aside_wal(
     const struct files *files, struct wal_shape shape, uint32_t *count, struct err *err);
 
+/* Some WAL that lies in one segment. */
+struct files_piece {
+    struct pg_position at;
+    struct wal_shape shape;
+    uint32_t size_bytes;
+};
+
+/* Reads it into `wal`. It is on the disk afterwards, even if PostgreSQL had not synced it. */
+MUST_CHECK enum status files_read_piece(
+    const struct files *files, const struct files_piece *piece, uint8_t *wal, struct err *err);
+
+/* Writes it and syncs it. A segment that is missing is made. A standby may run meanwhile. */
+MUST_CHECK enum status files_write_piece(
+    const struct files *files, const struct files_piece *piece, uint8_t *wal, struct err *err);
+
 /* Reads the length of the WAL record that begins at `at`. The status is CORRUPT if no record can
  * have this length. */
 MUST_CHECK enum status files_read_record_bytes(

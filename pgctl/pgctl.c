@@ -69,6 +69,8 @@ const char *pg_action_name(enum pg_action_kind kind)
         return "rewind";
     case PG_ACTION_CLONE:
         return "clone";
+    case PG_ACTION_FETCH:
+        return "fetch";
     case PG_ACTION_RELOAD:
         return "reload";
     case PG_ACTION_BOOTSTRAP_SQL:

@@ -247,6 +247,9 @@ enum pg_action_kind {
     /* Empty the directory, and copy `upstream`. If its node is 0, there is nothing to copy: restore
      * a backup, and recover it as far as the archive goes. */
     PG_ACTION_CLONE,
+    /* The standby gets the WAL up to `end` from the daemon of `upstream`, whose server has died,
+     * and replays it. It gives up as soon as nothing moves. */
+    PG_ACTION_FETCH,
     PG_ACTION_RELOAD,        /* Write the configuration files anew and reload. */
     PG_ACTION_BOOTSTRAP_SQL, /* After initdb, while it is writable: roles, users, post_bootstrap. */
     /* The cluster is paused: the primary of `epoch` is left to its users. They may stop it and
@@ -307,8 +310,10 @@ struct pg_action {
     bool recovers; /* START_STANDBY: a restored backup is first recovered to its target. */
     bool prepared; /* STOP: PREPARE_STOP came before, so do not run before_stop again. */
     bool restarts; /* PREPARE_STOP: the same server starts again. REFUSED: its files forbid that. */
-    bool basebackup_only;   /* CLONE: use no other method of the settings. */
-    struct pg_position end; /* FOLLOW an unproven server: where the WAL of this node ends. */
+    bool basebackup_only; /* CLONE: use no other method of the settings. */
+    /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`
+     * does. */
+    struct pg_position end;
     uint64_t shared_lsn; /* CLONE, REWIND: only this node has the WAL behind it; 0: it has none. */
     struct pg_upstream upstream;
     uint64_t system_identifier; /* CLONE, FOLLOW: refuse another one. */

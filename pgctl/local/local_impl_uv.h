@@ -98,6 +98,9 @@ struct job {
     bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
     bool cleaned;   /* See files_clean_auto(). */
     struct files_line line;
+    struct files_piece piece;
+    uint8_t *message; /* With the WAL of the piece. Freed with the job. */
+    uint64_t peer;    /* The node that has asked for it. */
     enum files_server server;
     char lost[PG_NAME_SIZE]; /* See files_find_lost(). */
     struct files_lost lost_wal;
@@ -224,6 +227,14 @@ struct replay {
     uint64_t since_ms; /* ... since then, or it has a reason to. */
     uint64_t freed_ms; /* PROMOTE: when such sessions were last ended ... */
     local_step *next;  /* ... and what comes after that. */
+};
+
+/* The WAL that a standby fetches from the daemon of a dead primary; see tail_uv.c. */
+struct tail {
+    uint64_t next_lsn; /* The next piece begins here; 0: none was asked for yet. */
+    bool waits;        /* For this piece. */
+    bool has_written;
+    uint64_t woken_ms; /* When replay was last told to look for more. */
 };
 
 /* The log-in that loads libraries; see libraries_uv.c. */
@@ -472,6 +483,7 @@ struct local {
     bool next_waits; /* The current action is being cancelled for `next`. */
     struct pg_action next;
     struct stop stop;
+    struct tail tail;
     uint64_t generation;   /* From 1. */
     struct job *job_first; /* The one that runs, and those that wait behind it. */
     struct job *job_last;
@@ -1007,7 +1019,7 @@ void start_watch(struct local *local);
 
 /*
  * --- Actions, each begun by local_start(): initdb_uv.c, bootstrap_uv.c, start_uv.c, promote_uv.c,
- * follow_uv.c, stop_uv.c, rewind_uv.c, clone_uv.c ---
+ * follow_uv.c, tail_uv.c, stop_uv.c, rewind_uv.c, clone_uv.c ---
  */
 
 void action_initdb(struct local *local);
@@ -1020,6 +1032,7 @@ void action_promote(struct local *local);
 bool promote_reads_rest(const struct local *local);
 void action_follow(struct local *local);
 void action_cut(struct local *local);
+void action_fetch(struct local *local);
 void action_reload(struct local *local);
 void action_prepare_stop(struct local *local);
 void action_stop(struct local *local);

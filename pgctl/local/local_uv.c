@@ -203,6 +203,9 @@ static void dispatch(struct local *local)
     case PG_ACTION_CLONE:
         action_clone(local);
         return;
+    case PG_ACTION_FETCH:
+        action_fetch(local);
+        return;
     case PG_ACTION_RELOAD:
         action_reload(local);
         return;

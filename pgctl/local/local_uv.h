@@ -23,6 +23,8 @@ struct local;
 struct local_events {
     void (*facts)(void *owner, const struct pg_facts *facts);
     void (*done)(void *owner, const struct pg_action_done *done);
+    /* A message for local_receive() of another node. The bytes are borrowed. It may get lost. */
+    void (*send)(void *owner, uint64_t node, const uint8_t *bytes, uint32_t size);
     void (*closed)(void *owner);
 };
 
@@ -37,6 +39,9 @@ MUST_CHECK enum status local_open(
     const struct local_events *events, void *owner, struct err *err);
 
 void local_start(struct local *local, const struct pg_action *action);
+
+/* Takes a message that events->send of another node has given; see pgctl/tail.h. */
+void local_receive(struct local *local, uint64_t node, const uint8_t *bytes, uint32_t size);
 
 /* Tells the guard the new end of the lease. Call it after every completed round. */
 void local_renew(struct local *local, uint64_t epoch, uint64_t fence_at_ms, uint64_t deadline_ms);

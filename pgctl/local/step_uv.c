@@ -44,6 +44,7 @@ static void job_free(struct job *job)
     free(job->settings.ident);
     free(job->settings.passfile);
     free(job->text);
+    free(job->message);
     free(job->copies);
     free(job);
 }

@@ -1,5 +1,8 @@
 """A primary that fails is replaced, soon, once, and at the cost of its last moments at most."""
 
+import os
+import signal
+
 import pytest
 
 from lab import TTL, now
@@ -11,6 +14,22 @@ def test_a_killed_postmaster_costs_a_moment_and_no_row(lab):
         killed = now()
         lab.wait_for(lambda: probe.wrote_since(killed), "writes again")
     lab.assert_nothing_lost(probe)
+
+
+def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
+    old = lab.primary()
+    lab.sql(old, "CREATE TABLE unsent (n int)")
+    lab.sql(old, "SELECT pg_switch_wal()")  # So that a segment ends in what follows, too.
+    lab.sql(old, "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 14000000))")
+    lab.wait_until_replicated()
+    for (sender,) in lab.sql(old, "SELECT pid FROM pg_stat_replication"):
+        os.kill(sender, signal.SIGSTOP)
+    lab.sql(old, "INSERT INTO unsent SELECT generate_series(1, 50000)")
+    lab.kill_postmaster(old)
+    new = lab.wait_for_another_primary(old)
+    assert lab.sql(new, "SELECT count(*) FROM unsent") == [(50000,)]
+    lab.wait_until_healthy()
+    assert "rewind" not in lab.node(old).log.read_text()
 
 
 def test_a_lost_node_is_replaced_and_only_its_last_moments_are_lost(lab):

@@ -1,6 +1,9 @@
 """The central scenarios in one lab. `make check` runs them with other versions of PostgreSQL."""
 
-from test_failover import test_a_lost_node_is_replaced_and_only_its_last_moments_are_lost
+from test_failover import (
+    test_a_lost_node_is_replaced_and_only_its_last_moments_are_lost,
+    test_a_standby_fetches_what_a_killed_postmaster_has_not_sent,
+)
 from test_rejoin import (
     test_a_primary_with_wal_of_its_own_is_rewound,
     test_a_standby_whose_data_is_gone_is_cloned_again,

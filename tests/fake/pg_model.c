@@ -1148,6 +1148,39 @@ static void step_cut(struct pg_model *model)
     end_action(model, PG_RESULT_OK, model->facts.position, "");
 }
 
+/* The daemon there answers only while its files end where it has said. */
+static void step_fetch(struct pg_model *model)
+{
+    const struct pg_model *from = model->ops->reach(model->owner, model->action.upstream.node);
+
+    if (model->step == 0) {
+        next_step(model, span(model, 2 * FILES_MS));
+        return;
+    }
+    if (from == NULL || !from->attached || from->server != PG_MODEL_GONE ||
+        from->facts.wal_end.lsn != model->action.end.lsn ||
+        from->facts.wal_end.timeline != model->action.end.timeline ||
+        pg_model_lsn(from->wal.count) != model->action.end.lsn ||
+        model->server != PG_MODEL_RECOVERY || model->now_ms < model->replay_stuck_ms ||
+        model->now_ms < model->sql_stuck_ms || prng_chance(&model->prng, 30)) {
+        fail(model, "no answer has come");
+        return;
+    }
+    if (model->batch_due_ms != 0) {
+        take_batch(model); /* It had arrived. */
+    }
+    drop_receiver(model);
+    if (!pg_model_same_history(model, from)) {
+        model->ops->diverged(model->owner, model->action.upstream.node);
+    }
+    while (model->wal.count < from->wal.count) {
+        wal_add(&model->wal, from->wal.records[model->wal.count]);
+    }
+    model->replayed = model->wal.count;
+    query(model);
+    succeed(model);
+}
+
 static void step_prepare_stop(struct pg_model *model)
 {
     if (model->unfound) {
@@ -1414,6 +1447,9 @@ static void step_action(struct pg_model *model)
         return;
     case PG_ACTION_CLONE:
         step_clone(model);
+        return;
+    case PG_ACTION_FETCH:
+        step_fetch(model);
         return;
     case PG_ACTION_RELOAD:
     case PG_ACTION_BOOTSTRAP_SQL:

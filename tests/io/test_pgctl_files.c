@@ -1502,6 +1502,39 @@ static void test_a_control_file_that_cannot_be_looked_at_is_not_missing(void **s
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void test_a_piece_of_wal_is_written_into_a_whole_segment(void **state)
+{
+    struct world *world = *state;
+    struct files_piece piece = {
+        .at = {.timeline = 2,             .lsn = 0x300010   },
+        .shape = {.segment_bytes = 0x100000, .page_bytes = 8192},
+        .size_bytes = 3,
+    };
+    char path[FILES_PATH_SIZE];
+    uint8_t wal[] = "abcdef";
+    uint8_t read[sizeof wal] = {0};
+    struct stat about;
+
+    make_dir(world, "pg_wal");
+    put(world, "pg_wal/xlogtemp.pgbaton", "left by a power cut");
+    assert_int_not_equal(files_read_piece(&world->files, &piece, read, &world->err), STATUS_OK);
+    test_ok(files_write_piece(&world->files, &piece, wal, &world->err), &world->err);
+    piece.at.lsn += 3;
+    test_ok(files_write_piece(&world->files, &piece, &wal[3], &world->err), &world->err);
+    piece.at.lsn -= 3;
+    piece.size_bytes = 6;
+    test_ok(files_read_piece(&world->files, &piece, read, &world->err), &world->err);
+    assert_memory_equal(read, wal, sizeof wal);
+
+    path_of(world, "pg_wal/000000020000000000000003", path);
+    assert_int_equal(stat(path, &about), 0);
+    assert_int_equal(about.st_size, piece.shape.segment_bytes);
+    assert_int_equal(about.st_uid, world->files.user.uid);
+    assert_int_equal(about.st_nlink, 1);
+    assert_int_equal(truncate(path, 0x12), 0);
+    assert_int_not_equal(files_read_piece(&world->files, &piece, read, &world->err), STATUS_OK);
+}
+
 static void test_a_missing_segment_behind_the_checkpoint_is_noticed(void **state)
 {
     struct world *world = *state;
@@ -1578,6 +1611,7 @@ int main(void)
         TEST(test_skipped_timelines_are_archived_unless_the_archive_has_them),
         TEST(test_a_skipped_timeline_is_never_the_newest_of_a_standby),
         TEST(test_a_timeline_without_wal_is_forgotten),
+        TEST(test_a_piece_of_wal_is_written_into_a_whole_segment),
         TEST(test_a_missing_segment_behind_the_checkpoint_is_noticed),
     };
 

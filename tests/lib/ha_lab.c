@@ -274,6 +274,12 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
         facts->conninfo_set = true;
         record_follow(&facts->record, &action->upstream, facts->position);
         return PG_RESULT_OK;
+    case PG_ACTION_FETCH:
+        if (!pg->fetches) {
+            return PG_RESULT_FAILED;
+        }
+        pg->lsn = facts->position.lsn = facts->replayed_lsn = action->end.lsn;
+        return PG_RESULT_OK;
     case PG_ACTION_CUT:
         if (pg->fails_to_cut) {
             return PG_RESULT_FAILED;

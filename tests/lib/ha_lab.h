@@ -69,6 +69,7 @@ struct lab_pg {
     bool brings_branch;    /* A clone of it gets WAL of a branch that was given up. */
     bool is_damaged;       /* It ends as soon as it follows, until it is cloned. */
     bool machine_at_fault; /* It ends too, and a clone does not help. */
+    bool fetches;          /* It gets the tail of the WAL from the daemon of a dead primary. */
     bool fails_to_promote;
     bool fails_to_cut;
     bool fails_to_initialise;

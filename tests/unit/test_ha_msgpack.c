@@ -269,6 +269,7 @@ static void some_status(struct ha_status *status)
     status->streaming = some_bool();
     status->replay_paused = some_bool();
     status->was_primary = some_bool();
+    status->may_fetch = some_bool();
     status->wants_clone = some_bool();
     status->marker_epoch = some_u64();
     status->follows_epoch = some_u64();
@@ -351,7 +352,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 26
 #define CLUSTER_PADDING 900
-#define MESSAGE_PADDING 110
+#define MESSAGE_PADDING 109
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

@@ -1190,6 +1190,51 @@ static void test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place(
     lab_until(lab, lab_all_is_well, 5000);
 }
 
+/* The standbys get nothing while the primary writes so much, and then PostgreSQL dies there. */
+static uint64_t dies_ahead_of_standbys(uint64_t bytes)
+{
+    running(3);
+    lab->write_bytes = 0;
+    lab_run(lab, 1000);
+    for (uint64_t id = 2; id <= 3; id++) {
+        lab_node(lab, id)->pg.stalled = lab_node(lab, id)->pg.fetches = true;
+    }
+    lab_node(lab, 1)->pg.lsn += bytes;
+    lab_run(lab, 1000);
+    lab_postgres_dies(lab, 1);
+    return lab_node(lab, 1)->pg.lsn;
+}
+
+static void test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over(void **state)
+{
+    const uint64_t end_lsn = dies_ahead_of_standbys(100000);
+
+    (void)state;
+    lab_until(lab, another_serves, 1000);
+    assert_int_not_equal(lab_primary(lab), 1);
+    assert_true(lab_cluster(lab)->last.fenced);
+    assert_int_equal(lab_cluster(lab)->last.start.lsn, end_lsn);
+}
+
+static void test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast(void **state)
+{
+    (void)state;
+    (void)dies_ahead_of_standbys(17 << 20);
+    lab_until(lab, another_serves, 1000);
+    assert_int_equal(lab_primary(lab), 1);
+}
+
+static void test_a_fetch_that_hangs_only_delays_the_start_in_place(void **state)
+{
+    (void)state;
+    (void)dies_ahead_of_standbys(100000);
+    lab_node(lab, 2)->pg.hangs = lab_node(lab, 3)->pg.hangs = true;
+    lab_run(lab, 1000);
+    assert_int_equal(epoch(), 1); /* The leader waits for them. */
+    lab_until(lab, another_serves, 3000);
+    assert_int_equal(lab_primary(lab), 1);
+}
+
 /* No program can be started there: the limit of open files is reached, say. */
 static void test_a_dead_primary_whose_control_file_cannot_be_read_gives_way(void **state)
 {
@@ -3423,6 +3468,9 @@ int main(void)
         TEST(test_it_gives_way_even_if_it_lacks_only_a_few_commits),
         TEST(test_when_postgres_dies_a_complete_standby_takes_over),
         TEST(test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place),
+        TEST(test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over),
+        TEST(test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast),
+        TEST(test_a_fetch_that_hangs_only_delays_the_start_in_place),
         TEST(test_a_dead_primary_whose_control_file_cannot_be_read_gives_way),
         TEST(test_a_primary_that_dies_again_while_it_starts_is_tried_again),
         TEST(test_when_postgres_dies_on_a_node_that_may_not_be_primary_another_takes_over),

@@ -1,0 +1,70 @@
+/*
+ * The tail of the WAL of a primary whose PostgreSQL has died (decision 0033).
+ *
+ * Under load no standby has the last bytes. But the primary's daemon lives and can read its files.
+ * So each standby fetches what it lacks from that daemon, once in an epoch, and the leader waits
+ * for this. Then it hands over to a standby that has all WAL, and nobody waits for a crash
+ * recovery.
+ *
+ * For the protocol this is the rest of the stream: the same WAL of the same epoch, before any
+ * pledge.
+ */
+#include "base/text.h"
+#include "ha/ha_impl.h"
+
+/* Replay of more than this takes about as long as a start on the same node. */
+#define TAIL_BYTES_MAX (UINT64_C(16) << 20)
+
+/* The report of the primary that its WAL ends for good; NULL: there is none. */
+static const struct ha_stopped *find_end(const struct ha *ha, const struct ha_status *primary)
+{
+    const struct ha_stopped *stopped = &primary->stopped;
+
+    return stopped->epoch == ha->cluster.epoch && stopped->end_final ? stopped : NULL;
+}
+
+static bool is_ready(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    return ha->cluster.phase == CLUSTER_SERVING && ha->fetched_epoch != ha->cluster.epoch &&
+           facts->run == PG_RUN_UP && facts->sql_ok && facts->in_recovery && !facts->mute &&
+           !facts->replay_paused && !facts->replay_delayed && !ha->settings.nofailover &&
+           !facts->record.forked && postgres_marker(ha) == ha->cluster.epoch;
+}
+
+bool tail_may_fetch(const struct ha *ha)
+{
+    const struct ha_status *primary;
+    const struct ha_stopped *stopped;
+    struct pg_position own;
+
+    if (!is_ready(ha) || ha->cluster.last.node == ha->self) {
+        return false;
+    }
+    primary = ha_fresh_status(ha, ha->cluster.last.node);
+    stopped = primary == NULL ? NULL : find_end(ha, primary);
+    if (stopped == NULL) {
+        return primary != NULL; /* The leader may hear of the end before this node does. */
+    }
+    own = postgres_position(ha);
+    return !stopped->planned && own.timeline == stopped->end.timeline &&
+           own.lsn < stopped->end.lsn && stopped->end.lsn - own.lsn <= TAIL_BYTES_MAX;
+}
+
+bool tail_fetch(struct ha *ha)
+{
+    const uint64_t primary = ha->cluster.last.node;
+    const struct ha_stopped *stopped =
+        tail_may_fetch(ha) ? find_end(ha, ha_fresh_status(ha, primary)) : NULL;
+    struct pg_action action = {.kind = PG_ACTION_FETCH, .epoch = ha->cluster.epoch};
+
+    if (stopped == NULL) {
+        return false;
+    }
+    action.end = stopped->end;
+    action.upstream.node = primary;
+    text_copy_cut(action.upstream.name, sizeof action.upstream.name, ha_name(ha, primary));
+    action_start(ha, action, "PostgreSQL of the primary died before it had sent all WAL");
+    return true;
+}

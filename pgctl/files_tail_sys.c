@@ -1,0 +1,113 @@
+/*
+ * Pieces of WAL: read from the segments of a primary that has died, and written into those of a
+ * standby that runs.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/file_sys.h"
+#include "pgctl/files_impl_sys.h"
+
+/* PostgreSQL removes files with such a name when it starts after a crash. */
+#define NEW_SEGMENT "pg_wal/xlogtemp.pgbaton"
+
+static enum status find_segment(
+    const struct files *files, const struct files_piece *piece, char path[FILES_PATH_SIZE],
+    struct err *err)
+{
+    char segment[WAL_SEGMENT_NAME_SIZE];
+    char name[WAL_SEGMENT_NAME_SIZE + 8];
+
+    ASSERT(
+        piece->at.lsn % piece->shape.segment_bytes + piece->size_bytes <=
+        piece->shape.segment_bytes);
+    wal_segment_print(piece->at.timeline, piece->at.lsn, piece->shape, segment);
+    (void)snprintf(name, sizeof name, "pg_wal/%s", segment);
+    return files_path(path, files->data_dir, name, err);
+}
+
+/* Reads or writes the whole piece, and syncs the segment. */
+static enum status transfer(
+    const char *path, const struct files_piece *piece, uint8_t *wal, bool writes, struct err *err)
+{
+    const off_t offset = (off_t)(piece->at.lsn % piece->shape.segment_bytes);
+    const int fd = open(path, (writes ? O_WRONLY : O_RDONLY) | O_CLOEXEC);
+    enum status status = STATUS_OK;
+    ssize_t count;
+
+    if (fd == -1) {
+        return files_sys_err(err, "open", path);
+    }
+    errno = writes ? ENOSPC : ENODATA; /* If it is only a part, nothing else says why. */
+    count = writes ? pwrite(fd, wal, piece->size_bytes, offset)
+                   : pread(fd, wal, piece->size_bytes, offset);
+    if (count != (ssize_t)piece->size_bytes) {
+        status = files_sys_err(err, writes ? "write" : "read", path);
+    } else if (fdatasync(fd) == -1) {
+        status = files_sys_err(err, "sync", path);
+    }
+    (void)close(fd); /* It is synced, or has failed already. */
+    return status;
+}
+
+enum status files_read_piece(
+    const struct files *files, const struct files_piece *piece, uint8_t *wal, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = find_segment(files, piece, path, err);
+
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = transfer(path, piece, wal, false, err);
+        files_act_end(files);
+    }
+    return status;
+}
+
+/* A segment has its whole size from the moment at which it has its name. PostgreSQL may give this
+ * name to an old segment at any time, and then that one stays. */
+static enum status make_segment(
+    const struct files *files, const char *path, uint32_t segment_bytes, struct err *err)
+{
+    char made[FILES_PATH_SIZE];
+    enum status status = files_path(made, files->data_dir, NEW_SEGMENT, err);
+    int fd;
+
+    if (status == STATUS_OK) {
+        status = file_remove(made, err); /* One that was left may be a link to a segment. */
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    fd = open(made, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
+    if (fd == -1) {
+        return files_sys_err(err, "create", made);
+    }
+    errno = posix_fallocate(fd, 0, segment_bytes);
+    if (errno != 0 || fsync(fd) == -1 || (link(made, path) == -1 && errno != EEXIST)) {
+        status = files_sys_err(err, "make", path);
+    }
+    (void)close(fd);    /* It is synced, or has failed already. */
+    (void)unlink(made); /* If it stays, the next time removes it. */
+    return status == STATUS_OK ? file_sync_parent(path, err) : status;
+}
+
+enum status files_write_piece(
+    const struct files *files, const struct files_piece *piece, uint8_t *wal, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = find_segment(files, piece, path, err);
+
+    files_act_begin(files);
+    if (status == STATUS_OK && !file_exists(path)) {
+        status = make_segment(files, path, piece->shape.segment_bytes, err);
+    }
+    if (status == STATUS_OK) {
+        status = transfer(path, piece, wal, true, err);
+    }
+    files_act_end(files);
+    return status;
+}
