@@ -3,9 +3,28 @@
 
 #include "base/assert.h"
 #include "ha/message_msgpack.h"
+#include "pgctl/tail.h"
 #include "tests/fuzz/fuzz.h"
 
 #define BYTES_MAX ((size_t)CLUSTER_CONFIG_SIZE + 65536)
+
+/* Whoever answers it, or takes its WAL, stays in one segment and before the end. */
+static void try_as_tail(const uint8_t *data, size_t size)
+{
+    const uint32_t segment_bytes = 1 << 20;
+    uint8_t header[TAIL_HEADER_BYTES];
+    struct tail_message message;
+    uint32_t bytes;
+
+    if (!tail_parse(data, size, &message)) {
+        return;
+    }
+    bytes = tail_piece_bytes(&message, segment_bytes);
+    ASSERT(bytes > 0 && bytes <= message.end.lsn - message.from_lsn);
+    ASSERT(message.from_lsn % segment_bytes + bytes <= segment_bytes);
+    tail_put_header(&message, header);
+    ASSERT(memcmp(header, data, sizeof header) == 0);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -16,6 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct err err;
     size_t length;
 
+    try_as_tail(data, size);
     if (ha_message_decode(data, size, &message, text, &err) != STATUS_OK) {
         ASSERT(err.status != STATUS_OK);
         return 0;

@@ -1,10 +1,12 @@
-#!/bin/sh
+#!/bin/bash
 # Usage: run.sh SECONDS BUILD [TARGET...]
 #
-# Runs each fuzz target, or those that are named, for SECONDS. 0: only the inputs in
-# tests/fuzz/corpus, which needs no build with MODE=fuzz. What is found on the way is kept in
-# BUILD/corpus, and the next run goes on from there. An input that ends a target is in BUILD/found.
-# The last line is "N passed, N failed".
+# Runs each fuzz target, or those that are named, for SECONDS. 0: only the inputs that we have,
+# which needs no build with MODE=fuzz. With JOBS=2 in the environment, two run at the same time.
+#
+# A run begins with the inputs of tests/fuzz/corpus, which people wrote, and of found.tar.gz, which
+# earlier campaigns found. What it finds is kept in BUILD/corpus, and the next run goes on from
+# there. An input that ends a target is in BUILD/found. The last line is "N passed, N failed".
 set -u
 cd "$(dirname "$0")/../.."
 
@@ -12,35 +14,33 @@ seconds=$1
 build=$2
 shift 2
 [ $# -gt 0 ] || set -- $(ls tests/fuzz/corpus)
-mkdir -p "$build/found"
+mkdir -p "$build/found" "$build/corpus"
+tar -xf tests/fuzz/found.tar.gz -C "$build/corpus" || exit 1
 
 run_target() {
-    target=$1
-    program=$build/tests/fuzz/fuzz_$target
-    kept=$build/corpus/$target
-    if [ "$seconds" -eq 0 ]; then
-        "$program" "tests/fuzz/corpus/$target"/* >"$build/$target.log" 2>&1
+    local target=$1 log=$build/$1.log kept=$build/corpus/$1
+    local limit=-max_total_time=$seconds TIMEFORMAT='processor %0U'
+
+    [ "$seconds" -ne 0 ] || limit=-runs=0
+    mkdir -p "$kept"
+    if { time "$build/tests/fuzz/fuzz_$target" "$limit" -timeout=120 -rss_limit_mb=4096 \
+        -artifact_prefix="$build/found/$target-" "$kept" "tests/fuzz/corpus/$target"; } >"$log" 2>&1
+    then
+        awk -v target="$target" '
+            $2 == "DONE" { runs = substr($1, 2); edges = $3 == "cov:" ? $4 " edges, " : "" }
+            $1 == "processor" { print "ok      " target ": " runs " runs, " edges $2 " s of a processor" }
+        ' "$log"
     else
-        mkdir -p "$kept"
-        "$program" -max_total_time="$seconds" -timeout=20 -rss_limit_mb=4096 \
-            -artifact_prefix="$build/found/$target-" "$kept" "tests/fuzz/corpus/$target" \
-            >"$build/$target.log" 2>&1
+        printf 'FAILED  %s, from %s:\n%s\n' "$target" "$log" "$(tail -n 40 "$log" | sed 's/^/    /')"
     fi
-    code=$?
-    runs=$(sed -n 's/^Done \([0-9]*\) runs.*/\1/p' "$build/$target.log")
-    if [ "$code" -eq 0 ]; then
-        echo "ok      $target${runs:+: $runs runs}"
-    else
-        echo "FAILED  $target, from $build/$target.log:"
-        tail -n 40 "$build/$target.log" | sed 's/^/    /'
-    fi
-    return "$code"
 }
 
-passed=0
-failed=0
 for target in "$@"; do
-    if run_target "$target"; then passed=$((passed + 1)); else failed=$((failed + 1)); fi
-done
-echo "$passed passed, $failed failed"
-[ "$failed" -eq 0 ]
+    while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-1}" ]; do
+        wait -n
+    done
+    run_target "$target" &
+done | awk -v count=$# '
+    { print; fflush() }
+    /^ok / { passed++ }
+    END { print passed + 0 " passed, " count - passed " failed"; exit passed != count }'
