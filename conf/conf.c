@@ -667,9 +667,10 @@ static void check_postgresql(
 static void check(
     const struct conf *conf, const char *file, enum conf_check level, struct problems *problems)
 {
-    /* The name of a node becomes part of connection strings, of lists, and of paths. */
+    /* The name of a node becomes part of connection strings, of lists, and of paths. In
+     * synchronous_standby_names "*" is any standby. $(hostname) and <node> were not filled in. */
     check_name(conf, "scope", conf->scope, "\"'\\\t\r\n", problems);
-    check_name(conf, "name", conf->name, "/\"'\\ \t\r\n,", problems);
+    check_name(conf, "name", conf->name, "/\"'\\ \t\r\n,*$`<>", problems);
     /* PostgreSQL changes other letters in application_name, by which it knows its standbys. */
     if (conf->name != NULL && !is_ascii(conf->name)) {
         problem_error(
