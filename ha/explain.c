@@ -336,6 +336,7 @@ void explain_member(
     if (text.length == 0 && member->leader && sync_waits_for_nobody(ha)) {
         text_add(
             &text, "no synchronous replica is there, so commits wait for none; if this node is "
-                   "lost, no other one takes over by itself: repair a replica");
+                   "lost, no other one takes over by itself: repair a replica, or take the tag "
+                   "nosync from one");
     }
 }
