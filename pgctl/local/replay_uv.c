@@ -20,12 +20,19 @@
 
 #define PATIENCE_MS 10000 /* For PostgreSQL to cancel them, and for them to end. */
 
+/* While nobody is primary. */
+#define PLEDGE_PATIENCE_MS 500
+
 /* We do not know what each session reads, so all that are in a transaction may be the one. Those
  * that send a base backup are in none. */
 #define MAY_HOLD_UP                                                                    \
     "backend_type OPERATOR(pg_catalog.~) '^(client backend|walsender)$'"               \
     " AND (xact_start IS NOT NULL OR wait_event OPERATOR(pg_catalog.=) 'ClientWrite')" \
     " AND pid OPERATOR(pg_catalog.<>) pg_catalog.pg_backend_pid()"
+
+#define BLOCKERS                                                               \
+    "SELECT pid FROM pg_catalog.pg_stat_get_activity(NULL) WHERE " MAY_HOLD_UP \
+    " AND " REPLAY_IS_HELD_UP " ORDER BY backend_start, pid"
 
 /* --- Before a promotion: at once. --- */
 
@@ -41,11 +48,7 @@ void replay_free(struct local *local, local_step *next)
 {
     local->replay.freed_ms = clock_boot_ms();
     local->replay.next = next;
-    step_sql(
-        local, local->watch,
-        "SELECT pid FROM pg_catalog.pg_stat_get_activity(NULL) WHERE " MAY_HOLD_UP
-        " AND " REPLAY_IS_HELD_UP " ORDER BY backend_start, pid",
-        LOCAL_QUERY_MS, on_blockers);
+    step_sql(local, local->watch, BLOCKERS, LOCAL_QUERY_MS, on_blockers);
 }
 
 /* --- While it follows: only those that PostgreSQL should have ended. --- */
@@ -58,6 +61,21 @@ static void on_stalled(void *owner, const struct sql_result *result)
         log_debug("%s", result->text); /* Asked again with the next answer. */
     } else if (!local->busy) {
         held_end(local, result, "replay waits for them, and PostgreSQL does not end them");
+    }
+}
+
+/* It is cut off for a pledge, and its WAL came from files. Only replay finds where that ends. */
+static bool keeps_pledge(const struct local *local)
+{
+    return local->cut && local->facts.received_lsn < local->facts.replayed_lsn;
+}
+
+static void on_pledge_held(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    if (result->failure == SQL_FAILURE_NONE && !local->busy) {
+        held_end(local, result, "replay waits for them, and the next primary waits for replay");
     }
 }
 
@@ -80,6 +98,13 @@ void replay_watch(struct local *local)
     if (is_moving(local)) {
         replay->lsn = local->facts.replayed_lsn;
         replay->since_ms = now_ms;
+        return;
+    }
+    if (keeps_pledge(local) && time_since(now_ms, replay->since_ms) >= PLEDGE_PATIENCE_MS) {
+        if (sql_query(local->watch, BLOCKERS, LOCAL_QUERY_MS, on_pledge_held, local, &err) !=
+            STATUS_OK) {
+            log_debug("%s", err.text);
+        }
         return;
     }
     if (time_since(now_ms, replay->since_ms) < PATIENCE_MS) {

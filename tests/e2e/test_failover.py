@@ -1,5 +1,6 @@
 """A primary that fails is replaced, soon, once, and at the cost of its last moments at most."""
 
+import contextlib
 import os
 import signal
 
@@ -16,20 +17,48 @@ def test_a_killed_postmaster_costs_a_moment_and_no_row(lab):
     lab.assert_nothing_lost(probe)
 
 
+def stop_senders(lab, primary):
+    lab.wait_until_replicated()
+    for (sender,) in lab.sql(primary, "SELECT pid FROM pg_stat_replication"):
+        os.kill(sender, signal.SIGSTOP)
+
+
 def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
     old = lab.primary()
     lab.sql(old, "CREATE TABLE unsent (n int)")
     lab.sql(old, "SELECT pg_switch_wal()")  # So that a segment ends in what follows, too.
     lab.sql(old, "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 14000000))")
-    lab.wait_until_replicated()
-    for (sender,) in lab.sql(old, "SELECT pid FROM pg_stat_replication"):
-        os.kill(sender, signal.SIGSTOP)
+    stop_senders(lab, old)
     lab.sql(old, "INSERT INTO unsent SELECT generate_series(1, 50000)")
     lab.kill_postmaster(old)
     new = lab.wait_for_another_primary(old)
     assert lab.sql(new, "SELECT count(*) FROM unsent") == [(50000,)]
     lab.wait_until_healthy()
     assert "rewind" not in lab.node(old).log.read_text()
+
+
+def test_a_query_that_holds_up_fetched_wal_does_not_prevent_a_failover(lab):
+    old = lab.primary()
+    lab.patch_config({"postgresql": {"parameters": {"max_standby_archive_delay": -1}}})
+    lab.sql(old, "CREATE TABLE held (n int)")
+    lab.sql(old, "CREATE TABLE before (n int)")
+    stop_senders(lab, old)
+    standbys = lab.replicas()
+    with contextlib.ExitStack() as readers:
+        for name in standbys:
+            lab.wait_for(
+                lambda: lab.sql(name, "SHOW max_standby_archive_delay") == [("-1",)], "the setting"
+            )
+            reader = readers.enter_context(contextlib.closing(lab.connect(name)))
+            reader.cursor().execute("BEGIN; SELECT FROM held")
+        lab.sql(old, "INSERT INTO before VALUES (1)")
+        lab.sql(old, "TRUNCATE held")
+        lab.kill_postmaster(old)
+        lab.wait_for(
+            lambda: all(lab.sql(name, "SELECT n FROM before") for name in standbys), "fetched WAL"
+        )
+        lab.kill_node(old)
+        lab.wait_for_another_primary(old)
 
 
 def test_a_lost_node_is_replaced_and_only_its_last_moments_are_lost(lab):
