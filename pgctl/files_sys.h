@@ -507,6 +507,12 @@ MUST_CHECK enum status files_read_piece(
 MUST_CHECK enum status files_write_piece(
     const struct files *files, const struct files_piece *piece, uint8_t *wal, struct err *err);
 
+/* The segments end at `limit`. Finds the end of the last whole record in them; see
+ * wal_page_find_end(). It does not look before `start_lsn`, and the status is NOT_FOUND then. */
+MUST_CHECK enum status files_find_whole_end(
+    const struct files *files, struct pg_position limit, struct wal_shape shape, uint64_t start_lsn,
+    uint64_t *end_lsn, struct err *err);
+
 /* Reads the length of the WAL record that begins at `at`. The status is CORRUPT if no record can
  * have this length. */
 MUST_CHECK enum status files_read_record_bytes(

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -29,10 +30,18 @@ static enum status find_segment(
     return files_path(path, files->data_dir, name, err);
 }
 
-/* Reads or writes the whole piece, and syncs the segment. */
+enum transfer {
+    TRANSFER_PEEK, /* Only this one does not sync the segment. */
+    TRANSFER_READ,
+    TRANSFER_WRITE,
+};
+
+/* Reads or writes the whole piece. */
 static enum status transfer(
-    const char *path, const struct files_piece *piece, uint8_t *wal, bool writes, struct err *err)
+    const char *path, const struct files_piece *piece, uint8_t *wal, enum transfer how,
+    struct err *err)
 {
+    const bool writes = how == TRANSFER_WRITE;
     const off_t offset = (off_t)(piece->at.lsn % piece->shape.segment_bytes);
     const int fd = open(path, (writes ? O_WRONLY : O_RDONLY) | O_CLOEXEC);
     enum status status = STATUS_OK;
@@ -46,10 +55,10 @@ static enum status transfer(
                    : pread(fd, wal, piece->size_bytes, offset);
     if (count != (ssize_t)piece->size_bytes) {
         status = files_sys_err(err, writes ? "write" : "read", path);
-    } else if (fdatasync(fd) == -1) {
+    } else if (how != TRANSFER_PEEK && fdatasync(fd) == -1) {
         status = files_sys_err(err, "sync", path);
     }
-    (void)close(fd); /* It is synced, or has failed already. */
+    (void)close(fd); /* What was written is synced, or has failed already. */
     return status;
 }
 
@@ -61,7 +70,7 @@ enum status files_read_piece(
 
     if (status == STATUS_OK) {
         files_act_begin(files);
-        status = transfer(path, piece, wal, false, err);
+        status = transfer(path, piece, wal, TRANSFER_READ, err);
         files_act_end(files);
     }
     return status;
@@ -106,8 +115,36 @@ enum status files_write_piece(
         status = make_segment(files, path, piece->shape.segment_bytes, err);
     }
     if (status == STATUS_OK) {
-        status = transfer(path, piece, wal, true, err);
+        status = transfer(path, piece, wal, TRANSFER_WRITE, err);
     }
     files_act_end(files);
+    return status;
+}
+
+enum status files_find_whole_end(
+    const struct files *files, struct pg_position limit, struct wal_shape shape, uint64_t start_lsn,
+    uint64_t *end_lsn, struct err *err)
+{
+    struct files_piece piece = {.at = limit, .shape = shape, .size_bytes = shape.page_bytes};
+    uint8_t *page = malloc(shape.page_bytes);
+    char path[FILES_PATH_SIZE];
+    enum status status = STATUS_OK;
+
+    ASSERT(page != NULL && limit.lsn % shape.page_bytes == 0);
+    files_act_begin(files);
+    do {
+        if (piece.at.lsn <= start_lsn) {
+            status = ERR(err, NOT_FOUND, "there is no whole record in the WAL");
+            break;
+        }
+        piece.at.lsn -= shape.page_bytes;
+        status = find_segment(files, &piece, path, err);
+        if (status == STATUS_OK) {
+            status = transfer(path, &piece, page, TRANSFER_PEEK, err);
+        }
+    } while (status == STATUS_OK &&
+             !wal_page_find_end(page, piece.at.lsn, shape, limit.lsn, end_lsn));
+    files_act_end(files);
+    free(page);
     return status;
 }

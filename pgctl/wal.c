@@ -12,6 +12,8 @@
 /* Headers of a WAL page and of the first page of a segment; the same since 9.3. */
 #define PAGE_HEADER_BYTES    24
 #define SEGMENT_HEADER_BYTES 40
+#define PAGE_ADDRESS_OFFSET  8  /* xlp_pageaddr */
+#define PAGE_REST_OFFSET     16 /* xlp_rem_len */
 #define RECORD_ALIGN         8
 #define SEGMENT_NAME_LENGTH  24
 
@@ -121,6 +123,11 @@ static uint32_t page_header_bytes(uint64_t page_lsn, struct wal_shape shape)
     return page_lsn % shape.segment_bytes == 0 ? SEGMENT_HEADER_BYTES : PAGE_HEADER_BYTES;
 }
 
+uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape)
+{
+    return end_lsn + (end_lsn % shape.page_bytes == 0 ? page_header_bytes(end_lsn, shape) : 0);
+}
+
 uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape)
 {
     uint64_t left = total_bytes;
@@ -200,5 +207,32 @@ enum wal_stop wal_stop_parse(const char *messages, struct wal_shape shape, uint6
     if (found != NULL && lsn_at(&found[sizeof last_record - 1], lsn)) {
         return WAL_STOP_AFTER;
     }
-    return missing_segment(messages, shape, lsn) ? WAL_STOP_AT_END : WAL_STOP_UNKNOWN;
+    return missing_segment(messages, shape, lsn) ? WAL_STOP_NO_SEGMENT : WAL_STOP_UNKNOWN;
+}
+
+bool wal_page_find_end(
+    const uint8_t *page, uint64_t page_lsn, struct wal_shape shape, uint64_t limit_lsn,
+    uint64_t *end_lsn)
+{
+    const uint64_t first_lsn = page_lsn + page_header_bytes(page_lsn, shape);
+    const uint64_t next_page_lsn = page_lsn + shape.page_bytes;
+    uint64_t address;
+    uint32_t bytes; /* At first those of a record that began on an earlier page. */
+    uint64_t lsn;
+
+    memcpy(&address, &page[PAGE_ADDRESS_OFFSET], sizeof address);
+    memcpy(&bytes, &page[PAGE_REST_OFFSET], sizeof bytes);
+    if (address != page_lsn || bytes > next_page_lsn - first_lsn) {
+        return false; /* The pages behind a switch of the segment have no address. */
+    }
+    lsn = wal_record_end(first_lsn, bytes, shape);
+    while (lsn < next_page_lsn) {
+        memcpy(&bytes, &page[lsn - page_lsn], sizeof bytes);
+        if (wal_record_next(lsn, bytes, shape) > limit_lsn) {
+            break;
+        }
+        lsn = wal_record_next(lsn, bytes, shape);
+    }
+    *end_lsn = lsn == first_lsn ? page_lsn : lsn;
+    return true;
 }

@@ -58,13 +58,26 @@ uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape sha
  */
 uint64_t wal_record_next(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape);
 
+/* Where the record begins that follows one that ends at `end_lsn`: behind the header of a page. */
+uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape);
+
 /* How `pg_waldump` ended, after it was told to read to the end of the WAL. */
 enum wal_stop {
     WAL_STOP_UNKNOWN,
-    WAL_STOP_AT_END, /* `lsn` is the first position without a record. */
-    WAL_STOP_AFTER,  /* `lsn` is where the last valid record begins. */
+    WAL_STOP_AT_END,     /* `lsn` is the first position without a record. */
+    WAL_STOP_AFTER,      /* `lsn` is where the last valid record begins. */
+    WAL_STOP_NO_SEGMENT, /* The segment at `lsn` is missing, perhaps in the middle of a record. */
 };
 
 enum wal_stop wal_stop_parse(const char *messages, struct wal_shape shape, uint64_t *lsn);
+
+/*
+ * The segments of some valid WAL end at `limit_lsn`, perhaps in the middle of a record. This finds
+ * the end of the last whole record. Give it the pages from the last one backwards: it returns false
+ * for those in which no record begins or ends. The layout is that of XLogPageHeaderData.
+ */
+MUST_CHECK bool wal_page_find_end(
+    const uint8_t *page, uint64_t page_lsn, struct wal_shape shape, uint64_t limit_lsn,
+    uint64_t *end_lsn);
 
 #endif

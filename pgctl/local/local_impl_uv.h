@@ -139,7 +139,8 @@ struct measure {
     struct pg_position start;
     uint64_t end_lsn;           /* Of the last segment. */
     struct pg_position flushed; /* The last word of a primary that this daemon saw running. */
-    uint64_t least_lsn; /* The search begins near this end, and must get there; 0: at `start`. */
+    uint64_t cut_off_lsn; /* The WAL ends here, and the rest of the segments is half a record. */
+    uint64_t least_lsn;   /* The search begins near this end, and must get there; 0: at `start`. */
 };
 
 /* A stop that is under way; see stop_uv.c. */

@@ -126,6 +126,32 @@ static void read_last_record(struct local *local, uint64_t lsn)
     job_submit(job);
 }
 
+static enum status work_find_whole_end(struct job *job, struct err *err)
+{
+    return files_find_whole_end(
+        &job->files, job->record_at, job->shape, job->wal.start_lsn, &job->wal.end_lsn, err);
+}
+
+/* Without a whole record the files are damaged, and their end is that of the segments. */
+static void after_whole_end(struct local *local, struct job *job)
+{
+    const uint64_t lsn = job->status == STATUS_OK ? job->wal.end_lsn : job->record_at.lsn;
+
+    local->measure.cut_off_lsn = lsn < job->record_at.lsn ? lsn : 0;
+    publish_end(local, lsn);
+}
+
+/* The segments end here, and pg_waldump does not say whether a record does so too. */
+static void find_whole_end(struct local *local, uint64_t lsn)
+{
+    struct job *job = job_new(local, work_find_whole_end, after_whole_end);
+
+    job->shape = local->measure.shape;
+    job->record_at = (struct pg_position){.timeline = local->measure.start.timeline, .lsn = lsn};
+    job->wal.start_lsn = local->measure.start.lsn;
+    job_submit(job);
+}
+
 /* --- 2. Through all of WAL. --- */
 
 static void on_scanned(void *owner, const struct run_result *result)
@@ -140,7 +166,7 @@ static void on_scanned(void *owner, const struct run_result *result)
         return;
     }
     if (run_succeeded(result)) {
-        publish_end(local, local->measure.end_lsn); /* Full to the last byte of the last segment. */
+        find_whole_end(local, local->measure.end_lsn); /* The last segment is full. */
         local_unhold(local);
         return;
     }
@@ -151,6 +177,9 @@ static void on_scanned(void *owner, const struct run_result *result)
         break;
     case WAL_STOP_AFTER:
         read_last_record(local, lsn);
+        break;
+    case WAL_STOP_NO_SEGMENT:
+        find_whole_end(local, lsn);
         break;
     case WAL_STOP_UNKNOWN:
         if (!scan_again(local)) {
@@ -228,7 +257,7 @@ static void find_end(struct local *local)
     measure->shape = (struct wal_shape){
         .segment_bytes = control->segment_bytes, .page_bytes = control->page_bytes};
     measure->start = (struct pg_position){.timeline = control->timeline, .lsn = control->redo_lsn};
-    measure->least_lsn = 0;
+    measure->least_lsn = measure->cut_off_lsn = 0;
     if (control->state == CONTROL_STATE_SHUT_DOWN) {
         read_last_record(local, control->checkpoint_lsn);
         return;

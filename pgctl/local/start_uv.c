@@ -297,11 +297,35 @@ static enum status work_prepare(struct job *job, struct err *err)
     for (uint32_t i = 0; i < job->copy_count && status == STATUS_OK; i++) {
         status = files_copy_slot(&job->files, job->copies[i].name, &job->copies[i].state, err);
     }
+    if (status == STATUS_OK && job->piece.size_bytes != 0) {
+        uint8_t no_length[sizeof(uint32_t)] = {0};
+
+        status = files_write_piece(&job->files, &job->piece, no_length, err);
+    }
     if (status == STATUS_OK) {
         status = files_set_aside_wal(&job->files, job->shape, &job->set_aside, err);
     }
     return status == STATUS_OK ? files_forget_unreached(&job->files, job->timelines.own, err)
                                : status;
+}
+
+/*
+ * The segments end in the middle of a record, and the node is to follow a later timeline. Its
+ * PostgreSQL would ask for the rest of this record, in a segment that the new primary may not have
+ * for days. So the record loses its length, and PostgreSQL asks for WAL from there on.
+ */
+static void plan_cut_record(const struct local *local, struct job *job)
+{
+    const struct pg_position end = local->facts.wal_end;
+
+    if (!is_writable_start(local) && end.lsn != 0 && end.lsn == local->measure.cut_off_lsn &&
+        local->record.follow_timeline > end.timeline) {
+        job->piece = (struct files_piece){
+            .at = {.timeline = end.timeline, .lsn = wal_record_begin(end.lsn, job->shape)},
+            .shape = job->shape,
+            .size_bytes = sizeof(uint32_t),
+        };
+    }
 }
 
 static void write_files(struct local *local)
@@ -331,6 +355,7 @@ static void write_files(struct local *local)
         (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);
     job->shape = (struct wal_shape){
         .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    plan_cut_record(local, job);
     job->settings.keep_signal = false;
     job->settings.signal = is_writable_start(local) ? FILES_SIGNAL_NONE : FILES_SIGNAL_STANDBY;
     if (!is_writable_start(local)) {

@@ -37,6 +37,22 @@ def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
     assert "rewind" not in lab.node(old).log.read_text()
 
 
+def test_a_record_that_the_last_segment_cuts_off_is_not_waited_for(lab):
+    """So the WAL ends if the disk has no room for the next segment."""
+    old = lab.primary()
+    lab.sql(old, "SELECT pg_switch_wal()")
+    stop_senders(lab, old)
+    [(last,)] = lab.sql(
+        old, "SELECT pg_walfile_name(pg_logical_emit_message(true, 'long', repeat('x', 17000000)))"
+    )
+    for segment in (lab.node(old).data / "pg_wal").glob(last[:8] + "?" * 16):
+        if segment.name >= last:
+            segment.unlink()
+    lab.kill_postmaster(old)
+    lab.wait_for_another_primary(old)
+    lab.wait_until_healthy()
+
+
 def test_a_query_that_holds_up_fetched_wal_does_not_prevent_a_failover(lab):
     old = lab.primary()
     lab.patch_config({"postgresql": {"parameters": {"max_standby_archive_delay": -1}}})

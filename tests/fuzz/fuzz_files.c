@@ -30,12 +30,19 @@ static void read_histories(const char *text, size_t size)
     (void)wal_history_begin(text);
 }
 
-static void read_wal(const char *text)
+static void read_wal(const char *text, const uint8_t *data, size_t size)
 {
     const struct wal_shape shape = {.segment_bytes = 16 << 20, .page_bytes = 8192};
+    const uint64_t page_lsn = 0x1FFE000;
+    uint8_t page[8192] = {0};
     uint64_t lsn;
 
     (void)wal_stop_parse(text, shape, &lsn);
+    memcpy(&page[8], &page_lsn, sizeof page_lsn);
+    memcpy(&page[16], data, size < sizeof page - 16 ? size : sizeof page - 16);
+    if (wal_page_find_end(page, page_lsn, shape, 0x2000000, &lsn)) {
+        ASSERT(lsn >= page_lsn && lsn <= 0x2000000);
+    }
 }
 
 static void read_opts(const char *text)
@@ -87,7 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memcpy(text, data, size);
     text[size] = '\0';
     read_histories(text, size);
-    read_wal(text);
+    read_wal(text, data, size);
     read_opts(text);
     read_settings(text, size);
     (void)hba_ask_file(text, "replicator", "10.0.0.2");

@@ -1,5 +1,7 @@
 #include "pgctl/wal.h"
 
+#include <string.h>
+
 #include "tests/lib/test.h"
 
 static const struct wal_shape usual = {.segment_bytes = 16777216, .page_bytes = 8192};
@@ -80,6 +82,9 @@ static void test_the_next_record_is_behind_this_one_or_in_the_next_segment(void 
     (void)state;
     assert_int_equal(wal_record_next(0x1511A88, 114, usual), 0x1511B00);
     assert_int_equal(wal_record_next(0x1511A88, 25, usual), 0x1511AA8);
+    assert_int_equal(wal_record_begin(0x1511AA8, usual), 0x1511AA8);
+    assert_int_equal(wal_record_begin(0x1512000, usual), 0x1512018);
+    assert_int_equal(wal_record_begin(0x2000000, usual), 0x2000028);
     assert_int_equal(wal_record_next(UINT64_C(0x203000148), 24, usual), UINT64_C(0x204000000));
     assert_int_equal(wal_record_next(UINT64_C(0x203FFFFE8), 24, usual), UINT64_C(0x204000000));
 }
@@ -98,7 +103,7 @@ static void test_the_end_of_wal_is_in_the_complaint(void **state)
         {"pg_waldump: error: error in WAL record at 0/1511A88: unexpected pageaddr 0/0 in log "
          "segment 000000010000000000000001, offset 8192\n",                            WAL_STOP_AFTER,   0x1511A88},
         {"pg_waldump: error: could not find file \"000000010000000000000004\": No such file\n",
-         WAL_STOP_AT_END,                                                                                         0x4000000},
+         WAL_STOP_NO_SEGMENT,                                                                                     0x4000000},
         {"pg_waldump: error: could not find file \"0004\": No such file\n",                     WAL_STOP_UNKNOWN, 0        },
         {"pg_waldump: error: could not find a valid record after 0/1000000\n",                  WAL_STOP_UNKNOWN, 0        },
         {"",                                                                                    WAL_STOP_UNKNOWN, 0        },
@@ -142,6 +147,46 @@ static void test_a_history_says_to_which_timeline_a_position_belongs(void **stat
     assert_int_equal(wal_history_timeline("1 0/", 5, 3), 3);
 }
 
+static void test_a_record_that_the_last_segment_cuts_off_does_not_count(void **state)
+{
+    static const struct {
+        uint64_t page_lsn;
+        uint32_t rest;       /* Of a record that began before the page. */
+        uint32_t records[2]; /* The lengths of those that begin in it. */
+        uint64_t end_lsn;    /* 0: this page does not tell. */
+    } cases[] = {
+        {0x1FFE000, 8169, {0},        0        },
+        {0x1FFE000, 8168, {0},        0x2000000},
+        {0x1FFE000, 100,  {8064},     0x2000000},
+        {0x1FFE000, 100,  {8065},     0x1FFE080},
+        {0x1FFE000, 0,    {41, 9000}, 0x1FFE048},
+        {0x1FFE000, 0,    {9000},     0x1FFE000},
+        {0x1000000, 8,    {20000000}, 0x1000030},
+        {0x1800000, 8,    {24},       0x2000000}, /* A switch, ... */
+        {0x1800000, 8,    {0},        0x2000000}, /* ... and the rest of one. */
+    };
+    uint8_t page[8192];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        size_t at = (cases[i].page_lsn == 0x1000000 ? 40 : 24) + (cases[i].rest + 7) / 8 * 8;
+        uint64_t end_lsn = 0;
+
+        memset(page, 0, sizeof page);
+        assert_false(wal_page_find_end(page, cases[i].page_lsn, usual, 0x2000000, &end_lsn));
+        memcpy(&page[8], &cases[i].page_lsn, 8);
+        memcpy(&page[16], &cases[i].rest, 4);
+        for (size_t j = 0; j < 2 && cases[i].records[j] != 0; j++) {
+            memcpy(&page[at], &cases[i].records[j], 4);
+            at += (cases[i].records[j] + 7) / 8 * 8;
+        }
+        assert_int_equal(
+            wal_page_find_end(page, cases[i].page_lsn, usual, 0x2000000, &end_lsn),
+            cases[i].end_lsn != 0);
+        assert_int_equal(end_lsn, cases[i].end_lsn);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +197,7 @@ int main(void)
         cmocka_unit_test(test_the_next_record_is_behind_this_one_or_in_the_next_segment),
         cmocka_unit_test(test_the_end_of_wal_is_in_the_complaint),
         cmocka_unit_test(test_a_history_says_to_which_timeline_a_position_belongs),
+        cmocka_unit_test(test_a_record_that_the_last_segment_cuts_off_does_not_count),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
