@@ -60,7 +60,12 @@ static void note_removed(struct local *local, const char *what)
  */
 static void note_ahead(struct local *local)
 {
-    watch_mark_forked(local, "its WAL ends behind that of the primary");
+    /* While the primary changes, this server may have been rewound since we were told to follow. */
+    if (local->closely) {
+        log_info("\"%s\" has less WAL than this replica; it is asked again", local->upstream.name);
+    } else {
+        watch_mark_forked(local, "its WAL ends behind that of the primary");
+    }
     hang_up(local);
 }
 

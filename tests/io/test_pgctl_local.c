@@ -3749,7 +3749,12 @@ static void test_a_standby_that_is_ahead_of_its_primary_is_marked(void **state)
     forget_fork(a);
     WAIT_FOR(a, !a->facts.record.forked);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
+    log_text[0] = '\0';
+    local_watch_closely(a->local, true); /* Not during a change of the primary. */
     do_towards(a, PG_ACTION_FOLLOW, b);
+    WAIT_FOR(a, count_in_log("has less WAL than this replica") >= 1);
+    assert_false(a->facts.record.forked);
+    local_watch_closely(a->local, false);
     WAIT_FOR(a, a->facts.record.forked);
     do_stop(a, PG_STOP_FAST);
     do_towards(a, PG_ACTION_CLONE, b);
