@@ -540,7 +540,9 @@ static void check_answer(struct sim_node *node, const struct ha_message *message
     if (round->number == message->round.number && round->start_id == message->round.start_id) {
         give(node, to->number, epoch, round->ttl_ms);
     }
-    node->answered_us[to->number] = world->now_us;
+    node->answered_us[to->number] = u64_max(
+        node->answered_us[to->number],
+        world->now_us + cluster_ttl_max(ha_cluster(node->ha)) * 1000);
     node->answered_epoch[to->number] = epoch;
 }
 
@@ -550,12 +552,11 @@ void check_wait(struct sim_node *node, uint64_t epoch)
 {
     const struct world *world = node->world;
     const struct ha *ha = node->ha;
-    const uint64_t ttl_us = cluster_ttl_max(&ha->cluster) * 1000;
     bool has_given = sim_is_misled(node); /* By its own clock it waits for longer. */
 
     for (uint32_t i = 0; i < world->node_count; i++) {
         /* A round that came too late to count is waited for like any other. */
-        const uint64_t until_us = u64_max(node->given_us[i], node->answered_us[i] + ttl_us);
+        const uint64_t until_us = u64_max(node->given_us[i], node->answered_us[i]);
         const bool was_older = node->given_epoch[i] < epoch ||
                                (node->answered_us[i] != 0 && node->answered_epoch[i] < epoch);
 

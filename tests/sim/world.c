@@ -69,6 +69,10 @@ static void clock_go_on(struct sim_node *node)
     const struct deadline *guard = &node->pg.guard;
     uint64_t lease_ms = cluster_ttl_max(ha_cluster(node->ha)); /* Of a round that was under way. */
 
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        /* It waits for them by its own clock. */
+        node->answered_us[i] += node->answered_us[i] > node->clock.from_us ? stood_us : 0;
+    }
     node->clock.from_us = world->now_us;
     node->clock.stands = false;
     if (prng_chance(&world->prng, 50)) {

@@ -241,7 +241,7 @@ struct sim_node {
     uint64_t upgraded_epoch;                /* ... and this epoch. */
     uint64_t given_us[SIM_NODES_MAX];       /* Until when a lease with its answer may run, ... */
     uint64_t given_epoch[SIM_NODES_MAX];    /* ... and for which epoch that was. */
-    uint64_t answered_us[SIM_NODES_MAX];    /* Its last answer, even to an old round, ... */
+    uint64_t answered_us[SIM_NODES_MAX];    /* The same even for answers to old rounds, ... */
     uint64_t answered_epoch[SIM_NODES_MAX]; /* ... and for which epoch that was. */
     uint64_t reported_lsn[SIM_NODES_MAX];   /* What each node was last heard to have written, ... */
     uint64_t reported_epoch[SIM_NODES_MAX]; /* ... as the writable server of this epoch. */
