@@ -1216,6 +1216,25 @@ static void test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over(vo
     assert_int_equal(lab_cluster(lab)->last.start.lsn, end_lsn);
 }
 
+/* The pieces would not continue what it has. */
+static void test_a_standby_with_wal_of_its_own_fetches_nothing(void **state)
+{
+    (void)state;
+    for (int forked = 0; forked <= 1; forked++) {
+        const uint64_t end_lsn = dies_ahead_of_standbys(100000);
+        struct lab_pg *pg = &lab_node(lab, 2)->pg;
+
+        lab_node(lab, 3)->pg.hangs = true; /* So the leader waits. */
+        pg->facts.replay_paused = true;    /* It hears of the end first. */
+        lab_run(lab, 200);
+        assert_true(pg->lsn < end_lsn);
+        pg->facts.replay_paused = false;
+        pg->facts.record.forked = forked == 1;
+        lab_step(lab);
+        assert_int_equal(pg->action.kind, forked == 1 ? PG_ACTION_STOP : PG_ACTION_FETCH);
+    }
+}
+
 static void test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast(void **state)
 {
     (void)state;
@@ -3469,6 +3488,7 @@ int main(void)
         TEST(test_when_postgres_dies_a_complete_standby_takes_over),
         TEST(test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place),
         TEST(test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over),
+        TEST(test_a_standby_with_wal_of_its_own_fetches_nothing),
         TEST(test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast),
         TEST(test_a_fetch_that_hangs_only_delays_the_start_in_place),
         TEST(test_a_dead_primary_whose_control_file_cannot_be_read_gives_way),
