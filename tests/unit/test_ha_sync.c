@@ -521,6 +521,17 @@ static void test_a_primary_that_was_followed_acknowledges_nothing(void **state)
     assert_names(1, "\"not_primary\"");
 }
 
+/* No rule is left then that could name another owner. */
+static void test_it_acknowledges_nothing_without_synchronous_commits_either(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    lab_pause_machine(lab, 1, 3 * TTL_MS);
+    lab_node(lab, 1)->pg.hangs = true; /* Its stop. */
+    lab_until(lab, first_node_hears_of_its_successor, 6 * TTL_MS);
+    assert_names(1, "\"not_primary\"");
+}
+
 /* The first rule in the log is that nobody is waited for. */
 static void test_a_primary_follows_its_rule_while_its_daemon_reads_the_log_anew(void **state)
 {
@@ -1062,6 +1073,7 @@ int main(void)
         TEST(test_a_pledge_with_another_data_directory_does_not_count),
         TEST(test_a_second_failure_before_anybody_follows_needs_no_operator),
         TEST(test_a_primary_that_was_followed_acknowledges_nothing),
+        TEST(test_it_acknowledges_nothing_without_synchronous_commits_either),
         TEST(test_a_primary_follows_its_rule_while_its_daemon_reads_the_log_anew),
         TEST(test_a_primary_that_crashed_is_read_when_a_standby_has_everything),
         TEST(test_a_daemon_without_its_log_tells_a_server_that_is_promoted_nothing),
