@@ -565,6 +565,21 @@ static void test_a_replaced_primary_does_not_write_on(void **state)
     assert_true(postgres(PRIMARY)->facts.in_recovery || first_is_stopped(lab));
 }
 
+/* Its clients have all connections, so only its files say that it is a primary. */
+static void test_it_does_not_write_on_if_the_daemon_cannot_log_in(void **state)
+{
+    (void)state;
+    lab_daemon_dies(lab, PRIMARY);
+    lab_guard_dies(lab, PRIMARY);
+    fail_over();
+    lab_run(lab, TTL_MS);
+    postgres(PRIMARY)->facts.sql_ok = false;
+    postgres(PRIMARY)->facts.in_production = true;
+    lab_daemon_starts(lab, PRIMARY);
+    lab_run(lab, TTL_MS);
+    assert_true(postgres(PRIMARY)->facts.in_recovery || first_is_stopped(lab));
+}
+
 static void test_a_replaced_primary_cannot_be_started_as_one(void **state)
 {
     (void)state;
@@ -613,6 +628,7 @@ int main(void)
         TEST(test_a_backup_that_was_restored_in_a_pause_is_what_all_go_on_with),
         TEST(test_a_primary_that_was_stopped_by_hand_can_be_replaced),
         TEST(test_a_replaced_primary_does_not_write_on),
+        TEST(test_it_does_not_write_on_if_the_daemon_cannot_log_in),
         TEST(test_a_replaced_primary_cannot_be_started_as_one),
     };
 
