@@ -1235,6 +1235,23 @@ static void test_a_standby_with_wal_of_its_own_fetches_nothing(void **state)
     }
 }
 
+/* Nothing says that its WAL is that of this primary, even if the timeline has the same number. */
+static void test_a_standby_without_the_first_commit_of_the_epoch_fetches_nothing(void **state)
+{
+    const uint64_t end_lsn = dies_ahead_of_standbys(100000);
+    struct lab_pg *pg = &lab_node(lab, 2)->pg;
+
+    (void)state;
+    lab_node(lab, 3)->pg.hangs = true; /* So the leader waits. */
+    pg->facts.replay_paused = true;    /* It hears of the end first. */
+    lab_run(lab, 200);
+    assert_true(pg->lsn < end_lsn);
+    pg->facts.replay_paused = false;
+    pg->facts.record.marker_epoch = pg->facts.record.follow_epoch = 0;
+    lab_step(lab);
+    assert_int_not_equal(pg->action.kind, PG_ACTION_FETCH);
+}
+
 static void test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast(void **state)
 {
     (void)state;
@@ -3489,6 +3506,7 @@ int main(void)
         TEST(test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place),
         TEST(test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over),
         TEST(test_a_standby_with_wal_of_its_own_fetches_nothing),
+        TEST(test_a_standby_without_the_first_commit_of_the_epoch_fetches_nothing),
         TEST(test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast),
         TEST(test_a_fetch_that_hangs_only_delays_the_start_in_place),
         TEST(test_a_dead_primary_whose_control_file_cannot_be_read_gives_way),
