@@ -173,7 +173,11 @@ static void await_replay(struct local *local)
         local->last_replayed = facts->replayed_lsn;
         local->step_ms = now_ms;
     }
-    if (!watch_is_up(local) || time_since(now_ms, local->step_ms) >= STANDSTILL_MS) {
+    if (!watch_is_up(local)) {
+        local_fail(local, "PostgreSQL of this node does not answer any more");
+        return;
+    }
+    if (time_since(now_ms, local->step_ms) >= STANDSTILL_MS) {
         local_fail(local, "%s", tail->waits ? "no answer has come" : "replay does not go on");
         return;
     }
