@@ -1,6 +1,6 @@
 /*
  * Pieces of WAL: read from the segments of a primary that has died, and written into those of a
- * standby that runs.
+ * standby that runs. And the end of the last whole record, if the segments end inside the next one.
  */
 #include <errno.h>
 #include <fcntl.h>

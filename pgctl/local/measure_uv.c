@@ -7,7 +7,8 @@
  * record, and nothing is searched. While the server still runs only the control file is read.
  *
  * If a primary has just died, the search begins a little before what it had flushed. So it takes
- * the same time whatever was written since the last checkpoint.
+ * the same time whatever was written since the last checkpoint. If that position lies in a record
+ * that was never finished, all of WAL is read after all.
  */
 #include <inttypes.h>
 #include <stdio.h>
