@@ -1650,6 +1650,8 @@ static void test_an_upstream_that_somebody_sets_in_a_file_is_set_back(void **sta
 static void test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut(void **state)
 {
     (void)state;
+    /* If the last reload of the daemon met these lines, they would be comments at once. */
+    WAIT_FOR(b, !b->local->edits.needs_reload && !b->local->edits.running);
     append(b, "postgresql.base.conf", "work_mem = 64 MB\nwrok_mem = 64MB\n");
     WAIT_FOR(b, strstr(b->facts.edit_fault, "syntax error; correct this line") != NULL);
     assert_true(text_starts_with(b->facts.edit_fault, "postgresql.base.conf:"));
