@@ -203,8 +203,8 @@ def test_the_loss_of_two_nodes_ends_writes_and_their_return_brings_them_back(lab
         lab.wait_for(lambda: probe.wrote_since(back), "writes with two nodes of three")
         lab.start(lost[1])
         lab.wait_until_healthy()
-    # The old primary was there when the choice was made, with all that it had acknowledged.
-    assert lab.primary() == primary
+    # The old primary was there with all its WAL. It goes on, or the standby has fetched the rest.
+    assert lab.primary() in (primary, lost[0])
     lab.assert_nothing_lost(probe)
 
 
