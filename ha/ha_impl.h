@@ -164,6 +164,8 @@ struct ha {
     uint32_t failures; /* How often `failed_kind` has failed in a row. */
     enum pg_action_kind failed_kind;
     uint64_t fetched_epoch; /* It has fetched the tail of the WAL of this epoch, or tried to. */
+    uint64_t lacking_epoch; /* Its primary has stopped as planned, and this node lacks WAL ... */
+    uint64_t lacking_ms;    /* ... since this time. */
     uint64_t sync_awaited_epoch; /* The promotion waits for the rule of this grant ... */
     uint64_t sync_awaited_ms;    /* ... since then. */
 

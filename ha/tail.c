@@ -1,19 +1,26 @@
 /*
- * The tail of the WAL of a primary whose PostgreSQL has died (decision 0033).
+ * The tail of the WAL of a primary whose PostgreSQL has ended (decision 0033).
  *
- * Under load no standby has the last bytes. But the primary's daemon lives and can read its files.
- * So each standby fetches what it lacks from that daemon, once in an epoch, and the leader waits
- * for this. Then it hands over to a standby that has all WAL, and nobody waits for a crash
- * recovery.
+ * If it dies under load, no standby has the last bytes. But the primary's daemon lives and can read
+ * its files. So each standby fetches what it lacks from that daemon, once in an epoch, and the
+ * leader waits for this. Then it hands over to a standby that has all WAL, and nobody waits for a
+ * crash recovery.
+ *
+ * A primary that stops as planned sends all its WAL. A standby fetches then only if it still lacks
+ * some a moment later, because its stream has broken.
  *
  * For the protocol this is the rest of the stream: the same WAL of the same epoch, before any
  * pledge.
  */
 #include "base/text.h"
+#include "base/time.h"
 #include "ha/ha_impl.h"
 
 /* Replay of more than this takes about as long as a start on the same node. */
 #define TAIL_BYTES_MAX (UINT64_C(16) << 20)
+
+/* After a planned stop. By then a standby knows what its stream has brought. */
+#define STREAM_MS 300
 
 /* The report of the primary that its WAL ends for good; NULL: there is none. */
 static const struct ha_stopped *find_end(const struct ha *ha, const struct ha_status *primary)
@@ -48,8 +55,17 @@ bool tail_may_fetch(const struct ha *ha)
         return primary != NULL; /* The leader may hear of the end before this node does. */
     }
     own = postgres_position(ha);
-    return !stopped->planned && own.timeline == stopped->end.timeline &&
-           own.lsn < stopped->end.lsn && stopped->end.lsn - own.lsn <= TAIL_BYTES_MAX;
+    return own.timeline == stopped->end.timeline && own.lsn < stopped->end.lsn &&
+           stopped->end.lsn - own.lsn <= TAIL_BYTES_MAX;
+}
+
+static bool waits_for_stream(struct ha *ha)
+{
+    if (ha->lacking_epoch != ha->cluster.epoch) {
+        ha->lacking_epoch = ha->cluster.epoch;
+        ha->lacking_ms = ha->now_ms;
+    }
+    return time_since(ha->now_ms, ha->lacking_ms) < STREAM_MS;
 }
 
 bool tail_fetch(struct ha *ha)
@@ -59,12 +75,13 @@ bool tail_fetch(struct ha *ha)
         tail_may_fetch(ha) ? find_end(ha, ha_fresh_status(ha, primary)) : NULL;
     struct pg_action action = {.kind = PG_ACTION_FETCH, .epoch = ha->cluster.epoch};
 
-    if (stopped == NULL) {
+    if (stopped == NULL || (stopped->planned && waits_for_stream(ha))) {
         return false;
     }
     action.end = stopped->end;
     action.upstream.node = primary;
     text_copy_cut(action.upstream.name, sizeof action.upstream.name, ha_name(ha, primary));
-    action_start(ha, action, "PostgreSQL of the primary died before it had sent all WAL");
+    action_start(
+        ha, action, "PostgreSQL of the primary has ended, and this node lacks its last WAL");
     return true;
 }

@@ -67,6 +67,8 @@ MUTANTS = [
      "(stopped->end_final && somebody_fetches(ha) && false)"),
     ("fetch-forked", "a standby with WAL of its own fetches the last WAL of the primary",
      "ha/tail.c", "!facts->record.forked && postgres_marker(ha)", "postgres_marker(ha)"),
+    ("fetch-never-planned", "a switchover is broken off if the stream of its candidate has ended",
+     "ha/tail.c", "(stopped->planned && waits_for_stream(ha))", "stopped->planned"),
     ("fetch-other-epoch", "a standby without the first commit of the epoch fetches its last WAL",
      "ha/tail.c", " && postgres_marker(ha) == ha->cluster.epoch;", ";"),
     ("timeline-outside", "after a failed promotion of a standby cluster its timeline is used again",

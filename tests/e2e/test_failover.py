@@ -37,6 +37,15 @@ def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
     assert "rewind" not in lab.node(old).log.read_text()
 
 
+def test_the_candidate_of_a_switchover_fetches_what_the_stopped_primary_has_not_sent(lab):
+    old, candidate = lab.primary(), lab.replicas()[0]
+    lab.sql(old, "CREATE TABLE kept_back (n int)")
+    lab.net.cut_port(old, candidate, 5432)
+    lab.sql(old, "INSERT INTO kept_back VALUES (1)")
+    lab.ctl("switchover", "--leader", old, "--candidate", candidate, "--force")
+    assert lab.sql(candidate, "SELECT n FROM kept_back") == [(1,)]
+
+
 def test_a_record_that_the_last_segment_cuts_off_is_not_waited_for(lab):
     """So the WAL ends if the disk has no room for the next segment."""
     old = lab.primary()

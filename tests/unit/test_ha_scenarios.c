@@ -2204,6 +2204,18 @@ static void test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_
     assert_reply(1, 7, 503);
 }
 
+/* Its stream has ended just before the stop, or the replica above it has not passed on all WAL. */
+static void test_the_candidate_of_a_switchover_fetches_what_it_has_not_received(void **state)
+{
+    (void)state;
+    running(3);
+    lab_node(lab, 3)->pg.stalled = lab_node(lab, 3)->pg.fetches = true;
+    lab_switchover(lab, 1, 1, 3, 7);
+    lab_until(lab, another_serves, 1000);
+    assert_int_equal(lab_primary(lab), 3);
+    assert_int_equal(epoch(), 2);
+}
+
 static void test_a_planned_stop_that_fails_is_made_harder_once(void **state)
 {
     (void)state;
@@ -3551,6 +3563,7 @@ int main(void)
         TEST(test_a_switchover_loses_nothing),
         TEST(test_a_switchover_goes_to_nobody_who_has_more_than_the_primary_wrote),
         TEST(test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_new_epoch),
+        TEST(test_the_candidate_of_a_switchover_fetches_what_it_has_not_received),
         TEST(test_a_planned_stop_that_fails_is_made_harder_once),
         TEST(test_a_request_that_nobody_can_carry_out_is_answered),
         TEST(test_a_switchover_waits_for_a_candidate_that_has_to_read_its_identifier_again),
