@@ -99,14 +99,22 @@ enum ha_member_role member_role_now(const struct ha *ha)
     return HA_ROLE_REPLICA;
 }
 
+/* A fork is good for nothing but pg_rewind: nobody shall choose or copy it. But no new cluster is
+ * made where there are data. */
+static bool has_useless_fork(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool is_stopped = facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED;
+
+    return ha->cluster.phase != CLUSTER_NONE &&
+           (is_stopped ? postgres_is_forked(ha) : facts->record.forked);
+}
+
 static void fill_postgres(const struct ha *ha, struct ha_status *status)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    /* A fork is good for nothing but pg_rewind: nobody shall choose or copy it. But no new cluster
-     * is made where there are data. */
-    status->data =
-        facts->record.forked && ha->cluster.phase != CLUSTER_NONE ? PG_DATA_PARTIAL : facts->data;
+    status->data = has_useless_fork(ha) ? PG_DATA_PARTIAL : facts->data;
     status->run = facts->run;
     status->system_identifier = facts->system_identifier;
     status->writable =
@@ -173,6 +181,13 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         text_copy_cut(
             status->trouble, sizeof status->trouble,
             "its guard does not answer, so its PostgreSQL cannot be started: its log says why");
+    }
+    if (status->trouble[0] == '\0' && ha->cluster.phase == CLUSTER_REVOKED &&
+        has_useless_fork(ha)) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "it has WAL that no other node has, so it cannot take over; if all others are lost, "
+            "delete its pgbaton.record");
     }
     if (status->trouble[0] == '\0') {
         cascade_explain(ha, status->trouble, sizeof status->trouble);

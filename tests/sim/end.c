@@ -107,6 +107,14 @@ static uint64_t lost_in_pause(const struct sim_node *node)
     return cluster->pause_index != 0 && cluster->phase == CLUSTER_SERVING ? cluster->last.node : 0;
 }
 
+/* As its daemon tells the operator. */
+static bool is_forked(const struct sim_node *node)
+{
+    return node->pg.record.forked ||
+           (sim_is_awake(node) && !node->ended && node->ha->facts.run == PG_RUN_STOPPED &&
+            postgres_is_forked(node->ha));
+}
+
 /* The last data may have WAL of their own, because a rewind was broken off, say. The daemon leaves
  * it to an operator to go on with them. */
 static void use_fork(struct world *world)
@@ -114,7 +122,7 @@ static void use_fork(struct world *world)
     for (uint32_t i = 0; i < world->node_count; i++) {
         struct sim_node *node = &world->nodes[i];
 
-        if (node->pg.data == PG_DATA_VALID && node->pg.record.forked && !node->strange) {
+        if (node->pg.data == PG_DATA_VALID && is_forked(node) && !node->strange) {
             trace(world, node, "its operator removes the record");
             pg_model_remove_record(&node->pg);
             return;
@@ -145,7 +153,7 @@ static void help(struct world *world)
         struct sim_node *node = &world->nodes[i];
 
         if (sim_is_awake(node) && !node->ended && node->id != lost && !node->witness &&
-            node->pg.data == PG_DATA_VALID && !node->pg.record.forked &&
+            node->pg.data == PG_DATA_VALID && !is_forked(node) &&
             (best == NULL || node->pg.wal.count > best->pg.wal.count)) {
             best = node;
         }

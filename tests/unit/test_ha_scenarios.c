@@ -3106,6 +3106,28 @@ static void test_no_new_cluster_is_made_beside_forked_data(void **state)
     assert_int_equal(lab_primary(lab), 1);
 }
 
+/* Only its control file shows this. It never pledges, so a request for it must not wait. */
+static void test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over(void **state)
+{
+    struct lab_node *node;
+    struct ha_status status;
+
+    (void)state;
+    running(3);
+    node = lab_node(lab, a_replica());
+    lab_node(lab, 6 - lab_primary(lab) - node->id)->ha->settings.nofailover = true;
+    lab->dynamic.clone_diverged = lab->dynamic.clone_without_wal = false;
+    lab_power_off(lab, node->id);
+    node->pg.facts.was_primary = true;
+    node->pg.facts.control_end.timeline = node->pg.timeline;
+    lab_power_off(lab, lab_primary(lab));
+    lab_power_on(lab, node->id);
+    lab_run(lab, 10000);
+    status_fill(node->ha, &status);
+    assert_int_equal(status.data, PG_DATA_PARTIAL);
+    assert_non_null(strstr(status.trouble, "cannot take over"));
+}
+
 /* They remove the record in the data directory. */
 static void test_an_operator_may_go_on_with_forked_data(void **state)
 {
@@ -3603,6 +3625,7 @@ int main(void)
         TEST(test_a_restored_backup_is_recovered_only_before_the_first_epoch),
         TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary),
         TEST(test_no_new_cluster_is_made_beside_forked_data),
+        TEST(test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over),
         TEST(test_an_operator_may_go_on_with_forked_data),
         TEST(test_an_operator_names_the_first_primary_if_the_last_one_is_lost),
         TEST(test_a_learner_gets_a_vote_unless_its_settings_forbid_it),
