@@ -40,11 +40,13 @@ enum files_signal files_read_signal(const struct files *files);
 
 enum status files_sys_err(struct err *err, const char *what, const char *path);
 
-/* Notes where the volume of the data directory is mounted. It writes only what has changed. */
-MUST_CHECK enum status files_keep_volume(const struct files *files, struct err *err);
-MUST_CHECK enum status files_forget_volume(const struct files *files, struct err *err);
+/* Notes where the volumes of the data directory and of these other places are mounted. It writes
+ * only what has changed. */
+MUST_CHECK enum status files_keep_volumes(
+    const struct files *files, const char *const *places, uint32_t count, struct err *err);
+MUST_CHECK enum status files_forget_volumes(const struct files *files, struct err *err);
 
-/* True if nothing is mounted any more at the place that was noted. Then `dir` is this place. */
-bool files_lack_volume(const struct files *files, char dir[FILES_PATH_SIZE]);
+/* INVALID if nothing is mounted any more at a place that was noted. The error says what helps. */
+MUST_CHECK enum status files_check_volumes(const struct files *files, struct err *err);
 
 #endif

@@ -369,6 +369,17 @@ static enum status sync_new_places(
     return status;
 }
 
+static enum status keep_volumes(
+    const struct files *files, const struct places *places, struct err *err)
+{
+    const char *paths[PLACES_MAX];
+
+    for (uint32_t i = 0; i < places->count; i++) {
+        paths[i] = places->items[i].path;
+    }
+    return files_keep_volumes(files, paths, places->count, err);
+}
+
 static enum status keep_places(const struct files *files, struct places *places, struct err *err)
 {
     enum status status;
@@ -382,7 +393,7 @@ static enum status keep_places(const struct files *files, struct places *places,
     if (status == STATUS_OK) {
         status = write_list(files, places, err);
     }
-    return status == STATUS_OK ? files_keep_volume(files, err) : status;
+    return status == STATUS_OK ? keep_volumes(files, places, err) : status;
 }
 
 enum status files_keep_places(const struct files *files, struct err *err)
@@ -535,6 +546,9 @@ enum status files_wipe(const struct files *files, struct files_plan *plan, struc
     enum status status;
     struct places *places = new_places(err, &status);
 
+    if (status == STATUS_OK && !plan->gives_up_volumes) {
+        status = files_check_volumes(files, err);
+    }
     if (status == STATUS_OK) {
         files_act_begin(files);
         status = add_all_links(files, plan, places, err);
@@ -556,8 +570,8 @@ enum status files_wipe(const struct files *files, struct files_plan *plan, struc
     if (status == STATUS_OK) {
         status = files_set_partial(files, err);
     }
-    if (status == STATUS_OK) {
-        status = files_forget_volume(files, err); /* Somebody may have given it up. */
+    if (status == STATUS_OK && plan->gives_up_volumes) {
+        status = files_forget_volumes(files, err);
     }
     if (status == STATUS_OK) {
         files_act_begin(files);

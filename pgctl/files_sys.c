@@ -599,22 +599,6 @@ static bool can_tell(const struct files *files, const char *name)
     return fd != -1 || errno == ENOENT || errno == ENOTDIR || errno == EACCES;
 }
 
-static enum pg_data judge_empty(const struct files *files, struct files_look *look)
-{
-    char dir[FILES_PATH_SIZE];
-
-    if (!files_lack_volume(files, dir)) {
-        return PG_DATA_EMPTY;
-    }
-    look->lost = PG_LOST_DISK;
-    (void)snprintf(
-        look->broken, sizeof look->broken,
-        "its volume is not mounted at \"%.60s\": mount it, or run `" CTL_NAME
-        " reinit` to go on without it",
-        dir);
-    return PG_DATA_BROKEN;
-}
-
 static enum pg_data judge(const struct files *files, struct files_look *look)
 {
     const int content = find_content(files->data_dir);
@@ -623,7 +607,7 @@ static enum pg_data judge(const struct files *files, struct files_look *look)
         return unreadable(look);
     }
     if (content == CONTENT_NOTHING) {
-        return judge_empty(files, look);
+        return PG_DATA_EMPTY;
     }
     if (is_somebody_elses(files, look)) {
         return PG_DATA_BROKEN;
@@ -650,6 +634,19 @@ static enum pg_data judge(const struct files *files, struct files_look *look)
     return look->lost == PG_LOST_NOTHING ? PG_DATA_VALID : PG_DATA_BROKEN;
 }
 
+/* A directory without a database is filled anew, and that must not happen below a mount point. */
+static void look_at_volumes(const struct files *files, struct files_look *look)
+{
+    struct err err;
+
+    if ((look->data == PG_DATA_EMPTY || look->data == PG_DATA_PARTIAL) &&
+        files_check_volumes(files, &err) != STATUS_OK) {
+        look->data = PG_DATA_BROKEN;
+        look->lost = PG_LOST_DISK;
+        text_copy_cut(look->broken, sizeof look->broken, err.text);
+    }
+}
+
 void files_look_at(const struct files *files, struct files_look *look)
 {
     pid_t pid;
@@ -666,6 +663,7 @@ void files_look_at(const struct files *files, struct files_look *look)
     files_act_end(files);
     look->server_runs = files_running_postmaster(files, &pid);
     look->data = judge(files, look); /* The marker is the daemon's own. */
+    look_at_volumes(files, look);
 }
 
 enum status files_write_record(

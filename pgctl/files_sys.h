@@ -297,6 +297,7 @@ MUST_CHECK enum status files_let_in(
 struct files_plan {
     char version_dir[FILES_VERSION_DIR_SIZE]; /* "PG_15_202209061": its part of each tablespace. */
     char wal_dir[FILES_PATH_SIZE];            /* "": WAL is in the data directory. */
+    bool gives_up_volumes; /* An operator wants the copy although a volume is not mounted. */
     uint32_t tablespace_count;
     struct files_tablespace {
         char source[FILES_PATH_SIZE]; /* Where the source has it ... */
@@ -307,8 +308,8 @@ struct files_plan {
 /*
  * Marks the data directory as partial and empties it, and also the places elsewhere where it has
  * its WAL and its tablespaces. If the plan names no place for the WAL, it gets the one that the
- * directory had. The status is INVALID if files are in the way that may belong to another server.
- * Then nothing was changed.
+ * directory had. The status is INVALID if files are in the way that may belong to another server,
+ * or if one of its volumes is not mounted. Then nothing was changed.
  */
 MUST_CHECK enum status files_wipe(
     const struct files *files, struct files_plan *plan, struct err *err);

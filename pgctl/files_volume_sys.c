@@ -1,9 +1,9 @@
 /*
- * The volume of the data directory.
+ * The volumes of the data directory, of its WAL and of its tablespaces.
  *
- * If it is not mounted when the machine boots, the data directory looks empty. A clone would then
- * fill the root disk, and vanish below the volume when somebody mounts it. So a file beside the
- * daemon's own store has two lines: the data directory, and where its volume was mounted.
+ * If one is not mounted, its place looks empty. A clone would then fill the root disk, and vanish
+ * below the volume when somebody mounts it. So a file beside the daemon's own store names the data
+ * directory in its first line. Each further line says where one of these volumes was mounted.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,10 +11,11 @@
 #include <sys/stat.h>
 
 #include "base/file_sys.h"
+#include "base/name.h"
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
 
-#define NOTE_SIZE (2 * FILES_PATH_SIZE + 2)
+#define NOTE_SIZE (8 * FILES_PATH_SIZE)
 
 /* Bind mounts do not count: the sandbox of a service is made of them. */
 static bool is_mount_point(const char *dir)
@@ -41,37 +42,62 @@ static void find_mount_point(const char *data_dir, char dir[FILES_PATH_SIZE])
     }
 }
 
-enum status files_keep_volume(const struct files *files, struct err *err)
+/* Each volume once. What does not fit any more is not watched. */
+static void add_volume(char note[NOTE_SIZE], const char *place)
 {
+    const size_t length = strlen(note);
+    char line[FILES_PATH_SIZE + 2];
     char dir[FILES_PATH_SIZE];
-    char note[NOTE_SIZE];
 
-    find_mount_point(files->data_dir, dir);
-    if (dir[0] == '\0') {
-        return files_forget_volume(files, err);
+    find_mount_point(place, dir);
+    (void)snprintf(line, sizeof line, "\n%s\n", dir);
+    if (dir[0] != '\0' && strstr(note, line) == NULL && length + strlen(line) < NOTE_SIZE) {
+        (void)snprintf(&note[length], NOTE_SIZE - length, "%s\n", dir);
     }
-    (void)snprintf(note, sizeof note, "%s\n%s\n", files->data_dir, dir);
+}
+
+enum status files_keep_volumes(
+    const struct files *files, const char *const *places, uint32_t count, struct err *err)
+{
+    char note[NOTE_SIZE];
+    const size_t head = (size_t)snprintf(note, sizeof note, "%s\n", files->data_dir);
+
+    add_volume(note, files->data_dir);
+    for (uint32_t i = 0; i < count; i++) {
+        add_volume(note, places[i]);
+    }
+    if (strlen(note) == head) {
+        return files_forget_volumes(files, err);
+    }
     return file_replace_if_changed(files->volume_path, note, strlen(note), 0600, NULL, err);
 }
 
-bool files_lack_volume(const struct files *files, char dir[FILES_PATH_SIZE])
+enum status files_check_volumes(const struct files *files, struct err *err)
 {
     char note[NOTE_SIZE];
     char *rest = NULL;
-    const char *data_dir;
-    const char *mounted;
-    struct err err;
+    const char *line;
 
-    if (file_read(files->volume_path, note, sizeof note, NULL, &err) != STATUS_OK) {
-        return false; /* Nothing is known. */
+    if (file_read(files->volume_path, note, sizeof note, NULL, err) != STATUS_OK) {
+        return STATUS_OK; /* Nothing is known. */
     }
-    data_dir = strtok_r(note, "\n", &rest);
-    mounted = strtok_r(NULL, "\n", &rest);
-    return mounted != NULL && text_equal(data_dir, files->data_dir) &&
-           text_copy(dir, FILES_PATH_SIZE, mounted) && !is_mount_point(dir);
+    line = strtok_r(note, "\n", &rest);
+    if (line == NULL || !text_equal(line, files->data_dir)) {
+        return STATUS_OK;
+    }
+    while ((line = strtok_r(NULL, "\n", &rest)) != NULL) {
+        if (!is_mount_point(line)) {
+            return ERR(
+                err, INVALID,
+                "its volume is not mounted at \"%.60s\": mount it, or run `" CTL_NAME
+                " reinit` to go on without it",
+                line);
+        }
+    }
+    return STATUS_OK;
 }
 
-enum status files_forget_volume(const struct files *files, struct err *err)
+enum status files_forget_volumes(const struct files *files, struct err *err)
 {
     return file_exists(files->volume_path) ? file_remove(files->volume_path, err) : STATUS_OK;
 }

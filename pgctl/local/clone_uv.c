@@ -637,6 +637,7 @@ static void ask_identity(struct local *local)
 static void begin(struct local *local)
 {
     action_plan(local, local->pg.basebackup);
+    local->plan.gives_up_volumes = local->facts.lost == PG_LOST_DISK; /* Only reinit does this. */
     local->attempt = first_attempt(local);
     if (!has_source(local)) {
         wipe_again(local);

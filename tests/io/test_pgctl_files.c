@@ -812,9 +812,40 @@ static void test_a_volume_that_is_not_mounted_is_no_empty_directory(void **state
     assert_int_equal(umount(dir), 0);
     assert_int_equal(look.data, PG_DATA_EMPTY);
 
-    test_ok(files_wipe(&world->files, &world->plan, &world->err), &world->err); /* reinit */
+    world->plan.gives_up_volumes = true; /* reinit */
+    test_ok(files_wipe(&world->files, &world->plan, &world->err), &world->err);
     files_look_at(&world->files, &look);
     assert_int_equal(look.data, PG_DATA_EMPTY);
+}
+
+/* It vanishes during a rewind or a clone. The next clone would write WAL below the mount point. */
+static void test_a_broken_off_copy_waits_for_the_volume_of_its_wal(void **state)
+{
+    struct world *world = *state;
+    char volume[TEST_PATH_SIZE];
+    struct files_look look;
+
+    test_path(volume, world->dir, "wal");
+    assert_int_equal(mkdir(volume, 0700), 0);
+    if (mount("none", volume, "tmpfs", 0, "mode=700") == -1) {
+        skip(); /* Only root may. */
+    }
+    give(world, volume);
+    fill(world);
+    make_link(world, "pg_wal", volume);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_ok(files_wipe(&world->files, &world->plan, &world->err), &world->err);
+    assert_int_equal(umount(volume), 0);
+    assert_lost(world, PG_LOST_DISK);
+    assert_int_equal(files_wipe(&world->files, &world->plan, &world->err), STATUS_INVALID);
+    assert_non_null(strstr(world->err.text, "is not mounted"));
+    put(world, "half", "a copy");
+    assert_lost(world, PG_LOST_DISK);
+
+    assert_int_equal(mount("none", volume, "tmpfs", 0, "mode=700"), 0);
+    files_look_at(&world->files, &look);
+    assert_int_equal(umount(volume), 0);
+    assert_int_equal(look.data, PG_DATA_PARTIAL);
 }
 
 /* PostgreSQL would start, and serve the tables of the tablespace without their rows. */
@@ -1587,6 +1618,7 @@ int main(void)
         TEST(test_a_shared_tablespace_folder_loses_only_what_is_of_this_server),
         TEST(test_a_tablespace_that_is_not_mounted_is_missed),
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
+        TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
         TEST(test_places_elsewhere_are_known_after_the_data_disk_is_lost),
         TEST(test_files_that_may_be_another_servers_are_refused),
