@@ -394,7 +394,11 @@ struct files_history {
     bool is_restored;
 };
 
-/* Keeps a copy of the history of this timeline, and restores the file if somebody has removed it.
+/* Before a start: restores the history of which there is a copy, if its file is there but empty. A
+ * file that is missing may have been removed with its timeline. */
+MUST_CHECK enum status files_refill_history(const struct files *files, struct err *err);
+
+/* Keeps a copy of the history of this timeline, and restores the file if it is removed or emptied.
  * Without it nobody can be cloned from here, and no other server can follow. */
 MUST_CHECK enum status files_keep_history(
     const struct files *files, struct files_history *history, struct err *err);

@@ -27,6 +27,7 @@
 
 #define HISTORY_COPY   PRODUCT_NAME ".history"
 #define COPY_HEAD      "# %" PRIu32 "\n"
+#define COPY_HEAD_SCAN "# %9" SCNu32
 #define COPY_HEAD_SIZE 16
 
 /* How long PostgreSQL may take to archive such a file. It looks for new ones every minute. */
@@ -239,6 +240,52 @@ static enum status restore_history(
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
+/* A file system may leave a file without its bytes, or with zeroes in their place. */
+static bool is_emptied(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    bool is_empty;
+
+    if (file == NULL) {
+        return false;
+    }
+    is_empty = fgetc(file) <= 0 && ferror(file) == 0;
+    (void)fclose(file); /* Was only read. */
+    return is_empty;
+}
+
+/* 0: there is no copy. */
+static uint32_t find_copied(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    uint32_t timeline = 0;
+
+    if (file != NULL) {
+        timeline = fscanf(file, COPY_HEAD_SCAN, &timeline) == 1 ? timeline : 0;
+        (void)fclose(file); /* Was only read. */
+    }
+    return timeline;
+}
+
+enum status files_refill_history(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    bool is_restored = false;
+    uint32_t timeline = 0;
+    enum status status = files_path(path, files->data_dir, HISTORY_COPY, err);
+
+    files_act_begin(files);
+    if (status == STATUS_OK) {
+        timeline = find_copied(path);
+        status = history_path(files, timeline, path, err);
+    }
+    if (status == STATUS_OK && timeline != 0 && is_emptied(path)) {
+        status = restore_history(files, path, timeline, &is_restored, err);
+    }
+    files_act_end(files);
+    return status;
+}
+
 enum status files_keep_history(
     const struct files *files, struct files_history *history, struct err *err)
 {
@@ -251,7 +298,7 @@ enum status files_keep_history(
     }
     files_act_begin(files);
     status = history_path(files, history->timeline, path, err);
-    if (status == STATUS_OK && !file_exists(path)) {
+    if (status == STATUS_OK && (!file_exists(path) || is_emptied(path))) {
         status = restore_history(files, path, history->timeline, &history->is_restored, err);
     } else if (status == STATUS_OK && history->copied != history->timeline) {
         status = copy_history(files, path, history->timeline, err);

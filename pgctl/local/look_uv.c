@@ -198,8 +198,7 @@ static void after_keep_signals(struct local *local, struct job *job)
     local->history_copied = job->history.copied;
     if (job->history.is_restored) {
         log_warning(
-            "somebody has removed %08" PRIX32
-            ".history from pg_wal, which replicas need, and it is "
+            "%08" PRIX32 ".history in pg_wal was removed or emptied. Replicas need it, so it is "
             "restored. Do not remove files there",
             job->history.timeline);
     }

@@ -287,6 +287,9 @@ static enum status work_prepare(struct job *job, struct err *err)
         status = files_remove_observed(&job->files, err);
     }
     if (status == STATUS_OK) {
+        status = files_refill_history(&job->files, err);
+    }
+    if (status == STATUS_OK) {
         status = files_forget_skipped(&job->files, job->timelines.own, err);
     }
     if (status != STATUS_OK ||

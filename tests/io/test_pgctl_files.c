@@ -1418,6 +1418,29 @@ static void test_a_history_that_somebody_removes_comes_back(void **state)
     assert_int_equal(history.copied, 3);
 }
 
+/* PostgreSQL would take it for the history of a first timeline, and replay nothing. */
+static void test_a_history_that_a_power_cut_has_emptied_comes_back(void **state)
+{
+    static const char text[] = "1\t0/3000000\tno recovery target specified\n";
+    struct files_history history = {.timeline = 2};
+    struct world *world = *state;
+
+    fill(world);
+    put(world, "pg_wal/00000002.history", text);
+    keep_history(world, &history, false);
+    history.copied = 0; /* The next daemon. */
+    put(world, "pg_wal/00000002.history", "");
+    keep_history(world, &history, true);
+    assert_text(world, "pg_wal/00000002.history", text);
+
+    put(world, "pg_wal/00000002.history", "");
+    test_ok(files_refill_history(&world->files, &world->err), &world->err);
+    assert_text(world, "pg_wal/00000002.history", text);
+    put(world, "pg_wal/00000002.history", "another");
+    test_ok(files_refill_history(&world->files, &world->err), &world->err);
+    assert_text(world, "pg_wal/00000002.history", "another");
+}
+
 /* --- Timelines that are skipped. --- */
 
 static void archive_skipped(struct world *world, bool is_refused)
@@ -1640,6 +1663,7 @@ int main(void)
         TEST(test_files_that_a_running_server_has_lost_are_found),
         TEST(test_a_record_is_read_as_it_was_written),
         TEST(test_a_history_that_somebody_removes_comes_back),
+        TEST(test_a_history_that_a_power_cut_has_emptied_comes_back),
         TEST(test_skipped_timelines_are_archived_unless_the_archive_has_them),
         TEST(test_a_skipped_timeline_is_never_the_newest_of_a_standby),
         TEST(test_a_timeline_without_wal_is_forgotten),
