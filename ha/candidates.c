@@ -41,6 +41,24 @@ uint64_t candidates_last_lsn(const struct ha *ha)
     return input.last_lsn;
 }
 
+/* Somebody has changed the role for replication. Streams go on only as long as they last. */
+static bool are_streams_refused(const struct ha *ha)
+{
+    bool refused = false;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
+
+        if (status != NULL && status->streaming) {
+            if (!status->stream_refused) {
+                return false;
+            }
+            refused = true;
+        }
+    }
+    return refused;
+}
+
 /* While the primary serves, or has stopped and its grant is not revoked, it is the reference. */
 static void ask_primary(const struct ha *ha, struct choose_input *input)
 {
@@ -56,6 +74,7 @@ static void ask_primary(const struct ha *ha, struct choose_input *input)
         input->clean_end = primary->stopped.planned && primary->stopped.end_final;
     } else {
         input->last_lsn = primary->position.lsn;
+        input->streams_refused = are_streams_refused(ha);
         input->maximum_lag_bytes = u64_max(input->maximum_lag_bytes, CATCH_UP_BYTES);
     }
 }

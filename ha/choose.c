@@ -93,8 +93,13 @@ static enum choose_why_not judge_standby(
     if (lag > input->maximum_lag_bytes) {
         return CHOOSE_TOO_FAR_BEHIND;
     }
-    return candidate->lacks_slots && candidate->node != input->named ? CHOOSE_NO_SLOTS
-                                                                     : CHOOSE_ELIGIBLE;
+    if (candidate->node == input->named) {
+        return CHOOSE_ELIGIBLE;
+    }
+    if (input->streams_refused) {
+        return CHOOSE_NO_FOLLOWER;
+    }
+    return candidate->lacks_slots ? CHOOSE_NO_SLOTS : CHOOSE_ELIGIBLE;
 }
 
 static enum choose_why_not judge_pledge(

@@ -64,6 +64,8 @@ enum choose_lasts {
       "start the other nodes, or name a candidate in a failover")                                  \
     X(TOO_FAR_BEHIND, PASSES, "lags more than maximum_lag_on_failover",                            \
       "name a candidate in a failover")                                                            \
+    X(NO_FOLLOWER, PASSES, "would be without replicas, because none can log in again",             \
+      "name a candidate in a failover")                                                            \
     X(NO_SLOTS, PASSES, "has no usable copy of a logical slot yet",                                \
       "name a candidate in a failover")
 
@@ -113,6 +115,7 @@ struct choose_input {
     uint64_t last_lsn;          /* reference of the lag; 0: unknown. */
     uint64_t maximum_lag_bytes; /* UINT64_MAX: no limit. */
     bool covered;               /* REVOKED: all commits were synchronous, so a lag loses none. */
+    bool streams_refused;       /* SERVING: no replica could log in at the next primary. */
     bool prefers_old;           /* REVOKED: the last primary did not fail. */
     bool clean_end;             /* STOPPED: it shut down cleanly, so no node can have more WAL. */
 };

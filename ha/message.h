@@ -179,6 +179,7 @@ struct ha_status {
     char permanent_slots[PG_PERMANENT_SIZE]; /* Of the primary, as in struct pg_facts. */
     bool slots_wait;                         /* It wants to restart for copies of logical slots. */
     bool slots_unready;                      /* A failover to it would lose a logical slot. */
+    bool stream_refused;        /* It streams, but could not log in for a new stream. */
     char trouble[PG_TEXT_SIZE]; /* What people have to mend, and no node takes over for. */
     char tags[HA_TAGS_SIZE];    /* The text of a JSON object. */
     char version[16];           /* Of the daemon. */

@@ -116,6 +116,7 @@ static const struct field status_fields[] = {
     FIELD_TEXT("slots", struct ha_status, permanent_slots),
     FIELD_BOOL("slots.wait", struct ha_status, slots_wait),
     FIELD_BOOL("slots.unready", struct ha_status, slots_unready),
+    FIELD_BOOL("stream_refused", struct ha_status, stream_refused),
     FIELD_TEXT("trouble", struct ha_status, trouble),
     FIELD_TEXT("tags", struct ha_status, tags),
     FIELD_TEXT("version", struct ha_status, version),

@@ -176,6 +176,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
                                           : facts->slots_fault);
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
+    status->stream_refused = facts->stream_refused;
     if (status->trouble[0] == '\0' && facts->run == PG_RUN_UNKNOWN && !facts->guard_ok &&
         !ha->settings.witness && time_since(ha->now_ms, ha->start_ms) >= GUARD_MS) {
         text_copy_cut(

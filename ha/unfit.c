@@ -51,7 +51,7 @@ static bool has_replacement(const struct ha *ha)
         const enum choose_why_not why_not = choose_judge(&input, &input.candidates[i]);
 
         if ((why_not == CHOOSE_ELIGIBLE || why_not == CHOOSE_NOT_STREAMING ||
-             why_not == CHOOSE_NO_SLOTS) &&
+             why_not == CHOOSE_NO_FOLLOWER || why_not == CHOOSE_NO_SLOTS) &&
             choose_lag(&input, &input.candidates[i]) <= ha->dynamic.maximum_lag_bytes) {
             return true;
         }

@@ -169,6 +169,7 @@ struct pg_facts {
     char auto_refused[PG_TEXT_SIZE];  /* The same for what ALTER SYSTEM set last. */
     char edit_fault[PG_TEXT_SIZE];  /* A wrong line in a configuration file; "" if there is none. */
     char login_fault[PG_TEXT_SIZE]; /* Why clients cannot log in and we can; "" if they can. */
+    bool stream_refused; /* It streams, but its upstream would not let it log in again. */
     char address_fault[PG_TEXT_SIZE]; /* Why `vip` is not here; "" if it is, or need not be. */
     char archive_fault[PG_TEXT_SIZE]; /* Why WAL is not archived; "" if it is, or need not be. */
     char overridden[80];              /* What ALTER SYSTEM has set and the cluster decides. */

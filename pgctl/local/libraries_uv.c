@@ -18,10 +18,12 @@
 #include "pgctl/local/local_impl_uv.h"
 
 #define EVERY_MS  60000
-#define LOCKED_MS 5000  /* A restart waits for the end of it. */
+#define LOCKED_MS 5000  /* A restart or a switchover waits for the end of it. */
 #define FAULTY_MS 15000 /* People wait for it, but each try is a line in the log. */
 #define AGAIN_MS  1000
 #define LET_IN_MS 3000
+
+#define NEW_STREAM "a new stream"
 
 static void hang_up(struct local *local)
 {
@@ -34,6 +36,7 @@ static void hang_up(struct local *local)
 static void set_fault(struct local *local, const char *fault)
 {
     if (!text_equal(fault, local->facts.login_fault)) {
+        local->facts.stream_refused = text_starts_with(fault, NEW_STREAM);
         text_copy_cut(local->facts.login_fault, sizeof local->facts.login_fault, fault);
         log_warning("%s", fault[0] != '\0' ? fault : "log-ins succeed again");
         local_flush(local);
@@ -207,7 +210,7 @@ static void on_kept_out(void *owner, enum sql_failure failure, const struct err 
     if (failure == SQL_FAILURE_AUTH) {
         (void)snprintf(
             fault, sizeof fault, "%s would fail: %.75s; see authentication.%s",
-            replicates ? "a new stream" : "pg_rewind", watch_words_of_server(err->text),
+            replicates ? NEW_STREAM : "pg_rewind", watch_words_of_server(err->text),
             replicates ? "replication" : "superuser");
         set_fault(local, fault);
     }
@@ -269,9 +272,9 @@ void libraries_watch(struct local *local)
     const struct connect_limits limits = {.connect_ms = LOCAL_QUERY_MS, .loads_libraries = true};
     struct libraries *libraries = &local->libraries;
     const uint64_t passed_ms = time_since(clock_boot_ms(), libraries->asked_ms);
-    const uint64_t every_ms = libraries->locked_out                 ? LOCKED_MS
-                              : local->facts.login_fault[0] != '\0' ? FAULTY_MS
-                                                                    : EVERY_MS;
+    const uint64_t every_ms = libraries->locked_out || local->facts.stream_refused ? LOCKED_MS
+                              : local->facts.login_fault[0] != '\0'                ? FAULTY_MS
+                                                                                   : EVERY_MS;
     struct err err;
 
     if (libraries->sql != NULL || local->busy || passed_ms < AGAIN_MS ||
@@ -292,4 +295,5 @@ void libraries_forget(struct local *local)
     }
     local->libraries = (struct libraries){.sql = NULL};
     local->facts.login_fault[0] = '\0';
+    local->facts.stream_refused = false;
 }

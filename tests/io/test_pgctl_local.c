@@ -2610,9 +2610,11 @@ static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **st
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(a, strstr(a->facts.login_fault, "a new stream would fail: role \"repl\"") != NULL);
     assert_string_equal(a->facts.receiver_state, "streaming");
+    assert_true(a->facts.stream_refused);
     sql(b, "ALTER ROLE repl LOGIN", NULL, 0);
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(a, a->facts.login_fault[0] == '\0');
+    assert_false(a->facts.stream_refused);
 }
 
 static void test_that_wal_is_not_archived_is_told(void **state)

@@ -173,6 +173,12 @@ static void lose_copies(void)
     lab_node(lab, 3)->pg.facts.slots_unready = true;
 }
 
+/* The password for replication is wrong, and only the old streams go on. */
+static void refuse_streams(void)
+{
+    lab_node(lab, 2)->pg.facts.stream_refused = lab_node(lab, 3)->pg.facts.stream_refused = true;
+}
+
 struct obstacle {
     void (*put_up)(void);
     bool by_right;
@@ -186,6 +192,7 @@ static const struct obstacle obstacles[] = {
     {break_watchdog, false, false, "\"n3\" has a required watchdog that does not work"},
     {end_stream,     false, true,  "\"n3\" does not stream from the primary"          },
     {fall_behind,    false, true,  "\"n3\" lags more than maximum_lag_on_failover"    },
+    {refuse_streams, false, true,  "\"n3\" would be without replicas"                 },
     {lose_copies,    false, true,  "\"n3\" has no usable copy of a logical slot yet"  },
 };
 

@@ -2216,6 +2216,17 @@ static void test_the_candidate_of_a_switchover_fetches_what_it_has_not_received(
     assert_int_equal(epoch(), 2);
 }
 
+/* The other one can follow. */
+static void test_one_replica_that_could_not_log_in_again_holds_up_no_switchover(void **state)
+{
+    (void)state;
+    running(3);
+    lab_node(lab, 3)->pg.facts.stream_refused = true;
+    lab_run(lab, 2000);
+    lab_switchover(lab, 1, 1, 3, 7);
+    lab_until(lab, another_serves, 1000);
+}
+
 static void test_a_planned_stop_that_fails_is_made_harder_once(void **state)
 {
     (void)state;
@@ -3586,6 +3597,7 @@ int main(void)
         TEST(test_a_switchover_goes_to_nobody_who_has_more_than_the_primary_wrote),
         TEST(test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_new_epoch),
         TEST(test_the_candidate_of_a_switchover_fetches_what_it_has_not_received),
+        TEST(test_one_replica_that_could_not_log_in_again_holds_up_no_switchover),
         TEST(test_a_planned_stop_that_fails_is_made_harder_once),
         TEST(test_a_request_that_nobody_can_carry_out_is_answered),
         TEST(test_a_switchover_waits_for_a_candidate_that_has_to_read_its_identifier_again),

@@ -289,22 +289,25 @@ static void test_after_the_third_death_another_node_goes_first(void **state)
     }
 }
 
-static void test_copies_of_slots_keep_no_unfit_primary_in_its_place(void **state)
+static void test_what_holds_up_a_switchover_keeps_no_unfit_primary_in_its_place(void **state)
 {
     (void)state;
-    running(3);
-    for (uint64_t id = 2; id <= 3; id++) {
-        lab_node(lab, id)->pg.facts.slots_unready = true;
+    for (int refused = 0; refused <= 1; refused++) {
+        running(3);
+        for (uint64_t id = 2; id <= 3; id++) {
+            lab_node(lab, id)->pg.facts.slots_unready = true;
+            lab_node(lab, id)->pg.facts.stream_refused = refused == 1;
+        }
+        set_fitness(PRIMARY, PG_UNFIT_BROKEN);
+        lab_until(lab, another_serves, TIMEOUT_MS + 3 * TTL_MS);
     }
-    set_fitness(PRIMARY, PG_UNFIT_BROKEN);
-    lab_until(lab, another_serves, TIMEOUT_MS + 3 * TTL_MS);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_primary_that_cannot_serve_gives_way_in_time),
-        cmocka_unit_test(test_copies_of_slots_keep_no_unfit_primary_in_its_place),
+        cmocka_unit_test(test_what_holds_up_a_switchover_keeps_no_unfit_primary_in_its_place),
         cmocka_unit_test(
             test_a_primary_that_lost_its_majority_again_and_again_is_as_good_as_before),
         cmocka_unit_test(test_a_primary_whose_disk_stands_still_gives_way_sooner),
