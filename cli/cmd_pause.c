@@ -22,11 +22,14 @@ static bool all_follow(struct ctl *ctl, const struct node *cluster, bool pause, 
         struct node *status = NULL;
         struct err err;
         bool paused = false;
+        const bool answers = ctl_get_from(ctl, member, "/patroni", &status, &err) == STATUS_OK;
 
-        if (ctl_get_from(ctl, member, "/patroni", &status, &err) != STATUS_OK ||
-            (node_bool(tree_child(status, "pause"), &paused) && paused) != pause) {
+        if (!answers || (node_bool(tree_child(status, "pause"), &paused) && paused) != pause) {
             text_addf(
                 behind, "%s%s", behind->length == 0 ? "" : ", ", member_field(member, "name"));
+        }
+        if (!answers) {
+            text_addf(behind, " (%s)", err.text);
         }
     }
     return behind->length == 0;

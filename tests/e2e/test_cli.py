@@ -901,7 +901,9 @@ def test_pause_waits_for_all_members(cluster):
     cluster["n2"].answers["GET /patroni"] = [(200, {}), (200, {"pause": True})]
     assert "on all members" in well(cluster.ctl("pause", "--wait"))
     cluster["n3"].answers["GET /patroni"] = (200, {})
-    assert "n3" in refused(cluster.ctl("pause", "--wait")).splitlines()[-1]
+    cluster["n2"].answers["GET /patroni"] = (401, "no entry")
+    last = refused(cluster.ctl("pause", "--wait")).splitlines()[-1]
+    assert "n3" in last and "n2 (" in last and "401" in last
 
 
 CONFIG = {"ttl": 30, "loop_wait": 10, "maximum_lag_on_failover": 1048576,
