@@ -27,6 +27,7 @@
 #include "pgctl/proc_sys.h"
 #include "pgctl/record.h"
 #include "pgctl/run_uv.h"
+#include "pgctl/tail.h"
 #include "pgctl/wal.h"
 #include "tests/lib/postgres.h"
 #include "tests/lib/query.h"
@@ -50,6 +51,7 @@ struct node_under_test {
     bool has_facts;
     bool was_gone; /* Since a test has set this to false. */
     bool closed;
+    uint32_t sent_bytes; /* Of its newest message to another daemon. */
     uint32_t done_count;
     struct pg_action_done done;      /* The newest. */
     struct pg_action_done cancelled; /* The newest that was cancelled. */
@@ -117,7 +119,17 @@ static void on_closed(void *owner)
     node->local = NULL;
 }
 
-static const struct local_events events = {.facts = on_facts, .done = on_done, .closed = on_closed};
+static void on_send(void *owner, uint64_t peer, const uint8_t *bytes, uint32_t size)
+{
+    struct node_under_test *node = owner;
+
+    (void)peer;
+    (void)bytes;
+    node->sent_bytes = size;
+}
+
+static const struct local_events events = {
+    .facts = on_facts, .done = on_done, .send = on_send, .closed = on_closed};
 
 static void on_heartbeat(uv_timer_t *timer)
 {
@@ -2351,6 +2363,39 @@ static void test_a_crash_is_seen_and_the_end_of_wal_found(void **state)
     assert_true(a->facts.redo_bytes > 0);
     WAIT_FOR(b, b->facts.received_lsn >= lsn);
     assert_true(b->facts.received_lsn <= a->facts.wal_end.lsn);
+    assert_true(a->local->measure.least_lsn >= lsn); /* It has not read all WAL. */
+}
+
+/* Returns how many bytes of WAL the answer has. */
+static uint32_t ask_for_tail(
+    struct node_under_test *node, uint64_t system_identifier, struct pg_position end)
+{
+    const struct tail_message question = {
+        .kind = TAIL_QUESTION,
+        .system_identifier = system_identifier,
+        .end = end,
+        .from_lsn = end.lsn - 8,
+    };
+    uint8_t bytes[TAIL_HEADER_BYTES];
+
+    node->sent_bytes = 0;
+    tail_put_header(&question, bytes);
+    local_receive(node->local, 7, bytes, sizeof bytes);
+    WAIT_FOR(node, node->sent_bytes != 0);
+    return node->sent_bytes - TAIL_HEADER_BYTES;
+}
+
+static void test_the_last_wal_is_given_only_while_the_files_end_there(void **state)
+{
+    const uint64_t system = a->facts.system_identifier;
+    const struct pg_position end = a->facts.wal_end;
+    const struct pg_position before = {.timeline = end.timeline, .lsn = end.lsn - 8};
+
+    (void)state;
+    assert_int_not_equal(ask_for_tail(a, system, end), 0);
+    assert_int_equal(ask_for_tail(a, system, before), 0);
+    assert_int_equal(ask_for_tail(a, system + 1, end), 0);
+    assert_int_equal(ask_for_tail(b, system, b->facts.position), 0); /* Its server runs. */
 }
 
 static void test_the_end_of_wal_is_found_when_the_programs_are_back(void **state)
@@ -3982,6 +4027,7 @@ int main(void)
         cmocka_unit_test(test_a_clean_stop_is_received_to_its_last_byte),
         cmocka_unit_test(test_an_old_primary_that_stopped_in_time_needs_no_rewind),
         cmocka_unit_test(test_a_crash_is_seen_and_the_end_of_wal_found),
+        cmocka_unit_test(test_the_last_wal_is_given_only_while_the_files_end_there),
         cmocka_unit_test(test_the_end_of_wal_is_found_when_the_programs_are_back),
         cmocka_unit_test(test_a_crashed_server_starts_again_in_place),
         cmocka_unit_test(test_a_restart_without_the_programs_is_refused),
