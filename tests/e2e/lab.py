@@ -241,6 +241,8 @@ class Probe:
         self.log = lab.dir / f"{writer}.log"
         self.log.touch()
         self.stopped = None
+        self._writes = []
+        self._read_bytes = 0
         self.process = lab.net.popen(
             where,
             [
@@ -264,21 +266,24 @@ class Probe:
 
     def writes(self):
         """What the log says up to now, oldest first."""
-        found = []
-        # The last line may be half written.
-        for line in self.log.read_text().split("\n")[:-1]:
-            sent, answered, outcome, row, host, *executed = line.split()
+        with self.log.open("rb") as log:
+            log.seek(self._read_bytes)
+            lines = log.read().split(b"\n")[:-1]  # The last line may be half written.
+        for line in lines:
+            sent, answered, outcome, row, host, *executed = line.decode().split()
             times = [float(time) for time in executed]
-            found.append(Write(float(sent), float(answered), outcome, int(row), host, *times))
-        return found
+            self._writes.append(Write(float(sent), float(answered), outcome, int(row), host, *times))
+            self._read_bytes += len(line) + 1
+        return list(self._writes)
 
     def acknowledged(self, host=None):
         return [w for w in self.writes() if w.outcome == "ok" and host in (None, w.host)]
 
     def wrote_since(self, moment, host=None):
         """Has a write that was sent after `moment` been acknowledged?"""
-        last = self.acknowledged(host)[-1:]
-        return bool(last) and last[0].sent > moment
+        newest = (w for w in reversed(self.writes()) if w.outcome == "ok" and host in (None, w.host))
+        last = next(newest, None)
+        return last is not None and last.sent > moment
 
     def assert_unbroken(self):
         """No server has refused a write or ended the session. It may have been slow to answer."""
