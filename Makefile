@@ -128,13 +128,15 @@ ALL_LDFLAGS = -pthread -Wl,--as-needed $(CFLAGS_$(MODE)) $(LDFLAGS_$(MODE)) $(CF
 .DEFAULT_GOAL := all
 .SECONDARY:
 .DELETE_ON_ERROR:
-.PHONY: $(NO_BUILD) all build-all build-fuzz docs io keys purity sim tidy unit
+.PHONY: $(NO_BUILD) all build-all build-fuzz build-tests docs io keys purity sim tidy unit
 
 # The programs: pgbaton, pgbaton-guard, pgbatonctl.
 all: $(LIBS) $(PROGRAMS)
 
 # The programs and every test program, without running any.
-build-all: all $(UNIT) $(IO) $(SIM) $(DRILL)
+build-all: build-tests $(SIM) $(DRILL)
+
+build-tests: all $(UNIT) $(IO)
 
 # Install the Debian packages that developers need and this machine lacks.
 deps:
@@ -151,9 +153,13 @@ deps-server:
 unit: $(UNIT)
 	@tests/run-tests.sh 900 $(UNIT)
 
+# One of them takes longer than all others together, so it begins first.
+LONGEST_IO := %/test_pgctl_local
+
 # Tests of the adapters, each against the real library. Mostly they wait.
 io: $(IO) $(PROGRAMS)
-	@PGBATON_BUILD=$(abspath $(OUT)) JOBS=2 tests/run-tests.sh 1200 $(IO)
+	@PGBATON_BUILD=$(abspath $(OUT)) JOBS=2 tests/run-tests.sh 1200 \
+		$(filter $(LONGEST_IO),$(IO)) $(filter-out $(LONGEST_IO),$(IO))
 
 # The simulator: make sim SEED=1 SEEDS=200, and what it never came to; SEEDS=1 replays one seed.
 sim: $(SIM)

@@ -2,20 +2,22 @@
 # Runs everything a change must pass and ends in one line, "N passed, N failed": each lint step,
 # each build, each test of a C program or of pytest, and the simulator's own count. The whole
 # output of each step is in build/check/STEP.log; of a step that fails the end is shown.
+#
+# Tests with real servers wait most of the time. Steps that only compute run behind them, and get
+# the time of the processors that is left.
 set -u
 cd "$(dirname "$0")/.."
 
 MAKE=${MAKE:-make}
 python=${PYTHON:-/usr/bin/python3}
 logs=build/check
-passed=0
-failed=0
+runner=
 # The steps have their own modes and folders, whatever make was called with.
 unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS
 export LC_ALL=C.UTF-8
 
 mkdir -p "$logs"
-rm -f "$logs"/*.log
+rm -f "$logs"/*.log "$logs"/*.report "$logs/counts"
 
 # run NAME SECONDS COMMAND...: the output goes to the step's log; `code` and `log` tell the rest.
 run() {
@@ -24,7 +26,7 @@ run() {
     shift 2
     log=$logs/$name.log
     begun=$(date +%s)
-    timeout -k 10 "$limit" "$@" >"$log" 2>&1
+    $runner timeout -k 10 "$limit" "$@" >"$log" 2>&1
     code=$?
     seconds=$(($(date +%s) - begun))
     [ "$code" -ne 124 ] || echo "$name did not end within $limit s" >>"$log"
@@ -32,8 +34,7 @@ run() {
 
 # count OK BAD: adds to the totals and reports the step.
 count() {
-    passed=$((passed + $1))
-    failed=$((failed + $2))
+    echo "$1 $2" >>"$logs/counts"
     if [ "$2" -eq 0 ]; then
         echo "ok      $name: $1 passed (${seconds} s)"
     else
@@ -82,52 +83,76 @@ pytest_step() {
 
 make_() { echo "$MAKE --no-print-directory -j2 $*"; }
 
+# The kernel may share the processors among sessions first (autogroup). Then nice alone is too little.
+humbly() {
+    setsid --wait sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' sh "$@"
+}
+
+# behind FUNCTION: its steps run with the lowest priority. `finish FUNCTION` waits for them.
+behind() {
+    { runner=humbly; "$1"; } >"$logs/$1.report" &
+    eval "pid_$1=$!"
+}
+
+finish() {
+    eval "wait \$pid_$1" || { name=$1 log=$logs/$1.report seconds=0 && count 0 1; }
+    cat "$logs/$1.report"
+}
+
+builds() {
+    step build-gcc 1800 $(make_ CC=gcc OUT=build/check/gcc CFLAGS=-g1 build-all)
+    step build-old 1800 tests/build-old.sh
+    # The warnings of clang do not depend on optimisation.
+    step build-clang 1800 $(make_ CC=clang OUT=build/check/clang CFLAGS=-O0 build-all build-fuzz)
+}
+
+unit() {
+    counted unit 2400 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 unit)
+}
+
+rest() {
+    step purity 900 $(make_ CC=gcc OUT=build/check/gcc purity)
+    step keys 900 $(make_ CC=gcc OUT=build/check/gcc keys)
+    counted parsers 900 tests/fuzz/run.sh 0 build/check/clang
+    counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=2000)
+}
+
 step fmt-check 300 $(make_ fmt-check)
 step includes 300 $(make_ includes)
 step links 300 tests/lint/links.sh
 step sandbox 60 tests/lint/sandbox.sh
 step mutants 60 "$python" tests/mutants.py --find-only
-step build-gcc 1800 $(make_ CC=gcc OUT=build/check/gcc build-all)
-step purity 300 $(make_ CC=gcc OUT=build/check/gcc purity)
 pytest_step checkers 300 "$python" -m pytest -q -ra tests/jepsen/test_checkers.py
-step keys 600 $(make_ CC=gcc OUT=build/check/gcc keys)
-step build-clang 1800 $(make_ CC=clang OUT=build/check/clang build-all build-fuzz)
-counted parsers 300 tests/fuzz/run.sh 0 build/check/clang
-step build-old 1800 tests/build-old.sh
-step build-asan 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan build-all)
-# Neither waits for anything, so each has a processor. The other tests need both in time.
-{
-    run sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=2000)
-    echo "$code $seconds" >"$logs/sim.end"
-} &
-counted unit 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan unit)
-wait
-name=sim
-log=$logs/sim.log
-read -r code seconds <"$logs/sim.end"
-add_up
-counted io 2400 $(make_ CC=gcc MODE=asan OUT=build/check/asan io)
+step build-asan 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-tests)
+
+behind builds
+behind unit
+counted io 2400 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 io)
+finish builds
+
+behind rest
+export PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
+pytest_step e2e 3000 "$python" -m pytest -q -ra -n 2 --dist loadfile tests/e2e
+for major in 13 18; do # The oldest and the newest version that is supported.
+    postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
+    if [ -n "$postgres" ]; then
+        pytest_step "e2e-$major" 900 env "PG=$postgres" "$python" -m pytest -q -ra tests/e2e/versions.py
+    else
+        echo "NOT RUN e2e-$major: $(cat "$logs/get-postgres.log")"
+    fi
+done
+# One fault of each sort. The nodes are upgraded to the build of the other compiler.
+pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
+    "FAULTS=isolate kill-the-postmaster delay-packets set-the-clock upgrade cut-the-power damage-the-raft-store" \
+    "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
+finish unit
+finish rest
+
+# These leave no processor to others.
+pytest_step soak 1200 "$python" -m pytest -q -ra -s tests/e2e/soak.py
 if [ "${FUZZ:-0}" = 1 ]; then
     counted fuzz 3600 $(make_ fuzz)
 fi
-if ls tests/e2e/test_*.py >/dev/null 2>&1; then
-    export PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
-    pytest_step e2e 3000 "$python" -m pytest -q -ra -n 2 --dist loadfile tests/e2e
-    for major in 13 18; do # The oldest and the newest version that is supported.
-        postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
-        if [ -n "$postgres" ]; then
-            pytest_step "e2e-$major" 900 \
-                env "PG=$postgres" "$python" -m pytest -q -ra tests/e2e/versions.py
-        else
-            echo "NOT RUN e2e-$major: $(cat "$logs/get-postgres.log")"
-        fi
-    done
-    # One fault of each sort. The nodes are upgraded to the build of the other compiler.
-    pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
-        "FAULTS=isolate kill-the-postmaster delay-packets set-the-clock upgrade cut-the-power damage-the-raft-store" \
-        "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
-    pytest_step soak 1200 "$python" -m pytest -q -ra -s tests/e2e/soak.py
-fi
 
-echo "$passed passed, $failed failed"
-[ "$failed" -eq 0 ]
+awk '{ passed += $1; failed += $2 } END { print passed " passed, " failed " failed"; exit failed > 0 }' \
+    "$logs/counts"
