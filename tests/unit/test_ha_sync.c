@@ -916,6 +916,23 @@ static void test_the_membership_changes_when_the_old_lease_is_over(void **state)
     assert_int_equal(removed_now(), 1);
 }
 
+static bool visitor_has_joined(const struct lab *any)
+{
+    return any->visitor_joined;
+}
+
+static void test_a_node_joins_when_the_old_lease_is_over(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    lab_power_off(lab, 1);
+    lab_until(lab, first_node_was_replaced, 5 * TTL_MS);
+    lab->visitor = (struct ha_stranger){.id = 9, .empty = true};
+    assert_false(older_is_over(lab));
+    lab_until(lab, visitor_has_joined, 2 * TTL_MS);
+    assert_true(older_is_over(lab));
+}
+
 /* Rule 24: without a rule that keeps the old primary from it, both could acknowledge commits. */
 static void test_the_mode_is_switched_off_when_the_old_lease_is_over(void **state)
 {
@@ -1093,6 +1110,7 @@ int main(void)
         TEST(test_a_switchover_need_not_wait_for_the_lease_before),
         TEST(test_the_mode_is_switched_off_when_the_old_lease_is_over),
         TEST(test_the_membership_changes_when_the_old_lease_is_over),
+        TEST(test_a_node_joins_when_the_old_lease_is_over),
         cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
