@@ -64,6 +64,7 @@ static void set_fault(struct local *local, const char *fault)
         text_copy_cut(local->facts.edit_fault, sizeof local->facts.edit_fault, fault);
         if (fault[0] != '\0') {
             log_warning("%s", fault);
+            sync_check_again(local); /* Our session may have refused a reload that others took. */
         }
         local_flush(local);
     }
@@ -138,11 +139,21 @@ static void after_files(struct local *local, struct job *job)
     edits_reload(local);
 }
 
+static bool writes_files(const struct local *local)
+{
+    for (const struct job *job = local->job_first; job != NULL; job = job->behind) {
+        if (job->writes_conf) {
+            return true;
+        }
+    }
+    return local->busy && local->action.kind != PG_ACTION_PREPARE_STOP;
+}
+
 /* While the daemon changes them itself, the values in effect may still be those of before. */
 static bool is_settled(const struct local *local)
 {
-    return !local->busy && local->job_first == NULL && local->edits.has_written &&
-           local->sync.wanted.id != 0 && local->facts.sync_id == local->sync.wanted.id &&
+    return !writes_files(local) && local->sync.wanted.id != 0 &&
+           local->facts.sync_id == local->sync.wanted.id &&
            time_since(clock_boot_ms(), local->edits.written_ms) >= LOCAL_TICK_MS / 2;
 }
 
@@ -150,7 +161,8 @@ static void take_back(struct local *local, const struct sql_result *result)
 {
     sync_take_back(local, sql_cell(result, 0, COLUMN_NAMES));
     /* Beside a line that is in the way, our own last change may not be in effect. */
-    if (local->facts.in_recovery && sql_cell(result, 0, COLUMN_WHY) == NULL &&
+    if (local->facts.in_recovery && local->edits.has_written &&
+        sql_cell(result, 0, COLUMN_WHY) == NULL &&
         !text_equal(sql_cell(result, 0, COLUMN_CONNINFO), local->edits.conninfo)) {
         log_warning("somebody has changed primary_conninfo in a file, and it is set back");
         local->edits.running = true;

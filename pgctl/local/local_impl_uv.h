@@ -537,10 +537,12 @@ struct local {
     bool checkpoint_due; /* This server was promoted, and its checkpoint was not requested yet. */
 
     struct {
-        struct pg_sync wanted;         /* id 0: nobody has said anything yet. */
-        bool was_on;                   /* It was not empty at some time. */
-        bool was_off;                  /* This server did not wait for a standby until now. */
-        bool writes;                   /* The files are being written. */
+        struct pg_sync wanted; /* id 0: nobody has said anything yet. */
+        uint64_t
+            checked_id; /* These were in effect, and a new session tells whether they still are. */
+        bool was_on;    /* It was not empty at some time. */
+        bool was_off;   /* This server did not wait for a standby until now. */
+        bool writes;    /* The files are being written. */
         char why_failed[PG_TEXT_SIZE]; /* Why they could not be; "" if they were. */
         uint32_t tries;
         uint64_t tried_ms;
@@ -1121,6 +1123,10 @@ void sync_tend_mute(struct local *local);
 /* `names` is the synchronous_standby_names in effect. If somebody else has set it, the standbys
  * that were named last are put into effect again. */
 void sync_take_back(struct local *local, const char *names);
+/* Asks a new session for the names, and puts them into effect again if it has other ones. */
+void sync_check_again(struct local *local);
+/* Does so if the newest status shows WAL senders that go by other names. */
+void sync_watch(struct local *local);
 /* Why every commit waits; "" if they do not, or only for a moment. Call it with each answer to the
  * status query. */
 const char *sync_explain(struct local *local);

@@ -152,6 +152,13 @@ static void on_names(void *owner, const struct sql_result *result)
     }
     print_names(local, wanted);
     names = sql_cell(result, 0, 0);
+    if (!text_equal(names, wanted) && local->sync.checked_id == local->sync.wanted.id) {
+        log_error(
+            "somebody has set synchronous_standby_names to '%s' in a file, and it is set back; "
+            "change synchronous_mode with " CTL_NAME " edit-config instead",
+            names);
+    }
+    local->sync.checked_id = 0;
     if (!text_equal(names, wanted)) {
         local->sync.was_off = local->sync.was_off || names[0] == '\0';
         drop(local);
@@ -371,6 +378,29 @@ const char *sync_explain(struct local *local)
                : "every commit waits, because too few synchronous standbys get WAL: repair them";
 }
 
+/*
+ * Each process reads the files by itself after a reload, and an idle session does so late. If the
+ * files have an error by then, or are as before, our session never sees names that the others took.
+ * But each WAL sender tells whether it counts.
+ */
+static bool senders_disagree(const struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    const struct pg_sync *rule = &local->sync.wanted;
+
+    for (uint32_t i = 0; i < facts->replica_count && !facts->in_recovery; i++) {
+        const struct pg_replica *replica = &facts->replicas[i];
+        const bool is_to_count =
+            !rule->holds && rule->wanted > 0 && is_named(rule, replica->application_name);
+
+        if (text_equal(replica->state, "streaming") && replica->flushed_lsn != 0 &&
+            is_to_count != (replica->sync_priority > 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void begin(struct local *local)
 {
     local->sync.why_failed[0] = '\0';
@@ -389,19 +419,33 @@ void local_set_sync(struct local *local, const struct pg_sync *sync)
     begin(local);
 }
 
+void sync_check_again(struct local *local)
+{
+    if (local->sync.was_on && local->facts.sync_id != 0) {
+        local->sync.checked_id = local->facts.sync_id;
+        begin(local);
+        local_flush(local);
+    }
+}
+
+void sync_watch(struct local *local)
+{
+    /* The status may be older than the names that have just taken effect. */
+    if (local->sync.was_on && local->facts.sync_id != 0 &&
+        time_since(clock_boot_ms(), local->sync.tried_ms) >= LOCAL_TICK_MS / 2 &&
+        senders_disagree(local)) {
+        sync_check_again(local);
+    }
+}
+
 void sync_take_back(struct local *local, const char *names)
 {
     char wanted[PG_SYNC_SIZE];
 
     print_names(local, wanted);
     if (!text_equal(names, wanted)) {
-        log_error(
-            "somebody has set synchronous_standby_names to '%s' in a file, and it is set back; "
-            "change synchronous_mode with " CTL_NAME " edit-config instead",
-            names);
         local->sync.was_on = true;
-        begin(local);
-        local_flush(local);
+        sync_check_again(local);
     }
 }
 

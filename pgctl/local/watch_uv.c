@@ -316,6 +316,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     promote_archive_skipped(local);
     slots_tend(local);
     logical_tend(local);
+    sync_watch(local);
     sync_tend(local);
     step_poll_now(local);
     local_flush(local);

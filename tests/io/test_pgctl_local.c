@@ -1649,10 +1649,35 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
     WAIT_FOR(a, a->facts.edit_fault[0] == '\0');
 }
 
+/* The loop does not run meanwhile, so the daemon's session reads the files only at the end. */
+static void test_names_that_the_session_of_the_daemon_never_sees_are_set_back(void **state)
+{
+    static const char priority[] = "SELECT max(sync_priority) FROM pg_stat_replication";
+    const uint64_t until_ms = clock_boot_ms() + PATIENCE_MS;
+    char answer[16] = "";
+
+    (void)state;
+    set_sync(a, wait_for_standby("b"), "\"b\"");
+    WAIT_FOR(
+        a, !a->local->edits.needs_reload && !a->local->edits.running && !a->local->query_running);
+    append(a, "postgresql.conf", "synchronous_standby_names = ''\n");
+    sql(a, "SELECT pg_reload_conf()", NULL, 0);
+    while (!text_equal(answer, "0")) {
+        assert_true(clock_boot_ms() < until_ms);
+        sql(a, priority, answer, sizeof answer);
+    }
+    append(a, "postgresql.conf", "synchronous_standby_names = '\"b\"'\n");
+    WAIT_FOR(a, shows(a, "synchronous_standby_names", "\"b\""));
+    set_sync(a, (struct pg_sync){.wanted = 0}, "");
+}
+
 static void test_an_upstream_that_somebody_sets_in_a_file_is_set_back(void **state)
 {
     (void)state;
     log_text[0] = '\0';
+    /* The reload alone has to cause this, and not the question that comes every few seconds. */
+    WAIT_FOR(b, !b->local->edits.needs_reload && !b->local->edits.running);
+    b->local->edits.asked_ms = clock_boot_ms() + PATIENCE_MS;
     append(b, "postgresql.conf", "primary_conninfo = ''\n");
     sql(b, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(b, count_in_log("somebody has changed primary_conninfo") == 1);
@@ -3989,6 +4014,7 @@ int main(void)
         cmocka_unit_test(test_commits_wait_for_the_standby_that_is_named),
         cmocka_unit_test(test_a_standby_that_does_not_answer_is_told),
         cmocka_unit_test(test_names_that_somebody_sets_in_a_file_are_set_back),
+        cmocka_unit_test(test_names_that_the_session_of_the_daemon_never_sees_are_set_back),
         cmocka_unit_test(test_an_upstream_that_somebody_sets_in_a_file_is_set_back),
         cmocka_unit_test(test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut),
         cmocka_unit_test(test_the_names_are_read_where_the_socket_is_closed_now),
