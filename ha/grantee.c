@@ -249,6 +249,28 @@ static bool is_prepared(const struct ha *ha)
            (hold_is_asked(ha) || time_since(ha->now_ms, ha->prepared_ms) < PREPARED_FOR_MS);
 }
 
+/* Whom this node is to follow after the stop. If it cannot log in there, the others cannot either,
+ * and the preparation fails. An operator who asks for a failover does not want to hear of that. */
+static struct pg_upstream find_next_upstream(const struct ha *ha)
+{
+    const struct cluster_request *request = &ha->cluster.request;
+    struct pg_upstream upstream = {.remote = ha_is_changing_kind(ha), .name = HA_REMOTE_NAME};
+    const struct cluster_member *next;
+    struct choose_input input;
+
+    if (upstream.remote || ha->leaving || !request_is_due(ha) ||
+        request->kind != CLUSTER_REQUEST_SWITCHOVER) {
+        return upstream;
+    }
+    candidates_find(ha, CHOOSE_SERVING, &input);
+    input.named = request->to;
+    next = cluster_find(&ha->cluster, choose_primary(&input));
+    if (next != NULL) {
+        standby_set_server(&upstream, next);
+    }
+    return upstream;
+}
+
 /* What takes long is done first: /primary answers 200 meanwhile, and it is not too late yet for
  * anything else. */
 static void prepare_stop(struct ha *ha, const char *why)
@@ -268,9 +290,8 @@ static void prepare_stop(struct ha *ha, const char *why)
                 .kind = PG_ACTION_PREPARE_STOP,
                 .epoch = ha->cluster.epoch,
                 .restarts = ha->restart_wanted,
- /* If that is a wrong server, it fails, and this one goes on. */
-                .upstream = {.remote = ha_is_changing_kind(ha), .name = HA_REMOTE_NAME},
-        },
+                .upstream = find_next_upstream(ha),
+            },
             why);
     }
 }

@@ -597,6 +597,8 @@ struct pg_action grantee_action(const struct ha *ha, enum pg_action_kind kind);
 /* How long a planned stop may take before it becomes an immediate one. */
 uint64_t grantee_stop_patience(const struct ha *ha);
 void standby_plan(struct ha *ha);
+/* Fills in which member the upstream is, and where its PostgreSQL is reached. */
+void standby_set_server(struct pg_upstream *upstream, const struct cluster_member *member);
 /* What the standby leader does: it follows the primary outside of this cluster. */
 void standby_lead(struct ha *ha);
 #define HA_REMOTE_NAME "the primary of standby_cluster"

@@ -204,7 +204,7 @@ static void restore_backup(struct ha *ha)
         "no data yet and no primary, from a backup");
 }
 
-static void set_server(struct pg_upstream *upstream, const struct cluster_member *member)
+void standby_set_server(struct pg_upstream *upstream, const struct cluster_member *member)
 {
     upstream->node = member->id;
     upstream->port = member->pg_port;
@@ -275,7 +275,7 @@ static bool find_upstream(const struct ha *ha, struct pg_upstream *upstream)
         .timeline = at.timeline,
         .marker_lsn = at.lsn,
     };
-    set_server(upstream, member);
+    standby_set_server(upstream, member);
     set_own_names(ha, upstream);
     return true;
 }
@@ -303,7 +303,7 @@ static void choose_clone_source(const struct ha *ha, struct pg_upstream *upstrea
     }
     if (count > 0 && ha->failed_kind != PG_ACTION_CLONE &&
         !(ha->reinit_wanted && ha->reinit_from_leader)) {
-        set_server(upstream, offered[(ha->self + ha->action_id) % count]);
+        standby_set_server(upstream, offered[(ha->self + ha->action_id) % count]);
     }
 }
 
@@ -498,7 +498,7 @@ static struct pg_upstream find_source(const struct ha *ha, const struct pg_upstr
     struct pg_upstream source = *primary;
 
     if (member != NULL && member->id != primary->node && !primary->remote) {
-        set_server(&source, member);
+        standby_set_server(&source, member);
         source.is_standby = true;
     }
     return source;

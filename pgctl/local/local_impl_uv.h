@@ -640,7 +640,8 @@ void remote_choose(struct local *local);
 /* The action continues with `next` if the WAL of its upstream goes on from that of this node, or if
  * nobody has to ask. Otherwise the action ends. */
 void remote_ask(struct local *local, local_step *next);
-/* Goes on if the server outside answers and is of this cluster. Otherwise the action has failed. */
+/* Goes on if the action has no upstream, or if that lets this node log in for replication and is of
+ * this cluster. Otherwise the action has failed. */
 void remote_try(struct local *local, local_step *next);
 
 /* --- connect_uv.c --- */

@@ -192,7 +192,14 @@ static void ask_first(struct local *local)
 
 void remote_try(struct local *local, local_step *next)
 {
-    if (!local->action.upstream.remote || !remote_has_server(local)) {
+    const struct pg_upstream *upstream = &local->action.upstream;
+    /* A member may have other access lines when it is the primary. */
+    const bool can_tell = upstream->remote
+                              ? remote_has_server(local)
+                              : upstream->node != 0 && local->pg.pg_hba_primary == NULL &&
+                                    local->pg.pg_hba_replica == NULL;
+
+    if (!can_tell) {
         next(local);
         return;
     }

@@ -275,6 +275,11 @@ static void on_work_failed(void *owner, enum sql_failure failure, const struct e
     if (waits && local->work_else != NULL) {
         log_warning("could not connect to \"%s\": %s", local->action.upstream.name, err->text);
         local->work_else(local);
+    } else if (
+        waits && local->action.kind == PG_ACTION_PREPARE_STOP && !local->action.upstream.remote) {
+        local_fail(
+            local, "could not follow \"%.20s\": %s", local->action.upstream.name,
+            watch_words_of_server(err->text));
     } else if (waits) {
         /* There is little room, and the end of the words says what helps: "no encryption". */
         local_fail(local, "could not connect: %s", watch_words_of_server(err->text));

@@ -200,6 +200,21 @@ def test_a_node_tagged_nofailover_takes_over_by_a_failover_alone(lab):
         assert lab.wait_for_another_primary(primary) == name
 
 
+def test_a_switchover_after_which_nobody_could_follow_is_refused(lab):
+    """The streams that run are older than the change of the role."""
+    primary = lab.primary()
+    lab.sql(primary, "ALTER ROLE replicator NOLOGIN")
+    try:
+        lab.wait_until_replicated()
+        status, text = lab.rest(primary, "/switchover", "POST", {"leader": primary})
+        assert status == 503, text
+        assert "could not follow" in text or "without replicas" in text
+        assert lab.primary() == primary
+    finally:
+        lab.sql(lab.wait_for_primary(), "ALTER ROLE replicator LOGIN")
+    switch_over(lab)
+
+
 def test_a_switchover_without_the_password_is_refused(lab):
     primary = lab.primary()
     body = {"leader": primary}
