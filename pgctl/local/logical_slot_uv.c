@@ -14,6 +14,7 @@
 static const char waits_for_restart[] = "it waits for a restart of this replica";
 static const char waits_for_reader[] =
     "this replica lacks old WAL for it, until its subscriber reads on";
+static const char waits_for_upstream[] = "the replica from which it streams has no copy yet";
 static const char waits_for_feedback[] =
     "the primary does not know of it yet; look at hot_standby_feedback";
 
@@ -240,6 +241,11 @@ bool logical_keeps_wal(const struct logical_side *side)
     return side->kind == LOGICAL_KIND_PHYSICAL && side->restart_lsn != 0 && !side->is_lost;
 }
 
+bool logical_is_awaited(const struct local *local, const struct logical_slot *slot)
+{
+    return local->upstream.is_standby && logical_keeps_wal(&slot->there);
+}
+
 /* True if a statement was sent for this slot. */
 static bool tend_copy(struct local *local, struct logical_slot *slot)
 {
@@ -248,6 +254,14 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
     if (slot->here.is_synced) {
         slot->is_ready = true; /* PostgreSQL does all of this by itself. */
         return false;
+    }
+    if (logical_is_awaited(local, slot) && slot->here.kind != LOGICAL_KIND_LOGICAL) {
+        text_copy_cut(slot->why, sizeof slot->why, waits_for_upstream);
+        if (logical_keeps_wal(&slot->here)) {
+            return false;
+        }
+        place(local, true);
+        return true;
     }
     /* A copy may outlive the slot. With it the subscriber goes on after a failover. */
     if (slot->there.kind != LOGICAL_KIND_LOGICAL ||

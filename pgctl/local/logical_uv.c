@@ -184,11 +184,18 @@ static void explain_primary(const struct logical_slot *slot, char fault[PG_TEXT_
     }
 }
 
-static void explain_standby(struct logical_slot *slot, char fault[PG_TEXT_SIZE])
+static bool is_lacking(const struct local *local, const struct logical_slot *slot)
+{
+    return (logical_is_alive(&slot->there) || logical_is_awaited(local, slot)) &&
+           !logical_is_ready(slot);
+}
+
+static void explain_standby(
+    const struct local *local, struct logical_slot *slot, char fault[PG_TEXT_SIZE])
 {
     const uint64_t now_ms = clock_boot_ms();
 
-    if (logical_is_ready(slot) || !logical_is_alive(&slot->there)) {
+    if (!is_lacking(local, slot)) {
         slot->unready_ms = 0;
         return;
     }
@@ -229,10 +236,9 @@ static void tell(struct local *local)
         struct logical_slot *slot = &logical->slots[i - 1];
 
         if (facts->in_recovery) {
-            explain_standby(slot, fault);
+            explain_standby(local, slot, fault);
             facts->slots_wait = facts->slots_wait || slot->copy.size != 0;
-            facts->slots_unready =
-                facts->slots_unready || (logical_is_alive(&slot->there) && !logical_is_ready(slot));
+            facts->slots_unready = facts->slots_unready || is_lacking(local, slot);
         } else {
             explain_primary(slot, fault);
         }
@@ -428,7 +434,8 @@ static void on_there(void *owner, const struct sql_result *result)
             kept_xmin = side.catalog_xmin;
         } else if (slot != NULL) {
             read_side(result, i, &slot->there);
-            if (state != NULL && !slot_state_read(state, name, &slot->copy)) {
+            if (state != NULL && slot->there.kind == LOGICAL_KIND_LOGICAL &&
+                !slot_state_read(state, name, &slot->copy)) {
                 log_warning("the file of the logical slot \"%s\" is not understood", name);
             }
             /* It may have moved on between the two, and is asked for again soon. */

@@ -30,6 +30,9 @@ bool logical_is_alive(const struct logical_side *side);
 
 /* True for a physical slot that keeps the WAL for a copy. */
 bool logical_keeps_wal(const struct logical_side *side);
+/* This standby follows another one, which keeps WAL for a copy and has none yet. So the primary has
+ * the slot. */
+bool logical_is_awaited(const struct local *local, const struct logical_slot *slot);
 
 /* The events of a connection that one round makes. */
 extern const struct sql_events logical_events;

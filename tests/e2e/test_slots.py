@@ -3,6 +3,7 @@
 So it does if a replica streams from another one.
 """
 
+import re
 import signal
 
 import pytest
@@ -113,6 +114,28 @@ def test_a_slot_with_another_database_than_in_the_settings_is_told_and_keeps_its
             lab.wait_for(lambda: lab.sql(replica, subscriber.COPIES) > before, "a copy that moves")
     finally:
         lab.patch_config({"slots": {subscriber.SLOT: {"database": "postgres"}}})
+
+
+def test_a_replica_behind_one_without_a_copy_knows_that_it_lacks_the_slot(lab):
+    """In a pause no replica is restarted for a copy."""
+    above, below = lab.replicas()
+    slot = {"type": "logical", "database": "postgres", "plugin": "pgoutput"}
+    keeps_wal = "SELECT 1 FROM pg_replication_slots WHERE slot_name = 'new' AND restart_lsn IS NOT NULL"
+    lab.nodes[below].change_settings({"tags": {"replicatefrom": above}})
+    try:
+        lab.signal_daemon(below, signal.SIGHUP)
+        lab.wait_for(lambda: lab.members()[below].get("upstream") == above, f"{below} behind {above}")
+        lab.patch_config({"pause": True, "slots": {"new": slot}})
+        lab.wait_for(lambda: lab.sql(below, keeps_wal), "WAL that is kept for the copy")
+        lab.wait_for(
+            lambda: re.search(r"^pgbaton_slots_unready\S* 1", lab.rest(below, "/metrics")[1], re.M),
+            "a replica that is not ready",
+        )
+        assert lab.sql(above, "SELECT plugin FROM pg_replication_slots WHERE slot_name = 'new'") == [(None,)]
+    finally:
+        lab.patch_config({"pause": None, "slots": {"new": None}})
+        lab.nodes[below].change_settings({"tags": {"replicatefrom": None}})
+        lab.signal_daemon(below, signal.SIGHUP)
 
 
 def test_a_slot_that_has_lost_its_wal_holds_up_no_switchover(lab):
