@@ -738,6 +738,13 @@ static void follow(struct ha *ha)
         rebuild(ha, PG_ACTION_CLONE, &upstream, is_damaged);
         return;
     }
+    /* Replay would write below the mount point of a volume that is gone. Without a restartpoint it
+     * does all of this again when the volume is back. */
+    if (facts->run == PG_RUN_UP &&
+        (facts->unfit == PG_UNFIT_BROKEN || facts->lost == PG_LOST_DISK)) {
+        action_stop_server(ha, PG_STOP_IMMEDIATE, "some of its files are gone");
+        return;
+    }
     if (facts->data != PG_DATA_VALID) {
         return;
     }

@@ -46,7 +46,9 @@ MUST_CHECK enum status files_keep_volumes(
     const struct files *files, const char *const *places, uint32_t count, struct err *err);
 MUST_CHECK enum status files_forget_volumes(const struct files *files, struct err *err);
 
-/* INVALID if nothing is mounted any more at a place that was noted. The error says what helps. */
-MUST_CHECK enum status files_check_volumes(const struct files *files, struct err *err);
+/* INVALID if a volume that was noted is not mounted any more. If `place` is not NULL, only the
+ * volume of this directory counts. The error says what helps. */
+MUST_CHECK enum status files_check_volumes(
+    const struct files *files, const char *place, struct err *err);
 
 #endif

@@ -302,10 +302,23 @@ static struct places *new_places(struct err *err, enum status *status)
 
 /* Each tablespace leads to a folder in which this server has a directory. */
 struct absence {
+    const struct files *files;
     const char *list;
     const char *version_dir;
     char *folder; /* The first one whose directory is on the list, and not there. */
 };
+
+/* Replay makes the directory anew there. The note about the volumes is the daemon's own. */
+static bool is_below_mount_point(const struct files *files, const char *dir)
+{
+    struct err err;
+    bool is_below;
+
+    files_act_end(files);
+    is_below = files_check_volumes(files, dir, &err) != STATUS_OK;
+    files_act_begin(files);
+    return is_below;
+}
 
 static enum status find_absent(
     const char *path, const char *name, const void *context, struct err *err)
@@ -321,7 +334,8 @@ static enum status find_absent(
         return STATUS_OK;
     }
     status = files_path(dir, target, absence->version_dir, err);
-    if (status == STATUS_OK && !file_exists(dir) && is_listed(absence->list, dir)) {
+    if (status == STATUS_OK && is_listed(absence->list, dir) &&
+        (!file_exists(dir) || is_below_mount_point(absence->files, dir))) {
         text_copy_cut(absence->folder, FILES_PATH_SIZE, target);
     }
     return status;
@@ -331,7 +345,7 @@ enum status files_find_unmounted(
     const struct files *files, char folder[FILES_PATH_SIZE], struct err *err)
 {
     struct version_dir version;
-    struct absence absence = {.version_dir = version.name, .folder = folder};
+    struct absence absence = {.files = files, .version_dir = version.name, .folder = folder};
     char path[FILES_PATH_SIZE];
     char *list = NULL;
     enum status status = read_list(files, &list, err);
@@ -547,7 +561,7 @@ enum status files_wipe(const struct files *files, struct files_plan *plan, struc
     struct places *places = new_places(err, &status);
 
     if (status == STATUS_OK && !plan->gives_up_volumes) {
-        status = files_check_volumes(files, err);
+        status = files_check_volumes(files, NULL, err);
     }
     if (status == STATUS_OK) {
         files_act_begin(files);

@@ -640,7 +640,7 @@ static void look_at_volumes(const struct files *files, struct files_look *look)
     struct err err;
 
     if ((look->data == PG_DATA_EMPTY || look->data == PG_DATA_PARTIAL) &&
-        files_check_volumes(files, &err) != STATUS_OK) {
+        files_check_volumes(files, NULL, &err) != STATUS_OK) {
         look->data = PG_DATA_BROKEN;
         look->lost = PG_LOST_DISK;
         text_copy_cut(look->broken, sizeof look->broken, err.text);

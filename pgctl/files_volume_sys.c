@@ -72,7 +72,18 @@ enum status files_keep_volumes(
     return file_replace_if_changed(files->volume_path, note, strlen(note), 0600, NULL, err);
 }
 
-enum status files_check_volumes(const struct files *files, struct err *err)
+static bool lies_below(const char *place, const char *dir)
+{
+    char *real = realpath(place, NULL);
+    const size_t length = strlen(dir);
+    const bool is_below = real != NULL && text_starts_with(real, dir) &&
+                          (real[length] == '\0' || real[length] == '/');
+
+    free(real);
+    return is_below;
+}
+
+enum status files_check_volumes(const struct files *files, const char *place, struct err *err)
 {
     char note[NOTE_SIZE];
     char *rest = NULL;
@@ -86,7 +97,7 @@ enum status files_check_volumes(const struct files *files, struct err *err)
         return STATUS_OK;
     }
     while ((line = strtok_r(NULL, "\n", &rest)) != NULL) {
-        if (!is_mount_point(line)) {
+        if (!is_mount_point(line) && (place == NULL || lies_below(place, line))) {
             return ERR(
                 err, INVALID,
                 "its volume is not mounted at \"%.60s\": mount it, or run `" CTL_NAME

@@ -848,6 +848,30 @@ static void test_a_broken_off_copy_waits_for_the_volume_of_its_wal(void **state)
     assert_int_equal(look.data, PG_DATA_PARTIAL);
 }
 
+static void test_what_replay_writes_below_a_mount_point_is_no_tablespace(void **state)
+{
+    struct world *world = *state;
+    char volume[TEST_PATH_SIZE];
+    char path[TEST_PATH_SIZE];
+
+    test_path(volume, world->dir, "volume");
+    assert_int_equal(mkdir(volume, 0755), 0);
+    if (mount("none", volume, "tmpfs", 0, "mode=755") == -1) {
+        skip(); /* Only root may. */
+    }
+    fill(world);
+    test_path(path, volume, "space");
+    make_tablespace(world, path, "pg_tblspc/16400");
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    assert_int_equal(umount(volume), 0);
+    make_tablespace(world, path, "pg_tblspc/16401"); /* The same directories once more. */
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    assert_lost(world, PG_LOST_DISK);
+
+    test_ok(file_remove(world->files.volume_path, &world->err), &world->err); /* On purpose. */
+    assert_lost(world, PG_LOST_NOTHING);
+}
+
 /* PostgreSQL would start, and serve the tables of the tablespace without their rows. */
 static void test_a_tablespace_that_is_not_mounted_is_missed(void **state)
 {
@@ -1642,6 +1666,7 @@ int main(void)
         TEST(test_a_tablespace_that_is_not_mounted_is_missed),
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
         TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal),
+        TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
         TEST(test_places_elsewhere_are_known_after_the_data_disk_is_lost),
         TEST(test_files_that_may_be_another_servers_are_refused),

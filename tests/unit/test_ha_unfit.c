@@ -249,15 +249,40 @@ static void test_a_smart_shutdown_of_a_standby_is_a_restart(void **state)
     assert_int_equal(epoch(), 1);
 }
 
+static bool is_revoked(const struct lab *any)
+{
+    return lab_cluster(any)->phase == CLUSTER_REVOKED;
+}
+
 static void test_a_standby_that_cannot_serve_does_not_take_over(void **state)
 {
     (void)state;
     running(3);
+    lab_power_off(lab, PRIMARY);
+    lab_until(lab, is_revoked, 2 * TTL_MS);
     set_fitness(2, PG_UNFIT_BROKEN);
-    lab_run(lab, TIMEOUT_MS + 1000);
-    lab_postgres_dies(lab, PRIMARY);
-    lab_until(lab, another_serves, 1000);
+    lab_until(lab, another_serves, 3 * TTL_MS);
     assert_int_equal(lab_primary(lab), 3);
+}
+
+static void test_a_standby_whose_volume_is_gone_replays_nothing_more(void **state)
+{
+    (void)state;
+    for (int is_back = 0; is_back <= 1; is_back++) {
+        struct lab_pg *pg;
+
+        running(3);
+        pg = &lab_node(lab, 2)->pg;
+        if (is_back == 1) { /* Nobody looks at the files again while the server runs. */
+            pg->facts.data = PG_DATA_BROKEN;
+            pg->facts.lost = PG_LOST_DISK;
+        } else {
+            set_fitness(2, PG_UNFIT_BROKEN);
+        }
+        lab_step(lab);
+        assert_int_equal(pg->action.kind, PG_ACTION_STOP);
+        assert_int_equal(pg->action.stop, PG_STOP_IMMEDIATE);
+    }
 }
 
 /* Two deaths are mended in place where a standby lacks something, the third is not. */
@@ -319,6 +344,7 @@ int main(void)
         cmocka_unit_test(test_a_smart_shutdown_of_the_only_server_is_a_restart),
         cmocka_unit_test(test_a_smart_shutdown_of_a_standby_is_a_restart),
         cmocka_unit_test(test_a_standby_that_cannot_serve_does_not_take_over),
+        cmocka_unit_test(test_a_standby_whose_volume_is_gone_replays_nothing_more),
         cmocka_unit_test(test_after_the_third_death_another_node_goes_first),
     };
 
