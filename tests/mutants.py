@@ -71,6 +71,8 @@ MUTANTS = [
      "ha/tail.c", "(stopped->planned && waits_for_stream(ha))", "stopped->planned"),
     ("names-unseen", "names that the session of the daemon has not read stay in effect",
      "pgctl/local/sync_uv.c", "is_to_count != (replica->sync_priority > 0)", "false"),
+    ("volume-gone-replays", "a standby whose volume is gone goes on with its replay", "ha/standby.c",
+     "(facts->unfit == PG_UNFIT_BROKEN || facts->lost == PG_LOST_DISK)", "false"),
     ("fetch-any-end", "a daemon gives WAL although its files end elsewhere now",
      "pgctl/local/tail_uv.c", "is_same_end(local->facts.wal_end, question->end);", "true;"),
     ("fetch-other-epoch", "a standby without the first commit of the epoch fetches its last WAL",

@@ -2227,6 +2227,55 @@ static void test_one_replica_that_could_not_log_in_again_holds_up_no_switchover(
     lab_until(lab, another_serves, 1000);
 }
 
+/* Raft has the revocation on a majority of the disks. But the leader goes by what they tell it. */
+static void test_nobody_is_granted_before_a_majority_has_told_of_its_pledge(void **state)
+{
+    struct ha *ha;
+
+    (void)state;
+    running(3);
+    ha = lab_node(lab, lab->leader)->ha;
+    assert_true(cluster_apply(
+        &ha->cluster, &(struct command){.kind = COMMAND_REVOKE, .epoch = 2}, lab->term,
+        ha->applied_index));
+    lab_run(lab, TTL_MS / 4);
+    assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
+    assert_non_null(strstr(ha->no_grant_reason, "no majority of voters has pledged"));
+}
+
+static bool second_epoch_is_granted(const struct lab *any)
+{
+    return lab_cluster(any)->epoch == 2 && lab_cluster(any)->phase == CLUSTER_GRANTED;
+}
+
+/* Rule 11: the lease of the primary before may still run. No grantee says such a thing, and the
+ * leader does not rely on that. */
+static void test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_over(void **state)
+{
+    struct ha *leader;
+
+    (void)state;
+    running(3);
+    lab_node(lab, 3)->ha->settings.failover_priority = 9;
+    lab_node(lab, 3)->pg.promote_ms = 10 * TTL_MS;
+    lab_power_off(lab, 1);
+    lab_until(lab, second_epoch_is_granted, 3 * TTL_MS);
+    lab_run(lab, 100);
+    assert_false(lab_cluster(lab)->last.fenced);
+    leader = lab_node(lab, lab->leader)->ha;
+    for (uint32_t i = 0; i < leader->peer_count; i++) {
+        struct ha_status *status = &leader->peers[i].status;
+
+        if (leader->peers[i].id == lab_cluster(lab)->last.node) {
+            status->stopped =
+                (struct ha_stopped){.epoch = 2, .end = status->position, .end_final = true};
+        }
+    }
+    lab_run(lab, 100);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+    assert_non_null(strstr(lab_newest(lab, COMMAND_REVOKE)->command.reason, "before it served"));
+}
+
 static void test_a_planned_stop_that_fails_is_made_harder_once(void **state)
 {
     (void)state;
@@ -3598,6 +3647,8 @@ int main(void)
         TEST(test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_new_epoch),
         TEST(test_the_candidate_of_a_switchover_fetches_what_it_has_not_received),
         TEST(test_one_replica_that_could_not_log_in_again_holds_up_no_switchover),
+        TEST(test_nobody_is_granted_before_a_majority_has_told_of_its_pledge),
+        TEST(test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_over),
         TEST(test_a_planned_stop_that_fails_is_made_harder_once),
         TEST(test_a_request_that_nobody_can_carry_out_is_answered),
         TEST(test_a_switchover_waits_for_a_candidate_that_has_to_read_its_identifier_again),
