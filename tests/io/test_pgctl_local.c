@@ -1585,7 +1585,7 @@ static void promote_in_vain(void)
 /* PostgreSQL asks it for more when it is promoted, and the old primary may have put more there. */
 static void set_sync(struct node_under_test *node, struct pg_sync sync, const char *names)
 {
-    sync.id = node->facts.sync_id + 1;
+    sync.id = node->local->sync.wanted.id + 1;
     local_set_sync(node->local, &sync);
     WAIT_FOR(node, node->facts.sync_id == sync.id);
     assert_sql(node, "SHOW synchronous_standby_names", names);
@@ -1782,7 +1782,7 @@ static void test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect(void **st
     sender = (pid_t)strtol(cell, NULL, 10);
     assert_true(sender > 0);
     assert_int_equal(kill(sender, SIGSTOP), 0);
-    sync.id = a->facts.sync_id + 1;
+    sync.id = a->local->sync.wanted.id + 1;
     local_set_sync(a->local, &sync);
     WAIT_SQL(a, "SHOW synchronous_standby_names", "\"c\"");
     shown_ms = clock_boot_ms();
@@ -1827,7 +1827,7 @@ static void test_commits_that_wait_are_released_even_if_they_have_all_connection
     client = query_start("postgres", a->port, "SET synchronous_commit = on; CREATE TABLE crowd ()");
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "1");
     query_take_all(a->port);
-    local_set_sync(a->local, &(struct pg_sync){.id = a->facts.sync_id + 1});
+    local_set_sync(a->local, &(struct pg_sync){.id = a->local->sync.wanted.id + 1});
     WAIT_FOR(a, has_ended(client, &result));
     assert_int_equal(result, 0);
     query_free_all();
