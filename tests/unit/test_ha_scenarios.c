@@ -2276,6 +2276,18 @@ static void test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_ove
     assert_non_null(strstr(lab_newest(lab, COMMAND_REVOKE)->command.reason, "before it served"));
 }
 
+/* The stop then tells a position from the control file, and there may be commits behind it. */
+static void test_no_standby_takes_over_while_nobody_knows_where_the_wal_ends(void **state)
+{
+    (void)state;
+    running(3);
+    lab_node(lab, 1)->pg.hides_end = true;
+    lab_switchover(lab, 1, 1, 3, 7);
+    lab_run(lab, 2000);
+    assert_int_equal(lab_node(lab, 1)->pg.facts.run, PG_RUN_STOPPED);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+}
+
 static void test_a_planned_stop_that_fails_is_made_harder_once(void **state)
 {
     (void)state;
@@ -3649,6 +3661,7 @@ int main(void)
         TEST(test_one_replica_that_could_not_log_in_again_holds_up_no_switchover),
         TEST(test_nobody_is_granted_before_a_majority_has_told_of_its_pledge),
         TEST(test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_over),
+        TEST(test_no_standby_takes_over_while_nobody_knows_where_the_wal_ends),
         TEST(test_a_planned_stop_that_fails_is_made_harder_once),
         TEST(test_a_request_that_nobody_can_carry_out_is_answered),
         TEST(test_a_switchover_waits_for_a_candidate_that_has_to_read_its_identifier_again),
