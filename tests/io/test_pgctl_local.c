@@ -1653,7 +1653,7 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
 static void test_names_that_the_session_of_the_daemon_never_sees_are_set_back(void **state)
 {
     static const char priority[] = "SELECT max(sync_priority) FROM pg_stat_replication";
-    const uint64_t until_ms = clock_boot_ms() + PATIENCE_MS;
+    const uint64_t end_ms = clock_boot_ms() + PATIENCE_MS;
     char answer[16] = "";
 
     (void)state;
@@ -1663,7 +1663,7 @@ static void test_names_that_the_session_of_the_daemon_never_sees_are_set_back(vo
     append(a, "postgresql.conf", "synchronous_standby_names = ''\n");
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     while (!text_equal(answer, "0")) {
-        assert_true(clock_boot_ms() < until_ms);
+        assert_true(clock_boot_ms() < end_ms);
         sql(a, priority, answer, sizeof answer);
     }
     append(a, "postgresql.conf", "synchronous_standby_names = '\"b\"'\n");
