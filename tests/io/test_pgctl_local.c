@@ -1293,14 +1293,19 @@ static void test_a_new_daemon_ends_the_clone_of_the_one_before(void **state)
 {
     const struct pg_action clone = towards(PG_ACTION_CLONE, a);
     struct files files = b->local->files;
+    char text[256 + TEST_PATH_SIZE];
     struct err err;
 
     (void)state;
-    configure(
-        b, "{\"postgresql\": {\"create_replica_methods\": [\"backup\"],"
-           " \"backup\": {\"command\": \"sleep 1000 & wait; false\"}}}");
+    /* A process shows no environment while it loads a program, so the child here loads none. */
+    (void)snprintf(
+        text, sizeof text,
+        "{\"postgresql\": {\"create_replica_methods\": [\"backup\"], \"backup\": {\"command\":"
+        " \"cd %s; mkfifo silent; read line <silent & : >cloning; wait; false\"}}}",
+        b->dir);
+    configure(b, text);
     local_start(b->local, &clone);
-    WAIT_FOR(b, b->local->run != NULL);
+    WAIT_FOR(b, has_file(b, "cloning"));
     files.daemon_id++;
     test_ok(files_clean_up(&files, &err), &err);
     WAIT_FOR(b, b->done.id == clone.id);
