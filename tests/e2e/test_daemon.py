@@ -127,7 +127,7 @@ def test_a_new_port_waits_for_the_daemon_and_then_for_postgresql(lab):
     lab.signal_daemon(name, signal.SIGHUP)
     lab.wait_for(lambda: "postgresql.listen has changed" in lab.ctl("list").stdout, "the hint of list")
     kill_and_start(lab, name)
-    lab.wait_for(lambda: lab.members()[name].get("pending_restart"), "a pending restart")
+    lab.wait_for(lambda: lab.members().get(name, {}).get("pending_restart"), "a pending restart")
     lab.wait_until_healthy()
     assert lab.primary() == name
     node.settings_file.write_text(before)
