@@ -107,13 +107,14 @@ builds() {
 }
 
 unit() {
-    counted unit 2400 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 unit)
+    counted unit 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 unit)
 }
 
 rest() {
-    step purity 900 $(make_ CC=gcc OUT=build/check/gcc purity)
-    step keys 900 $(make_ CC=gcc OUT=build/check/gcc keys)
-    counted parsers 900 tests/fuzz/run.sh 0 build/check/clang
+    step purity 300 $(make_ CC=gcc OUT=build/check/gcc purity)
+    step keys 600 $(make_ CC=gcc OUT=build/check/gcc keys)
+    counted parsers 300 tests/fuzz/run.sh 0 build/check/clang
+    step build-asan-rest 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-all)
     counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=2000)
 }
 

@@ -189,6 +189,10 @@ def test_the_loss_of_two_nodes_ends_writes_and_their_return_brings_them_back(lab
     primary = lab.primary()
     lost = lab.replicas()
     with lab.probe() as probe:
+        # The standbys lack more than they would fetch from its daemon.
+        for name in lost:
+            lab.net.cut_port(primary, name, POSTGRES_PORT)
+        lab.sql(primary, "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 18000000))")
         for name in lost:
             lab.kill_node(name)
         gone = now()
@@ -198,13 +202,14 @@ def test_the_loss_of_two_nodes_ends_writes_and_their_return_brings_them_back(lab
             "no writable PostgreSQL",
         )
         lab.assert_ended_with_its_lease(probe, gone)
+        lab.net.heal()
         lab.start(lost[0])
         back = now()
         lab.wait_for(lambda: probe.wrote_since(back), "writes with two nodes of three")
         lab.start(lost[1])
         lab.wait_until_healthy()
-    # The old primary was there with all its WAL. It goes on, or the standby has fetched the rest.
-    assert lab.primary() in (primary, lost[0])
+    # The old primary was there when the choice was made, with all that it had acknowledged.
+    assert lab.primary() == primary
     lab.assert_nothing_lost(probe)
 
 

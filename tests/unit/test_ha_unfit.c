@@ -249,12 +249,23 @@ static void test_a_smart_shutdown_of_a_standby_is_a_restart(void **state)
     assert_int_equal(epoch(), 1);
 }
 
+static void test_a_standby_that_cannot_serve_does_not_take_over(void **state)
+{
+    (void)state;
+    running(3);
+    set_fitness(2, PG_UNFIT_BROKEN);
+    lab_run(lab, TIMEOUT_MS + 1000);
+    lab_postgres_dies(lab, PRIMARY);
+    lab_until(lab, another_serves, 1000);
+    assert_int_equal(lab_primary(lab), 3);
+}
+
 static bool is_revoked(const struct lab *any)
 {
     return lab_cluster(any)->phase == CLUSTER_REVOKED;
 }
 
-static void test_a_standby_that_cannot_serve_does_not_take_over(void **state)
+static void test_a_standby_that_has_just_lost_files_does_not_take_over(void **state)
 {
     (void)state;
     running(3);
@@ -344,6 +355,7 @@ int main(void)
         cmocka_unit_test(test_a_smart_shutdown_of_the_only_server_is_a_restart),
         cmocka_unit_test(test_a_smart_shutdown_of_a_standby_is_a_restart),
         cmocka_unit_test(test_a_standby_that_cannot_serve_does_not_take_over),
+        cmocka_unit_test(test_a_standby_that_has_just_lost_files_does_not_take_over),
         cmocka_unit_test(test_a_standby_whose_volume_is_gone_replays_nothing_more),
         cmocka_unit_test(test_after_the_third_death_another_node_goes_first),
     };
