@@ -27,7 +27,6 @@
 
 #define HISTORY_COPY   PRODUCT_NAME ".history"
 #define COPY_HEAD      "# %" PRIu32 "\n"
-#define COPY_HEAD_SCAN "# %9" SCNu32
 #define COPY_HEAD_SIZE 16
 
 /* How long PostgreSQL may take to archive such a file. It looks for new ones every minute. */
@@ -243,27 +242,26 @@ static enum status restore_history(
 /* A file system may leave a file without its bytes, or with zeroes in their place. */
 static bool is_emptied(const char *path)
 {
-    FILE *file = fopen(path, "re");
-    bool is_empty;
+    char *text = NULL;
+    struct err err;
+    const bool is_empty =
+        file_read_alloc(path, HISTORY_BYTES_MAX, &text, NULL, &err) == STATUS_OK && text[0] == '\0';
 
-    if (file == NULL) {
-        return false;
-    }
-    is_empty = fgetc(file) <= 0 && ferror(file) == 0;
-    (void)fclose(file); /* Was only read. */
+    free(text);
     return is_empty;
 }
 
-/* 0: there is no copy. */
+/* The timeline in the head of the copy; 0: there is no copy. */
 static uint32_t find_copied(const char *path)
 {
-    FILE *file = fopen(path, "re");
-    uint32_t timeline = 0;
+    char *copy = NULL;
+    struct err err;
+    const bool has_head =
+        file_read_alloc(path, HISTORY_BYTES_MAX + COPY_HEAD_SIZE, &copy, NULL, &err) == STATUS_OK &&
+        copy[0] == '#';
+    const uint32_t timeline = has_head ? (uint32_t)strtoul(&copy[1], NULL, 10) : 0;
 
-    if (file != NULL) {
-        timeline = fscanf(file, COPY_HEAD_SCAN, &timeline) == 1 ? timeline : 0;
-        (void)fclose(file); /* Was only read. */
-    }
+    free(copy);
     return timeline;
 }
 

@@ -537,12 +537,11 @@ struct local {
     bool checkpoint_due; /* This server was promoted, and its checkpoint was not requested yet. */
 
     struct {
-        struct pg_sync wanted; /* id 0: nobody has said anything yet. */
-        uint64_t
-            checked_id; /* These were in effect, and a new session tells whether they still are. */
-        bool was_on;    /* It was not empty at some time. */
-        bool was_off;   /* This server did not wait for a standby until now. */
-        bool writes;    /* The files are being written. */
+        struct pg_sync wanted;         /* id 0: nobody has said anything yet. */
+        uint64_t checked_id;           /* Of names that are checked again. */
+        bool was_on;                   /* It was not empty at some time. */
+        bool was_off;                  /* This server did not wait for a standby until now. */
+        bool writes;                   /* The files are being written. */
         char why_failed[PG_TEXT_SIZE]; /* Why they could not be; "" if they were. */
         uint32_t tries;
         uint64_t tried_ms;

@@ -431,8 +431,7 @@ void sync_check_again(struct local *local)
 void sync_watch(struct local *local)
 {
     /* The status may be older than the names that have just taken effect. */
-    if (local->sync.was_on && local->facts.sync_id != 0 &&
-        time_since(clock_boot_ms(), local->sync.tried_ms) >= LOCAL_TICK_MS / 2 &&
+    if (time_since(clock_boot_ms(), local->sync.tried_ms) >= LOCAL_TICK_MS / 2 &&
         senders_disagree(local)) {
         sync_check_again(local);
     }
