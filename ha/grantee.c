@@ -249,6 +249,29 @@ static bool is_prepared(const struct ha *ha)
            (hold_is_asked(ha) || time_since(ha->now_ms, ha->prepared_ms) < PREPARED_FOR_MS);
 }
 
+/* Somebody could take over in a moment. Else all clients would wait for it, or for nothing. */
+static bool has_successor(const struct ha *ha, uint64_t only)
+{
+    struct choose_input input;
+
+    candidates_find(ha, CHOOSE_SERVING, &input);
+    for (uint32_t i = 0; i < input.count; i++) {
+        if ((only == 0 || only == input.candidates[i].node) &&
+            choose_judge(&input, &input.candidates[i]) == CHOOSE_ELIGIBLE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool request_may_begin(const struct ha *ha)
+{
+    const bool has_begun = ha->action.kind == PG_ACTION_PREPARE_STOP || is_prepared(ha);
+
+    return request_is_due(ha) && (has_begun || !request_is_late(ha)) &&
+           has_successor(ha, ha->cluster.request.to);
+}
+
 /* Whom this node is to follow after the stop. If it cannot log in there, the others cannot either,
  * and the preparation fails. An operator who asks for a failover does not want to hear of that. */
 static struct pg_upstream find_next_upstream(const struct ha *ha)
@@ -258,7 +281,7 @@ static struct pg_upstream find_next_upstream(const struct ha *ha)
     const struct cluster_member *next;
     struct choose_input input;
 
-    if (upstream.remote || ha->leaving || !request_is_due(ha) ||
+    if (upstream.remote || ha->leaving || !request_may_begin(ha) ||
         request->kind != CLUSTER_REQUEST_SWITCHOVER) {
         return upstream;
     }
@@ -294,29 +317,6 @@ static void prepare_stop(struct ha *ha, const char *why)
             },
             why);
     }
-}
-
-/* Somebody could take over in a moment. Else all clients would wait for it, or for nothing. */
-static bool has_successor(const struct ha *ha, uint64_t only)
-{
-    struct choose_input input;
-
-    candidates_find(ha, CHOOSE_SERVING, &input);
-    for (uint32_t i = 0; i < input.count; i++) {
-        if ((only == 0 || only == input.candidates[i].node) &&
-            choose_judge(&input, &input.candidates[i]) == CHOOSE_ELIGIBLE) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool request_may_begin(const struct ha *ha)
-{
-    const bool has_begun = ha->action.kind == PG_ACTION_PREPARE_STOP || is_prepared(ha);
-
-    return request_is_due(ha) && (has_begun || !request_is_late(ha)) &&
-           has_successor(ha, ha->cluster.request.to);
 }
 
 const char *grantee_why_stop(const struct ha *ha)

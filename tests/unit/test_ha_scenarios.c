@@ -2216,6 +2216,33 @@ static void test_the_candidate_of_a_switchover_fetches_what_it_has_not_received(
     assert_int_equal(epoch(), 2);
 }
 
+static bool first_node_prepares_its_stop(const struct lab *any)
+{
+    return any->nodes[0].pg.action.kind == PG_ACTION_PREPARE_STOP;
+}
+
+static void test_only_a_switchover_that_begins_makes_the_primary_log_in_elsewhere(void **state)
+{
+    (void)state;
+    for (int restarts = 0; restarts <= 1; restarts++) {
+        struct lab_node *primary;
+
+        running(3);
+        primary = lab_node(lab, 1);
+        primary->pg.prepare_ms = 1000;
+        lab_node(lab, 3)->pg.facts.slots_unready = restarts == 1; /* Then the request waits. */
+        lab_run(lab, 2000);
+        lab_switchover(lab, 1, 1, 3, 7);
+        if (restarts == 1) {
+            lab_run(lab, 500);
+            primary->ha->restart_wanted = true;
+            primary->ha->restart_start_id = primary->pg.facts.start_id;
+        }
+        lab_until(lab, first_node_prepares_its_stop, 500);
+        assert_int_equal(primary->pg.action.upstream.node, restarts == 1 ? 0 : 3);
+    }
+}
+
 /* The other one can follow. */
 static void test_one_replica_that_could_not_log_in_again_holds_up_no_switchover(void **state)
 {
@@ -3658,6 +3685,7 @@ int main(void)
         TEST(test_a_switchover_goes_to_nobody_who_has_more_than_the_primary_wrote),
         TEST(test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_new_epoch),
         TEST(test_the_candidate_of_a_switchover_fetches_what_it_has_not_received),
+        TEST(test_only_a_switchover_that_begins_makes_the_primary_log_in_elsewhere),
         TEST(test_one_replica_that_could_not_log_in_again_holds_up_no_switchover),
         TEST(test_nobody_is_granted_before_a_majority_has_told_of_its_pledge),
         TEST(test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_over),
