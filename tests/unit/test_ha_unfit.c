@@ -253,7 +253,7 @@ static void test_a_standby_that_cannot_serve_does_not_take_over(void **state)
 {
     (void)state;
     running(3);
-    set_fitness(2, PG_UNFIT_BROKEN);
+    set_fitness(2, PG_UNFIT_SILENT); /* One without its files would be stopped. */
     lab_run(lab, TIMEOUT_MS + 1000);
     lab_postgres_dies(lab, PRIMARY);
     lab_until(lab, another_serves, 1000);
