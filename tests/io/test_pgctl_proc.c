@@ -127,7 +127,10 @@ static bool mount_for(enum place place, const char *data_dir, const char *other)
                : mount("none", data_dir, "tmpfs", 0, NULL) == 0;
 }
 
-/* Returns when the program runs: exec has closed the pipe then. */
+/*
+ * Returns when the program says that it runs. A pipe that exec closes tells too early: the kernel
+ * closes it before the process has its title and its environment.
+ */
 static void start(struct world *world, const char *program, const char *title, const char *dir)
 {
     int fds[2];
@@ -137,14 +140,14 @@ static void start(struct world *world, const char *program, const char *title, c
     world->pid = fork();
     assert_int_not_equal(world->pid, -1);
     if (world->pid == 0) {
-        if (mount_for(world->place, world->data_dir, world->other) && chdir(dir) == 0) {
+        if (mount_for(world->place, world->data_dir, world->other) && chdir(dir) == 0 &&
+            dup2(fds[1], STDOUT_FILENO) != -1) {
             (void)execl(program, title, "--wait", (char *)NULL);
         }
-        (void)!write(fds[1], "x", 1);
         _exit(127);
     }
     (void)close(fds[1]);
-    assert_int_equal(read(fds[0], &byte, 1), 0);
+    assert_int_equal(read(fds[0], &byte, 1), 1);
     (void)close(fds[0]);
 }
 
@@ -598,6 +601,7 @@ int main(int argc, char **argv)
     };
 
     if (argc == 2 && text_equal(argv[1], "--wait")) {
+        (void)!write(STDOUT_FILENO, "x", 1);
         for (;;) {
             (void)pause();
         }
