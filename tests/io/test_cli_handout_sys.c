@@ -10,9 +10,18 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/clock_sys.h"
 #include "tests/lib/test.h"
 
 #define PORT 22230 /* Of 127.0.0.1, where no other test listens. */
+
+/* In place of that of base/clock_sys.c: it stands still until a test moves it. */
+static _Atomic uint64_t now_ms = 1000000;
+
+uint64_t clock_boot_ms(void)
+{
+    return atomic_load(&now_ms);
+}
 
 static atomic_uint refusals;
 static char refused_why[512];
@@ -181,6 +190,7 @@ static void test_each_node_gets_its_settings_once_and_the_code_expires(void **st
     test_ok(fetch(world.code, keep, "text", &err), &err);
     assert_int_equal(fetch(world.code, keep, "text", &err), STATUS_REFUSED);
     assert_non_null(strstr(err.text, "n1 has its settings already"));
+    atomic_fetch_add(&now_ms, 1500);
     end(&world, STATUS_TIMEOUT);
     assert_true(world.items[0].is_taken);
     assert_false(world.items[1].is_taken);

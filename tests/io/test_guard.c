@@ -804,8 +804,7 @@ static void test_a_crowd_that_ignores_everything_has_its_end_in_time(void **stat
         if (!world->status.realtime) {
             skip(); /* A guard that has to wait for the processor cannot promise it. */
         }
-        accepted(world, start_until(world, 5, "im", in_ms(8000, 9000)));
-        wait_for_pids(world, 1);
+        (void)start_to_end_soon(world, "im", 1);
         wait_for(world, is_idle_or_down);
         if (!is_down(world)) {
             assert_int_equal(world->status.fenced_epoch, 5);
@@ -828,7 +827,9 @@ static void test_a_server_that_obeys_is_gone_before_the_killing(void **state)
     struct world *world = *state;
 
     spawn(world, false);
-    accepted(world, start_until(world, 5, "", in_ms(1500, 60000)));
+    accepted(world, start_writable(world, 4, ""));
+    wait_for_pids(world, 1); /* It has its handlers now. */
+    accepted(world, guard_client_promoted(&world->client, 5, in_ms(1500, 60000)));
     wait_for(world, is_fenced);
     wait_for(world, is_idle);
     assert_true(WIFEXITED(world->status.exit_status));

@@ -30,6 +30,7 @@ struct node {
     struct world *world;
     struct mesh *mesh;
     char address[64];
+    int reserved_fd;
     uint64_t id;
     bool is_up; /* The newest peer event was that one is up. */
     uint32_t ups;
@@ -149,19 +150,29 @@ static const struct mesh_events events = {
     .closed = on_closed,
 };
 
-/* A port that was free a moment ago: the address must be known before it is bound. */
-static uint16_t free_port(void)
+/* Others may bind the same port, and one of them may listen there. */
+static int bind_shared(uint16_t port, int flags)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET};
-    socklen_t size = sizeof address;
-    const int fd = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
+    const int fd = socket(AF_INET, SOCK_STREAM | flags, 0);
+    const int yes = 1;
 
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     assert_true(fd != -1);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes), 0);
     assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof address), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &size), 0);
-    assert_int_equal(close(fd), 0);
-    return ntohs(address.sin_port);
+    return fd;
+}
+
+/* The address must be known before the node opens. The kernel gives its port to nobody else. */
+static void reserve_address(struct node *node)
+{
+    struct sockaddr_in address = {0};
+    socklen_t size = sizeof address;
+
+    node->reserved_fd = bind_shared(0, 0);
+    assert_int_equal(getsockname(node->reserved_fd, (struct sockaddr *)&address, &size), 0);
+    (void)snprintf(node->address, sizeof node->address, "127.0.0.1:%u", ntohs(address.sin_port));
 }
 
 static int set_up(void **state)
@@ -179,7 +190,7 @@ static int set_up(void **state)
         struct node *node = &world.nodes[i];
 
         node->world = &world;
-        (void)snprintf(node->address, sizeof node->address, "127.0.0.1:%u", free_port());
+        reserve_address(node);
         node->id = raft_id(node->address);
     }
     *state = &world;
@@ -200,6 +211,7 @@ static int tear_down(void **state)
 
     for (int i = 0; i < NODES_MAX; i++) {
         close_node(&world->nodes[i]);
+        assert_int_equal(close(world->nodes[i].reserved_fd), 0);
     }
     uv_close((uv_handle_t *)&world->tick, NULL);
     (void)uv_run(&world->loop, UV_RUN_DEFAULT);
@@ -1110,13 +1122,8 @@ static int accept_and_greet(struct world *world, int listener, const struct node
 
 static int listen_plainly(const struct node *node)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET};
-    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    const int fd = bind_shared(port_of(node), SOCK_NONBLOCK);
 
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    address.sin_port = htons(port_of(node));
-    assert_true(fd != -1);
-    assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(listen(fd, 8), 0);
     return fd;
 }

@@ -552,6 +552,7 @@ static void test_what_alter_system_sets_in_vain_needs_no_restart(void **state)
     (void)state;
     wanted = ", ('max_connections', '100')";
     watch(&watcher, &primary);
+    look(&watcher); /* From now on it asks for the settings only after the session has reloaded. */
     postgres_sql(&primary, "ALTER SYSTEM SET max_connections = 300");
     postgres_sql(&primary, "ALTER SYSTEM SET fsync = on");
     postgres_sql(&primary, "SELECT pg_reload_conf()");

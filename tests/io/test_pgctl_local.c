@@ -436,16 +436,6 @@ static void make_node(struct node_under_test *node, const char *name)
     open_node(node);
 }
 
-static uint32_t refused_renewals;
-
-static void count_refusals(enum log_level level, const char *message)
-{
-    (void)fprintf(stderr, "%s: %s\n", log_level_name(level), message);
-    if (strstr(message, "the guard refused \"renew\"") != NULL) {
-        refused_renewals++;
-    }
-}
-
 static int set_up(void **state)
 {
     const char *build = getenv("PGBATON_BUILD");
@@ -454,7 +444,7 @@ static int set_up(void **state)
     assert_non_null(build);
     (void)snprintf(guard_program, sizeof guard_program, "%s/pgbaton-guard", build);
     assert_true(file_exists(guard_program));
-    log_set_sink(count_refusals);
+    log_set_sink(keep_log);
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(uv_timer_init(&loop, &heartbeat), 0);
     assert_int_equal(uv_timer_start(&heartbeat, on_heartbeat, 100, 100), 0);
@@ -702,13 +692,12 @@ static void test_that_everybody_may_write_such_messages_is_told(void **state)
     (void)state;
     sql(a, "GRANT EXECUTE ON FUNCTION pg_logical_emit_message(boolean, text, text) TO PUBLIC", NULL,
         0);
-    log_set_sink(keep_log);
+    log_text[0] = '\0';
     a->local->rights_checked = false;
     sql(a,
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pgbaton'",
         NULL, 0);
     WAIT_FOR(a, count_in_log("everybody who may log in can end all servers") == 1);
-    log_set_sink(count_refusals);
     sql(a, "REVOKE EXECUTE ON FUNCTION pg_logical_emit_message(boolean, text, text) FROM PUBLIC",
         NULL, 0);
 }
@@ -794,8 +783,8 @@ static void test_alter_system_does_not_override_the_daemon(void **state)
 static void test_alter_system_gives_no_server_a_trigger_file(void **state)
 {
     (void)state;
-    sql(a, "ALTER SYSTEM SET promote_trigger_file = '/tmp/x'", NULL, 0);
     sql(a, "ALTER SYSTEM SET work_mem = '5MB'", NULL, 0);
+    sql(a, "ALTER SYSTEM SET promote_trigger_file = '/tmp/x'", NULL, 0);
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(a, shows(a, "work_mem", "5MB"));
     assert_sql(a, "SHOW promote_trigger_file", "");
@@ -1033,7 +1022,7 @@ static void test_a_refused_connection_is_tried_again_in_peace(void **state)
 
     (void)state;
     sql(a, "CREATE ROLE boss SUPERUSER LOGIN", NULL, 0);
-    log_set_sink(keep_log);
+    log_text[0] = '\0';
     sql(a,
         "ALTER ROLE postgres NOLOGIN;"
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
@@ -1182,12 +1171,14 @@ static void test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_f
 
 static void test_a_tenant_who_takes_all_locks_is_thrown_out(void **state)
 {
-    const pid_t tenant = take_all_locks(a);
+    pid_t tenant = take_all_locks(a);
     int result = 0;
 
     (void)state;
-    a->local->probe.ended_ms = 0; /* The next log-in of the daemon is due. */
-    WAIT_FOR(a, a->facts.unfit == PG_UNFIT_BROKEN);
+    /* The next log-in of the daemon is due at once, until one fails. */
+    WAIT_FOR(
+        a, a->facts.unfit == PG_UNFIT_BROKEN ||
+               (keep_tenant(a, &tenant), a->local->probe.ended_ms = 0, false));
     WAIT_FOR(a, has_ended(tenant, &result));
     WAIT_FOR(a, a->facts.unfit == PG_FIT);
     assert_sql(a, "SELECT 1", "1");
@@ -1576,10 +1567,11 @@ static void promote_in_vain(void)
     conf_unload(&b->file);
     load_settings(b, true);
     reload_settings(b);
+    log_text[0] = '\0';
     local_start(b->local, &action);
     local_renew(b->local, action.epoch, action.fence_at_ms, action.deadline_ms); /* Too early. */
     WAIT_FOR(b, b->done.id == action.id);
-    assert_int_equal(refused_renewals, 0);
+    assert_int_equal(count_in_log("the guard refused \"renew\""), 0);
     assert_int_equal(b->done.result, PG_RESULT_REFUSED);
     assert_true(text_starts_with(b->done.text, "pre_promote refused"));
     conf_unload(&b->file);
@@ -1642,6 +1634,7 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
     assert_sql(a, "SHOW synchronous_standby_names", "\"b\"");
 
     /* This file is read after all that the daemon writes. */
+    WAIT_FOR(a, !a->local->edits.needs_reload && !a->local->edits.running);
     append(a, "late.conf", "synchronous_standby_names = ''\n");
     append(a, "postgresql.auto.conf", "include 'late.conf'\n");
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
@@ -2324,6 +2317,7 @@ static void test_a_password_file_that_was_swept_away_is_written_again(void **sta
     (void)state;
     test_path(path, b->dir, "pg/data.pgpass");
     test_ok(file_remove(path, &err), &err);
+    b->local->passfile_ms = 1; /* The next look is due. */
     WAIT_FOR(b, file_exists(path));
 }
 
@@ -2383,6 +2377,7 @@ static void test_a_crash_is_seen_and_the_end_of_wal_found(void **state)
     lsn = sql_lsn(a, "SELECT pg_current_wal_flush_lsn()");
     /* The search for the end begins here. The next test finds the same end from the checkpoint. */
     WAIT_FOR(a, a->facts.position.lsn >= lsn);
+    WAIT_FOR(b, b->facts.received_lsn >= lsn);
     assert_true(proc_signal(postmaster(a), SIGKILL));
     WAIT_FOR(a, a->facts.run == PG_RUN_STOPPED && a->facts.wal_end.lsn != 0);
     assert_true(a->facts.crashed);
@@ -2391,7 +2386,6 @@ static void test_a_crash_is_seen_and_the_end_of_wal_found(void **state)
     assert_int_equal(a->facts.wal_end.timeline, 3);
     assert_true(a->facts.wal_end.lsn >= lsn);
     assert_true(a->facts.redo_bytes > 0);
-    WAIT_FOR(b, b->facts.received_lsn >= lsn);
     assert_true(b->facts.received_lsn <= a->facts.wal_end.lsn);
     assert_true(a->local->measure.least_lsn >= lsn); /* It has not read all WAL. */
 }
@@ -2604,6 +2598,7 @@ static void test_a_start_that_alter_system_prevents_is_followed_by_one_without(v
     assert_int_equal(rmdir(path), 0);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
+    await_copies(a);
     WAIT_SQL(a, "SHOW work_mem", "6MB");
     assert_string_equal(a->facts.auto_refused, "");
     sql(a, "ALTER SYSTEM RESET ALL", NULL, 0);
@@ -2692,6 +2687,13 @@ static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **st
     assert_false(a->facts.stream_refused);
 }
 
+/* The daemon's next look at the archiver is due at once. */
+static const char *archive_fault(struct node_under_test *node)
+{
+    node->local->archive_ms = 0;
+    return node->facts.archive_fault;
+}
+
 static void test_that_wal_is_not_archived_is_told(void **state)
 {
     char path[TEST_PATH_SIZE];
@@ -2715,11 +2717,11 @@ static void test_that_wal_is_not_archived_is_told(void **state)
     /* The postmaster starts the archiver again when a client wakes it, or after a minute. */
     WAIT_FOR(
         a, (sql(a, "SELECT 1", NULL, 0),
-            strstr(a->facts.archive_fault, "PostgreSQL's log says why") != NULL));
+            strstr(archive_fault(a), "PostgreSQL's log says why") != NULL));
     reload_with(
         a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"always\","
            " \"archive_command\": \"true\"}}}");
-    WAIT_FOR(a, a->facts.archive_fault[0] == '\0');
+    WAIT_FOR(a, archive_fault(a)[0] == '\0');
     configure(a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"on\"}}}");
     do_stop(a, PG_STOP_FAST);
     test_path(path, a->data, "pg_wal/archive_status/000000010000000000000001.ready");
@@ -2740,6 +2742,7 @@ static void test_a_standby_that_somebody_promoted_is_rewound(void **state)
     (void)state;
     sql(b, "INSERT INTO t SELECT generate_series(1, 1000)", NULL, 0);
     WAIT_FOR(a, a->facts.replayed_lsn >= sql_lsn(b, "SELECT pg_current_wal_lsn()"));
+    WAIT_FOR(a, a->local->job_first == NULL);      /* None is about to make the file again. */
     assert_int_not_equal(pg_ctl(a, "promote"), 0); /* Only with force. */
     remove_file(a, "promote");
     assert_int_equal(pg_ctl(a, "promote"), 0);

@@ -190,8 +190,8 @@ static bool has_ended(pid_t client, int *status)
     return waitpid(client, status, WNOHANG) == client;
 }
 
-/* Its query succeeds, while the loop runs. */
-static void until_succeeded(pid_t client)
+/* The loop runs meanwhile. Returns the status of the client. */
+static int wait_for_end(pid_t client)
 {
     const uint64_t since_ms = clock_boot_ms();
     int status = 0;
@@ -199,7 +199,12 @@ static void until_succeeded(pid_t client)
     while (!has_ended(client, &status)) {
         run_once(since_ms, "a client comes through");
     }
-    assert_int_equal(status, 0);
+    return status;
+}
+
+static void until_succeeded(pid_t client)
+{
+    assert_int_equal(wait_for_end(client), 0);
 }
 
 static uint32_t count_sleepers(void)
@@ -216,8 +221,13 @@ static uint32_t count_sleepers(void)
 
 static void test_clients_are_led_to_the_primary(void **state)
 {
+    const uint64_t since_ms = clock_boot_ms();
+
     (void)state;
-    until_succeeded(begin("SELECT 1"));
+    /* PgBouncer refuses every client until it has read the first database from its file. */
+    while (wait_for_end(begin("SELECT 1")) != 0) {
+        run_once(since_ms, "the first client comes through");
+    }
     pgbouncer_lead_to(pgbouncer, "127.0.0.1", 1);
     pgbouncer_lead_to(pgbouncer, "127.0.0.1", server.port); /* The newest one counts. */
     until_succeeded(begin("SELECT 1"));
@@ -227,11 +237,12 @@ static void test_clients_are_led_to_the_primary(void **state)
 static pid_t begin_long(void)
 {
     const uint64_t since_ms = clock_boot_ms();
+    const uint32_t before = count_sleepers(); /* A backend sleeps on when its client is killed. */
     pid_t pid;
 
     until_succeeded(begin("SELECT 1"));
     pid = begin("SELECT pg_sleep(1000)");
-    while (count_sleepers() == 0) {
+    while (count_sleepers() <= before) {
         run_once(since_ms, "a transaction begins");
     }
     return pid;

@@ -355,7 +355,7 @@ static void test_a_full_disk_is_told_when_it_begins_and_when_it_is_over(void **s
 
         atomic_store(&commit_failure, ENOSPC);
         submit(world);
-        RUN_UNTIL(world, atomic_load(&commits_begun) >= begun + 2);
+        RUN_UNTIL(world, atomic_load(&commits_begun) >= begun + 2 && world->full_count >= time);
         assert_int_equal(world->full_count, time);
         assert_int_equal(world->has_room_count, time - 1);
         atomic_store(&commit_failure, 0);
