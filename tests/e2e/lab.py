@@ -132,8 +132,8 @@ def full(folder):
 
 
 def reigns(probes):
-    """What was acknowledged, by time, cut where another host answers."""
-    writes = sorted((w for probe in probes for w in probe.acknowledged()), key=lambda w: w.answered)
+    """What was acknowledged, in the order in which it was executed, cut where the host changes."""
+    writes = sorted((w for probe in probes for w in probe.acknowledged()), key=lambda w: w.executed)
     return [list(reign) for _, reign in itertools.groupby(writes, key=lambda w: w.host)]
 
 
@@ -502,16 +502,17 @@ class Lab:
     def epoch(self):
         return self.state(self.wait_for_primary())["epoch"]["number"]
 
-    def wait_until_replicated(self, standbys=None):
+    def wait_until_replicated(self, standbys=None, replayed=False):
         """Until the standbys have on their disks what the primary has written up to now.
 
-        `standbys` is their number, if not all other nodes are. Returns a moment: whatever was
-        acknowledged before it, no failover loses.
+        `standbys` is their number, if not all other nodes are. With `replayed`, their queries see
+        it too. Returns a moment: whatever was acknowledged before it, no failover loses.
         """
         primary = self.wait_for_primary()
         moment = now()
         lsn = self.sql(primary, "SELECT pg_current_wal_lsn()")[0][0]
-        query = "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= %s"
+        position = "least(flush_lsn, replay_lsn)" if replayed else "flush_lsn"
+        query = f"SELECT count(*) FROM pg_stat_replication WHERE {position} >= %s"
         others = standbys or len(self.nodes) - 1
         self.wait_for(lambda: self.sql(primary, query, lsn) == [(others,)], f"{lsn} everywhere")
         return moment

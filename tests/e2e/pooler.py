@@ -49,11 +49,13 @@ def pgbouncer(lab, host, folder, databases):
     for path in (file, users):
         own_by_postgres(path)
     user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
+    socket = folder / f".s.PGSQL.{PORT}"
+    socket.unlink(missing_ok=True)  # One that was killed has left it.
     with lab.running(
         host, [*user, "pgbouncer", str(file)],
         stdout=open(lab.dir / f"pgbouncer-{host}.log", "a"), stderr=subprocess.STDOUT,
     ):
-        lab.wait_for((folder / f".s.PGSQL.{PORT}").exists, f"PgBouncer on {host}")
+        lab.wait_for(socket.exists, f"PgBouncer on {host}")
         yield
 
 

@@ -17,6 +17,8 @@ from lab import (
 VERSION = subprocess.run([POSTGRES_PROGRAMS / "postgres", "--version"], capture_output=True).stdout
 MAJOR = int(re.search(rb"\d+", VERSION)[0])
 
+DCS = {"ttl": 4}  # A daemon has half of it to come back, on a machine that others use as well.
+
 # Past the traps, as the daemon's own sessions are.
 UNTRAPPED = " ".join(
     f"-c {setting}"

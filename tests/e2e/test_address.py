@@ -1,5 +1,6 @@
 """One address that is always the primary's: the setting `vip`."""
 
+import contextlib
 import os
 import signal
 import subprocess
@@ -14,7 +15,8 @@ LATE = "10.78.0.50"  # Nobody has an interface in its network yet.
 
 @pytest.fixture(name="lab", scope="module")
 def lab_with_address():
-    with Lab() as lab:
+    # A daemon has half of the ttl to come back, on a machine that others use as well.
+    with Lab(dcs={"ttl": 4}) as lab:
         for node in lab.nodes.values():
             node.change_settings({"vip": [f"{VIP}/24", f"{LATE}/24"]})
         lab.start()
@@ -43,6 +45,24 @@ def holders(lab, address=VIP):
         if address in lab.net.popen(name, ["ip", "-4", "addr"], stdout=subprocess.PIPE)
         .communicate()[0].decode()
     ]
+
+
+@contextlib.contextmanager
+def changes_of_addresses(lab, name):
+    """A list that has, after the block, what the kernel of the node has announced during it."""
+    log = lab.dir / "addresses"
+    changes = []
+
+    def is_announced(mark):
+        for verb in ("add", "del"):
+            lab.net.popen(name, ["ip", "addr", verb, mark, "dev", "lo"]).wait()
+        return mark in log.read_text()
+
+    with lab.running(name, ["ip", "-4", "monitor", "address"], stdout=open(log, "w")):
+        lab.wait_for(lambda: is_announced("127.0.9.1/32"), "ip to listen")
+        yield changes
+        lab.wait_for(lambda: is_announced("127.0.9.2/32"), "ip to tell all")
+    changes += log.read_text().splitlines()
 
 
 def assert_only_the_primary_has_it(lab, probe):
@@ -79,12 +99,13 @@ def test_an_address_that_somebody_removed_comes_back(lab, probe):
 
 def test_it_stays_while_a_daemon_is_restarted(lab, probe):
     primary = lab.primary()
-    lab.kill_daemon(primary)
-    lab.start(primary)
-    lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "the new daemon")
-    assert_only_the_primary_has_it(lab, probe)
+    with changes_of_addresses(lab, primary) as changes:
+        lab.kill_daemon(primary)
+        lab.start(primary)
+        lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "the new daemon")
+        assert_only_the_primary_has_it(lab, probe)
     probe.assert_unbroken()
-    assert probe.longest_gap() < 1  # A connection whose address went away waits for longer.
+    assert not [line for line in changes if line.startswith("Deleted") and VIP in line]
 
 
 def test_a_daemon_that_hangs_does_not_keep_it(lab, probe):

@@ -30,8 +30,12 @@ def test_what_is_typed_on_the_primary_costs_a_moment_and_no_row(lab, command):
 
 @pytest.mark.parametrize("command", ["restart", "stop", "promote"])
 def test_what_is_typed_on_a_replica_costs_the_primary_nothing(lab, command):
+    name = lab.replicas()[0]
+    before = lab.nodes[name].postmaster()
     with lab.undisturbed():
-        lab.pg_ctl(lab.replicas()[0], command)
+        lab.pg_ctl(name, command)
+        if command != "promote":  # That one is refused.
+            lab.wait_for(lambda: lab.nodes[name].postmaster() not in (None, before), "a new server")
         lab.wait_until_healthy()
 
 
@@ -48,9 +52,8 @@ def test_slots_that_somebody_made_do_not_fill_the_disk_of_a_former_primary(lab):
     query = "SELECT slot_name FROM pg_replication_slots ORDER BY slot_name"
     expected = sorted([("kept",), *((name,) for name in lab.nodes if name != old)])
     lab.wait_for(lambda: lab.sql(old, query) == expected, f"{expected} on {old}")
-    assert "they would only keep WAL on a replica; ignore_slots keeps them: cdc" in (
-        lab.nodes[old].log.read_text()
-    )
+    told = "they would only keep WAL on a replica; ignore_slots keeps them: cdc"
+    lab.wait_for(lambda: told in lab.nodes[old].log.read_text(), told)
 
 
 def test_a_service_that_starts_it_whenever_it_ends_makes_no_second_primary(lab):
@@ -86,6 +89,7 @@ def test_a_writable_postgresql_that_the_system_starts_after_a_power_cut_gets_a_g
         lab.kill_node(name)
     (node.data / "standby.signal").unlink()
     lab.pg_ctl(primary, "-w", "start")
+    lab.wait_for(lambda: lab.try_sql(primary, "SELECT 1"), "the end of its recovery")
     lab.sql(primary, "INSERT INTO kept VALUES (2)")  # It writes, and no daemon is there.
     if not back_at_once:
         lab.start(primary)

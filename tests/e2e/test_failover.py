@@ -10,15 +10,18 @@ from lab import TTL, now
 
 
 def test_a_killed_postmaster_costs_a_moment_and_no_row(lab):
+    epoch = lab.epoch()
     with lab.probe() as probe:
         lab.kill_postmaster(lab.primary())
+        # The backends of the old server write on for a moment.
+        lab.wait_for(lambda: lab.epoch() > epoch, "the next grant")
         killed = now()
         lab.wait_for(lambda: probe.wrote_since(killed), "writes again")
     lab.assert_nothing_lost(probe)
 
 
 def stop_senders(lab, primary):
-    lab.wait_until_replicated()
+    lab.wait_until_replicated(replayed=True)
     for (sender,) in lab.sql(primary, "SELECT pid FROM pg_stat_replication"):
         os.kill(sender, signal.SIGSTOP)
 

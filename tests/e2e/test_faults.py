@@ -50,6 +50,7 @@ def test_a_killed_guard_takes_postgresql_with_it_and_no_row(lab):
     postmaster = lab.nodes[old].postmaster()
     with lab.probe() as probe:
         os.kill(lab.nodes[old].guard(), signal.SIGKILL)
+        lab.wait_for(lambda: lab.nodes[old].postmaster() != postmaster, "the end of PostgreSQL")
         killed = now()
         lab.wait_for(lambda: probe.wrote_since(killed + 0.1), "writes again")
         lab.wait_until_healthy()
@@ -99,8 +100,10 @@ def test_a_primary_that_answers_nobody_is_ended(lab, who):
     with lab.probe() as probe:
         safe = lab.wait_until_replicated()
         hung = now()
-        for pid in [postmaster] + (children(postmaster) if who == "all processes" else []):
-            os.kill(pid, signal.SIGSTOP)
+        os.kill(postmaster, signal.SIGSTOP)
+        for pid in children(postmaster) if who == "all processes" else []:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGSTOP)
         lab.wait_for(lambda: node.postmaster() != postmaster, "its end")
         assert now() > hung + patience
         ended = now()
@@ -178,7 +181,7 @@ def test_a_standby_that_is_cut_off_catches_up_when_it_is_back(lab):
         lab.sql(primary, "CREATE TABLE IF NOT EXISTS meanwhile AS SELECT generate_series(1, 1000)")
         lab.net.heal()
         lab.wait_until_healthy()
-    lab.wait_until_replicated()
+    lab.wait_until_replicated(replayed=True)
     assert lab.sql(standby, "SELECT count(*) FROM meanwhile") == [(1000,)]
 
 
@@ -313,7 +316,7 @@ def test_a_node_that_has_lost_its_memory_counts_only_once_it_has_learned_again(l
     # Entries that it acknowledges and is to forget.
     lab.patch_config({"loop_wait": {wipe: 7, roll_back: 8, roll_back_the_database: 9}[forget]})
     term = lab.state(primary)["raft"]["commit_index"]
-    lab.wait_for(lambda: lab.state(victim)["raft"]["commit_index"] >= term, "the entry")
+    lab.wait_for(lambda: lab.state(victim)["raft"]["applied_index"] >= term, "the entry on its disk")
 
     lab.kill_node(victim)
     lab.kill_node(third)

@@ -169,7 +169,7 @@ def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
     lab.assert_nothing_lost(probe)
     lab.sql(primary, "INSERT INTO kept VALUES (0)")
     lab.sql(primary, "INSERT INTO unlogged VALUES (2)")
-    lab.wait_until_replicated()
+    lab.wait_until_replicated(replayed=True)
     [[path]] = lab.sql(primary, "SELECT pg_relation_filepath('kept')")
     for name in lab.nodes:
         assert lab.sql(name, "SELECT count(*), sum(n) FROM kept") == [(10001, 50005000)]

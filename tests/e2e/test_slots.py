@@ -45,11 +45,11 @@ def test_a_subscriber_that_was_ahead_of_the_next_primary_lacks_nothing_of_it(lab
     """It asks the next primary only for what comes after the rows that were lost."""
     wait_for_copies(lab)
     old = lab.primary()
-    with lab.probe():
+    with lab.probe() as probe:
         for name in lab.replicas():
             lab.net.cut_port(old, name, 5432)
-        rows = len(reader.rows())
-        lab.wait_for(lambda: len(reader.rows()) > rows + 200, "rows that no replica has")
+        ahead = (probe.writer, probe.writes()[-1].row + 200)
+        lab.wait_for(lambda: ahead in reader.rows(), "rows that no replica has")
         lab.kill_node(old)
         lab.wait_for_another_primary(old)
         lab.net.heal()  # Not before: the kernel of the old primary would still send its last WAL.
@@ -62,6 +62,11 @@ def test_a_slot_whose_copy_was_not_ready_refuses_its_subscriber_until_it_is_back
     wait_for_copies(lab)
     old = lab.primary()
     unready, ready = lab.replicas()
+    # The daemon removes the mark when it finds that the copy is ready. That must be over.
+    lab.wait_for(
+        lambda: re.search(r"^pgbaton_slots_unready\S* 0$", lab.rest(unready, "/metrics")[1], re.M),
+        "a copy that is known to be ready",
+    )
     with lab.probe():
         subscriber.mark(lab, unready).touch()
         lab.ctl("switchover", "--leader", old, "--candidate", unready, "--force")

@@ -166,7 +166,7 @@ def tagged_nofailover(lab, name):
         assert lab.rest(name, "/reload", "POST")[0] == 202
         wanted = "is tagged nofailover" if flag else "may take over"
         lab.wait_for(
-            lambda: all(takeover(lab, each, name) == wanted for each in lab.replicas()),
+            lambda: all(takeover(lab, each, name) == wanted for each in lab.nodes),
             "all to know of the tag"
         )
 
@@ -205,7 +205,7 @@ def test_a_switchover_after_which_nobody_could_follow_is_refused(lab):
     primary = lab.primary()
     lab.sql(primary, "ALTER ROLE replicator NOLOGIN")
     try:
-        lab.wait_until_replicated()
+        lab.wait_until_replicated(replayed=True)
         status, text = lab.rest(primary, "/switchover", "POST", {"leader": primary})
         assert status == 503, text
         assert "could not follow" in text or "without replicas" in text
@@ -241,7 +241,7 @@ def test_a_restart_can_be_scheduled_and_deleted(lab):
     body = {"schedule": in_seconds(3600), "restart_pending": True, "timeout": 90}
     assert lab.rest(standby, "/restart", "POST", body) == (202, "Restart scheduled")
     assert lab.rest(standby, "/restart", "POST", body)[0] == 409
-    lab.wait_for(lambda: standby in schedules(lab, other), "the others to know")
+    lab.wait_for(lambda: all(standby in schedules(lab, each) for each in lab.nodes), "all to know")
     assert schedules(lab, other)[standby]["restart_pending"] is True
     assert lab.rest(standby, "/patroni")[1]["scheduled_restart"]["timeout"] == 90
     lab.ctl("flush", "demo", standby, "restart", "--force")

@@ -21,6 +21,11 @@ def wait_for_roles(lab, *wanted):
     lab.wait_for(lambda: roles(lab) == sorted(wanted), f"the roles {wanted}")
 
 
+def wait_for_checks(lab, name, wanted):
+    """A node may learn of its role later than the one that told of it."""
+    lab.wait_for(lambda: {path: lab.status(name, path) for path in wanted} == wanted, wanted)
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
@@ -41,12 +46,10 @@ def test_the_mode_is_changed_while_clients_write(lab):
         wait_for_roles(lab, "leader", "sync_standby", "replica")
         lab.patch_config({"synchronous_mode": "off"})
         wait_for_roles(lab, "leader", "replica", "replica")
-        assert lab.status(standby, "/sync") == 503
-        assert lab.status(standby, "/async") == 200
+        wait_for_checks(lab, standby, {"/sync": 503, "/async": 200})
         lab.patch_config({"synchronous_mode": "quorum"})
         wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-        assert lab.status(standby, "/quorum") == 200
-        assert lab.status(standby, "/async") == 503
+        wait_for_checks(lab, standby, {"/quorum": 200, "/async": 503})
         changed = now()
         lab.wait_for(lambda: probe.wrote_since(changed), "writes all the time")
     lab.assert_nothing_lost(probe)

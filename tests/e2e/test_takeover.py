@@ -205,8 +205,8 @@ def test_a_replica_is_cloned_from_the_primary_that_debian_made(old_cluster):
         lab.rest("n3", "/switchover", "POST", {"leader": "n3", "candidate": "n1"})
         lab.wait_until_healthy()
     assert lab.primary() == "n1"
-    before = facts(lab, "n3")
+    before = lab.nodes["n3"].postmaster()
     assert lab.rest("n3", "/reinitialize", "POST", {"force": True})[0] == 200
-    lab.wait_for(lambda: (lab.try_sql("n3", "SELECT 1") and facts(lab, "n3")) != before, "a clone")
+    lab.wait_for(lambda: lab.nodes["n3"].postmaster() not in (None, before), "a clone")
     lab.wait_until_healthy()
     assert lab.sql("n3", "SELECT n FROM kept") == [(1,)]

@@ -140,7 +140,7 @@ def hit(lab, rng, notes, kinds):
 
 def episode(lab, rng, notes, kinds):
     """Faults, in a third of all cases more before all is well again, and the way back."""
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
     before = lab.epoch(), lab.nodes[primary].postmaster()
     chosen, victim = hit(lab, rng, notes, kinds)
     is_alone = len(chosen) == 1 and chosen[0].hits_one and victim != primary
