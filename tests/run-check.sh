@@ -133,7 +133,7 @@ finish builds
 
 behind rest
 export PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
-pytest_step e2e 3000 "$python" -m pytest -q -ra -n 2 --dist loadfile tests/e2e
+pytest_step e2e 3000 "$python" -m pytest -q -ra -n 3 --dist loadfile tests/e2e
 for major in 13 18; do # The oldest and the newest version that is supported.
     postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
     if [ -n "$postgres" ]; then
