@@ -424,7 +424,8 @@ enum status files_keep_places(const struct files *files, struct err *err)
         status = files_find_unmounted(files, unmounted, err);
     }
     /* What is gone or not mounted is still on the list. */
-    if (status == STATUS_OK && unmounted[0] == '\0' && file_exists(control)) {
+    if (status == STATUS_OK && unmounted[0] == '\0' && !files_wal_is_unmounted(files) &&
+        file_exists(control)) {
         status = keep_places(files, places, err);
     }
     free(places);

@@ -561,6 +561,9 @@ static void find_lost(const struct files *files, struct files_look *look)
                    ? "pg_upgrade has taken the control file away, and has stopped half way; "
                      "`" CTL_NAME " upgrade --to VERSION --back` puts it back"
                    : "the control file is missing or cut short";
+    } else if (files_wal_is_unmounted(files)) {
+        look->lost = PG_LOST_DISK;
+        what = "the link pg_wal leads below a mount point: mount its disk";
     } else if (look->is_backup || !lacks_wal(files)) { /* An archive may have a backup's WAL. */
         look->lost = lacks_tablespace(files, look) ? PG_LOST_DISK : PG_LOST_NOTHING;
         return;
@@ -983,6 +986,9 @@ void files_find_lost(const struct files *files, pid_t pid, char name[PG_NAME_SIZ
         text_copy_cut(name, PG_NAME_SIZE, "pg_wal");
     }
     files_act_end(files);
+    if (dir != -1 && name[0] == '\0' && files_wal_is_unmounted(files)) {
+        text_copy_cut(name, PG_NAME_SIZE, "pg_wal");
+    }
     if (dir != -1 && name[0] == '\0' &&
         files_find_unmounted(files, folder, &err) == STATUS_OK) { /* Else see lacks_tablespace(). */
         text_copy_cut(name, PG_NAME_SIZE, folder);

@@ -108,6 +108,16 @@ enum status files_check_volumes(const struct files *files, const char *place, st
     return STATUS_OK;
 }
 
+bool files_wal_is_unmounted(const struct files *files)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    return files_path(path, files->data_dir, "pg_wal", &err) == STATUS_OK &&
+           files_check_volumes(files, path, &err) != STATUS_OK &&
+           files_check_volumes(files, files->data_dir, &err) == STATUS_OK;
+}
+
 enum status files_forget_volumes(const struct files *files, struct err *err)
 {
     return file_exists(files->volume_path) ? file_remove(files->volume_path, err) : STATUS_OK;

@@ -872,6 +872,41 @@ static void test_what_replay_writes_below_a_mount_point_is_no_tablespace(void **
     assert_lost(world, PG_LOST_NOTHING);
 }
 
+/* A standby would confirm commits with WAL that vanishes when somebody mounts the volume. */
+static void test_a_segment_below_a_mount_point_is_not_the_wal(void **state)
+{
+    struct world *world = *state;
+    char volume[TEST_PATH_SIZE];
+    char name[PG_NAME_SIZE];
+    char before[PATH_MAX];
+
+    test_path(volume, world->dir, "wal");
+    assert_int_equal(mkdir(volume, 0700), 0);
+    give(world, volume);
+    if (mount("none", volume, "tmpfs", 0, "mode=700") == -1) {
+        skip(); /* Only root may. */
+    }
+    give(world, volume);
+    fill(world);
+    make_link(world, "pg_wal", volume);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    assert_int_equal(umount(volume), 0);
+    put(world, "pg_wal/000000010000000000000002", "");
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    assert_lost(world, PG_LOST_DISK);
+
+    assert_non_null(getcwd(before, sizeof before));
+    assert_int_equal(chdir(world->files.data_dir), 0);
+    (void)mkdir("base", 0700);
+    (void)mkdir("pg_xact", 0700);
+    files_find_lost(&world->files, getpid(), name); /* So it is while the server runs. */
+    assert_int_equal(chdir(before), 0);
+    assert_string_equal(name, "pg_wal");
+
+    test_ok(file_remove(world->files.volume_path, &world->err), &world->err); /* On purpose. */
+    assert_lost(world, PG_LOST_NOTHING);
+}
+
 /* PostgreSQL would start, and serve the tables of the tablespace without their rows. */
 static void test_a_tablespace_that_is_not_mounted_is_missed(void **state)
 {
@@ -1667,6 +1702,7 @@ int main(void)
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
         TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal),
         TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace),
+        TEST(test_a_segment_below_a_mount_point_is_not_the_wal),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
         TEST(test_places_elsewhere_are_known_after_the_data_disk_is_lost),
         TEST(test_files_that_may_be_another_servers_are_refused),
