@@ -1,5 +1,7 @@
 #include "cli/check_member.h"
 
+#include <string.h>
+
 #include "base/name.h"
 #include "cli/check_machine.h"
 #include "cli/member.h"
@@ -80,6 +82,13 @@ static void help_with_peer(
         check_help(check, "give both the same scope and the same raft.password");
     } else if (text_starts_with(why, "its certificate")) {
         check_help(check, "renew it, or correct raft.cafile");
+    } else if (strstr(why, "connection refused") != NULL) {
+        /* That daemon runs, so it listens elsewhere. Debian's installer makes such a name. */
+        check_help(
+            check,
+            "nothing listens at %s: on that machine /etc/hosts must not give this name as "
+            "127.0.1.1; or correct its raft.bind_addr, or a firewall that rejects the port",
+            address);
     } else {
         check_help(check, "let %s reach %s through the firewalls", name, address);
     }
