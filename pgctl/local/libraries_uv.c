@@ -24,6 +24,7 @@
 #define LET_IN_MS 3000
 
 #define NEW_STREAM "a new stream"
+#define NO_CLIENTS "clients cannot log in"
 
 static void hang_up(struct local *local)
 {
@@ -33,13 +34,22 @@ static void hang_up(struct local *local)
     sql_close(sql);
 }
 
+/* False if nothing has changed. */
+static bool keep_fault(struct local *local, const char *fault)
+{
+    if (text_equal(fault, local->facts.login_fault)) {
+        return false;
+    }
+    local->facts.stream_refused = text_starts_with(fault, NEW_STREAM);
+    text_copy_cut(local->facts.login_fault, sizeof local->facts.login_fault, fault);
+    local_flush(local);
+    return true;
+}
+
 static void set_fault(struct local *local, const char *fault)
 {
-    if (!text_equal(fault, local->facts.login_fault)) {
-        local->facts.stream_refused = text_starts_with(fault, NEW_STREAM);
-        text_copy_cut(local->facts.login_fault, sizeof local->facts.login_fault, fault);
+    if (keep_fault(local, fault)) {
         log_warning("%s", fault[0] != '\0' ? fault : "log-ins succeed again");
-        local_flush(local);
     }
 }
 
@@ -60,8 +70,8 @@ static void after_take(struct local *local, struct job *job)
     if (!job->took_back) {
         (void)snprintf(
             fault, sizeof fault,
-            "clients cannot log in: %.60s; correct session_preload_libraries or "
-            "local_preload_libraries",
+            NO_CLIENTS ": %.60s; correct session_preload_libraries or "
+                       "local_preload_libraries",
             job->why);
         set_fault(local, fault);
         return;
@@ -241,6 +251,8 @@ static void on_connected(void *owner)
 {
     struct local *local = owner;
     struct libraries *libraries = &local->libraries;
+    const bool failed_here =
+        libraries->locked_out || text_starts_with(local->facts.login_fault, NO_CLIENTS);
 
     libraries->locked_out = false;
     if (streams_here(local)) {
@@ -248,7 +260,10 @@ static void on_connected(void *owner)
         try_upstream(local, &local->pg.replication);
     } else if (!local->facts.writable || local->facts.replica_count == 0 || !ask_role(local)) {
         hang_up(local);
-        set_fault(local, "");
+        /* Without a stream the replica tells why it has none. Its log-in was not tried now. */
+        if (keep_fault(local, "") && failed_here) {
+            log_warning("log-ins succeed again");
+        }
     }
     if (libraries->took_back) {
         libraries->took_back = false;

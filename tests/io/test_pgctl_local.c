@@ -2687,6 +2687,22 @@ static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **st
     assert_false(a->facts.stream_refused);
 }
 
+static void test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded(void **state)
+{
+    (void)state;
+    sql(b, "ALTER ROLE repl NOLOGIN", NULL, 0);
+    sql(a, "SELECT pg_reload_conf()", NULL, 0);
+    WAIT_FOR(a, a->facts.stream_refused);
+    log_text[0] = '\0';
+    sql(b, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication", NULL, 0);
+    WAIT_FOR(a, !text_equal(a->facts.receiver_state, "streaming"));
+    sql(a, "SELECT pg_reload_conf()", NULL, 0);
+    WAIT_FOR(a, !a->facts.stream_refused);
+    assert_int_equal(count_in_log("log-ins succeed again"), 0);
+    sql(b, "ALTER ROLE repl LOGIN", NULL, 0);
+    WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
+}
+
 /* The daemon's next look at the archiver is due at once. */
 static const char *archive_fault(struct node_under_test *node)
 {
@@ -4072,6 +4088,7 @@ int main(void)
         cmocka_unit_test(test_alter_system_gives_no_standby_a_recovery_target),
         cmocka_unit_test(test_a_library_that_is_not_there_locks_nobody_out),
         cmocka_unit_test(test_a_replica_tells_that_its_next_stream_would_be_refused),
+        cmocka_unit_test(test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded),
         cmocka_unit_test(test_that_wal_is_not_archived_is_told),
         cmocka_unit_test(test_a_standby_that_somebody_promoted_is_rewound),
         cmocka_unit_test(test_a_rewind_that_is_refused_leaves_the_database_whole),
