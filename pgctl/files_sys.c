@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <inttypes.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -123,12 +124,29 @@ static enum status find_ids(struct files *files, struct err *err)
     return STATUS_OK;
 }
 
+/* Looks up the name, the home and the groups of `uid`. May wait for a directory service. */
+static void find_groups(struct proc_user *user)
+{
+    const struct passwd *entry = getpwuid(user->uid);
+    int count = PROC_GROUPS_MAX;
+
+    text_copy_cut(user->name, sizeof user->name, entry == NULL ? "" : entry->pw_name);
+    text_copy_cut(user->home, sizeof user->home, entry == NULL ? "/" : entry->pw_dir);
+    user->group_count = 1;
+    user->groups[0] = user->gid;
+    if (entry != NULL) {
+        /* -1: there are more, and the first ones are there. */
+        (void)getgrouplist(user->name, user->gid, user->groups, &count);
+        user->group_count = count < PROC_GROUPS_MAX ? (uint32_t)count : PROC_GROUPS_MAX;
+    }
+}
+
 enum status files_find_owner(struct files *files, struct err *err)
 {
     const enum status status = find_ids(files, err);
 
     if (status == STATUS_OK) {
-        proc_find_groups(&files->user);
+        find_groups(&files->user);
     }
     return status;
 }

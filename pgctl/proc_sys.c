@@ -2,11 +2,9 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <grp.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <netinet/in.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -366,22 +364,6 @@ bool proc_find_socket_owner(const char *dir, unsigned port, struct proc_user *us
     *user = (struct proc_user){
         .uid = info.st_uid, .gid = info.st_gid, .group_count = 1, .groups = {info.st_gid}};
     return true;
-}
-
-void proc_find_groups(struct proc_user *user)
-{
-    const struct passwd *entry = getpwuid(user->uid);
-    int count = PROC_GROUPS_MAX;
-
-    text_copy_cut(user->name, sizeof user->name, entry == NULL ? "" : entry->pw_name);
-    text_copy_cut(user->home, sizeof user->home, entry == NULL ? "/" : entry->pw_dir);
-    user->group_count = 1;
-    user->groups[0] = user->gid;
-    if (entry != NULL) {
-        /* -1: there are more, and the first ones are there. */
-        (void)getgrouplist(user->name, user->gid, user->groups, &count);
-        user->group_count = count < PROC_GROUPS_MAX ? (uint32_t)count : PROC_GROUPS_MAX;
-    }
 }
 
 /*

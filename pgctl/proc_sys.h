@@ -114,9 +114,6 @@ struct proc_user {
  */
 MUST_CHECK bool proc_find_socket_owner(const char *dir, unsigned port, struct proc_user *user);
 
-/* Looks up the name, the home and the groups of `uid`. May wait for a directory service. */
-void proc_find_groups(struct proc_user *user);
-
 /*
  * Makes the calling thread, which must be root's, act as that user until proc_be_root(). Servers
  * that it connects to see that user. Programs that it starts run as that user and cannot become
