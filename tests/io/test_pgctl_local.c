@@ -3823,6 +3823,11 @@ static void write_as_primary(const struct node_under_test *node)
     assert_int_equal(system(command), 0); /* NOLINT(cert-env33-c): fixed words. */
 }
 
+static bool is_at_rest(const struct node_under_test *node)
+{
+    return node->local->job_first == NULL && !node->local->measure.running;
+}
+
 static void forget_fork(const struct node_under_test *node)
 {
     struct pg_record record = node->facts.record;
@@ -3835,8 +3840,10 @@ static void forget_fork(const struct node_under_test *node)
 static void test_a_standby_that_somebody_made_writable_is_marked(void **state)
 {
     (void)state;
+    /* A look at the files half way would be followed by a second one, which marks them again. */
+    WAIT_FOR(a, is_at_rest(a));
     write_as_primary(a);
-    WAIT_FOR(a, a->facts.record.forked);
+    WAIT_FOR(a, a->facts.record.forked && is_at_rest(a));
     assert_true(file_has(a, "pgbaton.record", "forked: yes"));
 }
 
