@@ -133,7 +133,6 @@ finish builds
 
 behind rest
 export PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
-pytest_step e2e 3000 "$python" -m pytest -q -ra -n 3 --dist loadfile tests/e2e
 for major in 13 18; do # The oldest and the newest version that is supported.
     postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
     if [ -n "$postgres" ]; then
@@ -146,6 +145,8 @@ done
 pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
     "FAULTS=isolate kill-the-postmaster delay-packets set-the-clock upgrade cut-the-power damage-the-raft-store" \
     "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
+# These leave the least time to the simulator, so they come when it has done most of its work.
+pytest_step e2e 3000 "$python" -m pytest -q -ra -n 3 --dist loadfile tests/e2e
 finish unit
 finish rest
 
