@@ -10,13 +10,14 @@
 #include "base/file_sys.h"
 
 #define PATH_SIZE 1100
+#define OLD_SIZE  (PATH_SIZE + sizeof SWAP_END)
 
 /* Without the first one there is no store. */
 static const char *const store_files[] = {"data.mdb", "lock.mdb"};
 
-static void old_path(const char *path, char old[PATH_SIZE])
+static void old_path(const char *path, char old[OLD_SIZE])
 {
-    (void)snprintf(old, PATH_SIZE, "%s" SWAP_END, path);
+    (void)snprintf(old, OLD_SIZE, "%s" SWAP_END, path);
 }
 
 static void store_path(const char *dir, size_t file, char path[PATH_SIZE])
@@ -43,7 +44,7 @@ static enum status write_settings(const char *path, const char *text, struct err
 enum status swap(const char *settings, const char *text, const char *store_dir, struct err *err)
 {
     char path[PATH_SIZE];
-    char old[PATH_SIZE];
+    char old[OLD_SIZE];
     struct err ignored;
     enum status status;
 
@@ -65,7 +66,7 @@ enum status swap(const char *settings, const char *text, const char *store_dir, 
 
 bool swap_is_done(const char *settings)
 {
-    char old[PATH_SIZE];
+    char old[OLD_SIZE];
 
     old_path(settings, old);
     return file_exists(old);
@@ -75,7 +76,7 @@ bool swap_is_done(const char *settings)
 enum status swap_back(const char *settings, const char *store_dir, struct err *err)
 {
     char path[PATH_SIZE];
-    char old[PATH_SIZE];
+    char old[OLD_SIZE];
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < ARRAY_SIZE(store_files) && status == STATUS_OK; i++) {
@@ -91,7 +92,7 @@ enum status swap_forget(
     const char *settings, const char *text, const char *store_dir, struct err *err)
 {
     char path[PATH_SIZE];
-    char old[PATH_SIZE];
+    char old[OLD_SIZE];
     enum status status = write_settings(settings, text, err);
 
     for (size_t i = 0; i < ARRAY_SIZE(store_files) && status == STATUS_OK; i++) {
