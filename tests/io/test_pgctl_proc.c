@@ -91,6 +91,7 @@ static const char *copy_program(struct world *world, const char *name)
     int to;
 
     test_path(path, world->bin_dir, name);
+    (void)unlink(path); /* The kernel may still count the last copy as running. */
     to = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0700);
     assert_true(from != -1 && to != -1);
     while ((count = read(from, bytes, sizeof bytes)) > 0) {
