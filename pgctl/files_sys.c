@@ -579,9 +579,10 @@ static void find_lost(const struct files *files, struct files_look *look)
                    ? "pg_upgrade has taken the control file away, and has stopped half way; "
                      "`" CTL_NAME " upgrade --to VERSION --back` puts it back"
                    : "the control file is missing or cut short";
-    } else if (files_wal_is_unmounted(files)) {
+    } else if (!look->server_runs && files_wal_is_unmounted(files)) {
         look->lost = PG_LOST_DISK;
-        what = "the link pg_wal leads below a mount point: mount its disk";
+        what = "the link pg_wal leads below a mount point: mount its disk, or if the WAL has left "
+               "that disk, delete the file \"volume\" in raft.data_dir";
     } else if (look->is_backup || !lacks_wal(files)) { /* An archive may have a backup's WAL. */
         look->lost = lacks_tablespace(files, look) ? PG_LOST_DISK : PG_LOST_NOTHING;
         return;
