@@ -612,6 +612,9 @@ static void add_conf(const struct local *local, const struct pgparams *pgparams,
     restores = add_recovery(local, pgparams, out);
     add_upstream(local, restores, out);
     add_sync(local, out);
+    if (local->holds_writes) {
+        settings_add(out, "default_transaction_read_only", "on");
+    }
     text_add(out, SETTINGS_END);
 }
 

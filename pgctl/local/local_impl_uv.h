@@ -357,6 +357,7 @@ struct local {
     struct files files; /* They are set once. A change of these paths needs a restart. */
     bool warn;          /* The next look at the parameters logs what is wrong with them. */
     bool following;     /* `upstream` goes into the files. */
+    bool holds_writes;  /* Clients are read only for now, see promote_hold_writes(). */
     bool hurry;         /* The server is about to be promoted, so nothing may delay replay. */
     bool restore_ends;  /* Its restore_command has ended the server, and is left out. */
     char *rest_command; /* Reads the archive of the site that we have followed; see promote_uv.c. */
@@ -1050,6 +1051,13 @@ void promote_archive_skipped(struct local *local);
  * are too many, no subscriber may go on here. */
 uint32_t promote_count_skipped(const struct local *local);
 #define PROMOTE_SKIPPED_MAX 64
+
+/*
+ * Call it before the server becomes writable. If WAL is to be left out, the next configuration
+ * files make clients read only until that is done: a subscriber would take their commits for ones
+ * that it has already. Returns whether this is so.
+ */
+bool promote_hold_writes(struct local *local);
 
 /* Ends START_PRIMARY and PROMOTE: it writes the record and the marker, and reports the position. */
 void action_write_marker(struct local *local);

@@ -142,7 +142,7 @@ void local_finish(
     local->remote_turn += result == PG_RESULT_FAILED ? 1 : 0;
     step_cancel(local);
     local->busy = false;
-    local->hurry = false;
+    local->hurry = local->holds_writes = false;
     local->facts.progress[0] = '\0';
     add_done(local, &local->action, result, position, text);
     watch_look(local);
@@ -241,6 +241,7 @@ static void begin_action(struct local *local, const struct pg_action *action)
     local->generation++;
     local->action = *action;
     local->attempt = 0;
+
     local->step_ms = clock_boot_ms();
     remote_choose(local);
     log_debug("action=\"%s\" begins", pg_action_name(action->kind));
@@ -266,7 +267,7 @@ void local_start(struct local *local, const struct pg_action *action)
             local, &local->action, PG_RESULT_CANCELLED, (struct pg_position){0},
             "cancelled by the next action");
         step_cancel(local);
-        local->hurry = false;
+        local->hurry = local->holds_writes = false;
         local->facts.progress[0] = '\0';
     }
     local->next = *action;

@@ -47,6 +47,7 @@ static void write_role_files(struct local *local)
     struct job *job;
 
     local->hurry = false;
+
     job = local_conf_job(local, after_role_files, &err);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_PRIMARY;
@@ -168,6 +169,23 @@ static void write_marker(struct local *local)
     job_submit_action(job);
 }
 
+/* The settings tell of the slots. A daemon that has just started has not looked at any yet. */
+static bool may_be_passed(const struct local *local)
+{
+    for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
+        if (logical_is_kept(local, &local->dynamic.permanent.items[i])) {
+            return local->action.passed_lsn != 0;
+        }
+    }
+    return false;
+}
+
+bool promote_hold_writes(struct local *local)
+{
+    local->holds_writes = may_be_passed(local);
+    return local->holds_writes;
+}
+
 /*
  * A logical subscriber may have got changes from the old primary that this server lacks. It asks us
  * only for what comes after them. So our first commits must not have positions that it has passed.
@@ -179,11 +197,44 @@ uint32_t promote_count_skipped(const struct local *local)
         local->control.segment_bytes != 0 ? local->control.segment_bytes : USUAL_SEGMENT_BYTES;
     const uint64_t own_lsn = local->facts.position.lsn;
     const uint64_t passed_lsn = u64_max(own_lsn, local->action.passed_lsn) + segment_bytes / 4;
+    /* The primary of a cluster that has just come to pgbaton only goes on. */
+    const bool goes_on = local->record.marker_epoch == 0 && !local->holds_writes;
 
-    return local->action.passed_lsn == 0 || local->logical.count == 0
+    return goes_on || !may_be_passed(local)
                ? 0
                : (uint32_t)u64_min(
                      passed_lsn / segment_bytes - own_lsn / segment_bytes + 1, UINT32_MAX);
+}
+
+/* These files open the directory to other starts, so it gets its protection first. */
+static enum status work_release(struct job *job, struct err *err)
+{
+    const enum status status = files_protect(&job->files, err);
+
+    return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
+}
+
+static void after_release(struct local *local, struct job *job)
+{
+    (void)job;
+    edits_reload(local);
+    write_marker(local);
+}
+
+/* Before the marker, so that clients can write when the cluster tells them to. */
+static void release_writes(struct local *local)
+{
+    struct err err;
+    struct job *job;
+
+    if (!local->holds_writes) {
+        write_marker(local);
+        return;
+    }
+    local->holds_writes = false;
+    job = local_conf_job(local, after_release, &err);
+    job->work = work_release;
+    step_files(local, job, &err);
 }
 
 static void on_skipped(struct local *local, const struct sql_result *result)
@@ -193,18 +244,18 @@ static void on_skipped(struct local *local, const struct sql_result *result)
     } else if (result->failure != SQL_FAILURE_NONE) {
         local_fail(local, "could not skip WAL that subscribers have passed: %s", result->text);
     } else {
-        write_marker(local);
+        release_writes(local);
     }
 }
 
-/* At once: others may write already. */
+/* At once: clients may write already, or they wait for it. */
 void action_write_marker(struct local *local)
 {
     const uint32_t count = (uint32_t)u64_min(promote_count_skipped(local), PROMOTE_SKIPPED_MAX);
     char query[400];
 
     if (count == 0) {
-        write_marker(local);
+        release_writes(local);
         return;
     }
     (void)snprintf(
@@ -426,7 +477,7 @@ static void on_replay(struct local *local, const struct sql_result *result)
         pause_end(local, ask_replay);
     } else if (
         !local->hurry && (replayed < received || text_equal(sql_cell(result, 0, 2), "t") ||
-                          promote_reads_rest(local))) {
+                          promote_reads_rest(local) || local->holds_writes)) {
         write_hurry_files(local);
     } else if (replayed < received && time_since(now_ms, local->step_ms) < STANDSTILL_MS) {
         step_poll(local, REPLAY_POLL_MS, ask_replay);
@@ -479,12 +530,31 @@ static void write_hurry_files(struct local *local)
     step_files(local, job, &err);
 }
 
+static void after_mute_files(struct local *local, struct job *job)
+{
+    (void)job;
+    edits_reload(local);
+    run_pre_promote(local);
+}
+
+/* It replays all that it has before it ends its recovery. */
+static void promote_mute(struct local *local)
+{
+    struct err err;
+
+    local->following = false;
+    if (promote_hold_writes(local)) {
+        step_files(local, local_conf_job(local, after_mute_files, &err), &err);
+    } else {
+        run_pre_promote(local);
+    }
+}
+
 void action_promote(struct local *local)
 {
     local->was_mute = local->facts.mute;
     if (local->was_mute) {
-        local->following = false;
-        run_pre_promote(local); /* It replays all that it has before it ends its recovery. */
+        promote_mute(local);
         return;
     }
     if (!watch_is_up(local) || !local->facts.sql_ok) {
@@ -498,6 +568,7 @@ void action_promote(struct local *local)
         /* The primary of the epoch before, granted again; or one found running at a take-over. */
         arm(local);
     } else {
+        (void)promote_hold_writes(local);
         ask_replay(local); /* Most likely it has caught up, and nothing is to be written. */
     }
 }

@@ -350,6 +350,9 @@ static void write_files(struct local *local)
     local->following = false;
     local->cut = true;
     local->first_sync_id = local->sync.wanted.id;
+    if (is_writable_start(local)) {
+        (void)promote_hold_writes(local);
+    }
     job = local_conf_job(local, ask_guard, &err);
     job->work = work_prepare;
     job->may_fail = true;

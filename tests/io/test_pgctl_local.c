@@ -3653,10 +3653,16 @@ static void test_a_promotion_skips_wal_that_subscribers_may_have_read(void **sta
     WAIT_FOR(b, b->facts.sql_ok);
     promote.epoch = 25;
     promote.passed_lsn = b->facts.position.lsn + 3 * (UINT64_C(16) << 20);
-    expect_ok(b, &promote);
+    local_start(b->local, &promote);
+    /* No client may write before that. The daemon stands still while this one asks. */
+    WAIT_FOR(b, shows(b, "transaction_read_only", "off"));
+    assert_true(sql_lsn(b, "SELECT pg_current_wal_lsn()") > promote.passed_lsn);
+    WAIT_FOR(b, b->done.id == promote.id);
+    assert_int_equal(b->done.result, PG_RESULT_OK);
     assert_true(b->done.position.lsn > promote.passed_lsn);
     /* Nobody knows here whether the old primary had the slot, and whether anybody used it. */
     WAIT_FOR(b, strstr(b->facts.slots_fault, "if a subscriber used it, it lacks changes") != NULL);
+    assert_false(file_has(b, "postgresql.conf", "default_transaction_read_only"));
     configure(b, "{}");
 }
 
