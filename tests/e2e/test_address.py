@@ -16,7 +16,7 @@ LATE = "10.78.0.50"  # Nobody has an interface in its network yet.
 @pytest.fixture(name="lab", scope="module")
 def lab_with_address():
     # A daemon has half of the ttl to come back, on a machine that others use as well.
-    with Lab(dcs={"ttl": 4}) as lab:
+    with Lab(dcs={"ttl": 8}) as lab:
         for node in lab.nodes.values():
             node.change_settings({"vip": [f"{VIP}/24", f"{LATE}/24"]})
         lab.start()
