@@ -145,8 +145,11 @@ done
 pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
     "FAULTS=isolate kill-the-postmaster delay-packets set-the-clock upgrade cut-the-power damage-the-raft-store" \
     "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
+# These restart the daemon of a primary within its lease. Beside two other clusters that may take too long.
+restarts="tests/e2e/test_access.py tests/e2e/test_address.py tests/e2e/test_daemon.py"
+pytest_step e2e-restarts 900 "$python" -m pytest -q -ra $restarts
 # These leave the least time to the simulator, so they come when it has done most of its work.
-pytest_step e2e 3000 "$python" -m pytest -q -ra -n 3 --dist loadfile tests/e2e
+pytest_step e2e 3000 "$python" -m pytest -q -ra -n 3 --dist loadfile $(printf -- '--ignore=%s ' $restarts) tests/e2e
 finish unit
 finish rest
 

@@ -17,8 +17,6 @@ from lab import (
 VERSION = subprocess.run([POSTGRES_PROGRAMS / "postgres", "--version"], capture_output=True).stdout
 MAJOR = int(re.search(rb"\d+", VERSION)[0])
 
-DCS = {"ttl": 8}  # A daemon has half of it to come back, on a machine that others use as well.
-
 # Past the traps, as the daemon's own sessions are.
 UNTRAPPED = " ".join(
     f"-c {setting}"

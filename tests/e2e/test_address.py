@@ -15,8 +15,7 @@ LATE = "10.78.0.50"  # Nobody has an interface in its network yet.
 
 @pytest.fixture(name="lab", scope="module")
 def lab_with_address():
-    # A daemon has half of the ttl to come back, on a machine that others use as well.
-    with Lab(dcs={"ttl": 8}) as lab:
+    with Lab() as lab:
         for node in lab.nodes.values():
             node.change_settings({"vip": [f"{VIP}/24", f"{LATE}/24"]})
         lab.start()
@@ -105,6 +104,7 @@ def test_it_stays_while_a_daemon_is_restarted(lab, probe):
         lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "the new daemon")
         assert_only_the_primary_has_it(lab, probe)
     probe.assert_unbroken()
+    assert probe.longest_gap() < 1  # A connection whose address went away waits for longer.
     assert not [line for line in changes if line.startswith("Deleted") and VIP in line]
 
 

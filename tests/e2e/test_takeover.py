@@ -205,8 +205,9 @@ def test_a_replica_is_cloned_from_the_primary_that_debian_made(old_cluster):
         lab.rest("n3", "/switchover", "POST", {"leader": "n3", "candidate": "n1"})
         lab.wait_until_healthy()
     assert lab.primary() == "n1"
-    before = lab.nodes["n3"].postmaster()
+    before, postmaster = facts(lab, "n3"), lab.nodes["n3"].postmaster()
     assert lab.rest("n3", "/reinitialize", "POST", {"force": True})[0] == 200
-    lab.wait_for(lambda: lab.nodes["n3"].postmaster() not in (None, before), "a clone")
+    lab.wait_for(lambda: lab.nodes["n3"].postmaster() not in (None, postmaster), "a clone")
     lab.wait_until_healthy()
+    assert facts(lab, "n3") != before
     assert lab.sql("n3", "SELECT n FROM kept") == [(1,)]
