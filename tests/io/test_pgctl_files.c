@@ -818,15 +818,11 @@ static void test_a_volume_that_is_not_mounted_is_no_empty_directory(void **state
     assert_int_equal(look.data, PG_DATA_EMPTY);
 }
 
-/* It vanishes during a rewind or a clone. The next clone would write WAL below the mount point. */
-static void test_a_broken_off_copy_waits_for_the_volume_of_its_wal(void **state)
+static void fill_with_wal_on_a_volume(struct world *world, char volume[TEST_PATH_SIZE])
 {
-    struct world *world = *state;
-    char volume[TEST_PATH_SIZE];
-    struct files_look look;
-
     test_path(volume, world->dir, "wal");
     assert_int_equal(mkdir(volume, 0700), 0);
+    give(world, volume);
     if (mount("none", volume, "tmpfs", 0, "mode=700") == -1) {
         skip(); /* Only root may. */
     }
@@ -834,6 +830,16 @@ static void test_a_broken_off_copy_waits_for_the_volume_of_its_wal(void **state)
     fill(world);
     make_link(world, "pg_wal", volume);
     test_ok(files_keep_places(&world->files, &world->err), &world->err);
+}
+
+/* It vanishes during a rewind or a clone. The next clone would write WAL below the mount point. */
+static void test_a_broken_off_copy_waits_for_the_volume_of_its_wal(void **state)
+{
+    struct world *world = *state;
+    char volume[TEST_PATH_SIZE];
+    struct files_look look;
+
+    fill_with_wal_on_a_volume(world, volume);
     test_ok(files_wipe(&world->files, &world->plan, &world->err), &world->err);
     assert_int_equal(umount(volume), 0);
     assert_lost(world, PG_LOST_DISK);
@@ -880,16 +886,7 @@ static void test_a_segment_below_a_mount_point_is_not_the_wal(void **state)
     char name[PG_NAME_SIZE];
     char before[PATH_MAX];
 
-    test_path(volume, world->dir, "wal");
-    assert_int_equal(mkdir(volume, 0700), 0);
-    give(world, volume);
-    if (mount("none", volume, "tmpfs", 0, "mode=700") == -1) {
-        skip(); /* Only root may. */
-    }
-    give(world, volume);
-    fill(world);
-    make_link(world, "pg_wal", volume);
-    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    fill_with_wal_on_a_volume(world, volume);
     assert_int_equal(umount(volume), 0);
     put(world, "pg_wal/000000010000000000000002", "");
     test_ok(files_keep_places(&world->files, &world->err), &world->err);
