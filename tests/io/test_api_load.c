@@ -35,7 +35,8 @@
 #include "base/text.h"
 #include "tests/fake/api_node.h"
 
-#define CHECKS 100 /* Of the load balancer, while the attack is on. */
+#define PATIENCE_S 280 /* The runner has less. */
+#define CHECKS     100 /* Of the load balancer, while the attack is on. */
 
 /* Looks at the clock that make a millisecond of it. */
 #define LOOKS_PER_MS 8
@@ -158,7 +159,6 @@ static void balance(void)
         const uint32_t took = (uint32_t)(atomic_load(&shared->looks) - start);
 
         if (atomic_load(&shared->under_way) == 0) {
-            (void)usleep(1000); /* The attacker needs the processor to begin. */
             continue;
         }
         if (took > atomic_load(&shared->worst_check)) {
@@ -348,7 +348,7 @@ static pid_t begin(void (*run)(void))
     assert_true(pid >= 0);
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-
+        (void)alarm(PATIENCE_S);
         run();
         _exit(0);
     }

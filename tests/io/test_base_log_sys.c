@@ -534,10 +534,8 @@ static void test_a_critical_line_is_waited_for_but_not_for_long(void **state)
     read_line(&stuck, line, sizeof line);
     assert_string_equal(line, "that was it\n");
     get_free(&stuck);
-    begun_ms = clock_boot_ms();
     log_critical("written before the process can end");
-    /* It waits half a second for the writer, which a busy machine may not let run. */
-    assert_true(log_sys_flush(0) || clock_boot_ms() - begun_ms >= 500);
+    assert_true(log_sys_flush(0));
 }
 
 /*

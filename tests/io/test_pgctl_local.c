@@ -69,6 +69,7 @@ static uv_timer_t heartbeat; /* So that waiting looks at its deadline. */
 /* --- Log lines. --- */
 
 static char log_text[65536];
+static uint32_t refused_renewals;
 
 static void keep_log(enum log_level level, const char *message)
 {
@@ -76,6 +77,9 @@ static void keep_log(enum log_level level, const char *message)
 
     (void)fprintf(stderr, "%s: %s\n", log_level_name(level), message);
     (void)snprintf(&log_text[used], sizeof log_text - used, "%s\n", message);
+    if (strstr(message, "the guard refused \"renew\"") != NULL) {
+        refused_renewals++;
+    }
 }
 
 static int count_in_log(const char *words)
@@ -1567,11 +1571,10 @@ static void promote_in_vain(void)
     conf_unload(&b->file);
     load_settings(b, true);
     reload_settings(b);
-    log_text[0] = '\0';
     local_start(b->local, &action);
     local_renew(b->local, action.epoch, action.fence_at_ms, action.deadline_ms); /* Too early. */
     WAIT_FOR(b, b->done.id == action.id);
-    assert_int_equal(count_in_log("the guard refused \"renew\""), 0);
+    assert_int_equal(refused_renewals, 0);
     assert_int_equal(b->done.result, PG_RESULT_REFUSED);
     assert_true(text_starts_with(b->done.text, "pre_promote refused"));
     conf_unload(&b->file);
@@ -2317,7 +2320,6 @@ static void test_a_password_file_that_was_swept_away_is_written_again(void **sta
     (void)state;
     test_path(path, b->dir, "pg/data.pgpass");
     test_ok(file_remove(path, &err), &err);
-    b->local->passfile_ms = 1; /* The next look is due. */
     WAIT_FOR(b, file_exists(path));
 }
 
@@ -2703,13 +2705,6 @@ static void test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded(vo
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
 }
 
-/* The daemon's next look at the archiver is due at once. */
-static const char *archive_fault(struct node_under_test *node)
-{
-    node->local->archive_ms = 0;
-    return node->facts.archive_fault;
-}
-
 static void test_that_wal_is_not_archived_is_told(void **state)
 {
     char path[TEST_PATH_SIZE];
@@ -2733,11 +2728,11 @@ static void test_that_wal_is_not_archived_is_told(void **state)
     /* The postmaster starts the archiver again when a client wakes it, or after a minute. */
     WAIT_FOR(
         a, (sql(a, "SELECT 1", NULL, 0),
-            strstr(archive_fault(a), "PostgreSQL's log says why") != NULL));
+            strstr(a->facts.archive_fault, "PostgreSQL's log says why") != NULL));
     reload_with(
         a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"always\","
            " \"archive_command\": \"true\"}}}");
-    WAIT_FOR(a, archive_fault(a)[0] == '\0');
+    WAIT_FOR(a, a->facts.archive_fault[0] == '\0');
     configure(a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"on\"}}}");
     do_stop(a, PG_STOP_FAST);
     test_path(path, a->data, "pg_wal/archive_status/000000010000000000000001.ready");
