@@ -241,7 +241,6 @@ static void begin_action(struct local *local, const struct pg_action *action)
     local->generation++;
     local->action = *action;
     local->attempt = 0;
-
     local->step_ms = clock_boot_ms();
     remote_choose(local);
     log_debug("action=\"%s\" begins", pg_action_name(action->kind));

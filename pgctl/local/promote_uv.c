@@ -47,7 +47,6 @@ static void write_role_files(struct local *local)
     struct job *job;
 
     local->hurry = false;
-
     job = local_conf_job(local, after_role_files, &err);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_PRIMARY;
