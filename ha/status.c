@@ -221,6 +221,18 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     }
 }
 
+/* A new port counts when the server has it. Until the daemon has seen its server, nothing changes. */
+static uint16_t port_in_effect(const struct ha *ha)
+{
+    const struct cluster_member *known = cluster_find(&ha->cluster, ha->self);
+
+    if (ha->facts.run == PG_RUN_UNKNOWN && known != NULL && !known->witness &&
+        !ha->settings.witness) {
+        return known->pg_port;
+    }
+    return ha->facts.former_port != 0 ? ha->facts.former_port : ha->settings.member.pg_port;
+}
+
 void status_fill(const struct ha *ha, struct ha_status *status)
 {
     const struct ha_settings *settings = &ha->settings;
@@ -274,6 +286,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
     status->member.id = ha->self;
     status->member.witness = settings->witness;
     status->member.data_dir_id = ha->facts.record.data_dir_id;
+    status->member.pg_port = port_in_effect(ha);
     status->member.level = CLUSTER_LEVEL;
     /* The pledge of a voter is what is on its disk, even if the others have decided more. */
     status->log_epoch = ha->cluster.epoch;

@@ -162,6 +162,9 @@ struct pg_facts {
     uint64_t postmaster_start_wall_ms;
     bool pending_restart;
     char pending_restart_reason[512]; /* The text of a JSON object; "" if there is none. */
+    /* Others reach the server at this port until its restart, and not at that of connect_address.
+     * 0: the port has not changed. */
+    uint16_t former_port;
     /* Settings with which PostgreSQL would not start. They have their value of before, or none. ""
      * if all settings are in effect, or will be after a restart. */
     char settings_refused[PG_TEXT_SIZE];

@@ -367,15 +367,28 @@ static void show_replay(struct local *local)
     }
 }
 
+/* If connect_address has another port than `listen`, something else passes the connections on. */
+static void note_former_port(struct local *local)
+{
+    const uint16_t wanted = local->pg.listen.port;
+    const uint16_t port = local_port(local);
+
+    local->facts.former_port =
+        port != wanted && local->pg.connect_address.port == wanted ? port : 0;
+}
+
 static bool may_connect(struct local *local)
 {
     const bool overdue = time_since(clock_boot_ms(), local->tried_ms) >= LOCAL_TICK_MS;
+    enum files_server server;
 
     /* Sessions set what only some versions know. */
     if (local->data_version == 0) {
         return false;
     }
-    switch (files_ask_server(&local->files, (pid_t)local->status.server_pid, &local->socket)) {
+    server = files_ask_server(&local->files, (pid_t)local->status.server_pid, &local->socket);
+    note_former_port(local);
+    switch (server) {
     case FILES_SERVER_READY:
         return overdue || !local->watch_refused;
     case FILES_SERVER_COMING:
@@ -597,6 +610,7 @@ static void forget_server(struct local *local)
     facts->in_recovery = facts->writable = facts->receiver_running = false;
     facts->in_production = false;
     facts->pending_restart = facts->replay_paused = facts->replay_blocked = false;
+    facts->former_port = 0;
     local->paused_ms = 0;
     local->held.since_ms = 0;
     facts->pending_restart_reason[0] = facts->receiver_state[0] = '\0';

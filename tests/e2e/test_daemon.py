@@ -123,13 +123,17 @@ def test_a_new_port_waits_for_the_daemon_and_then_for_postgresql(lab):
     name = lab.primary()
     node = lab.node(name)
     before = node.settings_file.read_text()
+    streams = receivers(lab)
     node.change_settings({"postgresql": {"listen": "0.0.0.0:5433"}})
     lab.signal_daemon(name, signal.SIGHUP)
     lab.wait_for(lambda: "postgresql.listen has changed" in lab.ctl("list").stdout, "the hint of list")
+    node.change_settings({"postgresql": {"connect_address": f"{node.address}:5433"}})
     kill_and_start(lab, name)
     lab.wait_for(lambda: lab.members().get(name, {}).get("pending_restart"), "a pending restart")
     lab.wait_until_healthy()
     assert lab.primary() == name
+    assert lab.members()[name]["port"] == 5432
+    assert receivers(lab) == streams
     node.settings_file.write_text(before)
     kill_and_start(lab, name)
     lab.wait_until_healthy()
