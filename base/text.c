@@ -85,6 +85,33 @@ void text_copy_cut(char *target, size_t size, const char *source)
     target[length] = '\0';
 }
 
+static bool continues_character(char byte)
+{
+    return ((unsigned char)byte & 0xc0) == 0x80; /* In UTF-8. */
+}
+
+void text_copy_short(char *target, size_t size, const char *source)
+{
+    static const char gap[] = "...";
+    const size_t length = strlen(source);
+    size_t head;
+    size_t tail;
+
+    if (length < size || size <= sizeof gap) {
+        text_copy_cut(target, size, source);
+        return;
+    }
+    head = (size - sizeof gap) / 2;
+    tail = length - (size - sizeof gap - head);
+    while (head > 0 && continues_character(source[head])) {
+        head--;
+    }
+    while (continues_character(source[tail])) {
+        tail++;
+    }
+    (void)snprintf(target, size, "%.*s%s%s", (int)head, source, gap, &source[tail]);
+}
+
 void text_flatten(char *string)
 {
     for (char *at = string; *at != '\0'; at++) {

@@ -35,6 +35,9 @@ MUST_CHECK bool text_copy(char *target, size_t size, const char *source);
 /* Does the same, but cuts the end of a string that does not fit. */
 void text_copy_cut(char *target, size_t size, const char *source);
 
+/* Does the same, but puts "..." in place of the middle. The end of an error tells its cause. */
+void text_copy_short(char *target, size_t size, const char *source);
+
 /* Puts blanks in the place of line feeds, escapes and other control characters, but not of tabs. A
  * name from outside must not forge a line, or change the colours of a terminal. */
 void text_flatten(char *string);

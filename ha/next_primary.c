@@ -43,7 +43,10 @@ static void add_reason(
         text, "\"%.40s\" %s", ha_name(ha, candidate->node),
         choose_why_not_text(candidate->why_not));
     if (candidate->why_not == CHOOSE_FAILED && status != NULL) {
-        text_addf(text, " (%.80s)", status->why_failed);
+        char why[100];
+
+        text_copy_short(why, sizeof why, status->why_failed);
+        text_addf(text, " (%s)", why);
     }
 }
 

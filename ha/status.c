@@ -221,7 +221,8 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     }
 }
 
-/* A new port counts when the server has it. Until the daemon has seen its server, nothing changes. */
+/* A new port counts when the server has it. Until the daemon has seen its server, nothing changes.
+ */
 static uint16_t port_in_effect(const struct ha *ha)
 {
     const struct cluster_member *known = cluster_find(&ha->cluster, ha->self);

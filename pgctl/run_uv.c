@@ -156,13 +156,13 @@ void run_explain(const struct run_result *result, char *text, size_t size)
 {
     const char *said = result->errors[0] != '\0' ? result->errors : result->output;
     const char *error = result->timed_out ? NULL : find_error(said);
-    char line[256];
+    char line[1024];
 
     copy_line(error != NULL ? error : find_last(said), line, sizeof line);
     if (result->timed_out) {
         (void)snprintf(text, size, "it took too long; last words: %s", line);
     } else if (line[0] != '\0') {
-        (void)snprintf(text, size, "%s", line);
+        text_copy_short(text, size, line);
     } else if (result->exit_code > 128) {
         (void)snprintf(text, size, "ended by signal %d", result->exit_code - 128);
     } else {

@@ -416,7 +416,7 @@ static void arm(struct local *local)
 
 static void after_pre_promote(struct local *local, const struct run_result *result)
 {
-    char why[PG_TEXT_SIZE / 2];
+    char why[PG_TEXT_SIZE - 40];
 
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);

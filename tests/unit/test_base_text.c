@@ -166,6 +166,21 @@ static void test_names_that_were_mistyped_are_near(void **state)
     }
 }
 
+static void test_copy_short_keeps_both_ends(void **state)
+{
+    char target[10];
+
+    (void)state;
+    text_copy_short(target, sizeof target, "123456789");
+    assert_string_equal(target, "123456789");
+    text_copy_short(target, sizeof target, "1234567890");
+    assert_string_equal(target, "123...890");
+    text_copy_short(target, sizeof target, "äöüäöü");
+    assert_string_equal(target, "ä...ü");
+    text_copy_short(target, 4, "12345");
+    assert_string_equal(target, "123");
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -177,6 +192,7 @@ int main(void)
         cmocka_unit_test(test_copy_cut_cuts_at_the_end),
         cmocka_unit_test(test_comparisons),
         cmocka_unit_test(test_names_that_were_mistyped_are_near),
+        cmocka_unit_test(test_copy_short_keeps_both_ends),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
