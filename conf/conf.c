@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/log_format.h"
+#include "base/name.h"
 #include "base/text.h"
 #include "conf/compat.h"
 #include "conf/hba.h"
@@ -170,6 +171,37 @@ static void check_reachable(
     }
 }
 
+static bool has_only_loopback(const char *hosts)
+{
+    char host[CONF_HOST_MAX];
+    bool is_so = hosts[0] != '\0';
+
+    for (const char *at = hosts; *at != '\0' && is_so; at += *at == ',') {
+        const size_t length = strcspn(at, ",");
+
+        (void)snprintf(host, sizeof host, "%.*s", (int)length, at);
+        is_so = value_is_loopback(host);
+        at += length;
+    }
+    return is_so;
+}
+
+/* A replica streams all the same. So nothing shows this mistake until the node is the primary. */
+static void check_listen(const struct conf *conf, struct problems *problems)
+{
+    const struct conf_address *listen = &conf->postgresql.listen;
+    const struct conf_address *connect = &conf->postgresql.connect_address;
+
+    if (has_only_loopback(listen->host) && listen->port == connect->port &&
+        !value_is_loopback(connect->host)) {
+        problem_error(
+            problems, tree_get(conf->root, "postgresql.listen"),
+            "\"%s\" takes no connections at %s, the connect_address; give \"0.0.0.0:%u\", or "
+            "another port if a proxy passes them on",
+            listen->host, connect->host, listen->port);
+    }
+}
+
 static bool same_address(const struct conf_address *a, const struct conf_address *b)
 {
     return a->port == b->port && text_equal_nocase(a->host, b->host);
@@ -252,6 +284,21 @@ static void check_vip(const struct conf *conf, struct problems *problems)
             problems, tree_get(conf->root, "postgresql.listen"),
             "with vip PostgreSQL has to listen everywhere; give \"*:%u\"",
             conf->postgresql.listen.port);
+    }
+}
+
+/* The daemon empties, copies and rewinds the data directory. */
+static void check_apart(const struct conf *conf, struct problems *problems)
+{
+    const char *data = conf->postgresql.data_dir;
+    const char *raft = conf->raft.data_dir;
+
+    if (data != NULL && raft != NULL && data[0] != '\0' && text_starts_with(raft, data) &&
+        (raft[strlen(data)] == '/' || raft[strlen(data)] == '\0')) {
+        problem_error(
+            problems, tree_get(conf->root, "raft.data_dir"),
+            "is inside postgresql.data_dir, which a clone empties; give a directory outside, such "
+            "as /var/lib/" PRODUCT_NAME);
     }
 }
 
@@ -657,6 +704,7 @@ static void check_postgresql(
     }
     check_reachable(
         conf, "postgresql.connect_address", &conf->postgresql.connect_address, check, problems);
+    check_apart(conf, problems);
     pgparams_check_local(
         conf->postgresql.parameters, tree_get(conf->root, "bootstrap.dcs.postgresql.parameters"),
         check == CONF_CHECK_STRICT, problems);
@@ -833,6 +881,7 @@ void conf_check_new(const struct conf *conf, struct tree *tree, struct problems 
 {
     check_raft_password(conf, problems);
     check_bootstrap(conf, problems);
+    check_listen(conf, problems);
     if (conf->raft.partner_addrs.count == 0 && conf->raft.self_addr.host[0] != '\0') {
         problem_warning(
             problems, tree_get(conf->root, "raft.self_addr"),

@@ -1,5 +1,6 @@
 #include "conf/conf.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "tests/lib/settings.h"
@@ -968,6 +969,58 @@ static void test_a_tree_that_is_full_is_an_error(void **state)
     settings_assert_error(settings, "the settings are larger than");
 }
 
+static void test_a_server_that_only_this_machine_reaches_is_refused(void **state)
+{
+    static const struct {
+        const char *listen;
+        bool is_refused;
+    } cases[] = {
+        {"127.0.0.1:5432",          true },
+        {"localhost,::1:5432",      true },
+        {"127.0.0.1,10.0.0.1:5432", false},
+        {"127.0.0.1:5433",          false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct settings *settings = settings_new();
+        char yaml[1000];
+
+        (void)snprintf(
+            yaml, sizeof yaml,
+            NAMES API RAFT "postgresql: {listen: '%s', connect_address: '10.0.0.1:5432', "
+                           "data_dir: /data, " USERS "}",
+            cases[i].listen);
+        (void)read_yaml(settings, yaml);
+        settings_assert_counts(settings, cases[i].is_refused, 0);
+        if (cases[i].is_refused) {
+            settings_assert_error(settings, "takes no connections at 10.0.0.1");
+        }
+    }
+}
+
+static void test_the_raft_store_is_outside_the_data_directory(void **state)
+{
+    static const char *const dirs[] = {"/data_raft", "/data", "/data/raft"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
+        struct settings *settings = settings_new();
+        char yaml[1000];
+
+        (void)snprintf(
+            yaml, sizeof yaml,
+            NAMES API POSTGRESQL "raft: {self_addr: '10.0.0.1:2222', partner_addrs: "
+                                 "['10.0.0.2:2222'], password: 8c2f51d07be94a36, data_dir: %s}",
+            dirs[i]);
+        (void)read_yaml(settings, yaml);
+        settings_assert_counts(settings, i > 0, 0);
+        if (i > 0) {
+            settings_assert_error(settings, "raft.data_dir: is inside postgresql.data_dir");
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1005,6 +1058,8 @@ int main(void)
         cmocka_unit_test(test_a_reload_tells_what_changed),
         cmocka_unit_test(test_what_needs_a_restart_keeps_its_value_until_then),
         cmocka_unit_test(test_a_tree_that_is_full_is_an_error),
+        cmocka_unit_test(test_a_server_that_only_this_machine_reaches_is_refused),
+        cmocka_unit_test(test_the_raft_store_is_outside_the_data_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
