@@ -126,6 +126,12 @@ void explain_cluster(const struct ha *ha, uint64_t now_ms, char *sentence, size_
             ha->dynamic.pause ? "the cluster is paused, and its"
                               : "the pause cannot end, because the",
             ha_name(ha, ha->cluster.last.node));
+    } else if (ha->raft.shared_setting != NULL) {
+        text_addf(
+            &text,
+            "no cluster is formed, because two nodes have the same %s: change it on one of them, "
+            "and restart its daemon",
+            ha->raft.shared_setting);
     } else if (why[0] != '\0' && !has_leader) {
         text_add(&text, why); /* Perhaps the others have a primary. */
     } else if (why[0] != '\0') {

@@ -118,6 +118,8 @@ struct ha_raft {
     char missing_partner[PG_HOST_SIZE];
     /* That of a listed node that belongs to another cluster for good; "": there is none. */
     char foreign_partner[PG_HOST_SIZE];
+    /* Two empty nodes have the same setting of this name, so no cluster is formed. NULL: no. */
+    const char *shared_setting;
 };
 
 enum ha_event_kind {

@@ -33,6 +33,7 @@ void raft_view_fill(const struct raft *raft, struct ha_raft *view)
     const struct raft_config *config = raft_config(raft);
     const struct raft_config *decided = raft_config_committed(raft);
     const bool has_room = raft_config_voter_count(config) < RAFT_VOTERS_MAX;
+    struct raft_rivals rivals;
 
     memset(view, 0, sizeof *view);
     view->leader = raft_role(raft) == RAFT_LEADER && raft_leader_ready(raft);
@@ -65,4 +66,7 @@ void raft_view_fill(const struct raft *raft, struct ha_raft *view)
     fill_strangers(raft, config, view);
     text_copy_cut(view->missing_partner, sizeof view->missing_partner, raft_missing_partner(raft));
     text_copy_cut(view->foreign_partner, sizeof view->foreign_partner, raft_foreign_partner(raft));
+    if (raft_find_rivals(raft, &rivals)) {
+        view->shared_setting = cluster_claim_name((enum cluster_claim)rivals.claim);
+    }
 }

@@ -567,6 +567,7 @@ static struct ha_raft raft_of(const struct lab *lab, uint64_t node)
     if (lab->visitor.id != 0) {
         raft.strangers[raft.stranger_count++] = lab->visitor;
     }
+    raft.shared_setting = lab->shared_setting;
     text_copy_cut(raft.foreign_partner, sizeof raft.foreign_partner, lab->foreign_partner);
     return raft;
 }

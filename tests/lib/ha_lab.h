@@ -130,6 +130,7 @@ struct lab_node {
 struct lab {
     struct ha_stranger visitor;  /* Another node that wants to join; id 0: none. */
     const char *foreign_partner; /* The address of a listed node in another cluster. */
+    const char *shared_setting;  /* As in struct ha_raft. */
     bool visitor_joined;
     struct cluster_outcome refusal; /* The last refusal that it got. */
     uint64_t now_ms;

@@ -620,6 +620,17 @@ static void test_states_and_roles_have_their_known_names(void **state)
 
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
+static void test_a_setting_that_two_new_nodes_share_is_told(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    lab->shared_setting = "name";
+    lab_run(lab, TTL_MS);
+    ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.problem, "two nodes have the same name: change it"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -646,6 +657,7 @@ int main(void)
         TEST(test_every_node_tells_why_nobody_is_primary_and_what_helps),
         TEST(test_a_majority_that_has_lost_its_stores_is_told),
         TEST(test_a_listed_node_of_another_cluster_is_told),
+        TEST(test_a_setting_that_two_new_nodes_share_is_told),
         TEST(test_a_cluster_can_only_go_on_with_a_node_that_has_data),
         TEST(test_a_cluster_does_not_go_on_with_foreign_wal),
         TEST(test_a_node_tells_where_its_wal_ends),
