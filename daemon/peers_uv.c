@@ -212,6 +212,7 @@ enum status peers_open(struct daemon *daemon, struct err *err)
         .keyfile = conf->raft.keyfile,
         .cafile = conf->raft.cafile,
         .insecure = conf->raft.insecure,
+        .has_far_partners = conf->raft.partner_addrs.count > 0 && !conf_is_on_one_machine(conf),
         .scope = conf->scope,
     };
     enum status status = check_address(daemon, err);

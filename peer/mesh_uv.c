@@ -689,6 +689,20 @@ static enum status read_bind_address(
     return look_up(loop, host, port, address, err);
 }
 
+/* In /etc/hosts of Debian and Ubuntu, the name of the machine stands for 127.0.1.1. */
+static void warn_of_loopback(const struct sockaddr_storage *address, const char *text)
+{
+    char name[INET6_ADDRSTRLEN] = "";
+
+    if (uv_ip_name((const struct sockaddr *)address, name, sizeof name) == 0 &&
+        (text_starts_with(name, "127.") || text_equal(name, "::1"))) {
+        log_warning(
+            "\"%s\" is %s on this machine, so the other nodes cannot reach this one; correct "
+            "/etc/hosts, or give its address in the network",
+            text, name);
+    }
+}
+
 static enum status listen_on(
     struct mesh *mesh, const struct sockaddr_storage *address, const char *text, struct err *err)
 {
@@ -782,6 +796,9 @@ enum status mesh_open(
     if (status != STATUS_OK) {
         free(made); /* No handle is open yet, and the keys are made last. */
         return status;
+    }
+    if (settings->has_far_partners) {
+        warn_of_loopback(&address, bind_addr);
     }
     rc = uv_tcp_init(loop, &made->listener);
     ASSERT(rc == 0); /* Without flags it only fills in the struct. */

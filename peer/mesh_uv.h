@@ -37,6 +37,7 @@ struct mesh_settings {
     const char *keyfile;
     const char *cafile;
     bool insecure;
+    bool has_far_partners; /* On other machines. Then a loopback address is worth a warning. */
     const char *scope;
     struct moves moves;
 };
