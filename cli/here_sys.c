@@ -52,6 +52,7 @@ void here_become_owner(const char *path)
     if (user != NULL && initgroups(user->pw_name, user->pw_gid) == 0 &&
         setresgid(user->pw_gid, user->pw_gid, user->pw_gid) == 0) {
         (void)!setresuid(user->pw_uid, user->pw_uid, user->pw_uid);
+        (void)setenv("HOME", user->pw_dir, 1); /* libpq looks for certificates there. */
     }
 }
 
