@@ -787,12 +787,13 @@ static enum status take_better_hba(const struct files *files, const char *user, 
 
 enum status files_restore_backups(const struct files *files, const char *user, struct err *err)
 {
-    enum status status = STATUS_OK;
+    enum status status;
     struct names names;
 
     set_names(files, &names);
     files_act_begin(files);
-    if (user != NULL && !text_equal(files->config_dir, files->data_dir)) {
+    status = make_config_dir(files, err);
+    if (status == STATUS_OK && user != NULL && !text_equal(files->config_dir, files->data_dir)) {
         status = take_better_hba(files, user, err);
     }
     /* What is missing in the configuration directory comes from the copy. */
