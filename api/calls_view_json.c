@@ -108,7 +108,9 @@ void call_lost(struct exchange *exchange)
     uint32_t count = 0;
     const struct pg_lost_wal *reports = api->ops->lost(api->owner, &count);
 
-    answer_body(exchange, API_TYPE_JSON, show_lost(reports, count, api->conf->postgresql.data_dir));
+    answer_body(
+        exchange, API_TYPE_JSON,
+        show_lost(reports, count, api->conf->postgresql.data_dir, api->conf->raft.data_dir));
 }
 
 void call_state(struct exchange *exchange)

@@ -809,7 +809,8 @@ static json_t *make_state_member(const struct ha_member_view *member)
     return item;
 }
 
-char *show_lost(const struct pg_lost_wal *reports, uint32_t count, const char *data_dir)
+char *show_lost(
+    const struct pg_lost_wal *reports, uint32_t count, const char *data_dir, const char *raft_dir)
 {
     json_t *root = new_array();
 
@@ -826,7 +827,9 @@ char *show_lost(const struct pg_lost_wal *reports, uint32_t count, const char *d
         put_text(item, "last_commit", report->last_commit);
         put_flag(item, "wal_kept", report->wal_kept);
         put(item, "directory",
-            json_sprintf("%s.lost/%s", data_dir == NULL ? "" : data_dir, report->name));
+            report->is_spare
+                ? json_sprintf("%s/lost/%s", raft_dir, report->name)
+                : json_sprintf("%s.lost/%s", data_dir == NULL ? "" : data_dir, report->name));
         append(root, item);
     }
     return finish(root);

@@ -19,7 +19,8 @@ char *show_history(const struct show *show);
 
 /* GET /lost, which Patroni does not have: transactions that only this node had when it was rewound
  * or cloned. `data_dir` is NULL for a witness. */
-char *show_lost(const struct pg_lost_wal *reports, uint32_t count, const char *data_dir);
+char *show_lost(
+    const struct pg_lost_wal *reports, uint32_t count, const char *data_dir, const char *raft_dir);
 
 /* GET /failsafe: the members that failsafe mode counts, by name. */
 char *show_failsafe(const struct show *show);

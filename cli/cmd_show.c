@@ -97,9 +97,10 @@ int cmd_lost(struct ctl *ctl, int argc, char **argv)
     status = show_rows(ctl, rows, &layout, form);
     if (status == CTL_OK && form == ROWS_PRETTY) {
         text_add(
-            &ctl->text, "The reports are on these members, in <data_dir>.lost, with the WAL.\n"
-                        "If a commit still waited for a synchronous replica, its client got no "
-                        "answer.\n");
+            &ctl->text,
+            "The reports are on these members, usually in <data_dir>.lost, with the WAL.\n"
+            "If a commit still waited for a synchronous replica, its client got no "
+            "answer.\n");
         status = ctl_print(ctl);
     }
     return all ? status : CTL_FAILED;

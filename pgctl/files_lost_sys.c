@@ -30,7 +30,24 @@ static enum status root_path(const struct files *files, char path[FILES_PATH_SIZ
 
     text_init(&text, path, FILES_PATH_SIZE);
     text_addf(&text, "%s.lost", files->data_dir);
+    if (!file_exists(path) && file_exists(files->spare_lost_dir)) {
+        text_copy_cut(path, FILES_PATH_SIZE, files->spare_lost_dir);
+    }
     return text_overflowed(&text) ? ERR(err, INVALID, "\"%s\" is too long", path) : STATUS_OK;
+}
+
+/* The parent of the data directory often belongs to root. */
+static enum status make_root(const struct files *files, struct err *err)
+{
+    char root[FILES_PATH_SIZE];
+    enum status status = root_path(files, root, err);
+
+    if (status == STATUS_OK && !file_exists(root) &&
+        files_make_private_dir(files, root, err) != STATUS_OK) {
+        log_warning("%s; so only a report is kept, and no WAL", err->text);
+        status = files_make_private_dir(files, files->spare_lost_dir, err);
+    }
+    return status;
 }
 
 /* --- Copies of WAL. --- */
@@ -235,13 +252,16 @@ enum status files_begin_lost(const struct files *files, struct files_lost *lost,
 {
     char root[FILES_PATH_SIZE];
     char wal_dir[FILES_PATH_SIZE];
-    enum status status = set_paths(files, lost, root, wal_dir, err);
+    enum status status = make_root(files, err);
 
-    if (status == STATUS_OK && !file_exists(root)) {
-        status = files_make_private_dir(files, root, err);
+    if (status == STATUS_OK) {
+        status = set_paths(files, lost, root, wal_dir, err);
     }
     if (status != STATUS_OK) {
         return status;
+    }
+    if (text_equal(root, files->spare_lost_dir)) {
+        lost->keep_bytes = 0; /* WAL must not fill the disk of the Raft store. */
     }
     files_act_begin(files);
     status = find_first(wal_dir, lost, err);
@@ -357,7 +377,9 @@ uint32_t files_list_lost(const struct files *files, struct pg_lost_wal reports[P
     files_act_begin(files);
     count = scandir(root, &names, is_report, alphasort);
     for (int i = count - 1; i >= 0 && found < PG_LOST_MAX; i--) {
-        found += read_report(root, names[i]->d_name, &reports[found]) ? 1 : 0;
+        if (read_report(root, names[i]->d_name, &reports[found])) {
+            reports[found++].is_spare = text_equal(root, files->spare_lost_dir);
+        }
     }
     free_names(names, count);
     files_act_end(files);

@@ -34,6 +34,7 @@ struct files {
     char marker_path[FILES_PATH_SIZE]; /* Outside of the data directory, see files_set_partial(). */
     char places_path[FILES_PATH_SIZE]; /* The same, see files_keep_places(). */
     char volume_path[FILES_PATH_SIZE]; /* The same for the volume of the data directory itself. */
+    char spare_lost_dir[FILES_PATH_SIZE]; /* For reports, if there can be no "<data_dir>.lost". */
     char passfile_path[FILES_PATH_SIZE];
     char trial_dir[FILES_PATH_SIZE]; /* See trial.h. It is outside of the data directory. */
     uint64_t daemon_id;              /* Another one after each start of the daemon. */

@@ -214,6 +214,7 @@ struct pg_lost_wal {
     char first_commit[PG_LOST_TIME_SIZE]; /* As pg_waldump writes it. */
     char last_commit[PG_LOST_TIME_SIZE];
     bool wal_kept;
+    bool is_spare; /* It is in "<raft.data_dir>/lost", not in "<data_dir>.lost". */
 };
 
 #define PG_STANDBYS_MAX 16

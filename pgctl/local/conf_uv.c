@@ -82,6 +82,10 @@ static enum status set_paths(struct local *local, struct err *err)
     text_addf(&places, "%s/places", or_default(local->conf->raft.data_dir, "."));
     text_init(&volume, files->volume_path, sizeof files->volume_path);
     text_addf(&volume, "%s/volume", or_default(local->conf->raft.data_dir, "."));
+    /* It fits if the others do, whose names are longer. */
+    (void)snprintf(
+        files->spare_lost_dir, sizeof files->spare_lost_dir, "%s/lost",
+        or_default(local->conf->raft.data_dir, "."));
     if (pg->pgpass != NULL && pg->pgpass[0] == '/') {
         text_init(&passfile, files->passfile_path, sizeof files->passfile_path);
         text_add(&passfile, pg->pgpass);
