@@ -270,6 +270,19 @@ uint64_t cluster_shared_lsn(const struct cluster *cluster, uint64_t a, uint64_t 
     return lsn;
 }
 
+bool cluster_is_namesake(
+    const struct cluster *cluster, uint32_t primary_timeline, uint64_t marker,
+    struct pg_position end)
+{
+    const struct cluster_grant *first = &cluster->history[0];
+    const struct cluster_grant *grant = cluster_grant_of(cluster, marker);
+
+    /* WAL with the marker of our own epoch is on its timeline, or on a later one. */
+    return grant != NULL && first->parent >= first->epoch && first->parent == marker &&
+           end.timeline == first->start.timeline &&
+           end.timeline < (grant->served ? grant->served_at.timeline : primary_timeline);
+}
+
 const struct cluster_grant *cluster_last_served(const struct cluster *cluster)
 {
     return cluster->served.epoch != 0 ? &cluster->served : NULL;

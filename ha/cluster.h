@@ -356,6 +356,12 @@ bool cluster_has_same_files(const struct cluster_grant *grant, const struct clus
 /* Up to this position two epochs have the same WAL, as far as the history shows. UINT64_MAX: all of
  * it is the same. */
 uint64_t cluster_shared_lsn(const struct cluster *cluster, uint64_t a, uint64_t b);
+/* True if a marker is that of a cluster before this one, although this one has an epoch of the same
+ * number. A cluster that is begun anew counts from 1 again. `end` is where that WAL ends. Until an
+ * epoch has served, `primary_timeline` stands for its timeline; 0: it is not known. */
+bool cluster_is_namesake(
+    const struct cluster *cluster, uint32_t primary_timeline, uint64_t marker,
+    struct pg_position end);
 /* The rule that the newest grantee follows; NULL: its replication is asynchronous. */
 const struct cluster_sync *cluster_newest_sync(const struct cluster *cluster);
 /* True if both wait for the same number of the same standbys. The owners may differ. */

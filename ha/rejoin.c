@@ -168,6 +168,10 @@ enum rejoin rejoin_decide(
     if (cluster->last.standby) {
         return REJOIN_FOLLOW; /* The server that is followed tells it (pg_upstream.unproven). */
     }
+    if (cluster_is_namesake(cluster, primary_timeline, record->marker_epoch, end) &&
+        end.lsn <= cluster_shared_lsn(cluster, 0, cluster->last.epoch)) {
+        return REJOIN_FOLLOW;
+    }
     rejoin = decide_for_marker(cluster, primary_timeline, record->marker_epoch, record, end);
 
     /* It streamed from the grantee of an epoch and has not got its first commit yet: what it has

@@ -316,6 +316,7 @@ static bool has_strayed(const struct ha *ha)
 static uint64_t find_shared(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
+    const uint64_t marker = postgres_marker(ha);
     uint64_t shared_lsn;
 
     if (facts->data != PG_DATA_VALID || facts->record.data_dir_id == 0 ||
@@ -325,7 +326,9 @@ static uint64_t find_shared(const struct ha *ha)
     if (has_strayed(ha)) {
         return facts->wal_end.lsn > ha->strayed_lsn ? ha->strayed_lsn : 0;
     }
-    shared_lsn = cluster_shared_lsn(&ha->cluster, postgres_marker(ha), ha->cluster.last.epoch);
+    shared_lsn = cluster_shared_lsn(
+        &ha->cluster, cluster_is_namesake(&ha->cluster, 0, marker, facts->wal_end) ? 0 : marker,
+        ha->cluster.last.epoch);
     return facts->wal_end.lsn > shared_lsn ? shared_lsn : 0;
 }
 

@@ -471,6 +471,22 @@ static void test_a_long_line_holds_everywhere(void **state)
 
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
+/* The cluster before had an epoch 1 too, on timeline 1. */
+static void test_a_replica_follows_a_cluster_that_was_begun_anew(void **state)
+{
+    (void)state;
+    grant(1, A, 1, 1000, 2);
+    cluster.history[0].start.timeline = cluster.last.start.timeline = 1;
+    assert_int_equal(decide(2, 1, 1, 1000), REJOIN_FOLLOW);
+    assert_int_equal(decide(2, 1, 1, 1001), REJOIN_REWIND);
+    assert_true(
+        cluster_is_namesake(&cluster, 0, 1, (struct pg_position){.timeline = 1, .lsn = 1001}));
+    assert_false(
+        cluster_is_namesake(&cluster, 0, 1, (struct pg_position){.timeline = 2, .lsn = 1001}));
+    cluster.history[0].served = cluster.last.served = false;
+    assert_int_equal(decide(2, 1, 1, 1000), REJOIN_FOLLOW);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -501,6 +517,7 @@ int main(void)
         TEST(test_two_lines_are_one_up_to_where_the_first_of_them_left),
         TEST(test_what_the_history_does_not_tell_any_more_is_cloned),
         TEST(test_a_long_line_holds_everywhere),
+        cmocka_unit_test_setup(test_a_replica_follows_a_cluster_that_was_begun_anew, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
