@@ -83,6 +83,21 @@ static void add_memberships(struct text *sql, const char *role, const struct rol
     }
 }
 
+/* The daemon logs in with the password of `authentication`, so `users` does not change it. */
+static bool has_own_password(const struct local *local, const char *name)
+{
+    const struct conf_user *const own[] = {
+        &local->pg.superuser, &local->pg.replication, &local->pg.rewind_user};
+
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
+        if (own[i]->username != NULL && own[i]->password != NULL &&
+            text_equal(own[i]->username, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Its options were checked when the settings were read. */
 static void add_user(struct roles *roles, const struct node *user, bool memberships)
 {
@@ -109,6 +124,13 @@ static void add_user(struct roles *roles, const struct node *user, bool membersh
         }
     }
     if (!memberships) {
+        if (password != NULL && has_own_password(roles->local, user->key)) {
+            log_warning(
+                "bootstrap.users.%s.password is ignored; this role has the password of "
+                "postgresql.authentication",
+                user->key);
+            password = NULL;
+        }
         text_add(&text, says_login ? "" : " LOGIN");
         add_role(roles, user->key, password == NULL ? NULL : node_text(password), options);
     }
@@ -175,6 +197,10 @@ static void after_command(struct local *local, const struct run_result *result)
 
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
+        log_warning(
+            "post_bootstrap is run again, on the database as it has left it. If it cannot run "
+            "twice, stop all daemons, empty postgresql.data_dir and raft.data_dir on all nodes, "
+            "and start them again");
         local_fail(local, "post_bootstrap failed: %s", why);
         return;
     }

@@ -288,7 +288,7 @@ static void write_settings(const struct node_under_test *node, const char *path,
         "  pg_hba: ['%s']\n"
         "  users: {app: {password: 'it''s', options: [login, createdb, in role staff, "
         "\"valid until '2099-01-01'\"]}, staff: {options: [nologin, admin repl]}, "
-        "repl: {password: secret, options: [createrole]}}\n"
+        "repl: {password: another, options: [createrole]}}\n"
         "  post_bootstrap: 'echo > %s/post_bootstrap; test'\n"
         "postgresql:\n"
         "  listen: 127.0.0.1:%u\n"
