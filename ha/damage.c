@@ -110,6 +110,15 @@ void damage_note_copy(struct ha *ha)
 bool damage_ends_observation(const struct ha *ha)
 {
     /* A primary that is just being stopped would end without the only node that follows it. */
-    return ha->facts.observed && ha->facts.run == PG_RUN_UP &&
-           ((damage_holds(ha) && !ha_is_moving(ha)) || ha->cluster.phase == CLUSTER_REVOKED);
+    const bool holds = damage_holds(ha) && !ha_is_moving(ha);
+    /* Once in an epoch: its usual log may be what ends it, and the cluster needs a primary. */
+    const bool may_be_next =
+        ha->cluster.phase == CLUSTER_REVOKED && ha->damage.unobserved_epoch != ha->cluster.epoch;
+
+    return ha->facts.observed && ha->facts.run == PG_RUN_UP && (holds || may_be_next);
+}
+
+void damage_note_unobserved(struct ha *ha)
+{
+    ha->damage.unobserved_epoch = ha->cluster.phase == CLUSTER_REVOKED ? ha->cluster.epoch : 0;
 }

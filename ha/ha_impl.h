@@ -111,6 +111,7 @@ struct ha_damage {
     uint32_t deaths;            /* How often it has ended since it was last steady. */
     uint64_t steady_ms;         /* Since when it streams and keeps up; 0: it does not. */
     uint64_t replaced_start_id; /* The last server before the files were replaced; 0: none. */
+    uint64_t unobserved_epoch;  /* In which its observation was ended for a failover; 0: none. */
 };
 
 struct ha {
@@ -484,6 +485,7 @@ void damage_note_copy(struct ha *ha);
 bool damage_holds(const struct ha *ha);
 /* True if it has to stop, so that its next start has the usual log again. */
 bool damage_ends_observation(const struct ha *ha);
+void damage_note_unobserved(struct ha *ha); /* It is stopped for that. */
 
 /* sync.c: synchronous commits. */
 /* Keeps the rule up to date, on a leader that is also the primary. */

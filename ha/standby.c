@@ -847,6 +847,7 @@ void standby_plan(struct ha *ha)
     }
     drop_stranded(ha);
     if (damage_ends_observation(ha) && action_may_start(ha)) {
+        damage_note_unobserved(ha);
         action_stop_server(ha, PG_STOP_FAST, "it runs again, and is to have its usual log");
         return;
     }

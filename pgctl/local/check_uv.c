@@ -67,6 +67,18 @@ const char *check_value_before(const void *refused, const char *name, struct tre
                : tree_text(tree, value);
 }
 
+/* `conf` may be NULL. */
+static bool is_on(const char *conf, const char *name)
+{
+    char value[16];
+    struct text text;
+    bool on = false;
+
+    text_init(&text, value, sizeof value);
+    return conf != NULL && settings_get(conf, name, &text) &&
+           node_bool(&(struct node){.kind = NODE_STRING, .text = value}, &on) && on;
+}
+
 /* First the value that is in the files takes its place, then none. False if that did not help. */
 static bool refuse_name(struct check_refused *refused, const char *name)
 {
@@ -80,6 +92,10 @@ static bool refuse_name(struct check_refused *refused, const char *name)
     if (known != NULL) {
         const bool was_out = known->is_out;
 
+        /* A server that had TLS would take clients without it, or could be the primary for none. */
+        if (text_starts_with(name, "ssl") && is_on(refused->live, "ssl")) {
+            return false;
+        }
         known->is_out = true;
         return !was_out;
     }
@@ -373,7 +389,7 @@ static void judge_restart(struct check *check, const char *output)
 static void judge(struct check *check, const char *output)
 {
     struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX];
-    const bool passed = trial_passed(output);
+    bool passed = trial_passed(output);
     bool helps = false;
     uint32_t count;
 
@@ -383,6 +399,11 @@ static void judge(struct check *check, const char *output)
         return;
     }
     count = trial_read(output, complaints);
+    if (passed && count == 0 && check->no_log[0] != '\0') {
+        complaints[count] = (struct trial_complaint){.subject = TRIAL_PARAMETERS};
+        text_copy_cut(complaints[count++].text, sizeof complaints[0].text, check->no_log);
+        passed = false;
+    }
     for (uint32_t i = 0; i < count; i++) {
         helps = take_complaint(check, &complaints[i]) || helps;
     }
@@ -519,6 +540,7 @@ static void run_postgres(struct local *local, struct job *job)
     struct check *check = local->checks;
     struct run_spec spec;
 
+    text_copy_cut(check->no_log, sizeof check->no_log, job->why);
     if (check->found.live == NULL && job->text != NULL && settings_is_generated(job->text)) {
         check->found.live = job->text;
         job->text = NULL;
@@ -548,9 +570,23 @@ static void run_postgres(struct local *local, struct job *job)
 
 /* --- 1. The files. --- */
 
+/* A trial writes no log. A relative path is in the data directory, which may not be there yet. */
+static void try_log_dir(struct job *job)
+{
+    char dir[FILES_PATH_SIZE];
+    struct text text;
+
+    text_init(&text, dir, sizeof dir);
+    if (is_on(job->settings.conf, "logging_collector") &&
+        settings_get(job->settings.conf, "log_directory", &text) && dir[0] == '/') {
+        files_try_log_dir(&job->files, dir, job->why, sizeof job->why);
+    }
+}
+
 static enum status work_make(struct job *job, struct err *err)
 {
     files_make_socket_dirs(&job->files, job->settings.conf);
+    try_log_dir(job);
     return files_make_trial(&job->files, &job->settings, &job->text, err);
 }
 

@@ -193,6 +193,7 @@ struct check {
     struct check_refused found; /* What this check has found so far. */
     char reasons[2048];         /* A line for each. */
     char stuck[PG_TEXT_SIZE];   /* Why no trial has passed, whatever was left out; "" if one has. */
+    char no_log[PG_TEXT_SIZE];  /* Why a server could not write its log; "" if it could. */
 };
 
 /* Whether the server serves clients; see probe_uv.c. */

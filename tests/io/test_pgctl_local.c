@@ -900,6 +900,8 @@ static void test_what_postgresql_would_not_start_with_is_refused(void **state)
          {"parameters.session_preload_libraries: "}                                                                                                                                   },
         {"'parameters': {'local_preload_libraries': 'nope'}",
          {"parameters.local_preload_libraries: "}                                                                                                                                     },
+        {"'parameters': {'logging_collector': 'on', 'log_directory': '/no/such'}",
+         {"parameters.log_directory: "}                                                                                                                                               },
         {"'parameters': {'hba_file': '/nope'}",                                                    {"parameters.hba_file: "}                                                          },
         {"'parameters': {'log_timezone': 'Moon'}",                                                 {"parameters.log_timezone: "}                                                      },
         {"'pg_hba': ['loca all all trust', 'local all all trust', 'host all all 1.2.3.4/40 md5']",
@@ -950,6 +952,34 @@ static void test_a_refused_setting_is_tried_again_with_each_reload(void **state)
     assert_true(file_has(a, "postgresql.conf", "later.conf"));
     reload_with(a, "{}");
     test_ok(file_remove(path, &err), &err);
+}
+
+/* Without TLS it would take passwords in clear text, or be the primary for no client. */
+static void test_a_server_that_had_tls_does_not_go_on_without_it(void **state)
+{
+    static const char settings[] = "{\"postgresql\": {\"parameters\": {\"ssl\": \"on\"}}}";
+    char command[2 * TEST_PATH_SIZE];
+    char key[TEST_PATH_SIZE];
+
+    (void)state;
+    (void)snprintf(
+        command, sizeof command,
+        "cd %s && openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -keyout server.key"
+        " -out server.crt 2>/dev/null && chown --reference=. server.key",
+        a->data);
+    assert_int_equal(system(command), 0);
+    reload_with(a, settings);
+    assert_true(file_has(a, "postgresql.conf", "ssl = 'on'"));
+    test_path(key, a->data, "server.key");
+    assert_int_equal(chmod(key, 0644), 0);
+    check_forget(a->local);
+    reload_with(a, settings);
+    assert_non_null(strstr(a->facts.settings_refused, "server.key"));
+    assert_true(file_has(a, "postgresql.conf", "ssl = 'on'"));
+    reload_with(a, "{}");
+    assert_int_equal(unlink(key), 0);
+    test_path(key, a->data, "server.crt");
+    assert_int_equal(unlink(key), 0);
 }
 
 static void test_a_restore_command_without_its_program_is_told(void **state)
@@ -2540,7 +2570,7 @@ static void test_a_start_that_fails_is_followed_by_one_with_the_settings_of_befo
     log_text[0] = '\0';
     configure(
         a, "{\"postgresql\": {\"parameters\": {\"logging_collector\": \"on\","
-           " \"log_directory\": \"/nowhere/at/all\"}}}");
+           " \"log_filename\": \"/nowhere/at/all\"}}}");
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
     assert_int_equal(count_in_log("PostgreSQL did not start with the new settings"), 1);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
@@ -4015,6 +4045,7 @@ int main(void)
         cmocka_unit_test(test_a_change_that_another_one_overtakes_is_not_judged),
         cmocka_unit_test(test_what_postgresql_would_not_start_with_is_refused),
         cmocka_unit_test(test_a_refused_setting_is_tried_again_with_each_reload),
+        cmocka_unit_test(test_a_server_that_had_tls_does_not_go_on_without_it),
         cmocka_unit_test(test_a_restore_command_without_its_program_is_told),
         cmocka_unit_test(test_on_reload_needs_a_change_or_a_person),
         cmocka_unit_test(test_refused_settings_that_were_decided_stay_as_they_were),

@@ -1913,6 +1913,21 @@ static void test_a_replica_does_not_restart_for_its_log_while_the_primary_is_mov
     assert_false(damage_ends_observation(ha));
 }
 
+/* Its usual log may be what ends it. */
+static void test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary(void **state)
+{
+    struct lab_node *node;
+
+    (void)state;
+    running(3);
+    node = lab_node(lab, a_replica());
+    node->ha->facts.observed = true;
+    node->ha->cluster.phase = CLUSTER_REVOKED;
+    assert_true(damage_ends_observation(node->ha));
+    damage_note_unobserved(node->ha);
+    assert_false(damage_ends_observation(node->ha));
+}
+
 static void fork_wal(struct lab_node *node)
 {
     node->pg.facts.record.forked = true;
@@ -3671,6 +3686,7 @@ int main(void)
         TEST(test_a_replica_whose_files_are_damaged_is_cloned),
         TEST(test_a_node_that_ends_is_not_cloned_if_that_loses_data_or_does_not_help),
         cmocka_unit_test(test_a_replica_does_not_restart_for_its_log_while_the_primary_is_moved),
+        cmocka_unit_test(test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary),
         TEST(test_copies_that_became_the_primary_are_not_counted_as_failures),
         TEST(test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended),
         TEST(test_a_replica_that_somebody_has_started_on_the_next_timeline_is_cloned),
