@@ -196,6 +196,12 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     if (status->trouble[0] == '\0') {
         text_copy_cut(status->trouble, sizeof status->trouble, ha->settings.fault);
     }
+    if (status->trouble[0] == '\0' && facts->slots_full && facts->run == PG_RUN_UP) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "it lacks replication slots, because all are in use: raise max_replication_slots and "
+            "restart, or drop some");
+    }
     if (status->trouble[0] == '\0' && facts->fsync_off) {
         text_copy_cut(
             status->trouble, sizeof status->trouble,

@@ -180,9 +180,10 @@ struct pg_facts {
     bool fsync_off;                   /* The setting: commits are not on disk. */
     /* A standby has read a logical slot of its primary. The copy takes effect with a restart. */
     bool slots_wait;
-    bool slots_ready;               /* All copies of logical slots can be used. */
-    bool slots_unready;             /* A failover to this standby would lose a logical slot. */
-    char lone_slot[PG_NAME_SIZE];   /* A logical slot that only this primary has; or "". */
+    bool slots_full;              /* A slot could not be made: max_replication_slots is reached. */
+    bool slots_ready;             /* All copies of logical slots can be used. */
+    bool slots_unready;           /* A failover to this standby would lose a logical slot. */
+    char lone_slot[PG_NAME_SIZE]; /* A logical slot that only this primary has; or "". */
     char slots_fault[PG_TEXT_SIZE]; /* What is wrong with the logical slots; "" if nothing is. */
     char permanent_slots[PG_PERMANENT_SIZE]; /* Primary: "name lsn,name lsn", where they are. */
     uint32_t replica_count;                  /* pg_stat_replication of this server. */

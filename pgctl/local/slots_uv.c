@@ -274,10 +274,15 @@ static void on_slots(void *owner, const struct sql_result *result)
     local->slots_running = false;
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning("could not update the replication slots: %s", result->text);
+        if (text_equal(result->sqlstate, "53400")) {
+            local->facts.slots_full = true;
+            local_flush(local);
+        }
         /* If there is no room for one more the others must be moved on and dropped all the same. */
         local->slots_failed = !local->slots_failed;
         return;
     }
+    local->facts.slots_full = local->facts.slots_full && local->slots_failed;
     local->slots_failed = false;
     if (result->row_count == 1) {
         const char *places = sql_cell(result, 0, 4);
