@@ -317,15 +317,18 @@ struct logical_slot {
     enum logical_mark mark;
     uint64_t unready_ms;    /* Since when it is not ready; 0: it is. */
     char why[PG_TEXT_SIZE]; /* Why it is not, or why the primary has none. */
+    bool was_passed;        /* Primary: its subscriber has confirmed WAL that was not here yet. */
 };
 
 struct logical {
     uint32_t count;
     struct logical_slot *slots;
-    bool running;      /* A round is under way. */
-    uint32_t at;       /* The slot that it looks after. */
-    uint64_t ended_ms; /* When the last one ended; 0: the next one is due. */
-    uint64_t epoch;    /* Of the server that is followed. */
+    bool running;         /* A round is under way. */
+    uint32_t at;          /* The slot that it looks after. */
+    uint64_t ended_ms;    /* When the last one ended; 0: the next one is due. */
+    uint64_t promoted_ms; /* When this server became the primary; 0: under another daemon. */
+    uint64_t making_ms;   /* Since when the slot `at` is being made; 0: it is not. */
+    uint64_t epoch;       /* Of the server that is followed. */
     uint64_t node;
     struct sql *sql;            /* To that server, or to the database of a slot. */
     char trouble[PG_TEXT_SIZE]; /* Why that server does not tell its slots; "" if it does. */

@@ -184,6 +184,7 @@ static void make(struct local *local, const struct logical_slot *slot)
     text_add(&text, ", ");
     sql_add_literal(&text, slot->plugin);
     text_add(&text, ")");
+    local->logical.making_ms = clock_boot_ms();
     ask_database(local, statement);
 }
 
@@ -251,6 +252,7 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
 {
     const bool is_same = text_equal(slot->here.identity, slot->there.identity);
 
+    slot->was_passed = false; /* The next primary cannot know when it is mended. */
     if (slot->here.is_synced) {
         slot->is_ready = true; /* PostgreSQL does all of this by itself. */
         return false;
@@ -296,6 +298,7 @@ static bool tend_own(struct local *local, struct logical_slot *slot)
     slot->is_ready = false;
     slot->mark = LOGICAL_MARK_UNKNOWN;
     if (slot->here.kind == LOGICAL_KIND_NONE) {
+        slot->was_passed = false;
         make(local, slot);
         return true;
     }

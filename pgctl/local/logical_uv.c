@@ -37,7 +37,8 @@
 #include "pgctl/version.h"
 
 #define EVERY_MS   5000
-#define HURRY_MS   1000  /* While a copy is not ready. */
+#define HURRY_MS   1000  /* While a copy is not ready, or subscribers come to a new primary. */
+#define RETURN_MS  60000 /* Subscribers have found a new primary by then. */
 #define PATIENT_MS 30000 /* A copy that is not ready for this long is worth a word. */
 
 /* --- The slots of the settings. --- */
@@ -137,6 +138,7 @@ void logical_hang_up(struct local *local)
     struct sql *sql = local->logical.sql;
 
     local->logical.sql = NULL;
+    local->logical.making_ms = 0;
     if (sql != NULL) {
         sql_close(sql);
     }
@@ -174,6 +176,12 @@ static void explain_primary(const struct logical_slot *slot, char fault[PG_TEXT_
         (void)snprintf(
             fault, PG_TEXT_SIZE,
             "the logical slot \"%.40s\" has lost its WAL: see \"A logical slot is lost\"",
+            slot->name);
+    } else if (slot->was_passed) {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE,
+            "the subscriber of the logical slot \"%.36s\" was too far ahead at a failover, and "
+            "lacks changes: see \"A logical slot is lost\"",
             slot->name);
     } else if (!is_as_set(slot)) {
         (void)snprintf(
@@ -223,6 +231,31 @@ static bool explain_trouble(const struct local *local, char fault[PG_TEXT_SIZE])
     return true;
 }
 
+static void set_fault(struct local *local, const char *fault)
+{
+    if (!text_equal(fault, local->facts.slots_fault)) {
+        text_copy_cut(local->facts.slots_fault, sizeof local->facts.slots_fault, fault);
+        log_warning("%s", fault[0] != '\0' ? fault : "the logical slots are in order again");
+    }
+    local_flush(local);
+}
+
+/* The round stands still meanwhile, for as long as the oldest transaction lasts. */
+static void explain_making(struct local *local)
+{
+    const struct logical *logical = &local->logical;
+    char fault[PG_TEXT_SIZE];
+
+    if (logical->making_ms != 0 && time_since(clock_boot_ms(), logical->making_ms) >= EVERY_MS) {
+        (void)snprintf(
+            fault, sizeof fault,
+            "no logical slot \"%.36s\" yet: it waits for the end of open transactions; see "
+            "pg_stat_activity and pg_prepared_xacts",
+            logical->slots[logical->at].name);
+        set_fault(local, fault);
+    }
+}
+
 static void tell(struct local *local)
 {
     struct logical *logical = &local->logical;
@@ -244,11 +277,7 @@ static void tell(struct local *local)
         }
     }
     facts->slots_ready = facts->slots_ready && !facts->slots_unready;
-    if (!text_equal(fault, facts->slots_fault)) {
-        text_copy_cut(facts->slots_fault, sizeof facts->slots_fault, fault);
-        log_warning("%s", fault[0] != '\0' ? fault : "the logical slots are in order again");
-    }
-    local_flush(local);
+    set_fault(local, fault);
 }
 
 void logical_end_round(struct local *local)
@@ -332,6 +361,11 @@ static void add_question(const struct local *local, const char *own, struct text
             "'pg_logical/snapshots/', pg_catalog.replace(restart_lsn::pg_catalog.text, '/', '-'),"
             " '.snap'), 0, %d, true), 'hex') END",
             SLOT_SNAPSHOT_SIZE + 1);
+    } else {
+        /* The slots are read before the position, which only grows. */
+        text_add(
+            sql, ", CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN confirmed_flush_lsn"
+                 " OPERATOR(pg_catalog.>) pg_catalog.pg_current_wal_insert_lsn() END");
     }
     text_add(
         sql, " FROM pg_catalog.pg_get_replication_slots()"
@@ -474,6 +508,13 @@ static void ask_there(struct local *local)
 
 /* --- The slots of this server. --- */
 
+/* The skip after a promotion was too short: the old primary had sent more than anybody knew. The
+ * subscriber asks only for what comes after that. It is said until the slot is dropped. */
+static void note_passed(struct logical_slot *slot, const char *is_ahead)
+{
+    slot->was_passed = slot->was_passed || (is_ahead != NULL && text_equal(is_ahead, "t"));
+}
+
 static void on_here(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -495,6 +536,7 @@ static void on_here(void *owner, const struct sql_result *result)
 
         if (slot != NULL) {
             read_side(result, i, &slot->here);
+            note_passed(slot, sql_cell(result, i, 10));
         }
     }
     logical->at = 0;
@@ -509,7 +551,9 @@ static void on_here(void *owner, const struct sql_result *result)
 
 static bool is_due(const struct local *local)
 {
-    const uint64_t every_ms = local->facts.slots_unready ? HURRY_MS : EVERY_MS;
+    const bool is_new = local->logical.promoted_ms != 0 &&
+                        time_since(clock_boot_ms(), local->logical.promoted_ms) < RETURN_MS;
+    const uint64_t every_ms = local->facts.slots_unready || is_new ? HURRY_MS : EVERY_MS;
 
     return local->logical.ended_ms == 0 ||
            time_since(clock_boot_ms(), local->logical.ended_ms) >= every_ms;
@@ -523,6 +567,7 @@ void logical_tend(struct local *local)
                               : facts->writable;
     struct err err;
 
+    explain_making(local);
     if (local->logical.running || local->busy || !watch_is_up(local) || !has_role ||
         !is_due(local)) {
         return;

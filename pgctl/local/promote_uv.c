@@ -88,6 +88,7 @@ static void on_position(struct local *local, const struct sql_result *result)
         checkpoint_begin(local);
     }
     local->slots_ms = local->logical.ended_ms = 0; /* The others' slots, at once. */
+    local->logical.promoted_ms = clock_boot_ms();
     local_finish(local, PG_RESULT_OK, position, "%s", "");
 }
 

@@ -3,6 +3,7 @@
 So it does if a replica streams from another one.
 """
 
+import contextlib
 import re
 import signal
 
@@ -141,6 +142,33 @@ def test_a_replica_behind_one_without_a_copy_knows_that_it_lacks_the_slot(lab):
         lab.patch_config({"pause": None, "slots": {"new": None}})
         lab.nodes[below].change_settings({"tags": {"replicatefrom": None}})
         lab.signal_daemon(below, signal.SIGHUP)
+
+
+def test_a_subscriber_that_was_too_far_ahead_is_told_until_there_is_a_new_slot(lab, reader):
+    """The subscriber is of no use afterwards."""
+    def says(words):
+        return words in lab.ctl("list").stdout
+
+    primary = lab.primary()
+    slot = f"FROM pg_replication_slots WHERE slot_name = '{subscriber.SLOT}'"
+    origin = "SELECT pg_replication_origin_advance(roname, 'F/0') FROM pg_replication_origin"
+    worker = "SELECT 1 FROM pg_stat_activity WHERE backend_type LIKE 'logical replication%worker'"
+
+    def disable():
+        lab.sql(reader.dsn, "ALTER SUBSCRIPTION probes DISABLE")
+        lab.wait_for(lambda: not lab.sql(reader.dsn, worker), "the end of the subscriber")
+        lab.wait_for(lambda: lab.sql(primary, f"SELECT 1 {slot} AND NOT active"), "a free slot")
+
+    disable()
+    lab.sql(reader.dsn, origin)  # As if an old primary had sent it that much.
+    lab.sql(reader.dsn, "ALTER SUBSCRIPTION probes ENABLE")
+    lab.wait_for(lambda: says("was too far ahead"), "words about it")
+    disable()
+    with contextlib.closing(lab.connect(primary)) as tenant:
+        tenant.cursor().execute("BEGIN; SELECT txid_current()")
+        lab.sql(primary, f"SELECT pg_drop_replication_slot(slot_name) {slot}")
+        lab.wait_for(lambda: says("waits for the end of open transactions"), "why there is none")
+    lab.wait_for(lambda: not lab.members()[primary].get("problem"), "a new slot")
 
 
 def test_a_slot_that_has_lost_its_wal_holds_up_no_switchover(lab):
