@@ -135,6 +135,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->restores_wal = facts->restores_wal;
     status->nostream = ha->settings.nostream && facts->restores_wal;
     status->commits_alone = facts->commits_alone;
+    status->bypassed_lsn = facts->bypassed_lsn;
     status->was_primary = ha->was_primary && ha->cluster.last.epoch == 0;
     status->marker_epoch = postgres_marker(ha);
     status->follows_epoch = facts->conninfo_set ? facts->record.follow_epoch : 0;
@@ -359,6 +360,12 @@ static void remember_position(struct ha_peer *peer, const struct ha_status *stat
             peer->flushed_lsn = u64_max(peer->flushed_lsn, status->position.lsn);
         }
     }
+    if (status->bypassed_lsn != 0 && (status->writable_epoch == peer->bypassed_epoch
+                                          ? status->bypassed_lsn > peer->bypassed_lsn
+                                          : status->writable_epoch > peer->bypassed_epoch)) {
+        peer->bypassed_epoch = status->writable_epoch;
+        peer->bypassed_lsn = status->bypassed_lsn;
+    }
     if (status->stopped.end_final) {
         remember_lsn(peer, status->stopped.epoch, status->stopped.end.lsn);
     }
@@ -425,8 +432,8 @@ static bool has_other_postgres(const struct ha_status *a, const struct ha_status
            a->receiver_running != b->receiver_running || a->streaming != b->streaming ||
            a->replay_paused != b->replay_paused || a->restores_wal != b->restores_wal ||
            a->commits_alone != b->commits_alone || a->marker_epoch != b->marker_epoch ||
-           a->follows_epoch != b->follows_epoch || a->upstream != b->upstream ||
-           a->shut_out != b->shut_out || a->restored != b->restored ||
+           a->bypassed_lsn != b->bypassed_lsn || a->follows_epoch != b->follows_epoch ||
+           a->upstream != b->upstream || a->shut_out != b->shut_out || a->restored != b->restored ||
            a->watchdog_failed != b->watchdog_failed || a->guard_rings != b->guard_rings ||
            a->server_version != b->server_version || a->state != b->state || a->role != b->role ||
            a->pending_restart != b->pending_restart ||

@@ -400,6 +400,22 @@ static bool was_rolled_back(const struct ha *ha, uint64_t primary, struct end en
            candidates_outrun(ha, primary, end.at);
 }
 
+/*
+ * Somebody has changed synchronous_standby_names on the last primary. An empty value also ends the
+ * wait of all earlier commits. So the standbys prove nothing about the WAL up to there.
+ */
+static bool lacks_bypassed(const struct ha *ha, struct end end)
+{
+    const struct cluster_grant *served = cluster_last_served(&ha->cluster);
+    const struct ha_peer *primary = served == NULL ? NULL : ha_peer(ha, served->node);
+
+    return primary != NULL && primary->bypassed_epoch != 0 &&
+           is_behind(
+               end,
+               (struct end){
+                   .marker_epoch = primary->bypassed_epoch, .at = {.lsn = primary->bypassed_lsn}});
+}
+
 static bool is_proven(const struct ha *ha, const struct cluster_sync *rule, struct end end)
 {
     struct end other;
@@ -423,7 +439,7 @@ static bool is_proven(const struct ha *ha, const struct cluster_sync *rule, stru
         }
     }
     /* Any `wanted` of them include one of these. */
-    return count + rule->wanted > rule->count;
+    return count + rule->wanted > rule->count && !lacks_bypassed(ha, end);
 }
 
 bool sync_has_everything(const struct ha *ha, uint64_t node)

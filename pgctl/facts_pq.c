@@ -20,15 +20,11 @@
  * pg_stat_get_wal_receiver() does not show a receiver that still connects; its process is there.
  *
  * WAL senders that stream come first, since only so many have a place in the facts.
- *
- * Any role may write itself a lower synchronous_commit into pg_db_role_setting. This catalog can be
- * read by everybody, and locked by nobody but superusers. A value may have hundreds of MB. So one
- * that needs much room is not read, and counts as a lower synchronous_commit.
  */
 static const char status_query[] =
     "WITH process AS MATERIALIZED ("
     "SELECT pid, usesysid, application_name, client_addr, backend_type, wait_event,"
-    " query_start"
+    " backend_xid"
     " FROM pg_catalog.pg_stat_get_activity(NULL)),"
     " server AS MATERIALIZED ("
     "SELECT pg_catalog.pg_is_in_recovery() AS in_recovery,"
@@ -68,15 +64,8 @@ static const char status_query[] =
     " THEN pg_catalog.pg_current_wal_insert_lsn() END AS insert_lsn,"
     " EXISTS (SELECT FROM process WHERE wait_event OPERATOR(pg_catalog.=) 'relation'"
     " OR wait_event OPERATOR(pg_catalog.=) 'object') AS lock_waits,"
-    " EXISTS (SELECT FROM process WHERE wait_event OPERATOR(pg_catalog.=) 'SyncRep'"
-    " AND query_start OPERATOR(pg_catalog.<) (pg_catalog.clock_timestamp()"
-    " OPERATOR(pg_catalog.-) '5 seconds'::pg_catalog.interval)) AS commit_waits,"
-    " EXISTS (SELECT FROM pg_catalog.pg_db_role_setting, pg_catalog.unnest("
-    "CASE WHEN pg_catalog.pg_column_size(setconfig) OPERATOR(pg_catalog.<) 2000"
-    " THEN setconfig ELSE '{synchronous_commit=off}' END) AS setting"
-    " WHERE CASE WHEN pg_catalog.octet_length(setting) OPERATOR(pg_catalog.<) 30"
-    " THEN setting OPERATOR(pg_catalog.~*) '^synchronous_commit=(local|off|false|no|0)$' END)"
-    " AS commits_alone)"
+    " (SELECT pg_catalog.min(backend_xid::pg_catalog.text::pg_catalog.int8) FROM process"
+    " WHERE wait_event OPERATOR(pg_catalog.=) 'SyncRep') AS waiting_xid)"
     " SELECT server.*, sender.* FROM server LEFT JOIN ("
     "SELECT p.application_name, pg_catalog.pg_get_userbyid(p.usesysid),"
     " pg_catalog.host(p.client_addr), s.state, s.sync_state, s.sync_priority,"
@@ -85,6 +74,21 @@ static const char status_query[] =
     " JOIN process p ON p.pid OPERATOR(pg_catalog.=) s.pid"
     " ORDER BY s.state OPERATOR(pg_catalog.<>) 'streaming', p.application_name, s.pid)"
     " sender ON true";
+
+/*
+ * Any role may write itself a lower synchronous_commit into pg_db_role_setting. A value may have
+ * hundreds of MB. So one that needs much room is not read, and counts as a lower one.
+ *
+ * This is no part of the status query, because every user can make readers of a table wait.
+ */
+static const char roles_query[] =
+    "SET LOCAL lock_timeout = '100ms';"
+    " SELECT FROM pg_catalog.pg_db_role_setting, pg_catalog.unnest("
+    "CASE WHEN pg_catalog.pg_column_size(setconfig) OPERATOR(pg_catalog.<) 2000"
+    " THEN setconfig ELSE '{synchronous_commit=off}' END) AS setting"
+    " WHERE CASE WHEN pg_catalog.octet_length(setting) OPERATOR(pg_catalog.<) 30"
+    " THEN setting OPERATOR(pg_catalog.~*) '^synchronous_commit=(local|off|false|no|0)$' END"
+    " LIMIT 1";
 
 /*
  * A parameter that is given on the command line is compared with what we would give it now. What
@@ -159,8 +163,7 @@ enum column {
     COLUMN_RESTORES,
     COLUMN_INSERT_LSN,
     COLUMN_LOCK_WAITS,
-    COLUMN_COMMIT_WAITS,
-    COLUMN_COMMITS_ALONE,
+    COLUMN_WAITING_XID,
     COLUMN_REPLICA_NAME,
     COLUMN_REPLICA_USER,
     COLUMN_REPLICA_ADDRESS,
@@ -342,9 +345,7 @@ static void read_server(struct reader *reader, struct facts_pq *memory, struct p
 
     memory->wal_waits = read_wal_waits(reader);
     memory->lock_waits = read_bool(reader, COLUMN_LOCK_WAITS);
-    memory->commit_waits = read_bool(reader, COLUMN_COMMIT_WAITS);
-    memory->role_commits_alone = read_bool(reader, COLUMN_COMMITS_ALONE);
-    facts->commits_alone = memory->role_commits_alone || memory->file_commits_alone;
+    memory->waiting_xid = (uint32_t)read_number(reader, COLUMN_WAITING_XID, 0, UINT32_MAX);
     read_positions(reader, facts);
     facts->receiver_running = memory->receiver_pid != 0;
     read_text(reader, COLUMN_RECEIVER_STATE, facts->receiver_state, sizeof facts->receiver_state);
@@ -470,4 +471,16 @@ enum status facts_pq_read(
     *memory = new_memory;
     *facts = new_facts;
     return STATUS_OK;
+}
+
+const char *facts_pq_roles_query(void)
+{
+    return roles_query;
+}
+
+void facts_pq_read_roles(
+    struct facts_pq *memory, const struct sql_result *result, struct pg_facts *facts)
+{
+    memory->role_commits_alone = result->row_count > 0;
+    facts->commits_alone = memory->role_commits_alone || memory->file_commits_alone;
 }

@@ -5,7 +5,7 @@
  * The status query returns one row for the server, joined with one row for each WAL sender.
  * Promotions depend on this query. So no user of the server can hold it up: it takes no lock that a
  * user can have. A second query looks at all settings to find those that wait for a restart. It is
- * sent after a reload. Both queries have the same text for PostgreSQL 13 to 19.
+ * sent after a reload. A third one is about roles. They have the same text for PostgreSQL 13 to 19.
  *
  *     sql_query(sql, facts_pq_query(), ...);
  *     facts_pq_read(&memory, result, &facts, &err);
@@ -41,7 +41,7 @@ struct facts_pq {
     bool conninfo_in_effect;   /* primary_conninfo or restore_command is set in the server. */
     bool wal_waits;            /* A primary has written WAL that is not on its disk yet. */
     bool lock_waits;         /* A session waits for a lock on a relation, a database or the like. */
-    bool commit_waits;       /* For a standby. Its statement began more than five seconds ago. */
+    uint32_t waiting_xid;    /* The lowest one whose commit waits for a standby; 0: none does. */
     bool role_commits_alone; /* A role or a database has a synchronous_commit that waits for no
                               * standby ... */
     bool file_commits_alone; /* ... or the files have one. */
@@ -58,6 +58,13 @@ const char *facts_pq_query(void);
 MUST_CHECK enum status facts_pq_read(
     struct facts_pq *memory, const struct sql_result *result, struct pg_facts *facts,
     struct err *err);
+
+/* The query about the settings of roles and databases. It fails if a user has locked them. */
+const char *facts_pq_roles_query(void);
+
+/* Sets `commits_alone` from an answer to it. */
+void facts_pq_read_roles(
+    struct facts_pq *memory, const struct sql_result *result, struct pg_facts *facts);
 
 /* True if the server has read its settings again since we looked at them. */
 bool facts_pq_wants_settings(const struct facts_pq *memory);

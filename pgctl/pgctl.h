@@ -158,6 +158,9 @@ struct pg_facts {
     uint64_t sync_lsn;       /* This was on disk before any commit followed that pg_sync; 0: it
                               * was in effect before this server could write. */
     bool sync_failed;        /* The newest pg_sync could not be written; `progress` says why. */
+    /* Somebody else has set synchronous_standby_names. So commits up to here may have been
+     * acknowledged without a standby; 0: none. */
+    uint64_t bypassed_lsn;
     uint32_t server_version; /* 150018 */
     uint64_t postmaster_start_wall_ms;
     bool pending_restart;

@@ -97,6 +97,8 @@ MUTANTS = [
     ("rule-21-old-files", "a primary whose files are an old copy proves that nothing is lost",
      "ha/sync.c", "!was_rolled_back(ha, rule->owner, other)) {",
      "(!was_rolled_back(ha, rule->owner, other) || true)) {"),
+    ("rule-21-bypassed", "standbys prove commits that were acknowledged without them",
+     "ha/sync.c", "&& !lacks_bypassed(ha, end);", "&& (!lacks_bypassed(ha, end) || true);"),
     ("rule-23-serving", "SERVING after a proven grant says that older leases are over",
      "ha/cluster.c", "(last->served && !last->proven) ||", "last->served ||"),
     ("rule-23-at-once", "older leases count as over before their time has passed", "ha/upkeep.c",

@@ -546,15 +546,22 @@ struct local {
         uint64_t checked_id;           /* Of names that are checked again. */
         bool was_on;                   /* It was not empty at some time. */
         bool was_off;                  /* This server did not wait for a standby until now. */
+        bool is_bypassed;              /* Names of somebody else may be in effect. */
+        bool was_holding;              /* With the names in effect no commit is acknowledged. */
+        bool login_hangs;              /* The last one did not come back. */
+        uint64_t written_id;           /* Of the names that were written last. */
+        uint64_t roles_ms;             /* When the settings of roles were last asked for. */
         bool writes;                   /* The files are being written. */
         char why_failed[PG_TEXT_SIZE]; /* Why they could not be; "" if they were. */
         uint32_t tries;
         uint64_t tried_ms;
-        struct sql *sql;    /* NULL: nothing is being asked. */
-        uint64_t alone_ms;  /* Since when too few of the standbys get WAL; 0: enough do. */
-        uint64_t alone_lsn; /* What enough of them have, or are to have next. */
-        uint64_t apply_ms;  /* Since when a commit waits although they do; 0: none does. */
-    } sync;                 /* sync_uv.c */
+        struct sql *sql;     /* NULL: nothing is being asked. */
+        uint64_t alone_ms;   /* Since when too few of the standbys get WAL; 0: enough do. */
+        uint64_t alone_lsn;  /* What enough of them have, or are to have next. */
+        uint32_t apply_xid;  /* A commit that waits although they do; 0: none does. */
+        uint64_t apply_ms;   /* Since when. */
+        uint64_t forged_lsn; /* The most that somebody has confirmed in the name of a standby. */
+    } sync;                  /* sync_uv.c */
 
     /* Callbacks and slots. */
     struct callback_run *callback;
@@ -1137,7 +1144,9 @@ void sync_tend_mute(struct local *local);
 void sync_take_back(struct local *local, const char *names);
 /* Asks a new session for the names, and puts them into effect again if it has other ones. */
 void sync_check_again(struct local *local);
-/* Does so if the newest status shows WAL senders that go by other names. */
+/* Does so because names of somebody else were seen, and sets facts.bypassed_lsn. */
+void sync_suspect(struct local *local);
+/* Checks again if the newest status shows WAL senders that go by other names. */
 void sync_watch(struct local *local);
 /* Why every commit waits; "" if they do not, or only for a moment. Call it with each answer to the
  * status query. */

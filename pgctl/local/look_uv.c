@@ -206,6 +206,7 @@ static void after_keep_signals(struct local *local, struct job *job)
         log_warning(
             "ALTER SYSTEM has set parameters that only the daemon sets, and they are removed "
             "from postgresql.auto.conf");
+        sync_suspect(local);
         local_signal_reload(local);
     }
     if (job->status != STATUS_OK) {

@@ -15,6 +15,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
@@ -23,7 +24,7 @@
 
 #define EVERY_MS  100
 #define ALONE_MS  5000 /* By then a majority has decided whether they go on without standbys. */
-#define APPLY_MS  1500 /* A commit that just needed its time is done by then. */
+#define APPLY_MS  5000 /* A commit that just needed its time is done by then. */
 #define TRIES_MAX 20   /* In a row, with a new session each. */
 
 static void ask(struct local *local);
@@ -44,8 +45,28 @@ static void drop(struct local *local)
     sql_close(sql);
 }
 
+/* While names of somebody else may be in effect, no commit is known to be on a standby. */
+static void note_bypassed(struct local *local, uint64_t lsn)
+{
+    if (local->sync.is_bypassed && local->facts.writable && local->sync.wanted.wanted > 0) {
+        local->facts.bypassed_lsn = u64_max(local->facts.bypassed_lsn, lsn);
+        local_flush(local);
+    }
+}
+
 static void finish(struct local *local, uint64_t lsn)
 {
+    note_bypassed(local, lsn);
+    if (local->sync.is_bypassed && local->facts.bypassed_lsn == lsn && lsn != 0) {
+        char text[PG_LSN_TEXT_SIZE];
+
+        pg_lsn_print(lsn, text);
+        log_warning(
+            "commits up to %s may have been acknowledged without a standby; only a replica that "
+            "has this WAL takes over by itself",
+            text);
+    }
+    local->sync.is_bypassed = false;
     if (local->sync.was_on) {
         char names[PG_SYNC_SIZE];
 
@@ -157,7 +178,9 @@ static void on_names(void *owner, const struct sql_result *result)
             "somebody has set synchronous_standby_names to '%s' in a file, and it is set back; "
             "change synchronous_mode with " CTL_NAME " edit-config instead",
             names);
+        local->sync.is_bypassed = true;
     }
+    note_bypassed(local, lsn);
     local->sync.checked_id = 0;
     if (!text_equal(names, wanted)) {
         local->sync.was_off = local->sync.was_off || names[0] == '\0';
@@ -306,32 +329,52 @@ static bool is_named(const struct pg_sync *rule, const char *name)
     return false;
 }
 
-/* PostgreSQL takes the word of every WAL sender whose client calls itself like a standby. A
- * subscription does so if it has the name of a node, and so may any role with REPLICATION. */
-static bool has_impostor(const struct local *local)
+/* A copy of a replica has its application_name too. */
+static bool has_twin(const struct pg_facts *facts, const struct pg_replica *replica)
 {
-    const struct pg_facts *facts = &local->facts;
+    for (uint32_t i = 0; i < facts->replica_count && replica->sync_priority > 0; i++) {
+        const struct pg_replica *other = &facts->replicas[i];
 
-    for (uint32_t i = 0; i < facts->replica_count; i++) {
-        const struct pg_replica *replica = &facts->replicas[i];
-
-        if (is_named(&local->sync.wanted, replica->application_name) &&
-            !text_equal(replica->user_name, local->pg.replication.username)) {
+        if (other != replica && other->sync_priority > 0 && other->flushed_lsn != 0 &&
+            replica->flushed_lsn != 0 &&
+            text_equal_nocase(other->application_name, replica->application_name)) {
             return true;
         }
     }
     return false;
 }
 
+/* PostgreSQL takes the word of every WAL sender whose client calls itself like a standby. A
+ * subscription does so if it has the name of a node, and so may any role with REPLICATION. The
+ * word counts until the server ends, even if it is about WAL that is not written yet. */
+static bool note_impostors(struct local *local)
+{
+    struct pg_facts *facts = &local->facts;
+    bool found = false;
+
+    for (uint32_t i = 0; i < facts->replica_count; i++) {
+        const struct pg_replica *replica = &facts->replicas[i];
+
+        if (is_named(&local->sync.wanted, replica->application_name) &&
+            (!text_equal(replica->user_name, local->pg.replication.username) ||
+             has_twin(facts, replica))) {
+            local->sync.forged_lsn = u64_max(local->sync.forged_lsn, replica->flushed_lsn);
+            found = true;
+        }
+    }
+    facts->bypassed_lsn =
+        u64_max(facts->bypassed_lsn, u64_min(local->sync.forged_lsn, facts->position.lsn));
+    return found;
+}
+
 /* While enough standbys get WAL, only the replay can keep a commit waiting. */
 static bool waits_for_replay(struct local *local)
 {
     const bool waits = local->facts.writable && local->sync.wanted.wanted > 0 &&
-                       local->sync.alone_ms == 0 && local->memory.commit_waits;
+                       local->sync.alone_ms == 0 && local->memory.waiting_xid != 0;
 
-    if (!waits) {
-        local->sync.apply_ms = 0;
-    } else if (local->sync.apply_ms == 0) {
+    if (!waits || local->sync.apply_xid != local->memory.waiting_xid) {
+        local->sync.apply_xid = waits ? local->memory.waiting_xid : 0;
         local->sync.apply_ms = clock_boot_ms();
     }
     return waits && time_since(clock_boot_ms(), local->sync.apply_ms) >= APPLY_MS;
@@ -343,6 +386,7 @@ const char *sync_explain(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
     const struct pg_sync *rule = &local->sync.wanted;
+    const bool has_impostor = facts->writable && note_impostors(local);
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < facts->replica_count; i++) {
@@ -360,9 +404,13 @@ const char *sync_explain(struct local *local)
     if (facts->sync_failed) {
         return local->sync.why_failed;
     }
-    if (facts->writable && has_impostor(local)) {
-        return "commits may be lost: a program of another role than authentication.replication "
-               "confirms them with the application_name of a node: end it, or rename it";
+    if (facts->writable && local->sync.forged_lsn > facts->position.lsn) {
+        return "commits may be lost: a program with the application_name of a node has confirmed "
+               "WAL that is not written yet: end it, then restart PostgreSQL";
+    }
+    if (has_impostor) {
+        return "commits may be lost: a program of another role, or a copy of a replica, confirms "
+               "them with the application_name of a node: end it, or rename it";
     }
     if (waits_for_replay(local)) {
         return "commits with synchronous_commit = remote_apply wait for the replay on the "
@@ -428,8 +476,44 @@ void sync_check_again(struct local *local)
     }
 }
 
+void sync_suspect(struct local *local)
+{
+    local->sync.is_bypassed = local->sync.was_on;
+    local->sync.was_holding = false;
+    note_bypassed(local, local->facts.position.lsn);
+    sync_check_again(local);
+}
+
+static void on_roles(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("%s", result->text); /* Asked again with a later status. */
+        return;
+    }
+    facts_pq_read_roles(&local->memory, result, &local->facts);
+    local_flush(local);
+}
+
+static void ask_roles(struct local *local)
+{
+    struct err err;
+
+    if (local->busy || time_since(clock_boot_ms(), local->sync.roles_ms) < LOCAL_TICK_MS / 2) {
+        return;
+    }
+    local->sync.roles_ms = clock_boot_ms();
+    if (sql_query(local->watch, facts_pq_roles_query(), LOCAL_QUERY_MS, on_roles, local, &err) !=
+        STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
 void sync_watch(struct local *local)
 {
+    ask_roles(local);
+    note_bypassed(local, local->facts.position.lsn);
     /* The status may be older than the names that have just taken effect. */
     if (time_since(clock_boot_ms(), local->sync.tried_ms) >= LOCAL_TICK_MS / 2 &&
         senders_disagree(local)) {
@@ -444,14 +528,17 @@ void sync_take_back(struct local *local, const char *names)
     print_names(local, wanted);
     if (!text_equal(names, wanted)) {
         local->sync.was_on = true;
-        sync_check_again(local);
+        sync_suspect(local);
     }
 }
 
 void sync_forget(struct local *local)
 {
     local->facts.sync_id = local->facts.sync_lsn = 0;
-    local->sync.alone_ms = local->sync.alone_lsn = local->sync.apply_ms = 0;
+    local->facts.bypassed_lsn = 0; /* ha/ remembers it. */
+    local->sync.is_bypassed = local->sync.was_holding = local->sync.login_hangs = false;
+    local->sync.alone_ms = local->sync.alone_lsn = local->sync.forged_lsn = 0;
+    local->sync.apply_xid = 0;
     local->sync.why_failed[0] = '\0';
     local->facts.sync_failed = false;
     local->sync.was_off = false; /* The next server reads the names when it starts. */

@@ -1,8 +1,11 @@
 """Synchronous replication: no acknowledged row is lost, whatever happens to the primary."""
 
+import contextlib
+
+import psycopg2.extras
 import pytest
 
-from lab import Lab, now
+from lab import Lab, dsn, now
 
 
 @pytest.fixture(name="lab", scope="module")
@@ -53,3 +56,31 @@ def test_the_mode_is_changed_while_clients_write(lab):
         changed = now()
         lab.wait_for(lambda: probe.wrote_since(changed), "writes all the time")
     lab.assert_nothing_lost(probe)
+
+
+def test_a_forged_confirmation_is_told_until_postgresql_has_forgotten_it(lab):
+    """PostgreSQL keeps the highest position that anybody has confirmed in the name of a standby."""
+    lab.recover()
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    primary = lab.primary()
+
+    def says(words):
+        return words in lab.members().get(primary, {}).get("problem", "")
+
+    with lab.net.inside("client"):
+        forger = psycopg2.connect(
+            dsn(lab.nodes[primary].address), application_name=lab.replicas()[0],
+            connection_factory=psycopg2.extras.LogicalReplicationConnection)
+    with contextlib.closing(forger):
+        stream = forger.cursor()
+        lsn = lab.sql(primary, "SELECT pg_current_wal_flush_lsn()")[0][0]
+        stream.start_replication_expert(f"START_REPLICATION PHYSICAL {lsn}")
+        stream.send_feedback(write_lsn=1 << 50, flush_lsn=1 << 50, force=True)
+        confirmed = "SELECT 1 FROM pg_stat_replication WHERE flush_lsn > pg_current_wal_lsn()"
+        lab.wait_for(lambda: lab.sql(primary, confirmed), "the confirmation")
+        lab.wait_for(lambda: says("is not written yet"), "a warning")
+    lab.wait_for(lambda: not lab.sql(primary, confirmed), "the end of the connection")
+    lab.wait_while(lambda: says("is not written yet"), 2, "the warning stays")
+    lab.ctl("restart", "demo", primary, "--force")
+    lab.wait_until_healthy()
+    assert not says("is not written yet")

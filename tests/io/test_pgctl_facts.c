@@ -69,6 +69,16 @@ static void note_facts(void *owner, const struct sql_result *result)
     uv_stop(&loop);
 }
 
+static void note_roles(void *owner, const struct sql_result *result)
+{
+    struct watcher *watcher = owner;
+
+    assert_int_equal(result->failure, SQL_FAILURE_NONE);
+    facts_pq_read_roles(&watcher->memory, result, &watcher->facts);
+    watcher->answers++;
+    uv_stop(&loop);
+}
+
 static void note_settings(void *owner, const struct sql_result *result)
 {
     struct watcher *watcher = owner;
@@ -134,6 +144,10 @@ static void look(struct watcher *watcher)
 
     test_ok(
         sql_query(watcher->sql, facts_pq_query(), DEADLINE_MS, note_facts, watcher, &err), &err);
+    run_until(&watcher->answers, watcher->answers + 1);
+    test_ok(
+        sql_query(watcher->sql, facts_pq_roles_query(), DEADLINE_MS, note_roles, watcher, &err),
+        &err);
     run_until(&watcher->answers, watcher->answers + 1);
     if (facts_pq_wants_settings(&watcher->memory)) {
         text_init(&text, buffer, sizeof buffer);
@@ -573,7 +587,7 @@ static void test_what_alter_system_sets_in_vain_needs_no_restart(void **state)
 
 /* --- On rows made up here, in the order of the query's columns --- */
 
-#define COLUMNS 27
+#define COLUMNS 26
 
 static const char *const standby_row[COLUMNS] = {
     "t",
@@ -594,8 +608,7 @@ static const char *const standby_row[COLUMNS] = {
     "t",
     NULL,
     "f",
-    "f",
-    "f",
+    NULL,
     NULL,
     NULL,
     NULL,
@@ -694,8 +707,7 @@ static void test_a_cell_that_makes_no_sense_changes_nothing(void **state)
         {15, NULL                      },
         {16, "0/"                      },
         {17, NULL                      },
-        {18, NULL                      },
-        {19, NULL                      },
+        {18, "f"                       },
     };
 
     (void)state;
@@ -754,10 +766,10 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
 
         memcpy(row, standby_row, sizeof standby_row);
         (void)snprintf(names[i], sizeof names[i], "n%u", i);
-        row[20] = names[i];
-        row[22] = "10.0.0.1";
-        row[25] = "2";
-        row[26] = "0/3000000";
+        row[19] = names[i];
+        row[21] = "10.0.0.1";
+        row[24] = "2";
+        row[25] = "0/3000000";
     }
     test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
     assert_int_equal(facts.replica_count, PG_REPLICAS_MAX);
@@ -767,7 +779,7 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
     assert_int_equal(facts.replicas[15].sync_priority, 2);
     assert_int_equal(facts.replicas[15].flushed_lsn, 0x3000000);
     /* A bad cell is found in a later row, too. */
-    cells[5 * COLUMNS + 25] = "many";
+    cells[5 * COLUMNS + 24] = "many";
     assert_int_equal(facts_pq_read(&memory, &result, &facts, &err), STATUS_INVALID);
 }
 

@@ -1132,19 +1132,21 @@ static bool has_ended(pid_t child, int *result)
 }
 
 /* Every user may wait for such a lock, and who logs in waits behind him. */
-static void test_a_tenant_who_waits_for_the_catalogue_keeps_nobody_from_logging_in(void **state)
+static void assert_that_waiting_for_it_is_ended(const char *table)
 {
+    char read[100];
+    char wait[100];
     pid_t reader;
     pid_t waiter;
     pid_t other;
     int result = 0;
 
-    (void)state;
-    sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
-    reader = query_start("tenant", a->port, "TABLE pg_database; SELECT pg_sleep(600)");
+    (void)snprintf(read, sizeof read, "TABLE %s; SELECT pg_sleep(600)", table);
+    (void)snprintf(
+        wait, sizeof wait, "CREATE RULE r AS ON SELECT TO pg_catalog.%s DO NOTHING", table);
+    reader = query_start("tenant", a->port, read);
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'", "1");
-    waiter = query_start(
-        "tenant", a->port, "CREATE RULE r AS ON SELECT TO pg_catalog.pg_database DO NOTHING");
+    waiter = query_start("tenant", a->port, wait);
     WAIT_FOR(a, a->local->memory.lock_waits);
     other = query_start("postgres", a->port, "SELECT 1");
     WAIT_FOR(a, has_ended(other, &result));
@@ -1154,6 +1156,14 @@ static void test_a_tenant_who_waits_for_the_catalogue_keeps_nobody_from_logging_
     sql(a, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'tenant'", NULL,
         0);
     WAIT_FOR(a, has_ended(reader, &result));
+}
+
+static void test_a_tenant_who_waits_for_the_catalogue_keeps_nobody_from_logging_in(void **state)
+{
+    (void)state;
+    sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
+    assert_that_waiting_for_it_is_ended("pg_database");
+    assert_that_waiting_for_it_is_ended("pg_db_role_setting"); /* The daemon reads this one. */
 }
 
 static bool can_log_in(const struct node_under_test *node)
@@ -1657,6 +1667,7 @@ static void append(const struct node_under_test *node, const char *name, const c
 static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
 {
     static const char *const words = "somebody has set synchronous_standby_names to ''";
+    uint64_t bypassed_lsn;
 
     (void)state;
     set_sync(a, (struct pg_sync){.wanted = 1, .count = 1, .standbys = {{.name = "b"}}}, "\"b\"");
@@ -1664,6 +1675,7 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
     append(a, "postgresql.conf", "synchronous_standby_names = ''\n");
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(a, count_in_log(words) == 1 && a->facts.sync_id != 0);
+    assert_int_equal(a->facts.bypassed_lsn, a->facts.sync_lsn);
     assert_sql(a, "SHOW synchronous_standby_names", "\"b\"");
 
     /* This file is read after all that the daemon writes. */
@@ -1675,6 +1687,11 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
     assert_sql(a, "SHOW synchronous_standby_names", "\"b\"");
     assert_non_null(strstr(a->facts.edit_fault, "late.conf:1: only the daemon sets"));
     sql(a, "ALTER SYSTEM RESET ALL", NULL, 0);
+
+    /* The daemon may remove this from the file before any session has shown it. */
+    bypassed_lsn = a->facts.bypassed_lsn;
+    sql(a, "ALTER SYSTEM SET synchronous_standby_names = ''", NULL, 0);
+    WAIT_FOR(a, a->facts.bypassed_lsn > bypassed_lsn && a->facts.sync_id != 0);
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
     reload_with(a, "{}");
     WAIT_FOR(a, a->facts.edit_fault[0] == '\0');

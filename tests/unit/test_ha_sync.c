@@ -976,6 +976,30 @@ static void test_a_primary_whose_files_were_rolled_back_proves_nothing(void **st
     assert_int_equal(lab_primary(lab), 2);
 }
 
+/* Somebody has emptied synchronous_standby_names while no standby got WAL. */
+static void test_standbys_prove_nothing_about_commits_that_did_not_wait(void **state)
+{
+    (void)state;
+    for (int has_arrived = 0; has_arrived <= 1; has_arrived++) {
+        struct lab_pg *primary;
+
+        running(3, HA_SYNC_QUORUM, true);
+        primary = &lab_node(lab, 1)->pg;
+        lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+        lab_run(lab, 200);
+        primary->facts.bypassed_lsn = primary->lsn;
+        lab_node(lab, 3)->pg.stalled = !has_arrived;
+        lab_run(lab, 200);
+        lab_power_off(lab, 1);
+        lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = false;
+        lab_run(lab, 5 * TTL_MS);
+        assert_int_equal(lab_primary(lab), has_arrived ? 3 : 0);
+        lab_power_on(lab, 1);
+        lab_until(lab, lab_all_is_well, 10 * TTL_MS);
+        assert_int_equal(lab_primary(lab), has_arrived ? 3 : 1);
+    }
+}
+
 static void test_a_candidate_that_does_not_take_its_rule_gives_way(void **state)
 {
     (void)state;
@@ -1112,6 +1136,7 @@ int main(void)
         TEST(test_the_membership_changes_when_the_old_lease_is_over),
         TEST(test_a_node_joins_when_the_old_lease_is_over),
         cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
+        cmocka_unit_test(test_standbys_prove_nothing_about_commits_that_did_not_wait),
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
         cmocka_unit_test(test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode),
