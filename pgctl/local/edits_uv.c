@@ -42,6 +42,13 @@ static const char query[] =
     " WHERE sourcefile OPERATOR(pg_catalog.=) pg_catalog.current_setting('config_file'))"
     " ORDER BY seqno DESC LIMIT 1) AS wrong ON true";
 
+/* The server keeps its old rules, but would not start with this line. One that only can never
+ * match, such as `hostssl` without TLS, does no harm. */
+static const char access_query[] =
+    "SELECT pg_catalog.current_setting('hba_file'), line_number, error"
+    " FROM pg_catalog.pg_hba_file_rules() WHERE error OPERATOR(pg_catalog.!~) 'cannot match'"
+    " LIMIT 1";
+
 enum column {
     COLUMN_NAMES,
     COLUMN_CONNINFO,
@@ -116,7 +123,9 @@ static void tell_line(struct local *local, const struct sql_result *result)
     char fault[PG_TEXT_SIZE];
 
     if (why == NULL) {
-        set_fault(local, local->edits.mended);
+        set_fault(
+            local,
+            local->edits.wrong_access[0] != '\0' ? local->edits.wrong_access : local->edits.mended);
     } else if (file == NULL) {
         set_fault(local, why); /* It names the file, which is missing. */
     } else {
@@ -172,6 +181,23 @@ static void take_back(struct local *local, const struct sql_result *result)
 
 /* --- The question. --- */
 
+static void on_access(void *owner, const struct sql_result *result)
+{
+    struct edits *edits = &((struct local *)owner)->edits;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("it is not known whether pg_hba.conf has errors: %s", result->text);
+    } else if (result->row_count == 0) {
+        edits->wrong_access[0] = '\0';
+    } else {
+        (void)snprintf(
+            edits->wrong_access, sizeof edits->wrong_access,
+            "%.20s:%.8s: %.70s; correct this line, or PostgreSQL will not start again",
+            base_name(sql_cell(result, 0, 0)), sql_cell(result, 0, 1), sql_cell(result, 0, 2));
+        text_flatten(edits->wrong_access);
+    }
+}
+
 static void on_answer(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -203,6 +229,11 @@ void edits_watch(struct local *local)
 
     if (edits->running || !is_due) {
         return;
+    }
+    if (!local->closely && !local->busy &&
+        sql_query(local->watch, access_query, LOCAL_QUERY_MS, on_access, local, &err) !=
+            STATUS_OK) {
+        log_debug("%s", err.text);
     }
     if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_answer, local, &err) != STATUS_OK) {
         log_debug("%s", err.text); /* Asked again with the next status. */

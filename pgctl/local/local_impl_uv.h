@@ -261,6 +261,7 @@ struct edits {
     uint64_t written_ms;
     char conninfo[LOCAL_CONNINFO_SIZE]; /* ... with this primary_conninfo. */
     char mended[PG_TEXT_SIZE];          /* Which line it has made a comment; "" if none. */
+    char wrong_access[PG_TEXT_SIZE];    /* A wrong line of pg_hba.conf; "" if there is none. */
 };
 
 /* The question to the server that is followed, if its WAL does not arrive; see missing_uv.c. */

@@ -96,9 +96,12 @@ def test_a_typo_in_a_file_refuses_a_restart_of_the_primary(lab, file, line, told
         path = lab.nodes[name].data / file
         text = path.read_text()
         path.write_text(text + line + "\n")
+        number = text.count("\n") + 1
         status, answer = lab.rest(name, "/restart", "POST", {})
+        if file == "pg_hba.conf":
+            lab.sql(name, "SELECT pg_reload_conf()")
+            lab.wait_for(lambda: f"{file}:{number}: " in lab.ctl("list").stdout, "the line in list")
         path.write_text(text)
-    number = text.count("\n") + 1
     assert status == 503
     assert f"PostgreSQL would not start again: {file}, line {number}: {told}" in answer
 
