@@ -413,6 +413,26 @@ pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared)
     return oldest;
 }
 
+uint32_t proc_end_waiting_logins(pid_t parent, const char *cluster)
+{
+    char *list = read_children(parent);
+    char *rest = list;
+    char title[PROC_TITLE_SIZE];
+    uint32_t count = 0;
+    pid_t pid;
+
+    while (list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
+        const char *client = read_title(pid, title) ? find_client(title, cluster) : NULL;
+
+        if (client != NULL && (text_ends_with(client, " startup waiting") ||
+                               text_ends_with(client, " authentication waiting"))) {
+            count += proc_signal(pid, SIGTERM);
+        }
+    }
+    free(list);
+    return count;
+}
+
 bool proc_has_children(pid_t pid)
 {
     char *list = read_children(pid);

@@ -20,6 +20,8 @@
 #include "base/text.h"
 #include "pgctl/sql_setting.h"
 
+#define SQL_NOT_PERMITTED "42501" /* An SQLSTATE. */
+
 /* Why there is no connection, or no result. */
 enum sql_failure {
     SQL_FAILURE_NONE,

@@ -204,6 +204,7 @@ static void on_answer(void *owner, const struct sql_result *result)
     struct edits *edits = &local->edits;
 
     edits->running = false;
+    watch_note_failure(local, result->failure);
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
         log_debug("it is not known whether the configuration files have errors: %s", result->text);
         return;
@@ -227,7 +228,7 @@ void edits_watch(struct local *local)
         (edits->conf_wall_ms != local->memory.conf_load_wall_ms && is_settled(local));
     struct err err;
 
-    if (edits->running || !is_due) {
+    if (edits->running || !is_due || local->is_locked) {
         return;
     }
     if (!local->closely && !local->busy &&

@@ -146,6 +146,7 @@ static void on_positions(struct local *local, const struct sql_result *result)
     uint64_t received = 0;
     uint64_t replayed = 0;
 
+    watch_note_failure(local, result->failure);
     /* What was known before is too old to be the end. */
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         !pg_lsn_parse(sql_cell(result, 0, 0), &received) ||
@@ -208,6 +209,8 @@ static void on_settings(struct local *local, const struct sql_result *result)
                            text_equal(sql_cell(result, 0, 0), "t");
 
     (void)is_quiet(local); /* Ends the receiver meanwhile. */
+    watch_note_failure(local, result->failure);
+    watch_leave_locked(local);
     if (in_effect || !watch_is_up(local)) {
         local->attempt = 0;
         look_for_receiver(local);

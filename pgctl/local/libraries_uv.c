@@ -108,6 +108,18 @@ static void tell_lockout(struct local *local, const char *why, const char *setti
     set_fault(local, fault);
 }
 
+void libraries_tell_no_superuser(struct local *local)
+{
+    char fault[PG_TEXT_SIZE];
+
+    (void)snprintf(
+        fault, sizeof fault,
+        "\"%.40s\" is no superuser, and the daemon needs one; see authentication.superuser",
+        local_superuser(local));
+    local->libraries.locked_out = true;
+    set_fault(local, fault);
+}
+
 /* A first line in pg_hba.conf may be all that is missing, and was just written. */
 static bool waits_for_line(const struct local *local)
 {
@@ -132,6 +144,10 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     if (tries_again || !watch_is_up(local) || (is_locked_out && waits_for_line(local)) ||
         (!is_locked_out && !is_about_libraries(failure))) {
         local->libraries.conf_wall_ms = 0; /* Nothing is known: it is tried again. */
+        return;
+    }
+    if (strstr(err->text, "  " SQL_NOT_PERMITTED ":") != NULL) {
+        libraries_tell_no_superuser(local);
         return;
     }
     if (is_locked_out || is_database_gone) {

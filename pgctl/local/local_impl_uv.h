@@ -225,10 +225,11 @@ struct held {
 
 /* Sessions that hold up the replay of a standby; see replay_uv.c. */
 struct replay {
-    uint64_t lsn;      /* Replay stands here ... */
-    uint64_t since_ms; /* ... since then, or it has a reason to. */
-    uint64_t freed_ms; /* PROMOTE: when such sessions were last ended ... */
-    local_step *next;  /* ... and what comes after that. */
+    uint64_t lsn;       /* Replay stands here ... */
+    uint64_t since_ms;  /* ... since then, or it has a reason to. */
+    uint64_t freed_ms;  /* PROMOTE: when such sessions were last ended ... */
+    local_step *next;   /* ... and what comes after that. */
+    uint64_t logins_ms; /* When it was last looked for log-ins that hold it up. */
 };
 
 /* The WAL that a standby fetches from the daemon of a dead primary; see tail_uv.c. */
@@ -413,7 +414,7 @@ struct local {
     bool watch_up;
     bool watch_failed;   /* The connection failed and can be opened again. */
     bool watch_refused;  /* The server lives but refused us, so we wait before we try again. */
-    bool watch_switches; /* The next attempt uses TCP. */
+    bool watch_switches; /* A new connection is made at once, perhaps by TCP. */
     uint64_t tried_ms;   /* When a connection was tried last. */
     char trouble[448];   /* The last warning: why the status is not known; "": it is known. */
     uint64_t trouble_ms;
@@ -424,6 +425,7 @@ struct local {
     struct facts_pq memory;
     uint64_t seen_start_id; /* The facts below are about this start. */
     bool was_up;            /* This start has accepted connections. */
+    bool is_locked;         /* A standby without upstream whose sessions hang; see mute_uv.c. */
     bool stop_asked;
     bool cut;               /* No receiver may run: after a CUT, or before the first FOLLOW. */
     int32_t stale_receiver; /* Pid of a receiver from before the last FOLLOW. */
@@ -785,6 +787,10 @@ void local_spec_login(
 void watch_open(struct local *local);
 void watch_close(struct local *local);
 void watch_soon(struct local *local);
+/* A query or a log-in has failed. This may set is_locked. */
+void watch_note_failure(struct local *local, enum sql_failure failure);
+/* If is_locked is set, it closes the session. No step of an action may wait for an answer. */
+void watch_leave_locked(struct local *local);
 void watch_guard_status(struct local *local, const struct guard_status *status);
 void watch_adopt(struct local *local); /* For a server that the guard does not know. */
 void watch_adoption_answered(struct local *local, const struct guard_refused *refused);
@@ -882,6 +888,8 @@ void replay_free(struct local *local, local_step *next);
 /* Ends sessions that hold up replay for longer than the settings allow. It is called with each
  * answer to the status query. */
 void replay_watch(struct local *local);
+/* With each tick: it ends log-ins that replay waits for. It needs no session. */
+void replay_end_logins(struct local *local);
 
 /* --- libraries_uv.c, archive_uv.c --- */
 
@@ -890,6 +898,8 @@ void replay_watch(struct local *local);
 void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
 /* Call this when the server is gone, or when the daemon ends. */
+/* PostgreSQL has refused something that a superuser may do. */
+void libraries_tell_no_superuser(struct local *local);
 void libraries_forget(struct local *local);
 
 /* --- edits_uv.c --- */

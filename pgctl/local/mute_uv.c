@@ -6,6 +6,10 @@
  * errors in a loop. A standby that starts meanwhile waits for the end of this transaction, and if
  * the primary is lost, there is no such end.
  *
+ * A standby also has the exclusive locks of the primary's transactions. If the primary is lost
+ * while one of them has locked the catalogue, as VACUUM FULL does, log-ins and queries wait until
+ * the promotion.
+ *
  * No session tells the state of such a standby. While it follows a server, the titles of its
  * processes do. After a cut its files tell where its WAL ends. It can be promoted like any other:
  * PostgreSQL then needs to know of no other server's transactions.
@@ -49,7 +53,12 @@ static void tell(struct local *local, struct pg_position position, uint64_t repl
 {
     struct pg_facts *facts = &local->facts;
 
-    if (!facts->mute) {
+    if (!facts->mute && local->is_locked) {
+        text_copy_cut(
+            facts->progress, sizeof facts->progress,
+            "lets nobody in; it may have a lock on the catalogue that only the next primary ends");
+        facts->progress_ms = clock_boot_ms();
+    } else if (!facts->mute) {
         log_warning("PostgreSQL lets nobody in: a transaction with more than 64 subtransactions "
                     "was open on the primary when this standby started");
         text_copy_cut(

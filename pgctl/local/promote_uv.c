@@ -457,6 +457,7 @@ static void on_replay(struct local *local, const struct sql_result *result)
     uint64_t received = 0;
     uint64_t replayed = 0;
 
+    watch_note_failure(local, result->failure);
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         !pg_lsn_parse(sql_cell(result, 0, 0), &received) ||
         !pg_lsn_parse(sql_cell(result, 0, 1), &replayed)) {

@@ -15,8 +15,10 @@
 
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/proc_sys.h"
 
 #define PATIENCE_MS 10000 /* For PostgreSQL to cancel them, and for them to end. */
 
@@ -70,6 +72,15 @@ static bool keeps_pledge(const struct local *local)
     return local->cut && local->facts.received_lsn < local->facts.replayed_lsn;
 }
 
+/* It takes the timeline of a new primary only when replay has come to the end of the old one. The
+ * commits of the new primary may wait for that. */
+static bool keeps_commits(const struct local *local)
+{
+    return local->following && local->sync.wanted.holds && !local->conf->tags.nosync &&
+           !local->facts.receiver_running &&
+           local->facts.position.timeline < local->upstream.timeline;
+}
+
 static void on_pledge_held(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -100,7 +111,8 @@ void replay_watch(struct local *local)
         replay->since_ms = now_ms;
         return;
     }
-    if (keeps_pledge(local) && time_since(now_ms, replay->since_ms) >= PLEDGE_PATIENCE_MS) {
+    if ((keeps_pledge(local) || keeps_commits(local)) &&
+        time_since(now_ms, replay->since_ms) >= PLEDGE_PATIENCE_MS) {
         if (sql_query(local->watch, BLOCKERS, LOCAL_QUERY_MS, on_pledge_held, local, &err) !=
             STATUS_OK) {
             log_debug("%s", err.text);
@@ -128,5 +140,27 @@ void replay_watch(struct local *local)
         time_since(now_ms, replay->since_ms) - PATIENCE_MS);
     if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_stalled, local, &err) != STATUS_OK) {
         log_debug("%s", err.text);
+    }
+}
+
+/*
+ * A log-in reads several tables of the catalogue. It may have a lock that replay needs next, and
+ * wait for one that replay has. PostgreSQL does not end this deadlock, and it may be our own
+ * log-in.
+ */
+void replay_end_logins(struct local *local)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+    char title[PROC_TITLE_SIZE];
+
+    if (local->facts.writable ||
+        time_since(clock_boot_ms(), local->replay.logins_ms) < PLEDGE_PATIENCE_MS) {
+        return;
+    }
+    local->replay.logins_ms = clock_boot_ms();
+    if (proc_find_child(server, "startup", title) != 0 && text_ends_with(title, " waiting") &&
+        proc_end_waiting_logins(server, local->conf->scope) > 0) {
+        log_warning(
+            "log-ins that wait for a lock on the catalogue are ended, because replay waits");
     }
 }

@@ -455,8 +455,6 @@ static void add_login(struct local *local, struct text *sql)
              " OR datname OPERATOR(pg_catalog.=) 'template1'))");
 }
 
-#define NOT_PERMITTED "42501"
-
 static void on_login(struct local *local, const struct sql_result *result)
 {
     if (result->failure == SQL_FAILURE_NONE && result->row_count == 1) {
@@ -469,7 +467,7 @@ static void on_login(struct local *local, const struct sql_result *result)
 /* It cannot read pg_hba.conf, and needs it to start. */
 static bool is_about_files(const struct sql_result *result)
 {
-    return result->failure == SQL_FAILURE_DAMAGE || text_equal(result->sqlstate, NOT_PERMITTED);
+    return result->failure == SQL_FAILURE_DAMAGE || text_equal(result->sqlstate, SQL_NOT_PERMITTED);
 }
 
 static void after_trial(struct local *local)
@@ -551,7 +549,12 @@ static const char *find_lockout(const struct local *local)
 static void look_at_files(struct local *local)
 {
     const bool restarts = local->action.restarts;
-    const char *lockout = restarts ? find_lockout(local) : NULL;
+    /* The next primary has the same roles. With a session, the query below tells more. */
+    const bool lacks_rights =
+        local->libraries.locked_out && !local->facts.sql_ok && local->watch_up;
+    const char *lockout = lacks_rights ? local->facts.login_fault
+                          : restarts   ? find_lockout(local)
+                                       : NULL;
     char data[8192];
     struct text sql;
 

@@ -74,12 +74,21 @@ static void finish(struct local *local, uint64_t lsn)
         log_info("synchronous_standby_names in effect: '%s'", names);
     }
     local->sync.why_failed[0] = '\0';
+    local->sync.was_holding = local->sync.wanted.holds;
     local->facts.sync_id = local->sync.wanted.id;
     local->facts.sync_lsn = lsn;
     local_flush(local);
 }
 
 /* --- Files. --- */
+
+/* Nobody can log in to see the names. But with those that this standby has, no commit is
+ * acknowledged at all. So it may be promoted, whenever it takes the new ones. */
+static bool needs_no_session(const struct local *local)
+{
+    return local->sync.was_holding && !local->sync.wanted.holds && local->facts.in_recovery &&
+           (local->sync.login_hangs || local->facts.mute);
+}
 
 static void after_files(struct local *local, struct job *job)
 {
@@ -90,7 +99,11 @@ static void after_files(struct local *local, struct job *job)
         return; /* Tried again with one of the next status queries. */
     }
     edits_reload(local);
-    ask(local);
+    if (needs_no_session(local) && local->sync.written_id == local->sync.wanted.id) {
+        finish(local, 0);
+    } else {
+        ask(local);
+    }
 }
 
 /* This daemon may not have given the standby an upstream yet. Files without an upstream would end
@@ -105,6 +118,7 @@ static void write_files(struct local *local)
 {
     if (may_write(local)) {
         local->sync.writes = true;
+        local->sync.written_id = local->sync.wanted.id;
         local_write_files(local, after_files);
     }
 }
@@ -159,6 +173,7 @@ static void on_names(void *owner, const struct sql_result *result)
     uint64_t lsn = 0;
     struct err err;
 
+    local->sync.login_hangs = result->failure == SQL_FAILURE_TIMEOUT;
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         !pg_lsn_parse(sql_cell(result, 0, 2), &lsn)) {
         log_warning("synchronous_standby_names could not be read: %s", result->text);
@@ -166,8 +181,11 @@ static void on_names(void *owner, const struct sql_result *result)
         (void)connect_other_way(local, local->sync.sql, result->failure, result->text);
         drop(local);
         /* Commits that wait may have all connections, and only the new names end their wait. */
-        if (local->sync.tries % TRIES_MAX == 1) {
+        if (local->sync.tries % TRIES_MAX == 1 || needs_no_session(local)) {
             write_files(local);
+        }
+        if (!needs_no_session(local) && !local->sync.wanted.holds) {
+            watch_note_failure(local, result->failure);
         }
         return;
     }
@@ -308,11 +326,14 @@ void sync_tend_mute(struct local *local)
     const bool was_never_asked = wanted->wanted == 0 && !local->sync.was_on;
 
     /* While the commits of this server would have to wait, it is not about to be promoted. */
-    if (wanted->id == 0 || wanted->holds || local->facts.sync_id == wanted->id || local->busy) {
+    if (wanted->id == 0 || wanted->holds || local->facts.sync_id == wanted->id || local->busy ||
+        local->sync.writes) {
         return;
     }
     if (was_never_asked || local->first_sync_id == wanted->id) {
         finish(local, 0);
+    } else if (needs_no_session(local)) {
+        write_files(local);
     } else if (proc_signal((pid_t)local->status.server_pid, SIGINT)) {
         log_info("it is started again with the new synchronous_standby_names");
         local->stop_asked = true;

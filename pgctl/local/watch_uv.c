@@ -121,6 +121,7 @@ static void on_connected(void *owner)
 
     local->watch_up = true;
     local->facts.mute = false;
+    local->is_locked = false;
     local->watch_refused = local->watch_switches = false;
     connect_note_success(local);
     local->was_up = true;
@@ -137,6 +138,13 @@ static bool is_up_without_us(enum sql_failure failure)
     return failure == SQL_FAILURE_TOO_MANY || failure == SQL_FAILURE_FULL ||
            failure == SQL_FAILURE_AUTH || failure == SQL_FAILURE_DATABASE ||
            failure == SQL_FAILURE_DAMAGE;
+}
+
+/* Without a primary nobody ends a lock that replay has taken. */
+static bool may_be_locked(const struct local *local, enum sql_failure failure)
+{
+    return failure == SQL_FAILURE_TIMEOUT && local->cut && !local->facts.writable_start &&
+           (local->facts.in_recovery || !local->was_up);
 }
 
 static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
@@ -162,6 +170,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     } else if (failure == SQL_FAILURE_STARTING) {
         mute_watch(local);
     }
+    watch_note_failure(local, failure);
     watch_guard_status(local, &local->status);
 }
 
@@ -205,6 +214,27 @@ static void close_connection(struct local *local)
     local->facts.sql_ok = false;
 }
 
+void watch_note_failure(struct local *local, enum sql_failure failure)
+{
+    if (may_be_locked(local, failure) && !local->is_locked) {
+        log_warning("PostgreSQL does not answer, perhaps because the old primary had locked the "
+                    "catalogue; the daemon goes on without a session");
+        local->is_locked = true;
+        watch_soon(local);
+    }
+}
+
+void watch_leave_locked(struct local *local)
+{
+    if (local->was_up && (!local->cut || local->facts.writable_start)) {
+        local->is_locked = false; /* It has a primary again, or is one. */
+    } else if (local->was_up && local->is_locked) {
+        close_connection(local);
+        local->was_up = false;
+        watch_guard_status(local, &local->status);
+    }
+}
+
 /* --- The status query. --- */
 
 static void on_settings(void *owner, const struct sql_result *result)
@@ -212,6 +242,7 @@ static void on_settings(void *owner, const struct sql_result *result)
     struct local *local = owner;
     struct err err = {0};
 
+    watch_note_failure(local, result->failure);
     /* For people to see: nothing else depends on it. */
     if (result->failure != SQL_FAILURE_NONE ||
         facts_pq_read_settings(&local->memory, result, &local->facts, &err) != STATUS_OK) {
@@ -232,7 +263,7 @@ static void ask_settings(struct local *local)
         local->wanted_changed = false;
         local->memory.settings_wall_ms = 0;
     }
-    if (!facts_pq_wants_settings(&local->memory)) {
+    if (!facts_pq_wants_settings(&local->memory) || local->is_locked) {
         return;
     }
     text_init(&text, query, sizeof query);
@@ -271,6 +302,16 @@ static void on_status_row(void *owner, const struct sql_result *result)
         if (result->failure == SQL_FAILURE_FULL) {
             held_make_room(local);
         }
+        watch_note_failure(local, result->failure);
+        if (text_equal(result->sqlstate, SQL_NOT_PERMITTED)) {
+            libraries_tell_no_superuser(local);
+        }
+        /* After a VACUUM FULL on the primary, a session may look for the old files of the catalogue
+         * for ever. A new one finds them. */
+        local->watch_switches =
+            local->watch_switches ||
+            (result->failure == SQL_FAILURE_DAMAGE && facts->in_recovery && !local->busy &&
+             time_since(clock_boot_ms(), local->tried_ms) >= LOCAL_TICK_MS);
         facts->sql_ok = time_since(clock_boot_ms(), local->query_ms) < SQL_STALE_MS;
         if (!facts->sql_ok && facts->in_recovery) { /* For a primary see probe_uv.c. */
             set_progress(facts, "its PostgreSQL does not answer; if this lasts: look at its log");
@@ -431,6 +472,11 @@ static void tend_server(struct local *local)
     show_replay(local);
     missing_watch_start(local);
     probe_tick(local);
+    replay_end_logins(local);
+    if (local->is_locked && !local->busy) {
+        watch_leave_locked(local);
+        mute_watch(local);
+    }
     if (!local->watch_up && !may_connect(local)) {
         return;
     }
@@ -605,7 +651,7 @@ static void forget_server(struct local *local)
     logical_forget(local);
     local->memory = (struct facts_pq){0};
     local->trouble[0] = '\0';
-    local->was_up = facts->mute = false;
+    local->was_up = local->is_locked = facts->mute = false;
     local->mute_ms = local->mute_lsn = 0;
     facts->in_recovery = facts->writable = facts->receiver_running = false;
     facts->in_production = false;

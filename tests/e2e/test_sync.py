@@ -42,6 +42,48 @@ def test_a_lost_node_costs_no_row(lab):
     lab.assert_nothing_lost(probe)
 
 
+@pytest.mark.parametrize("table", ["pg_authid", "pg_class"])
+def test_a_primary_that_is_lost_while_it_has_locked_the_catalogue_is_replaced(lab, table):
+    """As in VACUUM FULL. The replicas have the lock too, and let nobody in until a promotion."""
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    old = lab.primary()
+
+    def is_locked(name):
+        with contextlib.suppress(psycopg2.OperationalError):
+            lab.connect(name, patience=2).close()
+            return False
+        return True
+
+    with lab.probe() as probe, contextlib.closing(lab.connect(old)) as session:
+        session.cursor().execute(f"SELECT pg_switch_wal(); BEGIN; LOCK {table}; SELECT pg_switch_wal()")
+        lab.wait_for(lambda: all(map(is_locked, lab.replicas())), "the lock on the replicas")
+        lab.kill_node(old)
+        lab.wait_for_another_primary(old)
+        replaced = now()
+        lab.wait_for(lambda: probe.wrote_since(replaced), "writes again")
+    lab.recover()
+    lab.assert_nothing_lost(probe)
+
+
+def test_a_reader_on_the_other_replica_does_not_keep_it_from_the_next_primary(lab):
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    old = lab.primary()
+    waits = "SELECT 1 FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'relation'"
+    delay = {"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}}
+    lab.patch_config(delay)
+    lab.sql(old, "CREATE TABLE read ()")
+    lab.wait_until_replicated(replayed=True)
+    with contextlib.ExitStack() as stack:
+        for name in lab.replicas():
+            lab.wait_for(lambda: lab.sql(name, "SHOW max_standby_streaming_delay") == [("-1",)], delay)
+            stack.enter_context(contextlib.closing(lab.connect(name))).cursor().execute("BEGIN; TABLE read")
+        lab.sql(old, "TRUNCATE read")
+        lab.wait_for(lambda: all(lab.sql(name, waits) for name in lab.replicas()), "replay that waits")
+        lab.kill_node(old)
+        lab.wait_for_another_primary(old)
+        lab.recover()
+
+
 def test_the_mode_is_changed_while_clients_write(lab):
     standby = lab.replicas()[0]
     with lab.probe() as probe:
