@@ -751,6 +751,7 @@ static void test_bootstrap_makes_roles_and_runs_the_command(void **state)
     /* The daemon's own role may be among the users; it keeps what it needs. */
     assert_sql(
         a, "SELECT rolreplication AND rolcreaterole FROM pg_roles WHERE rolname = 'repl'", "t");
+    assert_int_equal(count_in_log("bootstrap.users.repl.password is ignored"), 1);
     assert_sql(a, "SELECT rolcanlogin FROM pg_roles WHERE rolname = 'app'", "t");
     assert_sql(a, "SELECT rolcanlogin FROM pg_roles WHERE rolname = 'staff'", "f");
     assert_sql(a, "SELECT pg_has_role('app', 'staff', 'member')", "t");
