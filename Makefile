@@ -128,13 +128,16 @@ ALL_LDFLAGS = -pthread -Wl,--as-needed $(CFLAGS_$(MODE)) $(LDFLAGS_$(MODE)) $(CF
 .DEFAULT_GOAL := all
 .SECONDARY:
 .DELETE_ON_ERROR:
-.PHONY: $(NO_BUILD) all build-all build-fuzz build-tests docs io keys purity sim tidy unit
+.PHONY: $(NO_BUILD) all build-all build-clusters build-fuzz build-tests docs io keys purity sim tidy unit
 
 # The programs: pgbaton, pgbaton-guard, pgbatonctl.
 all: $(LIBS) $(PROGRAMS)
 
 # The programs and every test program, without running any.
-build-all: build-tests $(SIM) $(DRILL)
+build-all: build-tests build-clusters
+
+# What the simulator, the end-to-end tests and the drills run.
+build-clusters: all $(SIM) $(DRILL)
 
 build-tests: all $(UNIT) $(IO)
 

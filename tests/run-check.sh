@@ -100,7 +100,8 @@ finish() {
 }
 
 builds() {
-    step build-gcc 1800 $(make_ CC=gcc OUT=build/check/gcc CFLAGS=-g1 build-all)
+    # Optimised like a release, because the simulator runs long. gcc builds the tests for asan.
+    step build-gcc 1800 $(make_ CC=gcc OUT=build/check/gcc CFLAGS=-g1 CFLAGS+=-O2 build-clusters)
     step build-old 1800 tests/build-old.sh
     # The warnings of clang do not depend on optimisation.
     step build-clang 1800 $(make_ CC=clang OUT=build/check/clang CFLAGS=-O0 build-all build-fuzz)
@@ -147,9 +148,10 @@ pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
     "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
 # These restart the daemon of a primary within its lease. Beside two other clusters that may take too long.
 restarts="tests/e2e/test_access.py tests/e2e/test_address.py tests/e2e/test_daemon.py"
-pytest_step e2e-restarts 900 "$python" -m pytest -q -ra $restarts
+pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
 # These leave the least time to the simulator, so they come when it has done most of its work.
-pytest_step e2e 3000 "$python" -m pytest -q -ra -n 3 --dist loadfile $(printf -- '--ignore=%s ' $restarts) tests/e2e
+pytest_step e2e 3000 "$python" -m pytest -q -ra --durations=30 -n 3 \
+    --dist loadfile $(printf -- '--ignore=%s ' $restarts) tests/e2e
 finish unit
 finish rest
 
