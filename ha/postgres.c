@@ -375,6 +375,10 @@ struct pg_position postgres_position(const struct ha *ha)
         record->follow_timeline > position.timeline) {
         position.timeline = record->follow_timeline;
     }
+    if (record->follow_timeline <= position.timeline &&
+        cluster_is_namesake(&ha->cluster, 0, record->marker_epoch, position)) {
+        return position;
+    }
     if (grant != NULL && grant->served_at.timeline > position.timeline) {
         position.timeline = grant->served_at.timeline;
     }

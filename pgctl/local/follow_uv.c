@@ -16,6 +16,9 @@
 #define CUT_LIMIT_MS    5000
 #define CUT_QUIET       2 /* How often in a row nothing must be seen. */
 #define CUT_QUIET_BLIND 6 /* The same when SQL cannot say whether the files were read. */
+/* A server that has run for long may ignore reloads because of a typing error. Then a new receiver
+ * comes after wal_retrieve_retry_interval, which we set to half a second. */
+#define CUT_QUIET_LOCKED (700 / LOCAL_POLL_MS)
 
 /* --- Follow. --- */
 
@@ -185,7 +188,9 @@ static void finish_cut(struct local *local)
 
 static void look_for_receiver(struct local *local)
 {
-    const uint32_t wanted = watch_is_up(local) ? CUT_QUIET : CUT_QUIET_BLIND;
+    const uint32_t wanted = watch_is_up(local) ? CUT_QUIET
+                            : local->is_locked ? CUT_QUIET_LOCKED
+                                               : CUT_QUIET_BLIND;
 
     if (local->status.server_pid == 0) {
         on_cut_done(local);

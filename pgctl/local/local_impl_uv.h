@@ -551,7 +551,7 @@ struct local {
         bool was_off;                  /* This server did not wait for a standby until now. */
         bool is_bypassed;              /* Names of somebody else may be in effect. */
         bool was_holding;              /* With the names in effect no commit is acknowledged. */
-        bool login_hangs;              /* The last one did not come back. */
+        bool login_hangs;              /* The last one did not come back, or found no place. */
         uint64_t written_id;           /* Of the names that were written last. */
         uint64_t roles_ms;             /* When the settings of roles were last asked for. */
         bool writes;                   /* The files are being written. */

@@ -173,7 +173,8 @@ static void on_names(void *owner, const struct sql_result *result)
     uint64_t lsn = 0;
     struct err err;
 
-    local->sync.login_hangs = result->failure == SQL_FAILURE_TIMEOUT;
+    local->sync.login_hangs =
+        result->failure == SQL_FAILURE_TIMEOUT || result->failure == SQL_FAILURE_TOO_MANY;
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         !pg_lsn_parse(sql_cell(result, 0, 2), &lsn)) {
         log_warning("synchronous_standby_names could not be read: %s", result->text);
@@ -383,8 +384,7 @@ static bool note_impostors(struct local *local)
             found = true;
         }
     }
-    facts->bypassed_lsn =
-        u64_max(facts->bypassed_lsn, u64_min(local->sync.forged_lsn, facts->position.lsn));
+    facts->bypassed_lsn = u64_max(facts->bypassed_lsn, local->sync.forged_lsn);
     return found;
 }
 
@@ -407,6 +407,9 @@ const char *sync_explain(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
     const struct pg_sync *rule = &local->sync.wanted;
+    /* Of the status before: within one status, a true confirmation may be newer than the position.
+     */
+    const bool is_forged = facts->writable && local->sync.forged_lsn > facts->position.lsn;
     const bool has_impostor = facts->writable && note_impostors(local);
     uint32_t count = 0;
 
@@ -425,7 +428,7 @@ const char *sync_explain(struct local *local)
     if (facts->sync_failed) {
         return local->sync.why_failed;
     }
-    if (facts->writable && local->sync.forged_lsn > facts->position.lsn) {
+    if (is_forged) {
         return "commits may be lost: a program with the application_name of a node has confirmed "
                "WAL that is not written yet: end it, then restart PostgreSQL";
     }
@@ -483,6 +486,8 @@ static void begin(struct local *local)
 void local_set_sync(struct local *local, const struct pg_sync *sync)
 {
     ASSERT(sync->id > local->sync.wanted.id);
+    /* Other names may have taken effect without our seeing it. */
+    local->sync.was_holding = local->sync.was_holding && local->sync.wanted.holds;
     local->sync.wanted = *sync;
     local->sync.was_on = local->sync.was_on || sync->holds || sync->wanted > 0;
     begin(local);
@@ -501,6 +506,8 @@ void sync_suspect(struct local *local)
 {
     local->sync.is_bypassed = local->sync.was_on;
     local->sync.was_holding = false;
+    /* The checkpointer may have read an empty value that no session has shown us. */
+    local->sync.was_off = local->sync.was_off || (local->sync.was_on && local->facts.writable);
     note_bypassed(local, local->facts.position.lsn);
     sync_check_again(local);
 }

@@ -156,8 +156,10 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     local->query_running = false;
     local->facts.sql_ok = false;
     local->facts.in_production = files_is_in_production(&local->files);
-    if (is_up_without_us(failure)) {
+    /* Log-ins that wait for a lock may have all connections. Other answers have passed the lock. */
+    if (is_up_without_us(failure) && !(local->is_locked && failure == SQL_FAILURE_TOO_MANY)) {
         local->was_up = true;
+        local->is_locked = false;
     }
     local->watch_switches = connect_other_way(local, local->watch, failure, err->text);
     local->watch_refused =
@@ -231,6 +233,7 @@ void watch_leave_locked(struct local *local)
     } else if (local->was_up && local->is_locked) {
         close_connection(local);
         local->was_up = false;
+        local->query_ms = 0; /* Its WAL may have grown since then. */
         watch_guard_status(local, &local->status);
     }
 }
@@ -483,7 +486,8 @@ static void tend_server(struct local *local)
     if (local->facts.run == PG_RUN_UP && !local->busy) {
         enforce_cut(local);
     }
-    if (local->watch_refused || local->watch_switches) {
+    /* A step of an action may wait for an answer of a session that is up. */
+    if (local->watch_refused || (local->watch_switches && !(local->watch_up && local->busy))) {
         close_connection(local); /* The settings may have been corrected meanwhile. */
     }
     if (leaves_template(local)) {
@@ -787,6 +791,7 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
         note_new_start(local);
     }
     if (status->armed_epoch != 0) {
+        facts->bypassed_lsn = facts->start_epoch == status->armed_epoch ? facts->bypassed_lsn : 0;
         facts->start_epoch = status->armed_epoch;
         facts->writable_start = true;
     }

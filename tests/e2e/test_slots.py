@@ -168,7 +168,9 @@ def test_a_subscriber_that_was_too_far_ahead_is_told_until_there_is_a_new_slot(l
         tenant.cursor().execute("BEGIN; SELECT txid_current()")
         lab.sql(primary, f"SELECT pg_drop_replication_slot(slot_name) {slot}")
         lab.wait_for(lambda: says("waits for the end of open transactions"), "why there is none")
-    lab.wait_for(lambda: not lab.members()[primary].get("problem"), "a new slot")
+    lab.wait_for(lambda: lab.sql(primary, f"SELECT 1 {slot} AND NOT active"), "a new slot")
+    lab.wait_for(lambda: f'"{subscriber.SLOT}"' not in lab.members()[primary].get("problem", ""),
+                 "no more words about it")
 
 
 def test_a_slot_that_has_lost_its_wal_holds_up_no_switchover(lab):

@@ -1928,6 +1928,23 @@ static void test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primar
     assert_false(damage_ends_observation(node->ha));
 }
 
+/* The cluster before had an epoch 1 too, and this replica has not followed the new one yet. */
+static void test_wal_of_a_cluster_before_is_not_taken_for_that_of_a_new_epoch(void **state)
+{
+    struct ha *ha;
+
+    (void)state;
+    running(3);
+    ha = lab_node(lab, a_replica())->ha;
+    ha->cluster.history[0].parent = 1;
+    ha->cluster.history[0].start.timeline = 1;
+    ha->cluster.history[0].served_at.timeline = 2;
+    ha->facts.position.timeline = ha->facts.record.follow_timeline = 1;
+    assert_int_equal(postgres_position(ha).timeline, 1);
+    ha->facts.record.follow_timeline = 2;
+    assert_int_equal(postgres_position(ha).timeline, 2);
+}
+
 static void fork_wal(struct lab_node *node)
 {
     node->pg.facts.record.forked = true;
@@ -3687,6 +3704,7 @@ int main(void)
         TEST(test_a_node_that_ends_is_not_cloned_if_that_loses_data_or_does_not_help),
         cmocka_unit_test(test_a_replica_does_not_restart_for_its_log_while_the_primary_is_moved),
         cmocka_unit_test(test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary),
+        cmocka_unit_test(test_wal_of_a_cluster_before_is_not_taken_for_that_of_a_new_epoch),
         TEST(test_copies_that_became_the_primary_are_not_counted_as_failures),
         TEST(test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended),
         TEST(test_a_replica_that_somebody_has_started_on_the_next_timeline_is_cloned),
