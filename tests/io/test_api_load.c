@@ -306,7 +306,8 @@ static void begin_handshakes(void)
 
     (void)gnutls_certificate_allocate_credentials(&credentials);
     (void)gnutls_init(&session, GNUTLS_CLIENT);
-    (void)gnutls_set_default_priority(session);
+    /* The other groups would double the time of the test, and add no step. */
+    (void)gnutls_priority_set_direct(session, "NORMAL:-GROUP-ALL:+GROUP-X25519", NULL);
     (void)gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, credentials);
     gnutls_transport_set_push_function(session, keep_hello);
     gnutls_transport_set_pull_function(session, hear_nothing);
