@@ -14,7 +14,7 @@ logs=build/check
 runner=
 # The steps have their own modes and folders, whatever make was called with.
 unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS
-export LC_ALL=C.UTF-8
+export LC_ALL=C.UTF-8 PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
 
 mkdir -p "$logs"
 rm -f "$logs"/*.log "$logs"/*.report "$logs/counts"
@@ -99,12 +99,29 @@ finish() {
     cat "$logs/$1.report"
 }
 
+versions() {
+    for major in 13 18; do # The oldest and the newest version that is supported.
+        postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
+        if [ -n "$postgres" ]; then
+            pytest_step "e2e-$major" 900 env "PG=$postgres" \
+                "$python" -m pytest -q -ra tests/e2e/versions.py
+        else
+            echo "NOT RUN e2e-$major: $(cat "$logs/get-postgres.log")"
+        fi
+    done
+}
+
 builds() {
     # Optimised like a release, because the simulator runs long. gcc builds the tests for asan.
     step build-gcc 1800 $(make_ CC=gcc OUT=build/check/gcc CFLAGS=-g1 CFLAGS+=-O2 build-clusters)
+    (runner='' && versions) & # Servers need the usual priority.
+    versions_pid=$!
+    behind unit
     step build-old 1800 tests/build-old.sh
     # The warnings of clang do not depend on optimisation.
     step build-clang 1800 $(make_ CC=clang OUT=build/check/clang CFLAGS=-O0 build-all build-fuzz)
+    finish unit
+    wait "$versions_pid"
 }
 
 unit() {
@@ -119,29 +136,25 @@ rest() {
     counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=2000)
 }
 
-step fmt-check 300 $(make_ fmt-check)
-step includes 300 $(make_ includes)
-step links 300 tests/lint/links.sh
-step sandbox 60 tests/lint/sandbox.sh
-step mutants 60 "$python" tests/mutants.py --find-only
-pytest_step checkers 300 "$python" -m pytest -q -ra tests/jepsen/test_checkers.py
+lint() {
+    step fmt-check 300 $(make_ fmt-check)
+    step includes 300 $(make_ includes)
+    step links 300 tests/lint/links.sh
+    step sandbox 60 tests/lint/sandbox.sh
+    step mutants 60 "$python" tests/mutants.py --find-only
+    pytest_step checkers 300 "$python" -m pytest -q -ra tests/jepsen/test_checkers.py
+}
+
+lint >"$logs/lint.report" &
+pid_lint=$!
 step build-asan 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-tests)
+finish lint
 
 behind builds
-behind unit
 counted io 2400 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 io)
 finish builds
 
 behind rest
-export PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
-for major in 13 18; do # The oldest and the newest version that is supported.
-    postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
-    if [ -n "$postgres" ]; then
-        pytest_step "e2e-$major" 900 env "PG=$postgres" "$python" -m pytest -q -ra tests/e2e/versions.py
-    else
-        echo "NOT RUN e2e-$major: $(cat "$logs/get-postgres.log")"
-    fi
-done
 # One fault of each sort. The nodes are upgraded to the build of the other compiler.
 pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
     "FAULTS=isolate kill-the-postmaster delay-packets set-the-clock upgrade cut-the-power damage-the-raft-store" \
@@ -152,7 +165,6 @@ pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
 # These leave the least time to the simulator, so they come when it has done most of its work.
 pytest_step e2e 3000 "$python" -m pytest -q -ra --durations=30 -n 3 \
     --dist loadfile $(printf -- '--ignore=%s ' $restarts) tests/e2e
-finish unit
 finish rest
 
 # These leave no processor to others.
