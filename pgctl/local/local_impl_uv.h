@@ -426,6 +426,7 @@ struct local {
     uint64_t seen_start_id; /* The facts below are about this start. */
     bool was_up;            /* This start has accepted connections. */
     bool is_locked;         /* A standby without upstream whose sessions hang; see mute_uv.c. */
+    uint64_t left_ms;       /* When our session was closed for that. */
     bool stop_asked;
     bool cut;               /* No receiver may run: after a CUT, or before the first FOLLOW. */
     int32_t stale_receiver; /* Pid of a receiver from before the last FOLLOW. */

@@ -23,6 +23,7 @@
 #define SQL_STALE_MS         3000
 #define WARN_AGAIN_MS        60000
 #define STREAMS_MS           5000
+#define AWAY_MS              5000 /* Enough for a pledge and a grant without a session. */
 #define FATAL_LENGTH         strlen("FATAL:  28000: ")
 
 bool watch_is_up(const struct local *local)
@@ -144,7 +145,7 @@ static bool is_up_without_us(enum sql_failure failure)
 static bool may_be_locked(const struct local *local, enum sql_failure failure)
 {
     return failure == SQL_FAILURE_TIMEOUT && local->cut && !local->facts.writable_start &&
-           (local->facts.in_recovery || !local->was_up);
+           proc_find_child((pid_t)local->status.server_pid, "startup", NULL) != 0;
 }
 
 static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
@@ -234,6 +235,7 @@ void watch_leave_locked(struct local *local)
         close_connection(local);
         local->was_up = false;
         local->query_ms = 0; /* Its WAL may have grown since then. */
+        local->left_ms = clock_boot_ms();
         watch_guard_status(local, &local->status);
     }
 }
@@ -470,6 +472,13 @@ static void return_from_template(struct local *local)
     }
 }
 
+/* The lock may let us log in, and then hold up each query. That would keep it from being mute. */
+static bool stays_away(const struct local *local)
+{
+    return local->is_locked && !local->was_up && local->cut && !local->facts.writable_start &&
+           time_since(clock_boot_ms(), local->left_ms) < AWAY_MS;
+}
+
 static void tend_server(struct local *local)
 {
     show_replay(local);
@@ -479,6 +488,7 @@ static void tend_server(struct local *local)
     if (local->is_locked && !local->busy) {
         watch_leave_locked(local);
         mute_watch(local);
+        watch_guard_status(local, &local->status);
     }
     if (!local->watch_up && !may_connect(local)) {
         return;
@@ -490,7 +500,7 @@ static void tend_server(struct local *local)
     if (local->watch_refused || (local->watch_switches && !(local->watch_up && local->busy))) {
         close_connection(local); /* The settings may have been corrected meanwhile. */
     }
-    if (leaves_template(local)) {
+    if (leaves_template(local) || stays_away(local)) {
         return;
     }
     if (local->watch == NULL) {

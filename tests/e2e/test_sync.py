@@ -42,27 +42,42 @@ def test_a_lost_node_costs_no_row(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.parametrize("table", ["pg_authid", "pg_class"])
-def test_a_primary_that_is_lost_while_it_has_locked_the_catalogue_is_replaced(lab, table):
-    """As in VACUUM FULL. The replicas have the lock too, and let nobody in until a promotion."""
+@pytest.mark.parametrize(("table", "new_daemons"), [("pg_authid", False), ("pg_cast", True)])
+def test_a_primary_that_is_lost_while_it_has_locked_the_catalogue_is_replaced(lab, table, new_daemons):
+    """As in VACUUM FULL. The replicas have the lock too, until a promotion.
+
+    With the first table nobody can log in. With the second one a new session can ask nothing.
+    """
+    lab.patch_config({"synchronous_mode_strict": True})  # Else commits stop waiting for such replicas.
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
+    oid = lab.sql(old, "SELECT %s::regclass::oid", table)[0][0]
+    lock = f"SELECT 1 FROM pg_lock_status() WHERE relation = {oid} AND mode = 'AccessExclusiveLock'"
 
-    def is_locked(name):
-        with contextlib.suppress(psycopg2.OperationalError):
-            lab.connect(name, patience=2).close()
-            return False
-        return True
+    def has_lock(cursor):
+        cursor.execute("EXECUTE lock")
+        return cursor.fetchall()
 
-    with lab.probe() as probe, contextlib.closing(lab.connect(old)) as session:
-        session.cursor().execute(f"SELECT pg_switch_wal(); BEGIN; LOCK {table}; SELECT pg_switch_wal()")
-        lab.wait_for(lambda: all(map(is_locked, lab.replicas())), "the lock on the replicas")
+    with contextlib.ExitStack() as stack:
+        probe = stack.enter_context(lab.probe())
+        session, *watchers = (
+            stack.enter_context(contextlib.closing(lab.connect(name))).cursor()
+            for name in [old, *lab.replicas()])
+        for watcher in watchers:  # Later it could not read the catalogue for that.
+            watcher.execute(f"PREPARE lock AS {lock}; EXECUTE lock")
+        session.execute(f"SELECT pg_switch_wal(); BEGIN; LOCK {table}; SELECT pg_switch_wal()")
+        lab.wait_for(lambda: all(map(has_lock, watchers)), "the lock on the replicas")
+        for name in lab.replicas() if new_daemons else []:
+            lab.kill_daemon(name)
+            lab.start(name)
+            lab.wait_for(lambda: (lab.state(name) or {}).get("epoch", {}).get("number"), "its daemon")
         lab.kill_node(old)
         lab.wait_for_another_primary(old)
         replaced = now()
         lab.wait_for(lambda: probe.wrote_since(replaced), "writes again")
     lab.recover()
     lab.assert_nothing_lost(probe)
+    lab.patch_config({"synchronous_mode_strict": None})
 
 
 def test_a_reader_on_the_other_replica_does_not_keep_it_from_the_next_primary(lab):
