@@ -898,9 +898,9 @@ void replay_end_logins(struct local *local);
  * status query. */
 void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
-/* Call this when the server is gone, or when the daemon ends. */
 /* PostgreSQL has refused something that a superuser may do. */
 void libraries_tell_no_superuser(struct local *local);
+/* Call this when the server is gone, or when the daemon ends. */
 void libraries_forget(struct local *local);
 
 /* --- edits_uv.c --- */
