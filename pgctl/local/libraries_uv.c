@@ -146,10 +146,6 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         local->libraries.conf_wall_ms = 0; /* Nothing is known: it is tried again. */
         return;
     }
-    if (strstr(err->text, "  " SQL_NOT_PERMITTED ":") != NULL) {
-        libraries_tell_no_superuser(local);
-        return;
-    }
     if (is_locked_out || is_database_gone) {
         tell_lockout(
             local, err->text, is_locked_out ? "authentication.superuser" : "postgresql.database");

@@ -4,6 +4,7 @@
  * The tick is slow in peace, quick while a change is under way. Events of the guard come by
  * themselves; a postmaster that dies is known at once.
  */
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -308,7 +309,9 @@ static void on_status_row(void *owner, const struct sql_result *result)
             held_make_room(local);
         }
         watch_note_failure(local, result->failure);
-        if (text_equal(result->sqlstate, SQL_NOT_PERMITTED)) {
+        /* A file that PostgreSQL may not open has the same SQLSTATE. */
+        if (text_equal(result->sqlstate, SQL_NOT_PERMITTED) &&
+            strstr(result->text, strerror(EACCES)) == NULL) {
             libraries_tell_no_superuser(local);
         }
         /* After a VACUUM FULL on the primary, a session may look for the old files of the catalogue
