@@ -11,6 +11,7 @@
  * each place. When all is complete, its entries move up.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +21,7 @@
 
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
 
@@ -394,6 +396,59 @@ static enum status keep_volumes(
     return files_keep_volumes(files, paths, places->count, err);
 }
 
+/*
+ * pg_basebackup and pg_rewind read every directory, and fail at one that only root may open. mkfs
+ * makes such a one on each volume. An empty one is of no use, because fsck makes it again.
+ */
+static enum status remove_lost_and_found(
+    const char *dir, const char *name, const void *context, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    const enum status status = files_path(path, dir, "lost+found", err);
+    const int fd = status == STATUS_OK ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+
+    (void)name;
+    (void)context;
+    if (fd != -1) {
+        (void)close(fd); /* Nothing was written. */
+    }
+    if (status != STATUS_OK || fd != -1 || errno != EACCES) {
+        return status;
+    }
+    if (rmdir(path) == -1) {
+        return ERR(
+            err, IO,
+            "PostgreSQL cannot read \"%s\", so clones and rewinds fail: move it away, or give it "
+            "to PostgreSQL's user",
+            path);
+    }
+    log_info("\"%s\" was empty and is removed, because PostgreSQL cannot read it", path);
+    return STATUS_OK;
+}
+
+static enum status clear_volumes(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status;
+
+    files_act_begin(files);
+    status = remove_lost_and_found(files->data_dir, "", NULL, err);
+    if (status == STATUS_OK) {
+        status = files_path(path, files->data_dir, "pg_wal", err);
+    }
+    if (status == STATUS_OK) {
+        status = remove_lost_and_found(path, "", NULL, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_path(path, files->data_dir, "pg_tblspc", err);
+    }
+    if (status == STATUS_OK) {
+        status = files_each(path, remove_lost_and_found, NULL, err);
+    }
+    files_act_end(files);
+    return status;
+}
+
 static enum status keep_places(const struct files *files, struct places *places, struct err *err)
 {
     enum status status;
@@ -407,7 +462,10 @@ static enum status keep_places(const struct files *files, struct places *places,
     if (status == STATUS_OK) {
         status = write_list(files, places, err);
     }
-    return status == STATUS_OK ? keep_volumes(files, places, err) : status;
+    if (status == STATUS_OK) {
+        status = keep_volumes(files, places, err);
+    }
+    return status == STATUS_OK ? clear_volumes(files, err) : status;
 }
 
 enum status files_keep_places(const struct files *files, struct err *err)

@@ -322,7 +322,8 @@ MUST_CHECK enum status files_settle(const struct files *files, struct err *err);
 /*
  * Remembers the places elsewhere of a complete data directory, outside of it: files_wipe() finds
  * them there if the directory is gone. It writes only what has changed, and nothing while the
- * directory or a tablespace is gone.
+ * directory or a tablespace is gone. It also removes an empty lost+found that PostgreSQL cannot
+ * read. The status is IO if such a directory has to stay.
  */
 MUST_CHECK enum status files_keep_places(const struct files *files, struct err *err);
 

@@ -247,7 +247,7 @@ void watch_note_places(struct local *local, const struct job *job)
     const bool failed = job->status != STATUS_OK;
 
     if (failed && !local->places_failed) {
-        log_warning("a later clone may not know this node's tablespaces: %s", job->err.text);
+        log_warning("a later clone may fail: %s", job->err.text);
     }
     local->places_failed = failed;
 }

@@ -720,6 +720,34 @@ static void test_wal_on_another_disk_is_wiped_with_the_directory(void **state)
     assert_true(has_dir(wal, "lost+found")); /* A mount point. */
 }
 
+static void test_a_lost_and_found_that_postgresql_cannot_read_goes_if_it_is_empty(void **state)
+{
+    static const char *const names[] = {
+        "lost+found", "pg_wal/lost+found", "pg_tblspc/16400/lost+found"};
+    struct world *world = *state;
+    char folder[TEST_PATH_SIZE];
+    char path[FILES_PATH_SIZE];
+
+    fill(world);
+    test_path(folder, world->dir, "tablespace");
+    make_tablespace(world, folder, "pg_tblspc/16400");
+    make_dir(world, names[0]);
+    make_dir(world, names[1]);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    assert_true(has(world, names[0])); /* It can be read. */
+    put(world, "pg_tblspc/16400/lost+found/#4711", "found by fsck");
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        path_of(world, names[i], path);
+        assert_int_equal(chmod(path, 0), 0);
+    }
+    assert_int_equal(files_keep_places(&world->files, &world->err), STATUS_IO);
+    assert_non_null(strstr(world->err.text, "16400/lost+found\", so clones and rewinds fail"));
+    assert_false(has(world, names[0]));
+    assert_false(has(world, names[1]));
+    assert_int_equal(chmod(path, 0700), 0);
+    assert_true(has(world, "pg_tblspc/16400/lost+found/#4711"));
+}
+
 /* --- Places elsewhere. --- */
 
 /* A directory of PostgreSQL's user beside the data directory. */
@@ -1701,6 +1729,7 @@ int main(void)
         TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace),
         TEST(test_a_segment_below_a_mount_point_is_not_the_wal),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
+        TEST(test_a_lost_and_found_that_postgresql_cannot_read_goes_if_it_is_empty),
         TEST(test_places_elsewhere_are_known_after_the_data_disk_is_lost),
         TEST(test_files_that_may_be_another_servers_are_refused),
         TEST(test_a_password_file_is_private_whatever_was_there),
