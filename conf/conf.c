@@ -708,6 +708,8 @@ static void check_postgresql(
     pgparams_check_local(
         conf->postgresql.parameters, tree_get(conf->root, "bootstrap.dcs.postgresql.parameters"),
         check == CONF_CHECK_STRICT, problems);
+    pgparams_check_local(
+        conf->postgresql.recovery_conf, NULL, check == CONF_CHECK_STRICT, problems);
     hba_check_form(conf->root, problems);
     hba_check(conf, check == CONF_CHECK_STRICT, problems);
 }

@@ -432,6 +432,48 @@ static void find_refused(
     }
 }
 
+/* False for a line that may let somebody in from another machine without a password. */
+static bool wants_password(const char *at)
+{
+    static const char *const methods[] = {"scram-sha-256", "md5", "password", "reject"};
+    struct word word;
+
+    at += strspn(at, SPACES);
+    (void)take_word(&at, &word);
+    at += strspn(at, SPACES);
+    if (match_type(&word) == MATCH_NO) {
+        return true;
+    }
+    skip_field(&at); /* The databases. */
+    skip_field(&at); /* The users. */
+    return match_address(&at, NULL) == MATCH_NO ||
+           (take_word(&at, &word) && is_one_of(word.text, methods, ARRAY_SIZE(methods)));
+}
+
+/* Nothing else shows this before the first failover. Without a password for replication, people see
+ * at once that there are no replicas. */
+static void check_rewind_user(
+    const struct conf *conf, const struct node *lines, struct problems *problems)
+{
+    const struct conf_postgresql *postgresql = &conf->postgresql;
+    const char *password = postgresql->rewind_user.password;
+
+    if (lines == NULL || postgresql->replication.password == NULL ||
+        (password != NULL && password[0] != '\0')) {
+        return;
+    }
+    for (const struct node *at = lines->first; at != NULL; at = at->next) {
+        if (node_text(at) != NULL && !wants_password(at->text)) {
+            return;
+        }
+    }
+    problem_warning(
+        problems, tree_get(conf->root, "postgresql.authentication"),
+        "\"%s\" has no password, and pg_hba wants one from other nodes, so an old primary cannot "
+        "be rewound; give it a password",
+        postgresql->rewind_user.username);
+}
+
 void hba_check(const struct conf *conf, bool is_new, struct problems *problems)
 {
     const struct conf_postgresql *postgresql = &conf->postgresql;
@@ -451,6 +493,7 @@ void hba_check(const struct conf *conf, bool is_new, struct problems *problems)
         tree_child_nocase(postgresql->parameters, "hba_file") != NULL) {
         return;
     }
+    check_rewind_user(conf, lines, problems);
     text_init(&hosts, refused, sizeof refused);
     find_refused(conf, lines, user, &hosts);
     if (hosts.length == 0) {

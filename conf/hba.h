@@ -42,8 +42,8 @@ const char *hba_address(const char *host, char text[HBA_ADDRESS_SIZE]);
 /* Warns of lines with which PostgreSQL would not start, wherever the settings have them. */
 void hba_check_form(const struct node *root, struct problems *problems);
 
-/* Warns if the settings of this node let no replica in. With `is_new`, those of a new cluster count
- * too. */
+/* Warns if the settings of this node let no replica in, or no pg_rewind. With `is_new`, those of a
+ * new cluster count too. */
 void hba_check(const struct conf *conf, bool is_new, struct problems *problems);
 
 #endif

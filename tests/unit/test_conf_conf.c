@@ -499,6 +499,53 @@ static void test_parameters_of_a_node_that_do_not_count_are_named(void **state)
     }
 }
 
+static void test_a_user_for_rewinds_that_could_not_log_in_is_named(void **state)
+{
+    static const struct {
+        const char *line;
+        const char *users;
+        bool is_named;
+    } cases[] = {
+        {"host all all all md5",            "superuser: {username: postgres}",           true },
+        {"host all all 127.0.0.1/32 trust", "superuser: {password: ''}",                 true },
+        {"host all all 10.0.0.0/24 trust",  "superuser: {username: postgres}",           false},
+        {"host all all all md5",            "superuser: {password: x}",                  false},
+        {"host all all all md5",            "rewind: {username: rewinder, password: x}", false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct settings *settings = settings_new();
+        char yaml[1024];
+
+        (void)snprintf(
+            yaml, sizeof yaml,
+            NAMES API RAFT "bootstrap: {pg_hba: [host replication rep all md5, %s]}\n"
+                           "postgresql: {listen: 'h:1', connect_address: 'h:1', data_dir: /d,\n"
+                           "  authentication: {replication: {username: rep, password: x}, %s}}\n",
+            cases[i].line, cases[i].users);
+        (void)read_as(settings, yaml, CONF_CHECK_STRICT);
+        settings_assert_counts(settings, 0, cases[i].is_named);
+        if (cases[i].is_named) {
+            settings_assert_warning(settings, "\"postgres\" has no password");
+        }
+    }
+}
+
+static void test_a_recovery_target_of_a_node_is_named(void **state)
+{
+    struct settings *settings = settings_new();
+
+    (void)state;
+    (void)read_as(
+        settings,
+        NAMES API RAFT "postgresql: {listen: 'h:1', connect_address: 'h:1', data_dir: /d, " USERS
+                       ",\n  recovery_conf: {restore_command: x, recovery_target_name: y}}\n",
+        CONF_CHECK_STRICT);
+    settings_assert_counts(settings, 0, 1);
+    settings_assert_warning(settings, "postgresql.recovery_conf.recovery_target_name: ");
+}
+
 /* Nobody is told but the log of a replica that never comes. */
 static void test_access_lines_that_let_no_replica_in_are_named(void **state)
 {
@@ -1038,6 +1085,8 @@ int main(void)
         cmocka_unit_test(test_what_would_be_deadly_later_is_refused_wherever_it_is_given),
         cmocka_unit_test(test_a_variable_that_nobody_has_filled_in_is_no_value),
         cmocka_unit_test(test_parameters_of_a_node_that_do_not_count_are_named),
+        cmocka_unit_test(test_a_user_for_rewinds_that_could_not_log_in_is_named),
+        cmocka_unit_test(test_a_recovery_target_of_a_node_is_named),
         cmocka_unit_test(test_access_lines_that_let_no_replica_in_are_named),
         cmocka_unit_test(test_roles_of_a_new_cluster_have_options_of_create_role),
         cmocka_unit_test(test_roles_that_could_not_be_made_are_refused),
