@@ -1,5 +1,6 @@
 #include "pgctl/programs_sys.h"
 
+#include <errno.h>
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -215,6 +216,20 @@ static void check_watchdog(const struct conf *conf, struct problems *problems)
     }
 }
 
+/* A relative path begins in a directory that initdb or a clone may still have to fill. */
+static void check_custom_conf(const struct conf *conf, struct problems *problems)
+{
+    const char *path = conf->postgresql.custom_conf;
+
+    if (path != NULL && path[0] == '/' && access(path, F_OK) != 0 && errno == ENOENT) {
+        problem_warning(
+            problems, tree_get(conf->root, "postgresql.custom_conf"),
+            "this machine has no file %s, so PostgreSQL would not start; create it, or remove this "
+            "line",
+            path);
+    }
+}
+
 void programs_check(const struct conf *conf, struct problems *problems)
 {
     const char *path = getenv("PATH");
@@ -241,6 +256,7 @@ void programs_check(const struct conf *conf, struct problems *problems)
         }
     }
     check_watchdog(conf, problems);
+    check_custom_conf(conf, problems);
 }
 
 bool programs_have_locale(void)

@@ -181,6 +181,15 @@ static void test_a_locale_and_a_watchdog_that_are_missing_are_told(void **state)
     settings_assert_counts(settings, 0, 2);
 }
 
+static void test_a_custom_conf_that_is_missing_is_told(void **state)
+{
+    (void)state;
+    settings_assert_warning(
+        check("postgresql: {custom_conf: /no/custom.conf}\n"),
+        "s.yaml:1: postgresql.custom_conf: this machine has no file /no/custom.conf");
+    settings_assert_counts(check("postgresql: {custom_conf: /dev/null}\n"), 0, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -189,6 +198,7 @@ int main(void)
         cmocka_unit_test(test_a_command_whose_program_is_missing_is_known),
         cmocka_unit_test(test_commands_of_the_settings_whose_program_is_missing_are_told),
         cmocka_unit_test(test_a_locale_and_a_watchdog_that_are_missing_are_told),
+        cmocka_unit_test(test_a_custom_conf_that_is_missing_is_told),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
