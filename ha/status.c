@@ -208,6 +208,12 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             status->trouble, sizeof status->trouble,
             "fsync is off: a power cut destroys its data, and commits that it has acknowledged");
     }
+    if (status->trouble[0] == '\0' && facts->set_read_only && facts->run == PG_RUN_UP) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "clients cannot write while this node is the primary: run ALTER SYSTEM RESET "
+            "default_transaction_read_only there, and reload");
+    }
     if (status->trouble[0] == '\0' && facts->writable && facts->files_commit_alone &&
         ha->dynamic.sync_mode != HA_SYNC_OFF) {
         text_copy_cut(

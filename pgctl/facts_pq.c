@@ -142,7 +142,11 @@ static const char settings_tail[] =
     " ANY ('{local,off,false,no,0}'::pg_catalog.text[])"
     " FROM pg_catalog.pg_show_all_file_settings() f"
     " WHERE pg_catalog.lower(f.name) OPERATOR(pg_catalog.=) 'synchronous_commit'"
-    " ORDER BY f.seqno DESC LIMIT 1), pg_catalog.current_setting('fsync') FROM changed";
+    " ORDER BY f.seqno DESC LIMIT 1), pg_catalog.current_setting('fsync'),"
+    " EXISTS (SELECT FROM pg_catalog.pg_show_all_file_settings() f"
+    " WHERE pg_catalog.lower(f.name) OPERATOR(pg_catalog.=) 'default_transaction_read_only'"
+    " AND f.setting OPERATOR(pg_catalog.~*) '^(on|t|y|1)'"
+    " AND f.sourcefile OPERATOR(pg_catalog.~) 'postgresql[.]auto[.]conf$') FROM changed";
 
 enum column {
     COLUMN_IN_RECOVERY,
@@ -181,6 +185,7 @@ enum settings_column {
     SETTINGS_COLUMN_OVERRIDDEN,
     SETTINGS_COLUMN_COMMITS_ALONE,
     SETTINGS_COLUMN_FSYNC,
+    SETTINGS_COLUMN_READ_ONLY,
     SETTINGS_COLUMN_COUNT,
 };
 
@@ -417,6 +422,7 @@ enum status facts_pq_read_settings(
     const char *reason;
     const char *alone;
     const char *fsync;
+    const char *read_only;
     int64_t load_ms;
 
     ASSERT(result->failure == SQL_FAILURE_NONE);
@@ -436,6 +442,8 @@ enum status facts_pq_read_settings(
     facts->commits_alone = memory->role_commits_alone || memory->file_commits_alone;
     fsync = sql_cell(result, 0, SETTINGS_COLUMN_FSYNC);
     facts->fsync_off = fsync != NULL && text_equal(fsync, "off");
+    read_only = sql_cell(result, 0, SETTINGS_COLUMN_READ_ONLY);
+    facts->set_read_only = read_only != NULL && text_equal(read_only, "t");
     overridden = sql_cell(result, 0, SETTINGS_COLUMN_OVERRIDDEN);
     text_copy_cut(facts->overridden, sizeof facts->overridden, overridden ? overridden : "");
     reason = sql_cell(result, 0, SETTINGS_COLUMN_REASON);

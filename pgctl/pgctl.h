@@ -181,6 +181,7 @@ struct pg_facts {
     char overridden[80];              /* What ALTER SYSTEM has set and the cluster decides. */
     bool files_commit_alone;          /* synchronous_commit of the files waits for no standby. */
     bool fsync_off;                   /* The setting: commits are not on disk. */
+    bool set_read_only;               /* ALTER SYSTEM has set default_transaction_read_only. */
     /* A standby has read a logical slot of its primary. The copy takes effect with a restart. */
     bool slots_wait;
     bool slots_full;              /* A slot could not be made: max_replication_slots is reached. */

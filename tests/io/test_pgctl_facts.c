@@ -569,10 +569,12 @@ static void test_what_alter_system_sets_in_vain_needs_no_restart(void **state)
     look(&watcher); /* From now on it asks for the settings only after the session has reloaded. */
     postgres_sql(&primary, "ALTER SYSTEM SET max_connections = 300");
     postgres_sql(&primary, "ALTER SYSTEM SET fsync = on");
+    postgres_sql(&primary, "ALTER SYSTEM SET default_transaction_read_only = on");
     postgres_sql(&primary, "SELECT pg_reload_conf()");
     look_until(&watcher, has_override);
     assert_string_equal(watcher.facts.overridden, "max_connections");
     assert_false(watcher.facts.fsync_off);
+    assert_true(watcher.facts.set_read_only);
     assert_false(watcher.facts.pending_restart);
     /* The session may have reloaded between the two queries. No longer, now that all is read. */
     look(&watcher);
@@ -581,6 +583,7 @@ static void test_what_alter_system_sets_in_vain_needs_no_restart(void **state)
     postgres_sql(&primary, "SELECT pg_reload_conf()");
     look_until(&watcher, has_no_override);
     assert_true(watcher.facts.fsync_off); /* As the file of these tests says. */
+    assert_false(watcher.facts.set_read_only);
     wanted = "";
     end_watch(&watcher);
 }
@@ -786,8 +789,8 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
 static void test_a_reason_that_is_too_long_is_left_out_whole(void **state)
 {
     char reason[1024];
-    const char *cells[5] = {"1700000000.5", reason, NULL, NULL, "on"};
-    const struct sql_result result = {.row_count = 1, .column_count = 5, .cells = cells};
+    const char *cells[6] = {"1700000000.5", reason, NULL, NULL, "on", "f"};
+    const struct sql_result result = {.row_count = 1, .column_count = 6, .cells = cells};
     struct facts_pq memory = {0};
     struct pg_facts facts = {0};
     struct err err;
