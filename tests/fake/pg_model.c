@@ -136,7 +136,7 @@ static void forget_server(struct pg_facts *facts)
     facts->receiver_running = facts->replay_idle = false;
     facts->receiver_state[0] = '\0';
     facts->position = (struct pg_position){0};
-    facts->received_lsn = facts->replayed_lsn = facts->marker_lsn = 0;
+    facts->received_lsn = facts->replayed_lsn = facts->marker_lsn = facts->bypassed_lsn = 0;
     facts->progress[0] = '\0';
     facts->unfit = PG_FIT;
     facts->unfit_since_ms = 0;
@@ -177,6 +177,8 @@ static void see_guard(struct pg_model *model)
         model->sync_due_ms = model->sync_told.id != 0 ? model->now_ms + draw_sync_ms(model) : 0;
     }
     if (model->guard.armed_epoch != 0) {
+        facts->bypassed_lsn =
+            facts->start_epoch == model->guard.armed_epoch ? facts->bypassed_lsn : 0;
         facts->start_epoch = model->guard.armed_epoch;
         facts->writable_start = true;
     }
@@ -226,6 +228,21 @@ static void drop_receiver(struct pg_model *model)
     model->receiver_due_ms = model->now_ms + RECEIVER_RETRY_MS;
 }
 
+/* The daemon sees names that are not its own. It tells how far the WAL is, and sets them back. */
+static void see_bypass(struct pg_model *model)
+{
+    if (!model->bypassed || model->sync_told.id == 0) {
+        return;
+    }
+    if (model->facts.writable && model->sync_told.wanted > 0) {
+        model->facts.bypassed_lsn = pg_model_lsn(model->wal.count);
+    }
+    if (model->sync_due_ms == 0) {
+        model->facts.sync_id = model->facts.sync_lsn = 0;
+        model->sync_due_ms = model->now_ms + draw_sync_ms(model);
+    }
+}
+
 static void query(struct pg_model *model)
 {
     struct pg_facts *facts = &model->facts;
@@ -251,6 +268,7 @@ static void query(struct pg_model *model)
     facts->conninfo_set = model->conninfo;
     model->ops->senders(model->owner, facts);
     facts->server_version = 150018;
+    see_bypass(model);
     if (recovery && model->streaming) {
         check_record(model, facts->position);
     }
@@ -343,6 +361,8 @@ static bool may_take_sync(const struct pg_model *model)
 
 static void take_sync(struct pg_model *model)
 {
+    see_bypass(model);
+    model->bypassed = false;
     model->sync_due_ms = 0;
     model->sync = model->sync_told;
     model->facts.sync_id = model->sync.id;
@@ -855,6 +875,7 @@ static bool begin_start(struct pg_model *model, bool writable)
     if (model->sync_told.id != 0) {
         model->sync = model->sync_told; /* The files are written before a start. */
     }
+    model->bypassed = false;
     model->standby_signal = !writable;
     model->clean = false;
     model->start_id++;
@@ -1857,6 +1878,14 @@ void pg_model_start_by_hand(struct pg_model *model, bool remove_signal, uint64_t
     model->received_any = model->will_fail = false;
     model->replayed = model->was_recovery ? model->replayed : model->checkpoint;
     model->server_due_ms = now_ms + span(model, model->weather->start_ms);
+}
+
+void pg_model_empty_sync_names(struct pg_model *model)
+{
+    if (model->server == PG_MODEL_WRITABLE && model->sync.wanted > 0) {
+        model->sync = (struct pg_sync){.id = 0};
+        model->bypassed = true;
+    }
 }
 
 void pg_model_stick_sql(struct pg_model *model, uint64_t until_ms)

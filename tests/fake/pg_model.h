@@ -142,6 +142,7 @@ struct pg_model {
     struct pg_sync sync;      /* In effect. */
     struct pg_sync sync_told; /* What the daemon wants; id 0: it has not said anything yet. */
     uint64_t sync_due_ms;     /* When that comes into effect; 0: it is. */
+    bool bypassed;            /* Somebody has emptied the names, and they are not set back yet. */
 
     /* Receiver. */
     bool receiver;
@@ -245,6 +246,8 @@ void pg_model_kill_postmaster(struct pg_model *model, uint64_t now_ms);
 /* Somebody starts the stopped server without the daemon and the guard. If there is no signal file,
  * it becomes writable. If it cannot be started, nothing happens. */
 void pg_model_start_by_hand(struct pg_model *model, bool remove_signal, uint64_t now_ms);
+/* As ALTER SYSTEM SET synchronous_standby_names = '' and a reload do, if commits wait for some. */
+void pg_model_empty_sync_names(struct pg_model *model);
 void pg_model_stick_sql(struct pg_model *model, uint64_t until_ms);
 void pg_model_stick_replay(struct pg_model *model, uint64_t until_ms);
 void pg_model_spoil(struct pg_model *model, enum pg_model_defect defect, uint64_t until_ms);

@@ -238,7 +238,7 @@ static void end_synchronous(struct world *world, uint64_t index)
     }
     world->sync_ended_index = index;
     for (uint64_t i = 0; i < world->commit_count; i++) {
-        world->commits[i].synchronous = false;
+        world->commits[i].synchronous = world->commits[i].bypassed = false;
     }
 }
 
@@ -388,6 +388,8 @@ void check_grant_proposed(struct sim_node *node, const struct command *command)
         .term = raft_term(node->raft),
         .known_epoch = served == NULL ? 0 : served->epoch,
         .known_lsn = known_lsn,
+        .bypassed_epoch = old == NULL ? 0 : node->bypassed_epoch[old->number],
+        .bypassed_lsn = old == NULL ? 0 : node->bypassed_lsn[old->number],
         .maximum_lag_bytes = node->dynamic.maximum_lag_bytes,
         .requested = cluster->request.kind == CLUSTER_REQUEST_FAILOVER &&
                      cluster->request.to == command->node,
@@ -655,6 +657,17 @@ void check_ha_sent(struct sim_node *node, const struct ha_message *message)
     }
 }
 
+static void note_bypassed(struct sim_node *node, uint32_t from, const struct ha_status *status)
+{
+    if (status->bypassed_lsn != 0 && status->writable_epoch > node->bypassed_epoch[from]) {
+        node->bypassed_epoch[from] = status->writable_epoch;
+        node->bypassed_lsn[from] = 0;
+    }
+    if (status->writable_epoch == node->bypassed_epoch[from]) {
+        node->bypassed_lsn[from] = u64_max(node->bypassed_lsn[from], status->bypassed_lsn);
+    }
+}
+
 void check_ha_received(struct sim_node *node, const struct ha_message *message)
 {
     const struct sim_node *from = sim_find(node->world, message->from);
@@ -677,6 +690,7 @@ void check_ha_received(struct sim_node *node, const struct ha_message *message)
             node->reported_lsn[from->number] =
                 u64_max(node->reported_lsn[from->number], status->position.lsn);
         }
+        note_bypassed(node, from->number, status);
     }
 }
 
@@ -795,6 +809,13 @@ static uint64_t find_given_up(const struct world *world, uint64_t epoch)
     return place;
 }
 
+/* The leader knew that this commit may have been acknowledged without a standby. */
+static bool was_heard_of(const struct sim_proposal *proposal, struct sim_commit commit)
+{
+    return commit.epoch == proposal->bypassed_epoch &&
+           pg_model_lsn(commit.at + 1) <= proposal->bypassed_lsn;
+}
+
 void check_writable(struct sim_node *node, uint64_t epoch)
 {
     struct world *world = node->world;
@@ -817,11 +838,12 @@ void check_writable(struct sim_node *node, uint64_t epoch)
             world->commits[kept++] = commit;
             continue;
         }
-        if (sim_place(commit.epoch) < given_up_place) {
+        if (sim_place(commit.epoch) < given_up_place ||
+            (commit.bypassed && !was_heard_of(proposal, commit))) {
             given_up++;
             continue;
         }
-        lost_synchronous += commit.synchronous;
+        lost_synchronous += commit.synchronous || commit.bypassed;
         if (commit.epoch <= proposal->known_epoch &&
             pg_model_lsn(commit.at + 1) <= proposal->known_lsn) {
             lost_known++;

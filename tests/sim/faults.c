@@ -62,6 +62,7 @@ const char *fault_name(enum sim_fault fault)
         [SIM_FAULT_PG_UNFIT] = "PostgreSQL cannot serve",
         [SIM_FAULT_UPGRADE] = "primary's daemon restarted, one node down",
         [SIM_FAULT_REMOTE] = "the primary outside fails over or is cut off",
+        [SIM_FAULT_PG_NO_NAMES] = "synchronous_standby_names emptied",
     };
 
     ASSERT(fault < SIM_FAULTS);
@@ -449,6 +450,20 @@ static void pause_guard(struct sim_node *node)
     node->disturbed_us = u64_max(node->disturbed_us, node->world->now_us + span_us);
 }
 
+/* It does most harm if the primary is lost before its standbys have caught up. */
+static void empty_names(struct world *world)
+{
+    struct sim_node *primary = find_primary(world);
+
+    if (primary == NULL || sim_is_frozen(primary)) {
+        return;
+    }
+    pg_model_empty_sync_names(&primary->pg);
+    if (prng_chance(&world->prng, 50)) {
+        world->doomed = primary;
+    }
+}
+
 /* --- Operators --- */
 
 void faults_ask(struct sim_node *node, struct command *command)
@@ -757,6 +772,9 @@ static void inject(struct world *world, enum sim_fault fault)
             world_found_remote(world, true);
         }
         return;
+    case SIM_FAULT_PG_NO_NAMES:
+        empty_names(world);
+        return;
     case SIM_FAULTS:
         break;
     }
@@ -814,6 +832,12 @@ void faults_tick(struct world *world)
     if (world->swap_wanted) {
         swap_grantee(world);
     }
+    if (world->doomed != NULL && !world->doomed->pg.bypassed) {
+        if (world->doomed->powered) {
+            node_power_off(world->doomed, span(world));
+        }
+        world->doomed = NULL;
+    }
     if (world->now_us < world->next_fault_us) {
         return;
     }
@@ -867,6 +891,7 @@ void faults_end(struct world *world)
     world->flap.next_us = TIME_NEVER;
     world->storm_us = u64_min(world->storm_us, world->now_us); /* A lease may still end by it. */
     world->remote_us = 0;
+    world->doomed = NULL;
     world->swap_wanted = false;
     for (uint32_t i = 0; i < world->node_count; i++) {
         make_well(&world->nodes[i]);

@@ -750,6 +750,7 @@ void node_start(struct sim_node *node)
     node->commit_seen = 0;
     see_state(node, 0);
     memset(node->reported_epoch, 0, sizeof node->reported_epoch);
+    memset(node->bypassed_epoch, 0, sizeof node->bypassed_epoch);
     node->told_gave_up = 0;
     node->disturbed_us = node->world->now_us;
     if (!node->witness) {

@@ -136,4 +136,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
     swarm->pooler_mask = prng_chance(&prng, 70) ? 0 : (uint32_t)prng_between(&prng, 1, 31);
     swarm->transaction_ms = ONE_OF(&prng, 0, 100, 10000);
     swarm->alone_early = prng_chance(&prng, 10);
+    if (swarm->sync_mode != HA_SYNC_OFF && prng_chance(&prng, 20)) {
+        swarm->fault_weight[SIM_FAULT_PG_NO_NAMES] = (uint32_t)ONE_OF(&prng, 2, 5);
+    }
 }

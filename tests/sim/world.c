@@ -303,6 +303,15 @@ static void acknowledge(struct world *world, struct sim_node *node, struct sim_c
     }
     commit.synchronous = commit.synchronous && node->pg.sync.wanted > 0;
     world->acknowledged++;
+    if (node->pg.bypassed) {
+        if (check_has_successor(node, commit.epoch)) {
+            world->lost++; /* The proof of the successor counted on the names. */
+        } else {
+            commit.bypassed = true;
+            world->commits[world->commit_count++] = commit;
+        }
+        return;
+    }
     check_acknowledged(node, commit.epoch);
     if (sim_is_misled(node) && check_has_successor(node, commit.epoch) &&
         (!commit.synchronous || check_has_named_successor(node, commit.epoch))) {

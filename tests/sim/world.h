@@ -80,10 +80,11 @@ enum sim_fault {
     SIM_FAULT_LEAVE, /* The daemon is asked to stop, and started again. */
     SIM_FAULT_CONFIG,
     SIM_FAULT_REMOVE_MEMBER,
-    SIM_FAULT_PG_BY_HAND, /* Somebody starts PostgreSQL past the daemon. */
-    SIM_FAULT_PG_UNFIT,   /* It lives and cannot serve. */
-    SIM_FAULT_UPGRADE,    /* The primary's daemon is restarted while a node is down. */
-    SIM_FAULT_REMOTE,     /* The primary outside fails over, or cannot be reached for a while. */
+    SIM_FAULT_PG_BY_HAND,  /* Somebody starts PostgreSQL past the daemon. */
+    SIM_FAULT_PG_UNFIT,    /* It lives and cannot serve. */
+    SIM_FAULT_UPGRADE,     /* The primary's daemon is restarted while a node is down. */
+    SIM_FAULT_REMOTE,      /* The primary outside fails over, or cannot be reached for a while. */
+    SIM_FAULT_PG_NO_NAMES, /* Somebody empties synchronous_standby_names past the daemon. */
     SIM_FAULTS,
 };
 
@@ -245,6 +246,8 @@ struct sim_node {
     uint64_t answered_epoch[SIM_NODES_MAX]; /* ... and for which epoch that was. */
     uint64_t reported_lsn[SIM_NODES_MAX];   /* What each node was last heard to have written, ... */
     uint64_t reported_epoch[SIM_NODES_MAX]; /* ... as the writable server of this epoch. */
+    uint64_t bypassed_lsn[SIM_NODES_MAX]; /* The same for commits that no standby was asked for. */
+    uint64_t bypassed_epoch[SIM_NODES_MAX];
 };
 
 struct sim_commit {
@@ -252,6 +255,7 @@ struct sim_commit {
     uint64_t at; /* Place in the WAL. */
     uint64_t epoch;
     bool synchronous; /* No failover may lose it. */
+    bool bypassed;    /* The same, but only if the leader has heard that no standby was asked. */
 };
 
 /* A commit that waits for its standbys. */
@@ -267,6 +271,8 @@ struct sim_proposal {
     uint64_t term; /* 0: a free place. */
     uint64_t known_epoch;
     uint64_t known_lsn;
+    uint64_t bypassed_epoch;
+    uint64_t bypassed_lsn;
     uint64_t maximum_lag_bytes;
     bool requested;
 };
@@ -327,6 +333,7 @@ struct world {
     uint64_t commit_count; /* Acknowledged and not known to be lost. */
     uint64_t commit_space;
     struct sim_commit *commits;
+    struct sim_node *doomed;   /* It loses power when its synchronous_standby_names are set back. */
     uint64_t sync_ended_index; /* The newest entry that ended synchronous replication. */
     uint32_t waiting_count;
     struct sim_waiting waiting[SIM_WAITING_MAX];
