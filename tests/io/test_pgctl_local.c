@@ -1883,6 +1883,91 @@ static void test_commits_that_wait_are_released_even_if_they_have_all_connection
     WAIT_FOR(a, a->facts.sync_id != 0);
 }
 
+static bool waits_for_checkpoint(const struct node_under_test *node)
+{
+    char count[16];
+
+    sql(node,
+        "SELECT count(*) FROM pg_stat_activity WHERE query = 'CHECKPOINT' AND state = 'active'",
+        count, sizeof count);
+    return text_equal(count, "1");
+}
+
+/* Whether commits wait at all is a flag of the checkpointer, and it may have read the empty value.
+ */
+static void test_names_count_again_only_when_the_checkpointer_has_them(void **state)
+{
+    const pid_t checkpointer = child(a, "checkpointer");
+
+    (void)state;
+    set_sync(a, wait_for_standby("b"), "\"b\"");
+    assert_int_equal(kill(checkpointer, SIGSTOP), 0);
+    sql(a, "ALTER SYSTEM SET synchronous_standby_names = ''", NULL, 0);
+    WAIT_FOR(a, waits_for_checkpoint(a));
+    assert_int_equal(a->facts.sync_id, 0);
+    assert_int_equal(kill(checkpointer, SIGCONT), 0);
+    WAIT_FOR(a, a->facts.sync_id != 0);
+    set_sync(a, (struct pg_sync){.wanted = 0}, "");
+}
+
+/* With any other names, its first commits as a primary could be acknowledged without a standby. */
+static void test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_names(void **state)
+{
+    struct pg_sync sync = wait_for_standby("a");
+
+    (void)state;
+    query_take_all(b->port);
+    sync.id = b->local->sync.wanted.id + 1;
+    local_set_sync(b->local, &sync);
+    WAIT_FOR(b, b->facts.sync_id == sync.id || b->local->sync.tries > 3);
+    assert_int_not_equal(b->facts.sync_id, sync.id);
+    query_free_all();
+    WAIT_FOR(b, b->facts.sync_id == sync.id);
+
+    set_sync(b, (struct pg_sync){.holds = true}, "\"not_primary\"");
+    query_take_all(b->port);
+    sync.id = b->local->sync.wanted.id + 1;
+    local_set_sync(b->local, &sync);
+    WAIT_FOR(b, b->facts.sync_id == sync.id);
+    query_free_all();
+    WAIT_FOR(b, !b->local->sync.writes && b->local->sync.sql == NULL);
+    set_sync(b, (struct pg_sync){.wanted = 0}, "");
+}
+
+/* Somebody has started a copy of the machine. PostgreSQL takes its word for that of the standby. */
+static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **state)
+{
+    char conninfo[128];
+    char dir[TEST_PATH_SIZE];
+    uint64_t lsn;
+    pid_t twin;
+    int result;
+
+    (void)state;
+    set_sync(a, wait_for_standby("b"), "\"b\"");
+    test_path(dir, folder, "twin");
+    assert_int_equal(mkdir(dir, 0700), 0);
+    (void)snprintf(
+        conninfo, sizeof conninfo,
+        "host=127.0.0.1 port=%u user=repl password=secret application_name=b", (unsigned)a->port);
+    sql(a, "CREATE TABLE twin ()", NULL, 0);
+    lsn = sql_lsn(a, "SELECT pg_current_wal_flush_lsn()");
+    assert_true(a->facts.bypassed_lsn < lsn);
+    twin = fork();
+    if (twin == 0) {
+        (void)execl(
+            "/usr/lib/postgresql/15/bin/pg_receivewal", "pg_receivewal", "--synchronous",
+            "--no-loop", "-D", dir, "-d", conninfo, NULL);
+        _exit(1);
+    }
+    WAIT_FOR(a, a->facts.bypassed_lsn >= lsn);
+    assert_non_null(strstr(a->facts.progress, "a copy of a replica"));
+    assert_int_equal(kill(twin, SIGKILL), 0);
+    WAIT_FOR(a, has_ended(twin, &result));
+    WAIT_FOR(a, a->facts.progress[0] == '\0');
+    set_sync(a, (struct pg_sync){.wanted = 0}, "");
+}
+
 static void test_an_archive_is_out_of_the_files_before_a_promotion(void **state)
 {
     (void)state;
@@ -3332,16 +3417,6 @@ static void test_a_stop_is_prepared_while_the_server_serves(void **state)
     do_simple(b, PG_ACTION_START_PRIMARY, 16);
 }
 
-static bool waits_for_checkpoint(const struct node_under_test *node)
-{
-    char count[16];
-
-    sql(node,
-        "SELECT count(*) FROM pg_stat_activity WHERE query = 'CHECKPOINT' AND state = 'active'",
-        count, sizeof count);
-    return text_equal(count, "1");
-}
-
 static void test_a_preparation_gives_way_to_whatever_comes(void **state)
 {
     const struct pg_action prepare = new_action(PG_ACTION_PREPARE_STOP);
@@ -4112,6 +4187,9 @@ int main(void)
         cmocka_unit_test(test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect),
         cmocka_unit_test(test_a_commit_that_waits_already_is_released_by_the_new_names),
         cmocka_unit_test(test_commits_that_wait_are_released_even_if_they_have_all_connections),
+        cmocka_unit_test(test_names_count_again_only_when_the_checkpointer_has_them),
+        cmocka_unit_test(test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_names),
+        cmocka_unit_test(test_what_a_twin_of_a_standby_confirms_counts_as_bypassed),
         cmocka_unit_test(test_an_archive_is_out_of_the_files_before_a_promotion),
         cmocka_unit_test(test_a_standby_says_why_it_gets_no_wal),
         cmocka_unit_test(test_cut_ends_the_stream_for_good),
