@@ -54,7 +54,13 @@ getent passwd postgres >/dev/null ||
 # new one at once, and PostgreSQL keeps running.
 if [ "$1" -gt 1 ] && systemctl --quiet is-active pgbaton.service; then
     systemctl daemon-reload
-    systemctl kill --kill-who=main --signal=KILL pgbaton.service || :
+    settings=/etc/pgbaton/pgbaton.yaml
+    if [ -e $settings ] && ! pgbaton --validate-config $settings; then
+        echo "The old pgbaton keeps running, because the new one may not start with $settings." >&2
+        echo "Correct it, and then run: systemctl kill --kill-who=main -s KILL pgbaton" >&2
+    else
+        systemctl kill --kill-who=main --signal=KILL pgbaton.service || :
+    fi
 fi
 
 %preun

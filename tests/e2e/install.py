@@ -199,6 +199,19 @@ def test_an_upgrade_costs_no_failover_and_no_error_that_a_client_sees(cluster, t
     assert cluster[primary].run("pgbatonctl", "history", "-f", "json") == history
 
 
+def test_an_upgrade_leaves_the_old_daemon_running_if_the_new_one_would_not_start(cluster):
+    machine = cluster[cluster.primary()]
+    daemon = machine.service("MainPID")
+    machine.run("cp", "--preserve", SETTINGS, "/root/settings")
+    machine.run("sh", "-c", f"echo 'log: {{level: loud}}' >>{SETTINGS}")
+    machine.run("dpkg-reconfigure", "pgbaton")
+    assert machine.service("MainPID") == daemon
+    machine.run("cp", "--preserve", "/root/settings", SETTINGS)
+    machine.run("dpkg-reconfigure", "pgbaton")
+    machine.wait_for(lambda: machine.service("MainPID") not in (daemon, "0"), 10, "new daemon")
+    cluster.wait_until_healthy()
+
+
 def test_needrestart_leaves_the_service_alone(cluster):
     machine = cluster[cluster.primary()]
     machine.run("apt-get", "install", "--yes", "needrestart")
