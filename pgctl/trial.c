@@ -249,6 +249,15 @@ static bool find_named(const char *params, const char *complaint, char name[PG_N
     return first != NULL;
 }
 
+/* Right in it: the data directory may be somewhere below that of the sockets. */
+static bool is_in_directory(const char *path, const char *dir)
+{
+    const size_t length = strlen(dir);
+
+    return text_starts_with(path, dir) &&
+           (path[length] == '\0' || strchr(&path[length + 1], '/') == NULL);
+}
+
 /* A file, a library or a directory that is not there is named by the value, or is one of those in
  * it. */
 static bool quotes_value(const char *complaint, const char *value)
@@ -261,7 +270,7 @@ static bool quotes_value(const char *complaint, const char *value)
         return false;
     }
     (void)snprintf(quoted, sizeof quoted, "%.*s", (int)length, &from[1]);
-    return strstr(value, quoted) != NULL || text_starts_with(quoted, value) ||
+    return strstr(value, quoted) != NULL || is_in_directory(quoted, value) ||
            text_ends_with(quoted, value);
 }
 

@@ -142,6 +142,7 @@ static void test_a_complaint_is_about_one_parameter(void **state)
         {"could not map anonymous shared memory: Cannot allocate memory",                   "huge_pages"              },
         {"could not load server certificate file \"server.crt\": No such file",             "ssl"                     },
         {"unrecognized configuration parameter \"foo\" in file \"/etc/base.conf\" line 2",  NULL                      },
+        {"configuration file \"/nope/data/pg_hba.conf\" contains no entries",               NULL                      },
         {"the moon is full",                                                                NULL                      },
     };
 
