@@ -79,6 +79,16 @@ static bool is_on(const char *conf, const char *name)
            node_bool(&(struct node){.kind = NODE_STRING, .text = value}, &on) && on;
 }
 
+/*
+ * A server that had TLS would take clients without it, or could be the primary for none. One that
+ * had libraries would lose all of them for one that is missing, even those that audit or check.
+ */
+static bool must_stay(const char *live, const char *name)
+{
+    return text_equal_nocase(name, "shared_preload_libraries") ||
+           (text_starts_with(name, "ssl") && is_on(live, "ssl"));
+}
+
 /* First the value that is in the files takes its place, then none. False if that did not help. */
 static bool refuse_name(struct check_refused *refused, const char *name)
 {
@@ -92,8 +102,7 @@ static bool refuse_name(struct check_refused *refused, const char *name)
     if (known != NULL) {
         const bool was_out = known->is_out;
 
-        /* A server that had TLS would take clients without it, or could be the primary for none. */
-        if (text_starts_with(name, "ssl") && is_on(refused->live, "ssl")) {
+        if (must_stay(refused->live, name)) {
             return false;
         }
         known->is_out = true;
@@ -695,13 +704,14 @@ static void after_known(struct local *local, struct job *job)
     end(local->checks);
 }
 
-static void leave_out_refused(struct check *check)
+/* The trial gets the values that the next start would have. */
+static void take_refused(struct check *check)
 {
+    const char *live = check->local->refused.live;
+
     check->found = check->local->refused;
-    check->found.live = NULL;
-    for (uint32_t i = 0; i < check->found.count; i++) {
-        check->found.names[i].is_out = true;
-    }
+    check->found.live = live == NULL ? NULL : strdup(live);
+    ASSERT(live == NULL || check->found.live != NULL);
 }
 
 static void begin(struct check *check)
@@ -718,7 +728,7 @@ static void begin(struct check *check)
         return;
     }
     if (check->listens || check->restarts) {
-        leave_out_refused(check);
+        take_refused(check);
         check->role = local_role(local);
         begin_round(check);
         return;
@@ -774,6 +784,13 @@ bool check_holds_up(struct local *local, local_step *next)
         local->checked = next;
     }
     return local->check.running;
+}
+
+void check_again(struct local *local)
+{
+    if (local->check.reasons[0] != '\0' && !local->went_back) {
+        local->check.is_due = true;
+    }
 }
 
 void check_listen(struct local *local, local_step *next)

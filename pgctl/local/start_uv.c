@@ -405,6 +405,7 @@ void action_start_standby(struct local *local)
         action_cut(local); /* Somebody else has just started it, with the upstream that it had. */
         return;
     }
+    check_again(local);
     /* Nobody waits for a standby as for a primary, and nothing of the old guard is needed here. */
     if (!local_renew_guard(local, begin_start)) {
         begin_start(local);

@@ -584,7 +584,17 @@ static void look_at_files(struct local *local)
     }
 }
 
-void action_prepare_stop(struct local *local)
+static void try_upstream(struct local *local)
 {
     remote_try(local, look_at_files);
+}
+
+void action_prepare_stop(struct local *local)
+{
+    if (local->action.restarts) {
+        check_again(local);
+    }
+    if (!local->action.restarts || !check_holds_up(local, try_upstream)) {
+        try_upstream(local);
+    }
 }

@@ -956,6 +956,29 @@ static void test_a_refused_setting_is_tried_again_with_each_reload(void **state)
 }
 
 /* Without TLS it would take passwords in clear text, or be the primary for no client. */
+/* An upgrade of its package takes one of them away for a moment. */
+static void test_a_server_that_had_libraries_does_not_go_on_without_them(void **state)
+{
+    static char settings[2 * TEST_PATH_SIZE];
+    char library[TEST_PATH_SIZE];
+
+    (void)state;
+    test_path(library, a->dir, "audit.so");
+    assert_int_equal(symlink("/usr/lib/postgresql/15/lib/auto_explain.so", library), 0);
+    (void)snprintf(
+        settings, sizeof settings,
+        "{\"postgresql\": {\"parameters\": {\"shared_preload_libraries\": \"passwordcheck,%s\"}}}",
+        library);
+    reload_with(a, settings);
+    assert_int_equal(unlink(library), 0);
+    check_forget(a->local);
+    reload_with(a, settings);
+    assert_non_null(strstr(a->facts.settings_refused, "audit.so"));
+    assert_true(file_has(a, "postgresql.conf", "'passwordcheck,"));
+    reload_with(a, "{}");
+    assert_false(file_has(a, "postgresql.conf", "passwordcheck"));
+}
+
 static void test_a_server_that_had_tls_does_not_go_on_without_it(void **state)
 {
     static const char settings[] = "{\"postgresql\": {\"parameters\": {\"ssl\": \"on\"}}}";
@@ -4147,6 +4170,7 @@ int main(void)
         cmocka_unit_test(test_a_change_that_another_one_overtakes_is_not_judged),
         cmocka_unit_test(test_what_postgresql_would_not_start_with_is_refused),
         cmocka_unit_test(test_a_refused_setting_is_tried_again_with_each_reload),
+        cmocka_unit_test(test_a_server_that_had_libraries_does_not_go_on_without_them),
         cmocka_unit_test(test_a_server_that_had_tls_does_not_go_on_without_it),
         cmocka_unit_test(test_a_restore_command_without_its_program_is_told),
         cmocka_unit_test(test_on_reload_needs_a_change_or_a_person),
