@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/ended.h"
+#include "pgctl/listen_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/proc_sys.h"
 #include "pgctl/version.h"
@@ -277,8 +278,11 @@ static void ask_guard(struct local *local, struct job *job)
  */
 static enum status work_prepare(struct job *job, struct err *err)
 {
-    enum status status = files_shut_dir(&job->files, err);
+    enum status status = job->text == NULL ? STATUS_OK : listen_check(job->text, err);
 
+    if (status == STATUS_OK) {
+        status = files_shut_dir(&job->files, err);
+    }
     if (status == STATUS_OK) {
         status = files_write_settings(&job->files, &job->settings, err);
     }
@@ -356,6 +360,12 @@ static void write_files(struct local *local)
     job = local_conf_job(local, ask_guard, &err);
     job->work = work_prepare;
     job->may_fail = true;
+    /* PostgreSQL starts if it gets any of its addresses. It would stream and seem healthy, and
+     * nobody could reach it. */
+    if (listen_has_others(local->pg.listen.host, local->pg.connect_address.host)) {
+        job->text = strdup(local->pg.connect_address.host);
+        ASSERT(job->text != NULL);
+    }
     job->protects = watch_is_managed(local);
     job->timelines.own =
         (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);

@@ -1,0 +1,55 @@
+#include "pgctl/listen_sys.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+bool listen_has_others(const char *hosts, const char *host)
+{
+    bool is_listed = false;
+
+    for (const char *at = hosts; *at != '\0'; at += strspn(at, ", ")) {
+        const size_t length = strcspn(at, ", ");
+
+        is_listed = is_listed || (length == strlen(host) && strncmp(at, host, length) == 0);
+        at += length;
+    }
+    return is_listed && strchr(hosts, ',') != NULL;
+}
+
+/* Of any other failure PostgreSQL will tell. */
+static bool is_missing(const struct addrinfo *address)
+{
+    const int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const bool missing =
+        fd != -1 && bind(fd, address->ai_addr, address->ai_addrlen) == -1 && errno == EADDRNOTAVAIL;
+
+    if (fd != -1) {
+        (void)close(fd); /* Nothing was sent. */
+    }
+    return missing;
+}
+
+enum status listen_check(const char *host, struct err *err)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    bool is_here = false;
+
+    if (getaddrinfo(host, NULL, &hints, &found) == 0) {
+        for (const struct addrinfo *at = found; at != NULL && !is_here; at = at->ai_next) {
+            is_here = !is_missing(at);
+        }
+        freeaddrinfo(found);
+    }
+    if (is_here) {
+        return STATUS_OK;
+    }
+    return ERR(
+        err, NOT_FOUND,
+        "this machine does not have the address %.60s of postgresql.listen: bring its network up, "
+        "or correct the setting",
+        host);
+}
