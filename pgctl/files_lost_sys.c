@@ -333,6 +333,10 @@ enum status files_finish_lost(const struct files *files, struct files_lost *lost
     }
     files_act_begin(files);
     status = count_transactions(lost, err);
+    if (status == STATUS_OK && lost->is_unlisted && lost->report.transactions == 0) {
+        status =
+            ERR(err, IO, "pg_waldump has failed; a copy of the WAL may be in \"%s\"", lost->dir);
+    }
     if (status == STATUS_OK) {
         status = lost->report.transactions > 0 ? write_report(lost, err)
                                                : file_remove_tree(lost->dir, err);

@@ -472,6 +472,7 @@ struct files_lost {
     uint64_t keep_bytes;       /* For all copies of WAL together. */
     struct pg_lost_wal report; /* The caller sets when and where; the functions below the rest. */
     uint64_t first_lsn;        /* Of the first segment of this timeline that has such WAL. */
+    bool is_unlisted;          /* `pg_waldump` did not come to the end of it. */
     char dir[FILES_PATH_SIZE];
     char list[FILES_PATH_SIZE]; /* Here `pg_waldump` shall write its lines. */
 };
@@ -482,7 +483,8 @@ MUST_CHECK enum status files_begin_lost(
     const struct files *files, struct files_lost *lost, struct err *err);
 
 /* Reads the lines of `pg_waldump` and writes the report. If no transaction was committed there is
- * nothing to tell, and the directory is removed. */
+ * nothing to tell, and the directory is removed. If that is not known, the directory stays without
+ * a report, and the status is IO. */
 MUST_CHECK enum status files_finish_lost(
     const struct files *files, struct files_lost *lost, struct err *err);
 

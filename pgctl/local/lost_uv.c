@@ -77,14 +77,24 @@ static void after_finish(struct local *local, struct job *job)
 
 /* --- 2. Which transactions there are. --- */
 
+static void dump(struct local *local);
+
 static void after_dump(struct local *local, const struct run_result *result)
 {
-    struct job *job = job_new(local, work_finish, after_finish);
+    /* Where WAL ends, it ends with the code 1. */
+    const bool has_failed = result->timed_out || result->exit_code > 1;
+    const bool is_first = !local->lost_wal.is_unlisted;
+    struct job *job;
 
-    /* Where WAL ends it ends with an error. */
-    if (result->timed_out || result->exit_code == RUN_NOT_STARTED) {
+    local->lost_wal.is_unlisted = has_failed;
+    if (has_failed && is_first && !result->timed_out) {
+        dump(local); /* The kernel may have killed it for want of memory. */
+        return;
+    }
+    if (has_failed) {
         log_warning("pg_waldump did not list all transactions that only this node has");
     }
+    job = job_new(local, work_finish, after_finish);
     job->may_fail = true;
     job->lost_wal = local->lost_wal;
     job_submit_action(job);
