@@ -65,10 +65,15 @@ static void write_record(struct local *local, const struct pg_record *record)
 }
 
 /* A data directory that somebody else made, or whose record is damaged, gets one. */
-static void adopt_directory(struct local *local)
+static void adopt_directory(struct local *local, const struct files_look *look)
 {
     const struct pg_record record = {.data_dir_id = clock_random_u64()};
 
+    if (look->has_record) {
+        log_warning(RECORD_FILE_NAME
+                    " is damaged, so nobody knows whose WAL this data directory has; a "
+                    "replica may have to be rebuilt with `pgbatonctl reinit`");
+    }
     log_info("data directory gets a record, as %016llx", (unsigned long long)record.data_dir_id);
     write_record(local, &record);
 }
@@ -308,7 +313,7 @@ static void after_look(struct local *local, struct job *job)
         watch_adopt(local);
     }
     if (job->look.data == PG_DATA_VALID && !local->has_record && !local->busy) {
-        adopt_directory(local);
+        adopt_directory(local, &job->look);
     }
     keep_protected(local, &job->look);
 }
