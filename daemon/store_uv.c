@@ -8,6 +8,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "daemon/daemon_impl_uv.h"
+#include "pgctl/files_sys.h"
 #include "raft/mark_sys.h"
 
 static void on_persisted(void *owner, uint64_t number)
@@ -107,8 +108,15 @@ enum status store_open(struct daemon *daemon, struct store_image **image, struct
 {
     const char *dir = daemon->conf.conf.raft.data_dir;
     struct store_lmdb *db = NULL;
-    enum status status = file_make_dirs(dir, 0700, err);
+    enum status status =
+        daemon->conf.conf.witness || store_lmdb_exists(dir)
+            ? STATUS_OK
+            : files_check_store_volume(daemon->conf.conf.postgresql.data_dir, dir, err);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = file_make_dirs(dir, 0700, err);
     if (status != STATUS_OK) {
         err_add_context(err, "raft.data_dir");
     }

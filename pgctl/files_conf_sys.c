@@ -721,6 +721,9 @@ enum status files_write_settings(
     if (status == STATUS_OK) {
         status = write_all(files, settings, err);
     }
+    if (status == STATUS_FULL && files_use_reserve(files)) {
+        status = write_all(files, settings, err);
+    }
     files_act_end(files);
     return status;
 }

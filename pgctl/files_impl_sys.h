@@ -55,4 +55,18 @@ MUST_CHECK enum status files_check_volumes(
  * makes its next segment there, so the directory need not be empty. */
 bool files_wal_is_unmounted(const struct files *files);
 
+/* Notes in the data directory where the volume of the Raft store is mounted, if it has one of its
+ * own; see files_check_store_volume(). */
+MUST_CHECK enum status files_keep_store_volume(const struct files *files, struct err *err);
+
+/*
+ * A file in the data directory holds some room back. Without it, a node whose volume is full could
+ * not write its configuration: a standby could not pledge, and a primary could not stop waiting for
+ * a standby that is lost. The first function makes the file if there is room. The second one
+ * removes it, and returns false if there was none. Call it between files_act_begin() and
+ * files_act_end().
+ */
+MUST_CHECK enum status files_keep_reserve(const struct files *files, struct err *err);
+bool files_use_reserve(const struct files *files);
+
 #endif

@@ -465,6 +465,12 @@ static enum status keep_places(const struct files *files, struct places *places,
     if (status == STATUS_OK) {
         status = keep_volumes(files, places, err);
     }
+    if (status == STATUS_OK) {
+        status = files_keep_store_volume(files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_keep_reserve(files, err);
+    }
     return status == STATUS_OK ? clear_volumes(files, err) : status;
 }
 

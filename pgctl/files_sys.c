@@ -700,7 +700,9 @@ enum status files_write_record(
     }
     record_print(record, text);
     files_act_begin(files);
-    status = file_replace_if_changed(path, text, strlen(text), 0600, NULL, err);
+    do {
+        status = file_replace_if_changed(path, text, strlen(text), 0600, NULL, err);
+    } while (status == STATUS_FULL && files_use_reserve(files));
     files_act_end(files);
     return status;
 }

@@ -109,6 +109,11 @@ void files_look_at(const struct files *files, struct files_look *look);
 /* What the record of a data directory says; see pg_record. False if there is none. */
 bool files_is_left_behind(const char *data_dir);
 
+/* The status is INVALID if the Raft store of this data directory was on a volume that is not
+ * mounted now. */
+MUST_CHECK enum status files_check_store_volume(
+    const char *data_dir, const char *store_dir, struct err *err);
+
 /* Makes the next start recover to a target: there is recovery.signal and no standby.signal. A
  * backup of a server that had its configuration elsewhere gets files with which it can start. */
 MUST_CHECK enum status files_prepare_recovery(const struct files *files, struct err *err);

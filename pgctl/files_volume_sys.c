@@ -4,18 +4,33 @@
  * If one is not mounted, its place looks empty. A clone would then fill the root disk, and vanish
  * below the volume when somebody mounts it. So a file beside the daemon's own store names the data
  * directory in its first line. Each further line says where one of these volumes was mounted.
+ *
+ * The volume of the store may be missing too. The node would begin with an empty store, and if all
+ * nodes do, they make a new cluster of which the old stores know nothing. So a file in the data
+ * directory says where that volume was mounted.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
+#include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/log.h"
 #include "base/name.h"
+#include "base/prng.h"
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
 
-#define NOTE_SIZE (8 * FILES_PATH_SIZE)
+#define NOTE_SIZE       (8 * FILES_PATH_SIZE)
+#define STORE_NOTE_NAME PRODUCT_NAME ".store"
+
+#define RESERVE_NAME  PRODUCT_NAME ".reserve"
+#define RESERVE_BYTES ((size_t)128 * 1024)
+#define ROOMY_BYTES   (UINT64_C(32) << 20) /* With less room the reserve is not made. */
+#define ROOMY_INODES  100
 
 /* Bind mounts do not count: the sandbox of a service is made of them. */
 static bool is_mount_point(const char *dir)
@@ -121,4 +136,112 @@ bool files_wal_is_unmounted(const struct files *files)
 enum status files_forget_volumes(const struct files *files, struct err *err)
 {
     return file_exists(files->volume_path) ? file_remove(files->volume_path, err) : STATUS_OK;
+}
+
+/* --- The volume of the Raft store. --- */
+
+/* Clones and backups bring the note to other machines. There it says nothing. */
+static size_t print_store_head(const char *store_dir, char note[NOTE_SIZE])
+{
+    char machine[HOST_NAME_MAX + 1] = "";
+
+    (void)gethostname(machine, sizeof machine - 1); /* The buffer is large enough. */
+    return (size_t)snprintf(
+        note, NOTE_SIZE, "On %s, the Raft store %s is on the volume at\n", machine, store_dir);
+}
+
+enum status files_keep_store_volume(const struct files *files, struct err *err)
+{
+    char store_dir[FILES_PATH_SIZE];
+    char volume[FILES_PATH_SIZE];
+    char own_volume[FILES_PATH_SIZE];
+    char path[FILES_PATH_SIZE];
+    char note[NOTE_SIZE];
+    size_t length;
+    enum status status = files_path(path, files->data_dir, STORE_NOTE_NAME, err);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    files_dir_of(files->volume_path, store_dir);
+    find_mount_point(store_dir, volume);
+    find_mount_point(files->data_dir, own_volume);
+    length = print_store_head(store_dir, note);
+    (void)snprintf(&note[length], NOTE_SIZE - length, "%s\n", volume);
+    files_act_begin(files);
+    status = volume[0] == '\0' || text_equal(volume, own_volume)
+                 ? file_remove(path, err)
+                 : file_replace_if_changed(path, note, strlen(note), 0600, NULL, err);
+    files_act_end(files);
+    return status;
+}
+
+enum status files_check_store_volume(const char *data_dir, const char *store_dir, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char head[NOTE_SIZE];
+    char note[NOTE_SIZE];
+    const size_t length = print_store_head(store_dir, head);
+
+    if (files_path(path, data_dir, STORE_NOTE_NAME, err) != STATUS_OK ||
+        file_read(path, note, sizeof note, NULL, err) != STATUS_OK ||
+        !text_starts_with(note, head)) {
+        return STATUS_OK; /* Nothing is known. */
+    }
+    note[length + strcspn(&note[length], "\n")] = '\0';
+    return is_mount_point(&note[length])
+               ? STATUS_OK
+               : ERR(err, INVALID,
+                     "the volume of raft.data_dir is not mounted at \"%.60s\": mount it. If it is "
+                     "lost for good, delete " STORE_NOTE_NAME " in postgresql.data_dir",
+                     &note[length]);
+}
+
+/* --- Room for the daemon's own files. --- */
+
+static bool is_roomy(const char *dir)
+{
+    struct statvfs volume;
+
+    return statvfs(dir, &volume) == 0 && volume.f_bavail >= ROOMY_BYTES / volume.f_frsize &&
+           (volume.f_files == 0 || volume.f_favail >= ROOMY_INODES);
+}
+
+/* Random bytes, because a file system may need no room for zeros. */
+enum status files_keep_reserve(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, RESERVE_NAME, err);
+
+    files_act_begin(files);
+    if (status == STATUS_OK && !file_exists(path) && is_roomy(files->data_dir)) {
+        uint64_t *words = malloc(RESERVE_BYTES);
+        struct prng prng;
+
+        ASSERT(words != NULL);
+        prng_init(&prng, files->daemon_id);
+        for (size_t i = 0; i < RESERVE_BYTES / sizeof *words; i++) {
+            words[i] = prng_next(&prng);
+        }
+        status = file_replace(path, words, RESERVE_BYTES, 0600, err);
+        free(words);
+    }
+    files_act_end(files);
+    return status;
+}
+
+bool files_use_reserve(const struct files *files)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    if (files_path(path, files->data_dir, RESERVE_NAME, &err) != STATUS_OK || !file_exists(path) ||
+        file_remove(path, &err) != STATUS_OK) {
+        return false;
+    }
+    log_warning(
+        "the volume of \"%s\" has no free blocks or no free inodes, so the daemon uses its "
+        "reserve: make room",
+        files->data_dir);
+    return true;
 }

@@ -15,13 +15,16 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <lmdb.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
 #include "raft/disk_sys.h"
 #include "raft/record.h"
@@ -724,6 +727,14 @@ void store_lmdb_close(struct store_lmdb *store)
     }
     disk_unlock(store->lock_fd);
     free(store);
+}
+
+bool store_lmdb_exists(const char *dir)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/data.mdb", dir);
+    return file_exists(path);
 }
 
 enum status store_lmdb_reset(const char *dir, struct err *err)

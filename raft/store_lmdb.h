@@ -78,6 +78,9 @@ void store_image_destroy(struct store_image *image); /* NULL is allowed. */
 MUST_CHECK enum status store_lmdb_write(
     struct store_lmdb *store, const struct store_write *first, struct err *err);
 
+/* True if `dir` has a database, even a damaged one. */
+bool store_lmdb_exists(const char *dir);
+
 /*
  * Renames the database in `dir` to "data.mdb.damaged", and replaces an older file of this name. The
  * next open creates a new database with another incarnation. The store must not be open.
