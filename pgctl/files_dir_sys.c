@@ -319,8 +319,17 @@ enum status files_find_wal(
 struct aside {
     struct wal_shape shape;
     const char *wal_dir;
+    uint32_t own;
     uint32_t *count;
 };
+
+static bool lacks_history(const char *wal_dir, uint32_t timeline)
+{
+    char path[FILES_PATH_SIZE + 24];
+
+    (void)snprintf(path, sizeof path, "%s/%08" PRIX32 ".history", wal_dir, timeline);
+    return access(path, F_OK) == -1 && errno == ENOENT;
+}
 
 static enum status set_aside(
     const char *path, const char *name, const void *context, struct err *err)
@@ -329,9 +338,14 @@ static enum status set_aside(
     char to[FILES_PATH_SIZE + 16];
     uint32_t timeline = 0;
     uint64_t lsn = 0;
+    uint64_t begin;
 
-    if (!wal_segment_parse(name, aside->shape, &timeline, &lsn) ||
-        !is_cut_short(AT_FDCWD, path, aside->shape, lsn, find_begin(aside->wal_dir, timeline))) {
+    if (!wal_segment_parse(name, aside->shape, &timeline, &lsn)) {
+        return STATUS_OK;
+    }
+    begin = find_begin(aside->wal_dir, timeline);
+    if (!is_cut_short(AT_FDCWD, path, aside->shape, lsn, begin) &&
+        !(timeline > aside->own && lacks_history(aside->wal_dir, timeline))) {
         return STATUS_OK;
     }
     (void)snprintf(to, sizeof to, "%s.partial", path);
@@ -343,10 +357,11 @@ static enum status set_aside(
 }
 
 enum status files_set_aside_wal(
-    const struct files *files, struct wal_shape shape, uint32_t *count, struct err *err)
+    const struct files *files, struct wal_shape shape, uint32_t own, uint32_t *count,
+    struct err *err)
 {
     char path[FILES_PATH_SIZE];
-    const struct aside aside = {.shape = shape, .wal_dir = path, .count = count};
+    const struct aside aside = {.shape = shape, .wal_dir = path, .own = own, .count = count};
     enum status status = files_path(path, files->data_dir, "pg_wal", err);
 
     *count = 0;

@@ -501,10 +501,15 @@ uint32_t files_list_lost(const struct files *files, struct pg_lost_wal reports[P
  * left if a WAL receiver is killed shortly after a change of the primary. PostgreSQL prefers the
  * segment of the newest timeline, so it would read this one, then need older WAL from the primary,
  * and end with "previous recovered WAL file came from timeline ...", at each start. PostgreSQL
- * removes the renamed file with old WAL. No server may run. `count` is the number of segments.
+ * removes the renamed file with old WAL.
+ *
+ * A promotion that is cut off may leave a segment whose timeline has no history yet. It is renamed
+ * too, if its timeline is above `own`, that of the control file. No server may run. `count` is the
+ * number of segments.
  */
 MUST_CHECK enum status files_set_aside_wal(
-    const struct files *files, struct wal_shape shape, uint32_t *count, struct err *err);
+    const struct files *files, struct wal_shape shape, uint32_t own, uint32_t *count,
+    struct err *err);
 
 /* Some WAL that lies in one segment. */
 struct files_piece {

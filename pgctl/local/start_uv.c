@@ -239,7 +239,7 @@ static void ask_guard(struct local *local, struct job *job)
     }
     if (job->set_aside != 0) {
         log_info(
-            "%" PRIu32 " WAL segments were received only in part; they are now named .partial",
+            "%" PRIu32 " WAL segments have nothing of their timeline; they are now named .partial",
             job->set_aside);
     }
     if (job->status != STATUS_OK) {
@@ -310,7 +310,8 @@ static enum status work_prepare(struct job *job, struct err *err)
         status = files_write_piece(&job->files, &job->piece, no_length, err);
     }
     if (status == STATUS_OK) {
-        status = files_set_aside_wal(&job->files, job->shape, &job->set_aside, err);
+        status =
+            files_set_aside_wal(&job->files, job->shape, job->timelines.own, &job->set_aside, err);
     }
     return status == STATUS_OK ? files_forget_unreached(&job->files, job->timelines.own, err)
                                : status;
