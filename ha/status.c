@@ -172,6 +172,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         status->trouble, sizeof status->trouble,
         facts->data == PG_DATA_BROKEN     ? facts->why_broken
         : facts->login_fault[0] != '\0'   ? facts->login_fault
+        : facts->locale_fault[0] != '\0'  ? facts->locale_fault
         : facts->address_fault[0] != '\0' ? facts->address_fault
         : facts->archive_fault[0] != '\0' ? facts->archive_fault
                                           : facts->slots_fault);
@@ -196,6 +197,21 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     }
     if (status->trouble[0] == '\0') {
         text_copy_cut(status->trouble, sizeof status->trouble, ha->settings.fault);
+    }
+    if (status->trouble[0] == '\0' && facts->control_fault[0] != '\0' &&
+        facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED) {
+        (void)snprintf(
+            status->trouble, sizeof status->trouble, "its control file cannot be read: %.120s",
+            facts->control_fault);
+    }
+    if (status->trouble[0] == '\0' && facts->observed && facts->run == PG_RUN_UP) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            facts->in_recovery
+                ? "it has ended several times, so the daemon reads its log; when it has streamed "
+                  "for five seconds, it is restarted with its usual log"
+                : "it still logs into pgbaton.observed.log, because it has ended several times "
+                  "before; nothing limits that file: restart it");
     }
     if (status->trouble[0] == '\0' && facts->slots_full && facts->run == PG_RUN_UP) {
         text_copy_cut(

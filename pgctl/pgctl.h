@@ -114,7 +114,8 @@ struct pg_facts {
     char why_ended[PG_TEXT_SIZE]; /* Its first error; "" if it runs, or said nothing. */
 
     /* From the control file, while STOPPED. */
-    bool shut_down_cleanly;         /* "shut down" or "shut down in recovery". */
+    char control_fault[PG_TEXT_SIZE]; /* Why it could not be read; "" if it could. */
+    bool shut_down_cleanly;           /* "shut down" or "shut down in recovery". */
     bool was_primary;               /* The control file has a primary's state; no standby.signal. */
     struct pg_position control_end; /* The WAL reaches at least this far (controldata_end()). */
     struct pg_position wal_end;     /* The end of valid WAL in the files; lsn 0: not known. */
@@ -178,6 +179,7 @@ struct pg_facts {
     bool stream_refused; /* It streams, but its upstream would not let it log in again. */
     char address_fault[PG_TEXT_SIZE]; /* Why `vip` is not here; "" if it is, or need not be. */
     char archive_fault[PG_TEXT_SIZE]; /* Why WAL is not archived; "" if it is, or need not be. */
+    char locale_fault[PG_TEXT_SIZE];  /* Which locale of a database is missing; "" if none is. */
     char overridden[80];              /* What ALTER SYSTEM has set and the cluster decides. */
     bool files_commit_alone;          /* synchronous_commit of the files waits for no standby. */
     bool fsync_off;                   /* The setting: commits are not on disk. */

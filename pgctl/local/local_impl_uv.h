@@ -443,6 +443,13 @@ struct local {
     struct libraries libraries;
     struct edits edits;
     uint64_t archive_ms; /* When we last looked whether WAL is archived. */
+    uint64_t locales_ms; /* When we last looked whether a locale is missing; 0: not yet. */
+    struct {
+        struct pg_high_water written; /* What the file has. */
+        bool is_running;              /* The file is being written. */
+        bool has_failed;
+        uint64_t written_ms;
+    } high_water;
     bool rights_checked;
     uint64_t skipped_ms; /* When skipped timelines were last looked at; 0: not yet. */
     uint64_t paused_ms;  /* Replay is paused, and we looked for the cause then; 0: it runs. */
@@ -919,6 +926,11 @@ void edits_forget_mended(struct local *local);
 
 /* Warns once if everybody may end all servers. It is called when the watch is connected. */
 void rights_check(struct local *local);
+
+/* --- locales_uv.c --- */
+
+/* Sets facts.locale_fault from time to time. It is called after each status query. */
+void locales_watch(struct local *local);
 
 /* --- measure_uv.c --- */
 

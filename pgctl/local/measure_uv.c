@@ -298,6 +298,7 @@ static void publish_control(struct local *local)
 
     local->control = *control;
     local->control_known = true;
+    facts->control_fault[0] = '\0';
     facts->system_identifier = control->system_identifier;
     facts->shut_down_cleanly = controldata_is_clean(control);
     facts->was_primary = measure_was_primary(local);
@@ -320,6 +321,7 @@ static void on_control(void *owner, const struct run_result *result)
     measure->run = NULL;
     if (!run_succeeded(result)) {
         local->control_known = false;
+        run_explain(result, local->facts.control_fault, sizeof local->facts.control_fault);
         give_up(local, result, "pg_controldata");
     } else if (controldata_parse(result->output, &measure->control, &err) != STATUS_OK) {
         log_error("%s", err.text);

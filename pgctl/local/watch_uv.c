@@ -362,6 +362,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     libraries_watch(local);
     edits_watch(local);
     archive_watch(local);
+    locales_watch(local);
     promote_archive_skipped(local);
     slots_tend(local);
     logical_tend(local);

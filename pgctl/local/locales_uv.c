@@ -1,0 +1,63 @@
+/*
+ * Locales that databases have and this machine lacks, such as after an upgrade of its system.
+ *
+ * PostgreSQL runs and replays all the same, but nobody can log in to such a database. People are
+ * only told: a user who may create databases must not be able to prevent a failover.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/local/local_impl_uv.h"
+
+#define EVERY_MS      30000
+#define INVALID_VALUE "22023"
+
+/* PostgreSQL checks a locale when it becomes a setting. This one ends with the transaction. */
+static const char query[] =
+    "SET LOCAL lock_timeout = '100ms';"
+    " SELECT pg_catalog.count(pg_catalog.set_config('lc_time', name, true)) FROM ("
+    "SELECT datcollate::pg_catalog.text FROM pg_catalog.pg_database"
+    " UNION SELECT datctype::pg_catalog.text FROM pg_catalog.pg_database) AS locale (name)";
+
+static void on_answer(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    const char *name = strrchr(result->text, ':');
+    char fault[PG_TEXT_SIZE] = "";
+
+    if (text_equal(result->sqlstate, INVALID_VALUE)) {
+        (void)snprintf(
+            fault, sizeof fault,
+            "nobody can log in to a database here, because this machine lacks its locale%.40s; "
+            "install it, and restart PostgreSQL",
+            name == NULL ? "" : &name[1]);
+    } else if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("it is not known whether all locales are there: %s", result->text);
+        return;
+    }
+    if (!text_equal(fault, local->facts.locale_fault)) {
+        text_copy_cut(local->facts.locale_fault, sizeof local->facts.locale_fault, fault);
+        if (fault[0] != '\0') {
+            log_warning("%s", fault);
+        }
+        local_flush(local);
+    }
+}
+
+void locales_watch(struct local *local)
+{
+    struct err err;
+
+    if (local->busy || local->is_locked ||
+        (local->locales_ms != 0 && time_since(clock_boot_ms(), local->locales_ms) < EVERY_MS)) {
+        return;
+    }
+    local->locales_ms = clock_boot_ms();
+    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_answer, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
