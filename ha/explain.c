@@ -311,6 +311,10 @@ void explain_member(
         text_addf(
             &text, "the pause does not %s there: %s", ha->dynamic.pause ? "begin" : "end",
             status->why_failed);
+    } else if (member->leader && status->guard_refuses_pause) {
+        text_add(
+            &text, "the pause does not begin there, because its guard is of an older version: "
+                   "resume, run restart --switchover, and pause again");
     } else if (status->run == PG_RUN_UP && status->in_recovery) {
         explain_standby(ha, member, &text);
     } else if (member->leader && ha_is_changing_kind(ha) && status->why_failed[0] != '\0') {

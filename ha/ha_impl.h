@@ -214,9 +214,10 @@ struct ha {
     /* In this epoch the guard has a deadline again, and is not free any more for this PAUSE. */
     uint64_t guarded_epoch;
     uint64_t guarded_pause;
-    bool was_stopped;     /* An action of ours has ended the server or made its files anew. */
-    uint64_t died_ms[2];  /* When the primary here died for the last two times; 0: it did not. */
-    uint64_t unfit_epoch; /* In this epoch the primary here could not serve, and gave way. */
+    uint32_t free_refusals; /* How often in a row the guard has refused to drop its deadline. */
+    bool was_stopped;       /* An action of ours has ended the server or made its files anew. */
+    uint64_t died_ms[2];    /* When the primary here died for the last two times; 0: it did not. */
+    uint64_t unfit_epoch;   /* In this epoch the primary here could not serve, and gave way. */
     char why_unfit[PG_TEXT_SIZE]; /* Why it could not, or cannot now; "" if all is well. */
 
     /* Requests that concern only this node. */
@@ -444,6 +445,8 @@ bool pause_is_set(const struct ha *ha);
 bool pause_stands(const struct ha *ha);
 /* True if the guard of this node has a deadline again, for as long as this epoch lasts. */
 bool pause_is_guarded(const struct ha *ha);
+/* Sets `wants_new_pause` and `guard_refuses_pause`. */
+void pause_report(const struct ha *ha, struct ha_status *status);
 /* True if PostgreSQL of this node is the primary, and the guard has no deadline for it. */
 bool pause_is_free(const struct ha *ha);
 /* Does what the pause asks for. True if nothing else may be done with PostgreSQL of this node. */

@@ -131,6 +131,7 @@ struct ha_status {
     /* The standby's half of the pledge: I receive nothing from an older primary any more. */
     uint64_t pledged_epoch;
     struct pg_position pledged_position;
+    bool lost_wal; /* That, or the end in `stopped`, is less than I had before. */
 
     /* The grantee's reports. */
     uint64_t ready_epoch;        /* PostgreSQL is writable under this epoch ... */
@@ -139,7 +140,9 @@ struct ha_status {
     struct ha_stopped stopped;
     uint64_t guarded_epoch; /* In this epoch my guard has a deadline again ... */
     uint64_t guarded_pause; /* ... after this PAUSE, for good. */
-    uint64_t unfit_epoch;   /* My PostgreSQL of this epoch could not serve: others go before me. */
+    bool wants_new_pause;   /* It has it for a change that did not happen. */
+    bool guard_refuses_pause;
+    uint64_t unfit_epoch; /* My PostgreSQL of this epoch could not serve: others go before me. */
     char why_unfit[PG_TEXT_SIZE]; /* What is or was wrong with it; "" if it is fit to serve. */
 
     /* For the choice of a primary, and for people. */

@@ -8,7 +8,8 @@
  *
  * Before anything else happens to the primary, such as a switchover, its guard has a deadline
  * again. The node says so, and the leader may decide RESUME because of it. So in the same epoch the
- * guard does not become free again for the same PAUSE.
+ * guard does not become free again for the same PAUSE. If the switchover does not happen after all,
+ * the leader decides RESUME and another PAUSE.
  */
 #include "base/assert.h"
 #include "base/time.h"
@@ -66,6 +67,24 @@ void pause_done(struct ha *ha, const struct pg_action_done *done)
         ha->guarded_epoch = ha->action.epoch;
         ha->guarded_pause = ha->action.pause;
     }
+    if (ha->action.kind == PG_ACTION_FREE) {
+        ha->free_refusals = done->result == PG_RESULT_REFUSED ? ha->free_refusals + 1 : 0;
+    }
+}
+
+/* Its guard has a deadline, although people want a pause and nothing is about to happen. */
+static bool is_guarded_in_vain(const struct ha *ha)
+{
+    return ha->dynamic.pause && pause_is_guarded(ha) && ha->facts.run == PG_RUN_UP &&
+           ha->action.kind == PG_ACTION_NONE && !request_is_due(ha) && grantee_why_stop(ha) == NULL;
+}
+
+/* A guard refuses a PAUSE after which it got a deadline. Only an old one refuses the next one too.
+ */
+void pause_report(const struct ha *ha, struct ha_status *status)
+{
+    status->wants_new_pause = is_guarded_in_vain(ha) && ha->free_refusals < 2;
+    status->guard_refuses_pause = is_guarded_in_vain(ha) && ha->free_refusals >= 2;
 }
 
 static void begin(struct ha *ha, struct pg_action action, const char *why)
@@ -252,7 +271,8 @@ void pause_keep(struct ha *ha)
         }
     } else if (
         primary != NULL && pause_is_known_guarded(ha, primary) &&
-        (!ha->dynamic.pause || primary->stopped.epoch == cluster->epoch)) {
+        (!ha->dynamic.pause || primary->stopped.epoch == cluster->epoch ||
+         primary->wants_new_pause)) {
         (void)leader_propose(
             ha, &(struct command){
                     .kind = COMMAND_RESUME,

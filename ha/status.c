@@ -331,6 +331,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
     fill_postgres(ha, status);
     text_copy_cut(status->why_unfit, sizeof status->why_unfit, ha->why_unfit);
     text_copy_cut(status->why_failed, sizeof status->why_failed, ha->why_failed);
+    pause_report(ha, status);
     text_copy_cut(status->no_grant_reason, sizeof status->no_grant_reason, ha->no_grant_reason);
     text_copy_cut(status->tags, sizeof status->tags, settings->tags);
     text_copy_cut(status->version, sizeof status->version, PRODUCT_VERSION);
@@ -468,6 +469,7 @@ static bool has_other_epochs(const struct ha_status *a, const struct ha_status *
 {
     return a->log_epoch != b->log_epoch || a->position_checked != b->position_checked ||
            a->suspects_epoch != b->suspects_epoch || a->pledged_epoch != b->pledged_epoch ||
+           a->lost_wal != b->lost_wal || a->wants_new_pause != b->wants_new_pause ||
            a->pledged_position.timeline != b->pledged_position.timeline ||
            a->pledged_position.lsn != b->pledged_position.lsn || a->ready_epoch != b->ready_epoch ||
            a->ready_at.timeline != b->ready_at.timeline || a->ready_at.lsn != b->ready_at.lsn ||

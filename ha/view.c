@@ -127,8 +127,9 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .noloadbalance = ha->settings.noloadbalance,
         /* A daemon that has just started has not applied its log yet. */
         .pause_wanted = ha->dynamic.pause || (ha->cluster.pause_index == 0 && pause_is_set(ha)),
-        .paused = ha->cluster.pause_index != 0 && (!serving || facts->run != PG_RUN_UP ||
-                                                   pause_is_free(ha) || pause_is_guarded(ha)),
+        .paused = ha->cluster.pause_index != 0 &&
+                  (!serving || facts->run != PG_RUN_UP || pause_is_free(ha) ||
+                   (pause_is_guarded(ha) && !(ha->dynamic.pause && ha->free_refusals > 0))),
         .cluster_known = time_since(now_ms, u64_max(ha->seen_ms, ha->start_ms)) < ha_ttl(ha) ||
                          ha->raft.leader_id != 0,
         .unlocked = ha->cluster.phase != CLUSTER_SERVING,

@@ -321,8 +321,8 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
         }
         return PG_RESULT_OK;
     case PG_ACTION_FREE:
-        if (pg->fails_to_record) {
-            return PG_RESULT_FAILED;
+        if (pg->fails_to_record || pg->has_old_guard) {
+            return pg->has_old_guard ? PG_RESULT_REFUSED : PG_RESULT_FAILED;
         }
         pg->is_free = true;
         pg->armed_epoch = pg->unguarded_ms = 0;

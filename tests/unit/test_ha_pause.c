@@ -517,6 +517,33 @@ static void test_people_read_why_a_pause_does_not_begin(void **state)
     assert_string_equal(view.members[PRIMARY - 1].problem, "");
 }
 
+static void test_the_primary_is_left_to_users_again_if_a_switchover_fails(void **state)
+{
+    (void)state;
+    postgres(PRIMARY)->fails_to_prepare = true;
+    lab_switchover(lab, PRIMARY, PRIMARY, CANDIDATE, 7);
+    lab_until(lab, second_pause_is_decided, 3 * LONG_MS); /* It is tried for a while. */
+    lab_until(lab, is_free, LONG_MS);
+    lab_run(lab, LONG_MS);
+    assert_int_equal(lab_count(lab, COMMAND_PAUSE), 2);
+    assert_int_equal(lab_cluster(lab)->epoch, 1);
+}
+
+static void test_people_read_that_the_guard_keeps_its_deadline_in_a_pause(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    set_pause(false);
+    lab_until(lab, is_over, 1000);
+    postgres(PRIMARY)->has_old_guard = true;
+    set_pause(true);
+    lab_run(lab, LONG_MS);
+    ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
+    assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause does not begin"));
+    assert_int_equal(lab_count(lab, COMMAND_PAUSE), 3); /* It is not tried for ever. */
+}
+
 /* By their positions the replicas have more than the primary. */
 static void test_a_backup_that_was_restored_in_a_pause_is_what_all_go_on_with(void **state)
 {
@@ -625,6 +652,8 @@ int main(void)
         TEST(test_a_pause_without_its_primary_does_not_end_and_says_so),
         TEST(test_replicas_start_when_the_pause_is_to_end_without_its_primary),
         TEST(test_people_read_why_a_pause_does_not_begin),
+        TEST(test_the_primary_is_left_to_users_again_if_a_switchover_fails),
+        TEST(test_people_read_that_the_guard_keeps_its_deadline_in_a_pause),
         TEST(test_a_backup_that_was_restored_in_a_pause_is_what_all_go_on_with),
         TEST(test_a_primary_that_was_stopped_by_hand_can_be_replaced),
         TEST(test_a_replaced_primary_does_not_write_on),
