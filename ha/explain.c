@@ -289,6 +289,10 @@ void explain_member(
             "its data directory cannot be used: %s; if this cannot be repaired, and nobody needs "
             "these data, move them away, and it is cloned",
             or_its_log(status->trouble));
+    } else if (status->lost_wal) {
+        text_add(
+            &text, "has less WAL than it had before, so its disk has lost some, or has an old "
+                   "copy: start the nodes that may have this WAL");
     } else if (status->watchdog_failed) {
         text_add(
             &text, "its watchdog is required and does not work: repair it, or set watchdog.mode: "

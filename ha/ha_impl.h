@@ -50,10 +50,11 @@ struct ha_peer {
      * them here, because its next daemon does not know them. */
     uint64_t told_epoch;
     uint64_t told_lsn;
-    uint64_t streamed_ms;  /* When it was last known to stream from the newest primary, ... */
-    uint64_t streamed_lsn; /* ... what it had then, ... */
-    uint64_t gained_ms;    /* ... and when it last got more, or lacked nothing. */
-    uint64_t flushed_lsn;  /* The highest LSN that is safe from a power cut, as it ran then. */
+    uint64_t writable_start_id; /* Of the daemon that last said that its server is writable. */
+    uint64_t streamed_ms;       /* When it was last known to stream from the newest primary, ... */
+    uint64_t streamed_lsn;      /* ... what it had then, ... */
+    uint64_t gained_ms;         /* ... and when it last got more, or lacked nothing. */
+    uint64_t flushed_lsn;       /* The highest LSN that is safe from a power cut, as it ran then. */
     /* The newest bypassed_lsn that it has reported, and its epoch; 0: none. */
     uint64_t bypassed_epoch;
     uint64_t bypassed_lsn;

@@ -250,6 +250,20 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     }
 }
 
+/* Rule 33: the end that this node tells is before its high-water mark. */
+static bool has_lost_wal(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool is_pledged =
+        ha->cluster.phase == CLUSTER_REVOKED && ha->pledged_epoch == ha->cluster.epoch;
+    const bool has_ended = ha->stopped.end_final && ha->stopped.epoch == ha->cluster.last.epoch;
+    const uint64_t end_lsn = is_pledged ? ha->pledged_position.lsn : ha->stopped.end.lsn;
+
+    return (is_pledged || has_ended) &&
+           facts->high_water.data_dir_id == facts->record.data_dir_id &&
+           end_lsn + WAL_HEADER_BYTES_MAX < facts->high_water.lsn;
+}
+
 /* A new port counts when the server has it. Until the daemon has seen its server, nothing changes.
  */
 static uint16_t port_in_effect(const struct ha *ha)
@@ -277,6 +291,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .wait_left_ms = rounds_wait_left(ha),
         .pledged_epoch = ha->pledged_epoch,
         .pledged_position = ha->pledged_position,
+        .lost_wal = has_lost_wal(ha),
         .ready_epoch = ha->ready_epoch,
         .ready_at = ha->ready_at,
         .refused_epoch = ha->refused_epoch,
@@ -378,6 +393,7 @@ static void remember_lsn(struct ha_peer *peer, uint64_t epoch, uint64_t lsn)
 static void remember_position(struct ha_peer *peer, const struct ha_status *status)
 {
     if (status->writable) {
+        peer->writable_start_id = status->writable_epoch != 0 ? status->start_id : 0;
         remember_lsn(peer, status->writable_epoch, status->position.lsn);
         if (status->writable_epoch == peer->told_epoch) {
             peer->flushed_lsn = u64_max(peer->flushed_lsn, status->position.lsn);

@@ -330,6 +330,11 @@ void sync_tick(struct ha *ha)
     if (command.sync.wanted == 0 && !cluster_older_is_over(cluster)) {
         return; /* Rule 24. */
     }
+    /* The standbys may be gone because our own disk has failed. Then they must be able to take
+     * over. */
+    if (ha->facts.disk_in_doubt && has_standby(&command.sync, ha->self)) {
+        return;
+    }
     if (!cluster_same_standbys(&command.sync, newest == NULL ? &nobody : newest)) {
         command.kind = COMMAND_SYNC_BESIDE;
         (void)leader_propose(ha, &command);
@@ -344,14 +349,16 @@ void sync_tick(struct ha *ha)
 
 /*
  * Where the WAL of a node ends that gets nothing more of an older epoch. False if that is not
- * known, or if it is another data directory than the one that is meant.
+ * known, or if it is another data directory than the one that is meant. One that has lost WAL is
+ * like another one: it may lack what it has acknowledged (rule 33).
  */
 static bool find_end(const struct ha *ha, uint64_t node, uint64_t data_dir_id, struct end *end)
 {
     const struct cluster_grant *last = &ha->cluster.last;
     const struct ha_status *status = ha_fresh_status(ha, node);
 
-    if (status == NULL || status->member.data_dir_id != data_dir_id || status->writable) {
+    if (status == NULL || status->member.data_dir_id != data_dir_id || status->writable ||
+        status->lost_wal) {
         return false;
     }
     end->at =

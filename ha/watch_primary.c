@@ -223,8 +223,18 @@ enum files {
     FILES_OLD,
 };
 
+/* Its daemon saw the server run and end. So the machine kept running, and these are the same files.
+ */
+static bool has_kept_watch(const struct ha *ha)
+{
+    const struct ha_peer *old = ha_peer(ha, ha->cluster.last.node);
+
+    return old != NULL && old->writable_start_id == old->status.start_id;
+}
+
 /* After all nodes were down, the standbys are still on their way. Each one that is heard may show
- * that the files of the last primary are an old copy. */
+ * that the files of the last primary are an old copy, or have lost WAL. If it went on with them on
+ * the same timeline, nothing would show that a standby has other WAL there (rule 34). */
 static enum files compare_files(const struct ha *ha)
 {
     const struct cluster_grant *served = cluster_last_served(&ha->cluster);
@@ -244,6 +254,11 @@ static enum files compare_files(const struct ha *ha)
         const bool has_looked =
             status != NULL && (status->data != PG_DATA_UNKNOWN || status->member.witness);
 
+        if (!has_kept_watch(ha) && !ha_is_witness(ha, ha->raft.members[i].id) &&
+            (!has_looked || status->data == PG_DATA_BROKEN ||
+             (has_data && status->position.lsn == 0))) {
+            return FILES_UNKNOWN;
+        }
         voters += ha->raft.members[i].voter ? 1 : 0;
         if (has_looked && !(has_data && status->position.lsn == 0)) {
             told += ha->raft.members[i].voter ? 1 : 0;
@@ -256,8 +271,10 @@ static enum files compare_files(const struct ha *ha)
 
 static void after_death(struct ha *ha, const struct ha_stopped *stopped)
 {
+    const bool has_lost_wal = ha_known_status(ha, ha->cluster.last.node)->lost_wal;
     const bool is_outrun =
-        stopped->end_final && candidates_outrun(ha, ha->cluster.last.node, stopped->end);
+        has_lost_wal ||
+        (stopped->end_final && candidates_outrun(ha, ha->cluster.last.node, stopped->end));
     const enum files files = is_outrun            ? FILES_OLD
                              : stopped->end_final ? compare_files(ha)
                                                   : FILES_UNKNOWN;
@@ -284,12 +301,18 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         (void)snprintf(reason, sizeof reason, "%s; a standby has all WAL", why);
         hand_over(ha, complete, stopped, reason);
     } else if (files == FILES_OLD) {
-        leader_revoke(ha, "the files of the last primary are older than those of a replica");
+        leader_revoke(
+            ha, has_lost_wal && !candidates_outrun(ha, ha->cluster.last.node, stopped->end)
+                    ? "the last primary has less WAL than it had before"
+                    : "the files of the last primary are older than those of a replica");
     } else if (since_ms < patience_ms && (files == FILES_UNKNOWN || somebody_may_complete(ha, 0))) {
         return;
     } else if (
         !in_place || (leader_why_unfit(ha) != NULL && leader_hopeless_in_place(ha, stopped))) {
         leader_revoke(ha, why);
+    } else if (files == FILES_UNKNOWN && !has_kept_watch(ha)) {
+        leader_revoke(
+            ha, "the last primary was down, and a node that may have more WAL is missing");
     } else if (leader_hopeless_in_place(ha, stopped)) {
         (void)snprintf(
             reason, sizeof reason,

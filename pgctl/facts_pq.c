@@ -341,6 +341,19 @@ static bool read_wal_waits(struct reader *reader)
     return inserted > flushed + WAL_HEADER_BYTES_MAX;
 }
 
+/* What a primary has flushed may end in a part of a record. What it has inserted does not. */
+static void read_whole(struct reader *reader, struct facts_pq *memory, struct pg_facts *facts)
+{
+    const uint64_t inserted = read_lsn(reader, COLUMN_INSERT_LSN);
+
+    if (facts->in_recovery) {
+        facts->whole_lsn = facts->replayed_lsn;
+    } else if (memory->inserted_lsn <= facts->position.lsn) {
+        facts->whole_lsn = inserted <= facts->position.lsn ? inserted : memory->inserted_lsn;
+        memory->inserted_lsn = inserted;
+    }
+}
+
 static void read_server(struct reader *reader, struct facts_pq *memory, struct pg_facts *facts)
 {
     memory->receiver_pid = (int32_t)read_number(reader, COLUMN_RECEIVER_PID, 0, INT32_MAX);
@@ -352,6 +365,7 @@ static void read_server(struct reader *reader, struct facts_pq *memory, struct p
     memory->lock_waits = read_bool(reader, COLUMN_LOCK_WAITS);
     memory->waiting_xid = (uint32_t)read_number(reader, COLUMN_WAITING_XID, 0, UINT32_MAX);
     read_positions(reader, facts);
+    read_whole(reader, memory, facts);
     facts->receiver_running = memory->receiver_pid != 0;
     read_text(reader, COLUMN_RECEIVER_STATE, facts->receiver_state, sizeof facts->receiver_state);
     facts->server_version =

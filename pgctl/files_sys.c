@@ -669,6 +669,40 @@ static void look_at_volumes(const struct files *files, struct files_look *look)
     }
 }
 
+/* It is always as long, so it can be written in place: that needs no room, and is one sector. */
+#define HIGH_WATER_FORMAT "%016" PRIx64 " %016" PRIx64 "\n"
+#define HIGH_WATER_SIZE   35
+
+static void read_high_water(const struct files *files, struct pg_high_water *high_water)
+{
+    char text[HIGH_WATER_SIZE + 1];
+    char *rest = text;
+    struct err err;
+
+    if (file_read(files->high_water_path, text, sizeof text, NULL, &err) == STATUS_OK) {
+        high_water->data_dir_id = strtoull(rest, &rest, 16);
+        high_water->lsn = strtoull(rest, &rest, 16);
+    }
+}
+
+enum status files_write_high_water(
+    const struct files *files, struct pg_high_water high_water, struct err *err)
+{
+    char text[HIGH_WATER_SIZE];
+    const int length =
+        snprintf(text, sizeof text, HIGH_WATER_FORMAT, high_water.data_dir_id, high_water.lsn);
+    const int fd = open(files->high_water_path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    const bool is_written = fd != -1 && write(fd, text, (size_t)length) == length;
+    const enum status status =
+        is_written ? STATUS_OK : files_sys_err(err, "write", files->high_water_path);
+
+    if (fd != -1) {
+        (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE); /* Else it takes half a minute. */
+        (void)close(fd);
+    }
+    return status;
+}
+
 void files_look_at(const struct files *files, struct files_look *look)
 {
     pid_t pid;
@@ -683,6 +717,7 @@ void files_look_at(const struct files *files, struct files_look *look)
     look->is_closed = is_closed(files);
     read_upstream(files, look);
     files_act_end(files);
+    read_high_water(files, &look->high_water);
     look->server_runs = files_running_postmaster(files, &pid);
     look->data = judge(files, look); /* The marker is the daemon's own. */
     look_at_volumes(files, look);

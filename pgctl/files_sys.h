@@ -34,7 +34,8 @@ struct files {
     char marker_path[FILES_PATH_SIZE]; /* Outside of the data directory, see files_set_partial(). */
     char places_path[FILES_PATH_SIZE]; /* The same, see files_keep_places(). */
     char volume_path[FILES_PATH_SIZE]; /* The same for the volume of the data directory itself. */
-    char spare_lost_dir[FILES_PATH_SIZE]; /* For reports, if there can be no "<data_dir>.lost". */
+    char high_water_path[FILES_PATH_SIZE]; /* The same, see files_write_high_water(). */
+    char spare_lost_dir[FILES_PATH_SIZE];  /* For reports, if there can be no "<data_dir>.lost". */
     char passfile_path[FILES_PATH_SIZE];
     char trial_dir[FILES_PATH_SIZE]; /* See trial.h. It is outside of the data directory. */
     uint64_t daemon_id;              /* Another one after each start of the daemon. */
@@ -100,6 +101,7 @@ struct files_look {
     bool conninfo_set; /* A file that PostgreSQL reads has an upstream or a restore_command. */
     int64_t control_mtime_ns; /* Of the control file; 0 if there is none. */
     struct pg_record record;
+    struct pg_high_water high_water;
     uint32_t version;          /* 15, of PG_VERSION; 0 unknown */
     char broken[PG_TEXT_SIZE]; /* Why data is BROKEN. */
 };
@@ -114,6 +116,9 @@ bool files_is_left_behind(const char *data_dir);
 MUST_CHECK enum status files_check_store_volume(
     const char *data_dir, const char *store_dir, struct err *err);
 
+/* Writes a small file into the data directory, syncs it, and removes it again. */
+MUST_CHECK enum status files_try_write(const struct files *files, struct err *err);
+
 /* Makes the next start recover to a target: there is recovery.signal and no standby.signal. A
  * backup of a server that had its configuration elsewhere gets files with which it can start. */
 MUST_CHECK enum status files_prepare_recovery(const struct files *files, struct err *err);
@@ -124,6 +129,11 @@ MUST_CHECK enum status files_remove_record(const struct files *files, struct err
 /* Writes the record and syncs it before it returns. */
 MUST_CHECK enum status files_write_record(
     const struct files *files, const struct pg_record *record, struct err *err);
+
+/* Notes the mark for files_look_at(). It does not wait for the disk, so after a power cut the note
+ * may be an older one, or none. */
+MUST_CHECK enum status files_write_high_water(
+    const struct files *files, struct pg_high_water high_water, struct err *err);
 
 /*
  * These set and remove a mark. It says that the data directory is not complete. If the daemon finds

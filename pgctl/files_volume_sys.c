@@ -245,3 +245,22 @@ bool files_use_reserve(const struct files *files)
         files->data_dir);
     return true;
 }
+
+enum status files_try_write(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, PRODUCT_NAME ".try", err);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    files_act_begin(files);
+    do {
+        status = file_replace(path, "\n", 1, 0600, err);
+    } while (status == STATUS_FULL && files_use_reserve(files));
+    if (status == STATUS_OK) {
+        status = file_remove(path, err);
+    }
+    files_act_end(files);
+    return status;
+}

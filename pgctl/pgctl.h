@@ -71,6 +71,13 @@ struct pg_record {
     uint64_t free_epoch; /* It is left to its users as the primary of this epoch; 0: it is not. */
 };
 
+/* How far the WAL of a data directory has reached on its disk, in whole records. The daemon keeps
+ * this outside of the directory, so it shows when the directory has lost some WAL. */
+struct pg_high_water {
+    uint64_t data_dir_id;
+    uint64_t lsn;
+};
+
 struct pg_replica {
     char application_name[PG_NAME_SIZE];
     char user_name[PG_NAME_SIZE];
@@ -99,6 +106,7 @@ struct pg_facts {
     char why_broken[PG_TEXT_SIZE]; /* Why `data` is BROKEN; "" if it is not. */
     uint64_t system_identifier;    /* From the control file; 0 unknown. */
     struct pg_record record;
+    struct pg_high_water high_water;
 
     enum pg_run run;
     uint64_t start_id;   /* From the guard, new for every start of a postmaster; 0: none. */
@@ -139,6 +147,7 @@ struct pg_facts {
                                     and replayed; timeline of the WAL that was received last. */
     uint64_t received_lsn;       /* Flushed by the receiver; 0 null. */
     uint64_t replayed_lsn;
+    uint64_t whole_lsn; /* A record ends here, and all WAL before is on disk; 0: not known yet. */
     int64_t replayed_wall_ms; /* Commit time of the last replayed transaction; 0 null. */
     bool replay_paused;
     /* Replay is paused because a parameter such as max_connections is lower than on the primary.
@@ -159,6 +168,8 @@ struct pg_facts {
     uint64_t sync_lsn;       /* This was on disk before any commit followed that pg_sync; 0: it
                               * was in effect before this server could write. */
     bool sync_failed;        /* The newest pg_sync could not be written; `progress` says why. */
+    /* No synchronous standby gets WAL, and since then no write to the disk has succeeded. */
+    bool disk_in_doubt;
     /* Somebody else has set synchronous_standby_names. So commits up to here may have been
      * acknowledged without a standby; 0: none. */
     uint64_t bypassed_lsn;

@@ -115,3 +115,16 @@ void record_follow(
     record->follow_lsn = upstream->marker_lsn;
     record->restored = record->left_behind = false;
 }
+
+void record_raise_high_water(struct pg_high_water *mark, const struct pg_facts *facts)
+{
+    /* What it has counts, even if an operator has named it, or restored a backup in a pause. */
+    const bool is_primary = facts->writable || (facts->free_pause != 0 && !facts->in_recovery);
+
+    if (mark->data_dir_id != facts->record.data_dir_id) {
+        *mark = (struct pg_high_water){.data_dir_id = facts->record.data_dir_id};
+    }
+    if (facts->whole_lsn > mark->lsn || (facts->whole_lsn != 0 && is_primary)) {
+        mark->lsn = facts->whole_lsn;
+    }
+}

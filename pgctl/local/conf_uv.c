@@ -55,6 +55,7 @@ static enum status set_paths(struct local *local, struct err *err)
     struct text trial;
     struct text places;
     struct text volume;
+    struct text high_water;
     enum status status;
 
     if (!text_copy(files->data_dir, sizeof files->data_dir, or_default(pg->data_dir, "")) ||
@@ -82,6 +83,8 @@ static enum status set_paths(struct local *local, struct err *err)
     text_addf(&places, "%s/places", or_default(local->conf->raft.data_dir, "."));
     text_init(&volume, files->volume_path, sizeof files->volume_path);
     text_addf(&volume, "%s/volume", or_default(local->conf->raft.data_dir, "."));
+    text_init(&high_water, files->high_water_path, sizeof files->high_water_path);
+    text_addf(&high_water, "%s/high-water", or_default(local->conf->raft.data_dir, "."));
     /* It fits if the others do, whose names are longer. */
     (void)snprintf(
         files->spare_lost_dir, sizeof files->spare_lost_dir, "%s/lost",
@@ -100,7 +103,7 @@ static enum status set_paths(struct local *local, struct err *err)
     text_init(&trial, files->trial_dir, sizeof files->trial_dir);
     text_addf(&trial, "%s." TRIAL_DIR, files->passfile_path);
     return text_overflowed(&marker) || text_overflowed(&places) || text_overflowed(&volume) ||
-                   text_overflowed(&trial)
+                   text_overflowed(&high_water) || text_overflowed(&trial)
                ? ERR(err, INVALID, "a path is too long")
                : STATUS_OK;
 }

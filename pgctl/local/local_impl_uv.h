@@ -568,6 +568,8 @@ struct local {
         uint64_t tried_ms;
         struct sql *sql;     /* NULL: nothing is being asked. */
         uint64_t alone_ms;   /* Since when too few of the standbys get WAL; 0: enough do. */
+        bool has_nobody;     /* None of them does. */
+        bool tries_disk;     /* See facts.disk_in_doubt. */
         uint64_t alone_lsn;  /* What enough of them have, or are to have next. */
         uint32_t apply_xid;  /* A commit that waits although they do; 0: none does. */
         uint64_t apply_ms;   /* Since when. */
@@ -827,6 +829,9 @@ void watch_note_epoch(struct local *local, struct pg_position end);
 void watch_mark_forked(struct local *local, const char *why);
 /* Notes there that the cluster went on without this node, if it did. */
 void watch_mark_left_behind(struct local *local);
+
+/* Keeps facts.high_water and its file. It is called after each status query. */
+void watch_note_high_water(struct local *local);
 /* What the server said: "..." of "connection to ... failed: FATAL:  28000: ...". */
 const char *watch_words_of_server(const char *why);
 bool watch_is_up(const struct local *local);

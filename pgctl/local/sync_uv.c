@@ -401,6 +401,32 @@ static bool waits_for_replay(struct local *local)
     return waits && time_since(clock_boot_ms(), local->sync.apply_ms) >= APPLY_MS;
 }
 
+static enum status work_try_disk(struct job *job, struct err *err)
+{
+    return files_try_write(&job->files, err);
+}
+
+static void after_try_disk(struct local *local, struct job *job)
+{
+    local->sync.tries_disk = false;
+    if (job->status == STATUS_OK) {
+        local->facts.disk_in_doubt = false;
+        local_flush(local);
+    }
+}
+
+/* WAL senders end when the disk fails, and the postmaster may live on for many seconds. */
+static void doubt_disk(struct local *local, bool has_nobody)
+{
+    if (has_nobody != local->sync.has_nobody) {
+        local->sync.has_nobody = local->facts.disk_in_doubt = has_nobody;
+    }
+    if (local->facts.disk_in_doubt && !local->sync.tries_disk) {
+        local->sync.tries_disk = true;
+        job_submit(job_new(local, work_try_disk, after_try_disk));
+    }
+}
+
 /* One that hangs or is cut off still counts as streaming, for up to wal_sender_timeout. So it has
  * to have what this server had written when enough standbys were there last. */
 const char *sync_explain(struct local *local)
@@ -424,6 +450,7 @@ const char *sync_explain(struct local *local)
     } else if (local->sync.alone_ms == 0) {
         local->sync.alone_ms = clock_boot_ms();
     }
+    doubt_disk(local, local->sync.alone_ms != 0 && count == 0);
     local->facts.sync_failed = local->sync.why_failed[0] != '\0';
     if (facts->sync_failed) {
         return local->sync.why_failed;
@@ -435,6 +462,12 @@ const char *sync_explain(struct local *local)
     if (has_impostor) {
         return "commits may be lost: a program of another role, or a copy of a replica, confirms "
                "them with the application_name of a node: end it, or rename it";
+    }
+    if ((facts->disk_in_doubt && time_since(clock_boot_ms(), local->sync.alone_ms) >= ALONE_MS) ||
+        (facts->writable && local->sync.writes &&
+         time_since(clock_boot_ms(), local->sync.tried_ms) >= ALONE_MS)) {
+        return "commits may wait for a replica that is gone, because the disk of the data "
+               "directory fails or hangs: repair it";
     }
     if (waits_for_replay(local)) {
         return "commits with synchronous_commit = remote_apply wait for the replay on the "
@@ -567,6 +600,7 @@ void sync_forget(struct local *local)
     local->sync.is_bypassed = local->sync.was_holding = local->sync.login_hangs = false;
     local->sync.alone_ms = local->sync.alone_lsn = local->sync.forged_lsn = 0;
     local->sync.apply_xid = 0;
+    local->sync.has_nobody = local->facts.disk_in_doubt = false;
     local->sync.why_failed[0] = '\0';
     local->facts.sync_failed = false;
     local->sync.was_off = false; /* The next server reads the names when it starts. */

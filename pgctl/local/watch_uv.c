@@ -354,6 +354,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
             (struct pg_position){.timeline = facts->position.timeline, .lsn = facts->received_lsn});
     }
     watch_keep_signals(local);
+    watch_note_high_water(local);
     ask_settings(local);
     pause_watch(local);
     held_watch(local);
@@ -679,11 +680,11 @@ static void forget_server(struct local *local)
     local->held.since_ms = 0;
     facts->pending_restart_reason[0] = facts->receiver_state[0] = '\0';
     facts->position = (struct pg_position){0};
-    facts->received_lsn = facts->replayed_lsn = facts->marker_lsn = 0;
+    facts->received_lsn = facts->replayed_lsn = facts->whole_lsn = facts->marker_lsn = 0;
     facts->replica_count = 0;
     facts->progress[0] = '\0';
-    facts->archive_fault[0] = facts->edit_fault[0] = '\0';
-    local->archive_ms = 0;
+    facts->archive_fault[0] = facts->edit_fault[0] = facts->locale_fault[0] = '\0';
+    local->archive_ms = local->locales_ms = 0;
     /* What the control file says of a server that runs is what it was before the start. */
     facts->shut_down_cleanly = facts->was_primary = false;
     facts->control_end = facts->wal_end = (struct pg_position){0};

@@ -269,6 +269,13 @@ static void query(struct pg_model *model)
     model->ops->senders(model->owner, facts);
     facts->server_version = 150018;
     see_bypass(model);
+    facts->record = model->record;
+    facts->whole_lsn = recovery ? facts->replayed_lsn : facts->position.lsn;
+    record_raise_high_water(&model->high_water, facts);
+    if (!model->notes_high_water) {
+        model->high_water.lsn = 0;
+    }
+    facts->high_water = model->high_water;
     if (recovery && model->streaming) {
         check_record(model, facts->position);
     }
@@ -1572,6 +1579,7 @@ static void look(struct pg_model *model)
     }
     model->look_ms = 0;
     facts->guard_ok = true;
+    facts->high_water = model->high_water;
     set_record(model);
     facts->conninfo_set = model->conninfo;
     see_guard(model);
@@ -1926,6 +1934,16 @@ void pg_model_kill_guard(struct pg_model *model, uint64_t now_ms)
 {
     model->now_ms = now_ms;
     guard_dies(model, "somebody");
+}
+
+void pg_model_lose_wal(struct pg_model *model, uint64_t count, uint64_t least_lsn)
+{
+    ASSERT(model->server == PG_MODEL_GONE);
+    for (; count > 0 && pg_model_lsn(model->wal.count) > least_lsn; count--) {
+        model->wal.count--;
+    }
+    model->replayed = u64_min(model->replayed, model->wal.count);
+    model->checkpoint = u64_min(model->checkpoint, model->wal.count);
 }
 
 void pg_model_wipe(struct pg_model *model)

@@ -112,8 +112,10 @@ struct pg_model {
     uint32_t known_timeline; /* Newest that any history file names. */
     bool clean;
     bool standby_signal;
-    bool was_recovery; /* The control file says "in recovery". */
-    bool split;        /* Somebody made a standby writable on the timeline of its primary. */
+    bool was_recovery;               /* The control file says "in recovery". */
+    struct pg_high_water high_water; /* The daemon's note. */
+    bool notes_high_water;           /* The settings have a synchronous_mode. */
+    bool split; /* Somebody made a standby writable on the timeline of its primary. */
     bool conninfo;
     struct pg_upstream upstream; /* With `conninfo`. */
 
@@ -256,6 +258,9 @@ void pg_model_make_unfit(struct pg_model *model, enum pg_unfit unfit, uint64_t u
 /* The guard is stopped until this time, as by SIGSTOP; 0: it runs again. */
 void pg_model_pause_guard(struct pg_model *model, uint64_t until_ms);
 void pg_model_kill_guard(struct pg_model *model, uint64_t now_ms);
+/* The WAL loses up to `count` records at its end, but none before `least_lsn`. No server may run.
+ */
+void pg_model_lose_wal(struct pg_model *model, uint64_t count, uint64_t least_lsn);
 void pg_model_wipe(struct pg_model *model); /* Empties the data directory. No server may run. */
 /* Somebody removes pgbaton.record from the data directory, and the daemon makes a new one. */
 void pg_model_remove_record(struct pg_model *model);

@@ -73,6 +73,7 @@ static int set_up(void **state)
     (void)snprintf(files->marker_path, sizeof files->marker_path, "%s/partial", world.dir);
     (void)snprintf(files->places_path, sizeof files->places_path, "%s/places", world.dir);
     (void)snprintf(files->volume_path, sizeof files->volume_path, "%s/mounted-at", world.dir);
+    (void)snprintf(files->high_water_path, sizeof files->high_water_path, "%s/replay", world.dir);
     (void)snprintf(files->passfile_path, sizeof files->passfile_path, "%s/data.pgpass", world.dir);
     test_ok(files_make_dir(files, &world.err), &world.err);
     *state = &world;
@@ -906,6 +907,108 @@ static void test_what_replay_writes_below_a_mount_point_is_no_tablespace(void **
     assert_lost(world, PG_LOST_NOTHING);
 }
 
+static void mount_memory(const char *dir, const char *options)
+{
+    if (mount("none", dir, "tmpfs", 0, options) == -1) {
+        skip(); /* Only root may. */
+    }
+}
+
+/* If all nodes began with empty stores, they would make a cluster beside that of the old stores. */
+static void test_the_data_directory_knows_that_the_volume_of_its_store_is_missing(void **state)
+{
+    struct world *world = *state;
+    const char *data_dir = world->files.data_dir;
+    char store[TEST_PATH_SIZE];
+
+    test_path(store, world->dir, "raft");
+    assert_int_equal(mkdir(store, 0700), 0);
+    mount_memory(store, "mode=700");
+    (void)snprintf(world->files.volume_path, sizeof world->files.volume_path, "%s/volume", store);
+    fill(world);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_ok(files_check_store_volume(data_dir, store, &world->err), &world->err);
+    assert_int_equal(umount(store), 0);
+    assert_int_equal(files_check_store_volume(data_dir, store, &world->err), STATUS_INVALID);
+    assert_non_null(strstr(world->err.text, "delete pgbaton.store"));
+    test_ok(files_check_store_volume(data_dir, "/another/store", &world->err), &world->err);
+
+    test_ok(files_keep_places(&world->files, &world->err), &world->err); /* It was moved. */
+    test_ok(files_check_store_volume(data_dir, store, &world->err), &world->err);
+}
+
+static void test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full(void **state)
+{
+    struct world *world = *state;
+    char path[FILES_PATH_SIZE];
+    uint32_t count = 0;
+
+    mount_memory(world->files.data_dir, "size=64m,nr_inodes=200");
+    give(world, world->files.data_dir);
+    fill(world);
+    write_conf(world, (char[]){GENERATED});
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    do {
+        char name[16];
+
+        (void)snprintf(name, sizeof name, "%u", count++);
+        path_of(world, name, path);
+    } while (mkdir(path, 0700) == 0);
+    write_conf(world, (char[]){GENERATED "port = 1\n"});
+    test_ok(files_keep_places(&world->files, &world->err), &world->err); /* It takes no room now. */
+    test_ok(
+        files_write_record(&world->files, &(struct pg_record){.data_dir_id = 7}, &world->err),
+        &world->err);
+    assert_int_equal(umount(world->files.data_dir), 0);
+}
+
+static void test_the_high_water_mark_is_known_after_a_restart(void **state)
+{
+    const struct pg_high_water high_water = {
+        .data_dir_id = UINT64_MAX, .lsn = UINT64_C(0x1060EB198)};
+    struct world *world = *state;
+    struct files_look look;
+
+    files_look_at(&world->files, &look);
+    assert_int_equal(look.high_water.lsn, 0);
+    test_ok(files_write_high_water(&world->files, high_water, &world->err), &world->err);
+    files_look_at(&world->files, &look);
+    assert_memory_equal(&look.high_water, &high_water, sizeof high_water);
+}
+
+/* Running, PostgreSQL would seem to be on that timeline, and stopped it would not. */
+static void test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside(void **state)
+{
+    const struct wal_shape shape = {.segment_bytes = 16U << 20, .page_bytes = 8192};
+    struct world *world = *state;
+    uint32_t count = 0;
+
+    fill(world);
+    put(world, "pg_wal/000000020000000000000004", "of the control file");
+    put(world, "pg_wal/000000030000000000000004", "without a history");
+    put(world, "pg_wal/000000040000000000000005", "with one");
+    put(world, "pg_wal/00000004.history", "2\t0/4000100\tno recovery target specified\n");
+    test_ok(files_set_aside_wal(&world->files, shape, 2, &count, &world->err), &world->err);
+    assert_int_equal(count, 1);
+    assert_true(has(world, "pg_wal/000000030000000000000004.partial"));
+}
+
+static void test_wal_that_could_not_be_listed_is_not_thrown_away(void **state)
+{
+    struct world *world = *state;
+    struct files_lost lost = {.is_unlisted = true};
+
+    make_dir(world, "report");
+    put(world, "report/list", "");
+    path_of(world, "report", lost.dir);
+    path_of(world, "report/list", lost.list);
+    assert_int_equal(files_finish_lost(&world->files, &lost, &world->err), STATUS_IO);
+    assert_true(has(world, "report"));
+    lost.is_unlisted = false;
+    test_ok(files_finish_lost(&world->files, &lost, &world->err), &world->err);
+    assert_false(has(world, "report"));
+}
+
 /* A standby would confirm commits with WAL that vanishes when somebody mounts the volume. */
 static void test_a_segment_below_a_mount_point_is_not_the_wal(void **state)
 {
@@ -1727,6 +1830,11 @@ int main(void)
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
         TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal),
         TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace),
+        TEST(test_the_data_directory_knows_that_the_volume_of_its_store_is_missing),
+        TEST(test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full),
+        TEST(test_the_high_water_mark_is_known_after_a_restart),
+        TEST(test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside),
+        TEST(test_wal_that_could_not_be_listed_is_not_thrown_away),
         TEST(test_a_segment_below_a_mount_point_is_not_the_wal),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
         TEST(test_a_lost_and_found_that_postgresql_cannot_read_goes_if_it_is_empty),

@@ -1991,6 +1991,38 @@ static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **sta
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
+static void test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reaches(void **state)
+{
+    struct files_look look;
+    uint64_t lsn;
+
+    (void)state;
+    sql(a, "CREATE TABLE replayed ()", NULL, 0);
+    lsn = sql_lsn(a, "SELECT pg_current_wal_flush_lsn()");
+    for (size_t i = 0; i < NODES; i++) {
+        struct node_under_test *node = &nodes[i];
+
+        assert_int_equal(node->facts.high_water.lsn, 0);
+        configure(node, "{\"synchronous_mode\": true}");
+        local_watch_closely(node->local, false);
+        WAIT_FOR(node, (files_look_at(&node->local->files, &look), look.high_water.lsn > 0));
+        WAIT_FOR(node, node->facts.high_water.lsn >= lsn);
+        assert_int_equal(look.high_water.data_dir_id, node->facts.record.data_dir_id);
+        local_watch_closely(node->local, true);
+        configure(node, "{}");
+    }
+}
+
+static void test_a_locale_of_a_database_that_this_machine_lacks_is_told(void **state)
+{
+    (void)state;
+    sql(a, "UPDATE pg_database SET datctype = 'xx_YY.UTF-8' WHERE datname = 'template0'", NULL, 0);
+    WAIT_FOR(b, (b->local->locales_ms = 0, b->facts.locale_fault[0] != '\0'));
+    assert_non_null(strstr(b->facts.locale_fault, "lacks its locale \"xx_YY.UTF-8\"; install"));
+    sql(a, "UPDATE pg_database SET datctype = datcollate WHERE datname = 'template0'", NULL, 0);
+    WAIT_FOR(b, (b->local->locales_ms = 0, b->facts.locale_fault[0] == '\0'));
+}
+
 static void test_an_archive_is_out_of_the_files_before_a_promotion(void **state)
 {
     (void)state;
@@ -4214,6 +4246,8 @@ int main(void)
         cmocka_unit_test(test_names_count_again_only_when_the_checkpointer_has_them),
         cmocka_unit_test(test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_names),
         cmocka_unit_test(test_what_a_twin_of_a_standby_confirms_counts_as_bypassed),
+        cmocka_unit_test(test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reaches),
+        cmocka_unit_test(test_a_locale_of_a_database_that_this_machine_lacks_is_told),
         cmocka_unit_test(test_an_archive_is_out_of_the_files_before_a_promotion),
         cmocka_unit_test(test_a_standby_says_why_it_gets_no_wal),
         cmocka_unit_test(test_cut_ends_the_stream_for_good),

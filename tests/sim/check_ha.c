@@ -816,6 +816,17 @@ static bool was_heard_of(const struct sim_proposal *proposal, struct sim_commit 
            pg_model_lsn(commit.at + 1) <= proposal->bypassed_lsn;
 }
 
+void check_wal_rotted(const struct sim_node *victim)
+{
+    struct world *world = victim->world;
+    const uint64_t kept_lsn =
+        u64_max(victim->pg.high_water.lsn, pg_model_lsn(victim->pg.wal.count));
+
+    for (uint64_t i = 0; i < world->commit_count; i++) {
+        world->commits[i].rotten = pg_model_lsn(world->commits[i].at + 1) > kept_lsn;
+    }
+}
+
 void check_writable(struct sim_node *node, uint64_t epoch)
 {
     struct world *world = node->world;
@@ -838,7 +849,7 @@ void check_writable(struct sim_node *node, uint64_t epoch)
             world->commits[kept++] = commit;
             continue;
         }
-        if (sim_place(commit.epoch) < given_up_place ||
+        if (sim_place(commit.epoch) < given_up_place || commit.rotten ||
             (commit.bypassed && !was_heard_of(proposal, commit))) {
             given_up++;
             continue;

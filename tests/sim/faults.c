@@ -63,6 +63,7 @@ const char *fault_name(enum sim_fault fault)
         [SIM_FAULT_UPGRADE] = "primary's daemon restarted, one node down",
         [SIM_FAULT_REMOTE] = "the primary outside fails over or is cut off",
         [SIM_FAULT_PG_NO_NAMES] = "synchronous_standby_names emptied",
+        [SIM_FAULT_PG_WAL_ROTS] = "WAL rots",
     };
 
     ASSERT(fault < SIM_FAULTS);
@@ -464,6 +465,43 @@ static void empty_names(struct world *world)
     }
 }
 
+static struct sim_node *find_best_standby(struct world *world, const struct sim_node *primary)
+{
+    struct sim_node *best = NULL;
+
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        struct sim_node *node = &world->nodes[i];
+
+        if (node->pg.streaming && node->pg.sender == primary &&
+            (best == NULL || node->pg.wal.count > best->pg.wal.count)) {
+            best = node;
+        }
+    }
+    return best;
+}
+
+/* The primary and its best standby lose power, and one of them loses WAL. It is back first. */
+static void rot_wal(struct world *world)
+{
+    struct sim_node *primary = find_primary(world);
+    struct sim_node *standby = primary == NULL ? NULL : find_best_standby(world, primary);
+    struct sim_node *victim = prng_chance(&world->prng, 50) ? primary : standby;
+    uint64_t marker_lsn;
+
+    if (world->has_rotted || standby == NULL || primary->pg.facts.marker_lsn == 0) {
+        return;
+    }
+    marker_lsn = primary->pg.facts.marker_lsn;
+    world->has_rotted = true;
+    node_power_off(victim, span(world) / 4);
+    node_power_off(victim == primary ? standby : primary, span(world));
+    if (prng_chance(&world->prng, 50)) {
+        power_cut(world);
+    }
+    pg_model_lose_wal(&victim->pg, prng_between(&world->prng, 1, 300), marker_lsn);
+    check_wal_rotted(victim);
+}
+
 /* --- Operators --- */
 
 void faults_ask(struct sim_node *node, struct command *command)
@@ -774,6 +812,9 @@ static void inject(struct world *world, enum sim_fault fault)
         return;
     case SIM_FAULT_PG_NO_NAMES:
         empty_names(world);
+        return;
+    case SIM_FAULT_PG_WAL_ROTS:
+        rot_wal(world);
         return;
     case SIM_FAULTS:
         break;

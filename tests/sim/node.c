@@ -131,6 +131,7 @@ static bool configure(void *owner, const char *json, size_t size, struct ha_dyna
     dynamic->strict_reads = node->world->swarm.strict_reads;
     dynamic->sync_node_count = node->world->swarm.sync_node_count;
     node->dynamic = *dynamic;
+    node->pg.notes_high_water = dynamic->sync_mode != HA_SYNC_OFF;
     return true;
 }
 

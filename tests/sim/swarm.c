@@ -139,4 +139,9 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
     if (swarm->sync_mode != HA_SYNC_OFF && prng_chance(&prng, 20)) {
         swarm->fault_weight[SIM_FAULT_PG_NO_NAMES] = (uint32_t)ONE_OF(&prng, 2, 5);
     }
+    /* A primary that somebody starts by hand after it has lost WAL forks, and nothing shows it. */
+    if (prng_chance(&prng, 30) && !swarm->service && !swarm->pauses &&
+        swarm->fault_weight[SIM_FAULT_PG_BY_HAND] == 0) {
+        swarm->fault_weight[SIM_FAULT_PG_WAL_ROTS] = 3;
+    }
 }

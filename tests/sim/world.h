@@ -85,6 +85,7 @@ enum sim_fault {
     SIM_FAULT_UPGRADE,     /* The primary's daemon is restarted while a node is down. */
     SIM_FAULT_REMOTE,      /* The primary outside fails over, or cannot be reached for a while. */
     SIM_FAULT_PG_NO_NAMES, /* Somebody empties synchronous_standby_names past the daemon. */
+    SIM_FAULT_PG_WAL_ROTS, /* A node loses power, and the end of the WAL on its disk. */
     SIM_FAULTS,
 };
 
@@ -248,6 +249,8 @@ struct sim_node {
     uint64_t reported_epoch[SIM_NODES_MAX]; /* ... as the writable server of this epoch. */
     uint64_t bypassed_lsn[SIM_NODES_MAX]; /* The same for commits that no standby was asked for. */
     uint64_t bypassed_epoch[SIM_NODES_MAX];
+    uint64_t
+        rotten_lsn; /* The same for the standby whose WAL rotted, at that moment; 0: unknown. */
 };
 
 struct sim_commit {
@@ -255,6 +258,7 @@ struct sim_commit {
     uint64_t at; /* Place in the WAL. */
     uint64_t epoch;
     bool synchronous; /* No failover may lose it. */
+    bool rotten;      /* A disk has lost it, and its daemon had not noted it yet. */
     bool bypassed;    /* The same, but only if the leader has heard that no standby was asked. */
 };
 
@@ -333,6 +337,7 @@ struct world {
     uint64_t commit_count; /* Acknowledged and not known to be lost. */
     uint64_t commit_space;
     struct sim_commit *commits;
+    bool has_rotted;           /* SIM_FAULT_PG_WAL_ROTS comes once in a run. */
     struct sim_node *doomed;   /* It loses power when its synchronous_standby_names are set back. */
     uint64_t sync_ended_index; /* The newest entry that ended synchronous replication. */
     uint32_t waiting_count;
@@ -486,6 +491,7 @@ void check_wait(struct sim_node *node, uint64_t epoch);
 void check_lease(struct sim_node *node, uint64_t deadline_ms);
 void check_start(struct sim_node *node, const struct pg_action *action);
 void check_armed(struct sim_node *node, uint64_t epoch);
+void check_wal_rotted(const struct sim_node *victim);
 void check_writable(struct sim_node *node, uint64_t epoch);
 void check_fenced(struct sim_node *node, uint64_t epoch);
 void check_upgrade_begins(struct sim_node *node);

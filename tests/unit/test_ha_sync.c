@@ -1000,6 +1000,67 @@ static void test_standbys_prove_nothing_about_commits_that_did_not_wait(void **s
     }
 }
 
+/* A block of its WAL is damaged, and replay ends there after the power cut. */
+static void test_a_standby_that_has_lost_wal_proves_nothing(void **state)
+{
+    static struct ha_view view;
+    struct lab_pg *standby;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, true);
+    standby = &lab_node(lab, 2)->pg;
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 2000);
+    lab_power_off(lab, 1);
+    lab_power_off(lab, 2);
+    standby->facts.high_water = (struct pg_high_water){
+        .data_dir_id = standby->facts.record.data_dir_id, .lsn = standby->lsn};
+    standby->lsn = lab_node(lab, 3)->pg.lsn;
+    standby->facts.wal_end.lsn = standby->facts.control_end.lsn = standby->lsn;
+    lab_node(lab, 3)->pg.stalled = false;
+    lab_power_on(lab, 2);
+    lab_run(lab, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 0);
+    ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[1].problem, "has less WAL than it had before"));
+    lab_power_on(lab, 1);
+    lab_until(lab, lab_all_is_well, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 1);
+}
+
+/* The standby that is missing may have more WAL. On another timeline this would show. */
+static void test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing(void **state)
+{
+    uint32_t timeline;
+
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    timeline = lab_node(lab, 1)->pg.timeline;
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    lab_node(lab, 2)->pg.lsn -= 200; /* So that the primary is the best node. */
+    lab_node(lab, 2)->pg.facts.wal_end.lsn = lab_node(lab, 2)->pg.lsn;
+    lab_power_on(lab, 1);
+    lab_power_on(lab, 2);
+    lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 1);
+    assert_true(lab_node(lab, 1)->pg.timeline > timeline);
+}
+
+/* Its WAL senders end some seconds before its postmaster. */
+static void test_standbys_take_over_from_a_primary_whose_disk_has_failed(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    lab_node(lab, 1)->pg.facts.disk_in_doubt = true;
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 10000);
+    lab_power_off(lab, 1);
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = false;
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+}
+
 static void test_a_candidate_that_does_not_take_its_rule_gives_way(void **state)
 {
     (void)state;
@@ -1137,6 +1198,9 @@ int main(void)
         TEST(test_a_node_joins_when_the_old_lease_is_over),
         cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
         cmocka_unit_test(test_standbys_prove_nothing_about_commits_that_did_not_wait),
+        cmocka_unit_test(test_a_standby_that_has_lost_wal_proves_nothing),
+        cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
+        cmocka_unit_test(test_standbys_take_over_from_a_primary_whose_disk_has_failed),
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
         cmocka_unit_test(test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode),
