@@ -116,7 +116,8 @@ void record_follow(
     record->restored = record->left_behind = false;
 }
 
-void record_raise_high_water(struct pg_high_water *mark, const struct pg_facts *facts)
+void record_raise_high_water(
+    struct pg_high_water *mark, const struct pg_facts *facts, bool is_wanted)
 {
     /* What it has counts, even if an operator has named it, or restored a backup in a pause. */
     const bool is_primary = facts->writable || (facts->free_pause != 0 && !facts->in_recovery);
@@ -126,5 +127,8 @@ void record_raise_high_water(struct pg_high_water *mark, const struct pg_facts *
     }
     if (facts->whole_lsn > mark->lsn || (facts->whole_lsn != 0 && is_primary)) {
         mark->lsn = facts->whole_lsn;
+    }
+    if (!is_wanted && mark->lsn == facts->whole_lsn) {
+        mark->lsn = 0;
     }
 }

@@ -35,7 +35,9 @@ uint64_t record_epoch_at(const struct pg_record *record, struct pg_position posi
 void record_follow(
     struct pg_record *record, const struct pg_upstream *upstream, struct pg_position end);
 
-/* Moves the mark to what the facts of a status query say. */
-void record_raise_high_water(struct pg_high_water *mark, const struct pg_facts *facts);
+/* Moves the mark to what the facts of a status query say. If it is not wanted, it becomes 0 as soon
+ * as it shows no loss. */
+void record_raise_high_water(
+    struct pg_high_water *mark, const struct pg_facts *facts, bool is_wanted);
 
 #endif

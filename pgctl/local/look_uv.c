@@ -132,11 +132,7 @@ void watch_note_high_water(struct local *local)
     const struct pg_high_water *written = &local->high_water.written;
     struct job *job;
 
-    if (local->dynamic.synchronous_mode == CONF_SYNC_OFF) {
-        *mark = (struct pg_high_water){.data_dir_id = local->facts.record.data_dir_id};
-    } else {
-        record_raise_high_water(mark, &local->facts);
-    }
+    record_raise_high_water(mark, &local->facts, local->dynamic.synchronous_mode != CONF_SYNC_OFF);
     if (local->high_water.is_running || local->closely ||
         time_since(clock_boot_ms(), local->high_water.written_ms) < HIGH_WATER_EVERY_MS ||
         (mark->lsn == 0 && written->lsn == 0) ||

@@ -271,10 +271,7 @@ static void query(struct pg_model *model)
     see_bypass(model);
     facts->record = model->record;
     facts->whole_lsn = recovery ? facts->replayed_lsn : facts->position.lsn;
-    record_raise_high_water(&model->high_water, facts);
-    if (!model->notes_high_water) {
-        model->high_water.lsn = 0;
-    }
+    record_raise_high_water(&model->high_water, facts, model->notes_high_water);
     facts->high_water = model->high_water;
     if (recovery && model->streaming) {
         check_record(model, facts->position);

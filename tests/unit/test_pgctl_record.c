@@ -124,9 +124,32 @@ static void test_wal_that_goes_on_outside_is_of_that_epoch_on_each_timeline(void
     assert_int_equal(record_epoch_at(&record, (struct pg_position){7, 5000}), 5);
 }
 
+static void test_the_high_water_mark_falls_only_for_a_primary_or_other_files(void **state)
+{
+    static struct pg_facts facts = {.record = {.data_dir_id = 7}, .in_recovery = true};
+    struct pg_high_water mark = {.data_dir_id = 7, .lsn = 5000};
+
+    (void)state;
+    facts.whole_lsn = 3000;
+    record_raise_high_water(&mark, &facts, true);
+    record_raise_high_water(&mark, &facts, false); /* The rules may outlive the mode. */
+    facts.in_recovery = false;                     /* Somebody has started it by hand. */
+    record_raise_high_water(&mark, &facts, true);
+    assert_int_equal(mark.lsn, 5000);
+    facts.writable = true;
+    record_raise_high_water(&mark, &facts, true);
+    assert_int_equal(mark.lsn, 3000);
+    facts = (struct pg_facts){.record = {.data_dir_id = 8}, .in_recovery = true, .whole_lsn = 100};
+    record_raise_high_water(&mark, &facts, true);
+    assert_int_equal(mark.lsn, 100);
+    record_raise_high_water(&mark, &facts, false);
+    assert_int_equal(mark.lsn, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_high_water_mark_falls_only_for_a_primary_or_other_files),
         cmocka_unit_test(test_a_record_comes_back_as_it_was),
         cmocka_unit_test(test_any_changed_byte_is_noticed),
         cmocka_unit_test(test_any_cut_is_noticed),
