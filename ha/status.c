@@ -172,7 +172,6 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         status->trouble, sizeof status->trouble,
         facts->data == PG_DATA_BROKEN     ? facts->why_broken
         : facts->login_fault[0] != '\0'   ? facts->login_fault
-        : facts->locale_fault[0] != '\0'  ? facts->locale_fault
         : facts->address_fault[0] != '\0' ? facts->address_fault
         : facts->archive_fault[0] != '\0' ? facts->archive_fault
                                           : facts->slots_fault);
@@ -236,6 +235,9 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             status->trouble, sizeof status->trouble,
             "with its synchronous_commit, commits wait for no replica, and a failover may lose "
             "them in spite of synchronous_mode: set it to on");
+    }
+    if (status->trouble[0] == '\0') {
+        text_copy_cut(status->trouble, sizeof status->trouble, facts->locale_fault);
     }
     if (status->trouble[0] == '\0' && facts->writable && facts->lone_slot[0] != '\0') {
         (void)snprintf(
@@ -398,6 +400,9 @@ static void remember_position(struct ha_peer *peer, const struct ha_status *stat
         if (status->writable_epoch == peer->told_epoch) {
             peer->flushed_lsn = u64_max(peer->flushed_lsn, status->position.lsn);
         }
+    }
+    if (status->left_alone && status->run == PG_RUN_STOPPED) {
+        peer->writable_start_id = 0; /* In a pause people may put other files there. */
     }
     if (status->bypassed_lsn != 0 && (status->writable_epoch == peer->bypassed_epoch
                                           ? status->bypassed_lsn > peer->bypassed_lsn

@@ -415,7 +415,7 @@ void watch_primary_tick(struct ha *ha)
             ha->handover_ms = ha->now_ms;
         }
         if (leader_stopped_as_planned(ha) && leader_may_hand_over(ha) &&
-            leader_why_unfit(ha) == NULL) {
+            leader_why_unfit(ha) == NULL && !grantee->lost_wal) {
             after_planned_stop(ha, grantee, &grantee->stopped);
         } else {
             after_death(ha, &grantee->stopped);

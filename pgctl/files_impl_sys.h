@@ -13,6 +13,9 @@
     "becomes a read-only standby, so that there are never two primaries.\n"                    \
     "Remove this file from a copy of the directory that is to be used without pgbaton.\n"
 
+#define FILES_RESERVE_NAME    PRODUCT_NAME ".reserve"
+#define FILES_STORE_NOTE_NAME PRODUCT_NAME ".store"
+
 #define HISTORY_BYTES_MAX 1048576 /* A line has some 50 bytes, and each timeline adds one. */
 
 /* Between these two calls the calling thread accesses files as PostgreSQL's user. */

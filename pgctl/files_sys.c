@@ -234,7 +234,9 @@ enum content {
 
 static bool is_kept_there(const char *name)
 {
-    return text_equal(name, "standby.signal") || text_equal(name, "promote");
+    return text_equal(name, "standby.signal") || text_equal(name, "promote") ||
+           text_starts_with(name, FILES_RESERVE_NAME) ||
+           text_starts_with(name, FILES_STORE_NOTE_NAME);
 }
 
 /* -1 with errno if it cannot be read. */
@@ -670,8 +672,8 @@ static void look_at_volumes(const struct files *files, struct files_look *look)
 }
 
 /* It is always as long, so it can be written in place: that needs no room, and is one sector. */
-#define HIGH_WATER_FORMAT "%016" PRIx64 " %016" PRIx64 "\n"
-#define HIGH_WATER_SIZE   35
+#define HIGH_WATER_FORMAT "%016" PRIx64 " %016" PRIx64 " %016" PRIx64 "\n"
+#define HIGH_WATER_SIZE   52
 
 static void read_high_water(const struct files *files, struct pg_high_water *high_water)
 {
@@ -681,6 +683,7 @@ static void read_high_water(const struct files *files, struct pg_high_water *hig
 
     if (file_read(files->high_water_path, text, sizeof text, NULL, &err) == STATUS_OK) {
         high_water->data_dir_id = strtoull(rest, &rest, 16);
+        high_water->marker_epoch = strtoull(rest, &rest, 16);
         high_water->lsn = strtoull(rest, &rest, 16);
     }
 }
@@ -689,8 +692,9 @@ enum status files_write_high_water(
     const struct files *files, struct pg_high_water high_water, struct err *err)
 {
     char text[HIGH_WATER_SIZE];
-    const int length =
-        snprintf(text, sizeof text, HIGH_WATER_FORMAT, high_water.data_dir_id, high_water.lsn);
+    const int length = snprintf(
+        text, sizeof text, HIGH_WATER_FORMAT, high_water.data_dir_id, high_water.marker_epoch,
+        high_water.lsn);
     const int fd = open(files->high_water_path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     const bool is_written = fd != -1 && write(fd, text, (size_t)length) == length;
     const enum status status =

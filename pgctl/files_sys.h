@@ -116,7 +116,8 @@ bool files_is_left_behind(const char *data_dir);
 MUST_CHECK enum status files_check_store_volume(
     const char *data_dir, const char *store_dir, struct err *err);
 
-/* Writes a small file into the data directory, syncs it, and removes it again. */
+/* Writes a small file into the data directory and into pg_wal, syncs it, and removes it again. A
+ * disk that is only full counts as one that works. */
 MUST_CHECK enum status files_try_write(const struct files *files, struct err *err);
 
 /* Makes the next start recover to a target: there is recovery.signal and no standby.signal. A

@@ -24,10 +24,8 @@
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
 
-#define NOTE_SIZE       (8 * FILES_PATH_SIZE)
-#define STORE_NOTE_NAME PRODUCT_NAME ".store"
+#define NOTE_SIZE (8 * FILES_PATH_SIZE)
 
-#define RESERVE_NAME  PRODUCT_NAME ".reserve"
 #define RESERVE_BYTES ((size_t)128 * 1024)
 #define ROOMY_BYTES   (UINT64_C(32) << 20) /* With less room the reserve is not made. */
 #define ROOMY_INODES  100
@@ -158,7 +156,7 @@ enum status files_keep_store_volume(const struct files *files, struct err *err)
     char path[FILES_PATH_SIZE];
     char note[NOTE_SIZE];
     size_t length;
-    enum status status = files_path(path, files->data_dir, STORE_NOTE_NAME, err);
+    enum status status = files_path(path, files->data_dir, FILES_STORE_NOTE_NAME, err);
 
     if (status != STATUS_OK) {
         return status;
@@ -183,7 +181,7 @@ enum status files_check_store_volume(const char *data_dir, const char *store_dir
     char note[NOTE_SIZE];
     const size_t length = print_store_head(store_dir, head);
 
-    if (files_path(path, data_dir, STORE_NOTE_NAME, err) != STATUS_OK ||
+    if (files_path(path, data_dir, FILES_STORE_NOTE_NAME, err) != STATUS_OK ||
         file_read(path, note, sizeof note, NULL, err) != STATUS_OK ||
         !text_starts_with(note, head)) {
         return STATUS_OK; /* Nothing is known. */
@@ -193,7 +191,7 @@ enum status files_check_store_volume(const char *data_dir, const char *store_dir
                ? STATUS_OK
                : ERR(err, INVALID,
                      "the volume of raft.data_dir is not mounted at \"%.60s\": mount it. If it is "
-                     "lost for good, delete " STORE_NOTE_NAME " in postgresql.data_dir",
+                     "lost for good, delete " FILES_STORE_NOTE_NAME " in postgresql.data_dir",
                      &note[length]);
 }
 
@@ -211,7 +209,7 @@ static bool is_roomy(const char *dir)
 enum status files_keep_reserve(const struct files *files, struct err *err)
 {
     char path[FILES_PATH_SIZE];
-    enum status status = files_path(path, files->data_dir, RESERVE_NAME, err);
+    enum status status = files_path(path, files->data_dir, FILES_RESERVE_NAME, err);
 
     files_act_begin(files);
     if (status == STATUS_OK && !file_exists(path) && is_roomy(files->data_dir)) {
@@ -235,8 +233,8 @@ bool files_use_reserve(const struct files *files)
     char path[FILES_PATH_SIZE];
     struct err err;
 
-    if (files_path(path, files->data_dir, RESERVE_NAME, &err) != STATUS_OK || !file_exists(path) ||
-        file_remove(path, &err) != STATUS_OK) {
+    if (files_path(path, files->data_dir, FILES_RESERVE_NAME, &err) != STATUS_OK ||
+        !file_exists(path) || file_remove(path, &err) != STATUS_OK) {
         return false;
     }
     log_warning(
@@ -246,20 +244,28 @@ bool files_use_reserve(const struct files *files)
     return true;
 }
 
-enum status files_try_write(const struct files *files, struct err *err)
+static enum status try_write(const struct files *files, const char *name, struct err *err)
 {
     char path[FILES_PATH_SIZE];
-    enum status status = files_path(path, files->data_dir, PRODUCT_NAME ".try", err);
+    enum status status = files_path(path, files->data_dir, name, err);
 
-    if (status != STATUS_OK) {
-        return status;
-    }
-    files_act_begin(files);
-    do {
+    if (status == STATUS_OK) {
         status = file_replace(path, "\n", 1, 0600, err);
-    } while (status == STATUS_FULL && files_use_reserve(files));
+    }
     if (status == STATUS_OK) {
         status = file_remove(path, err);
+    }
+    return status == STATUS_FULL ? STATUS_OK : status;
+}
+
+enum status files_try_write(const struct files *files, struct err *err)
+{
+    enum status status;
+
+    files_act_begin(files);
+    status = try_write(files, PRODUCT_NAME ".try", err);
+    if (status == STATUS_OK) {
+        status = try_write(files, "pg_wal/" PRODUCT_NAME ".try", err);
     }
     files_act_end(files);
     return status;

@@ -133,11 +133,11 @@ void watch_note_high_water(struct local *local)
     struct job *job;
 
     record_raise_high_water(mark, &local->facts, local->dynamic.synchronous_mode != CONF_SYNC_OFF);
-    if (local->high_water.is_running || local->closely ||
+    if (local->high_water.is_running ||
         time_since(clock_boot_ms(), local->high_water.written_ms) < HIGH_WATER_EVERY_MS ||
         (mark->lsn == 0 && written->lsn == 0) ||
-        (mark->data_dir_id == written->data_dir_id && mark->lsn >= written->lsn &&
-         mark->lsn - written->lsn < HIGH_WATER_STEP_BYTES)) {
+        (mark->data_dir_id == written->data_dir_id && mark->marker_epoch == written->marker_epoch &&
+         mark->lsn >= written->lsn && mark->lsn - written->lsn < HIGH_WATER_STEP_BYTES)) {
         return;
     }
     local->high_water.is_running = true;

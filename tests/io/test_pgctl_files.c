@@ -965,7 +965,7 @@ static void test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full(vo
 static void test_the_high_water_mark_is_known_after_a_restart(void **state)
 {
     const struct pg_high_water high_water = {
-        .data_dir_id = UINT64_MAX, .lsn = UINT64_C(0x1060EB198)};
+        .data_dir_id = UINT64_MAX, .marker_epoch = 3, .lsn = UINT64_C(0x1060EB198)};
     struct world *world = *state;
     struct files_look look;
 

@@ -955,7 +955,6 @@ static void test_a_refused_setting_is_tried_again_with_each_reload(void **state)
     test_ok(file_remove(path, &err), &err);
 }
 
-/* Without TLS it would take passwords in clear text, or be the primary for no client. */
 /* An upgrade of its package takes one of them away for a moment. */
 static void test_a_server_that_had_libraries_does_not_go_on_without_them(void **state)
 {
@@ -979,6 +978,7 @@ static void test_a_server_that_had_libraries_does_not_go_on_without_them(void **
     assert_false(file_has(a, "postgresql.conf", "passwordcheck"));
 }
 
+/* Without TLS it would take passwords in clear text, or be the primary for no client. */
 static void test_a_server_that_had_tls_does_not_go_on_without_it(void **state)
 {
     static const char settings[] = "{\"postgresql\": {\"parameters\": {\"ssl\": \"on\"}}}";
@@ -2004,13 +2004,26 @@ static void test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reach
 
         assert_int_equal(node->facts.high_water.lsn, 0);
         configure(node, "{\"synchronous_mode\": true}");
-        local_watch_closely(node->local, false);
         WAIT_FOR(node, (files_look_at(&node->local->files, &look), look.high_water.lsn > 0));
         WAIT_FOR(node, node->facts.high_water.lsn >= lsn);
         assert_int_equal(look.high_water.data_dir_id, node->facts.record.data_dir_id);
-        local_watch_closely(node->local, true);
         configure(node, "{}");
     }
+}
+
+static void test_a_primary_without_standbys_doubts_its_disk_until_it_has_written(void **state)
+{
+    char path[TEST_PATH_SIZE];
+
+    (void)state;
+    test_path(path, a->data, "pg_wal/pgbaton.try.new"); /* So the write fails. */
+    assert_int_equal(mkdir(path, 0755), 0);
+    set_sync(a, wait_for_standby("c"), "\"c\"");
+    WAIT_FOR(a, a->local->sync.has_nobody && !a->local->sync.tries_disk);
+    assert_true(a->facts.disk_in_doubt);
+    assert_int_equal(rmdir(path), 0);
+    WAIT_FOR(a, !a->facts.disk_in_doubt);
+    set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
 static void test_a_locale_of_a_database_that_this_machine_lacks_is_told(void **state)
@@ -4247,6 +4260,7 @@ int main(void)
         cmocka_unit_test(test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_names),
         cmocka_unit_test(test_what_a_twin_of_a_standby_confirms_counts_as_bypassed),
         cmocka_unit_test(test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reaches),
+        cmocka_unit_test(test_a_primary_without_standbys_doubts_its_disk_until_it_has_written),
         cmocka_unit_test(test_a_locale_of_a_database_that_this_machine_lacks_is_told),
         cmocka_unit_test(test_an_archive_is_out_of_the_files_before_a_promotion),
         cmocka_unit_test(test_a_standby_says_why_it_gets_no_wal),

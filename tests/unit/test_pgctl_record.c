@@ -142,6 +142,10 @@ static void test_the_high_water_mark_falls_only_for_a_primary_or_other_files(voi
     facts = (struct pg_facts){.record = {.data_dir_id = 8}, .in_recovery = true, .whole_lsn = 100};
     record_raise_high_water(&mark, &facts, true);
     assert_int_equal(mark.lsn, 100);
+    facts.whole_lsn = 50;
+    facts.record.marker_epoch = 2; /* An operator has named a primary that had less. */
+    record_raise_high_water(&mark, &facts, true);
+    assert_int_equal(mark.lsn, 50);
     record_raise_high_water(&mark, &facts, false);
     assert_int_equal(mark.lsn, 0);
 }
