@@ -5,6 +5,7 @@ crashed leaves nothing behind for good: sweep() removes what belongs to processe
 Needs root.
 """
 
+import atexit
 import contextlib
 import ctypes
 import fcntl
@@ -159,12 +160,17 @@ def mount_memory(path, mebibytes):
 
 
 def remove_dir(path):
-    """Removes a folder of make_dir(), and the volumes in it."""
+    """Begins to remove a folder of make_dir(), and the volumes in it. Returns the process.
+
+    A disk that discards needs ten seconds for the files of a cluster. The next test need not wait.
+    """
     mounted = [line.split()[1] for line in open("/proc/self/mounts")]
     for point in reversed(mounted):
         if point.startswith(f"{path}/"):
             run("umount", "--lazy", point)
-    shutil.rmtree(path)
+    removal = subprocess.Popen(["rm", "-rf", "--", str(path)])
+    atexit.register(removal.wait)
+    return removal
 
 
 def sweep():
@@ -179,7 +185,7 @@ def sweep():
         for name in filter(is_stale, _names()):
             _remove(name)
         for name in filter(is_stale, os.listdir("/tmp")):
-            remove_dir(os.path.join("/tmp", name))
+            remove_dir(os.path.join("/tmp", name)).wait()
 
 
 class Net:
