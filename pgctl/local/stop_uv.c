@@ -283,7 +283,6 @@ static void after_script(struct local *local, const struct run_result *result)
 {
     char why[PG_TEXT_SIZE];
 
-    local->facts.progress[0] = '\0';
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
         log_warning("before_stop failed: %s", why);
@@ -299,12 +298,7 @@ static void run_script(struct local *local)
         go_on(local);
         return;
     }
-    /* Nothing else tells why a stop does not begin. */
-    text_copy_cut(
-        local->facts.progress, sizeof local->facts.progress,
-        "it waits for its before_stop command: if that hangs, end it");
     log_info("before_stop runs, and PostgreSQL is stopped when it has ended");
-    local_flush(local);
     local_script_spec(local, &spec);
     run_spec_shell(&spec, local->pg.before_stop);
     step_run(local, &spec, after_script);

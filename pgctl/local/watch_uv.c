@@ -83,6 +83,11 @@ static void note_waits(struct local *local)
 {
     const char *why = sync_explain(local);
 
+    /* A stop runs no other program while the server is up. */
+    if (local->run != NULL && local->busy &&
+        (local->action.kind == PG_ACTION_PREPARE_STOP || local->action.kind == PG_ACTION_STOP)) {
+        why = "it waits for its before_stop command: if that hangs, end it";
+    }
     set_progress(&local->facts, why[0] != '\0' ? why : local->missing.why);
 }
 

@@ -3508,7 +3508,7 @@ static void test_a_preparation_ends_with_the_server(void **state)
     set_before_stop(hangs);
     local_start(b->local, &prepare);
     WAIT_FOR(b, has_file(b, "before_stop.out"));
-    assert_non_null(strstr(b->facts.progress, "before_stop")); /* People read why nothing moves. */
+    WAIT_FOR(b, strstr(b->facts.progress, "before_stop") != NULL); /* People read why it waits. */
     assert_int_equal(kill(postmaster(b), SIGKILL), 0);
     WAIT_FOR(b, b->done.id == prepare.id);
     assert_int_equal(b->done.result, PG_RESULT_FAILED);
