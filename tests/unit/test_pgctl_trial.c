@@ -103,6 +103,8 @@ static void test_why_a_server_cannot_listen_is_told_with_what_helps(void **state
          "HINT:  Is another postmaster (PID 7) using socket file \"/run/.s.PGSQL.5432\"?\n", "lock file \"/run/.s.PGSQL.5432.lock\" already exists; end that server, or change "
          "unix_socket_directories"},
         {"FATAL:  could not access file \"nope\": No such file or directory\n",                       ""                               },
+        {"FATAL:  could not write lock file \"/s.lock\": No space left on device\n",
+         "lock file \"/s.lock\": No space left on device; make room"                                                                   },
  /* One of two addresses is enough. */
         {"LOG:  could not bind IPv6 address \"::1\": Cannot assign requested address\n" PASSED,       ""                               },
     };
