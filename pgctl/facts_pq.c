@@ -341,17 +341,14 @@ static bool read_wal_waits(struct reader *reader)
     return inserted > flushed + WAL_HEADER_BYTES_MAX;
 }
 
-/* What a primary has flushed may end in a part of a record. What it has inserted does not. */
-static void read_whole(struct reader *reader, struct facts_pq *memory, struct pg_facts *facts)
+/*
+ * What was flushed or received may end in a part of a record, but only at the end of a page.
+ * PostgreSQL's own WAL receiver relies on this (XLogSendPhysical() in walsender.c). A page has a
+ * multiple of 1 kB.
+ */
+static uint64_t find_whole(const struct pg_facts *facts)
 {
-    const uint64_t inserted = read_lsn(reader, COLUMN_INSERT_LSN);
-
-    if (facts->in_recovery) {
-        facts->whole_lsn = facts->replayed_lsn;
-    } else if (memory->inserted_lsn <= facts->position.lsn) {
-        facts->whole_lsn = inserted <= facts->position.lsn ? inserted : memory->inserted_lsn;
-        memory->inserted_lsn = inserted;
-    }
+    return facts->position.lsn % 1024 != 0 ? facts->position.lsn : facts->replayed_lsn;
 }
 
 static void read_server(struct reader *reader, struct facts_pq *memory, struct pg_facts *facts)
@@ -365,7 +362,7 @@ static void read_server(struct reader *reader, struct facts_pq *memory, struct p
     memory->lock_waits = read_bool(reader, COLUMN_LOCK_WAITS);
     memory->waiting_xid = (uint32_t)read_number(reader, COLUMN_WAITING_XID, 0, UINT32_MAX);
     read_positions(reader, facts);
-    read_whole(reader, memory, facts);
+    facts->whole_lsn = find_whole(facts);
     facts->receiver_running = memory->receiver_pid != 0;
     read_text(reader, COLUMN_RECEIVER_STATE, facts->receiver_state, sizeof facts->receiver_state);
     facts->server_version =

@@ -39,7 +39,6 @@ struct facts_pq {
     int64_t settings_wall_ms;  /* The same time when we last looked at them; 0: not yet. */
     int32_t receiver_pid;      /* Of the WAL receiver; 0: there is none. */
     bool conninfo_in_effect;   /* primary_conninfo or restore_command is set in the server. */
-    uint64_t inserted_lsn;     /* The end of a record of a primary, which was not on disk yet. */
     bool wal_waits;            /* A primary has written WAL that is not on its disk yet. */
     bool lock_waits;         /* A session waits for a lock on a relation, a database or the like. */
     uint32_t waiting_xid;    /* The lowest one whose commit waits for a standby; 0: none does. */

@@ -148,7 +148,8 @@ struct pg_facts {
                                     and replayed; timeline of the WAL that was received last. */
     uint64_t received_lsn;       /* Flushed by the receiver; 0 null. */
     uint64_t replayed_lsn;
-    uint64_t whole_lsn; /* A record ends here, and all WAL before is on disk; 0: not known yet. */
+    uint64_t
+        whole_lsn; /* A record ends here, and all WAL before is on disk; 0: none is known now. */
     int64_t replayed_wall_ms; /* Commit time of the last replayed transaction; 0 null. */
     bool replay_paused;
     /* Replay is paused because a parameter such as max_connections is lower than on the primary.

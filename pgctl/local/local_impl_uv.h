@@ -614,6 +614,10 @@ void job_submit_action(struct job *job);
 /* Beside the action: `next` is called whatever the action does, and even if the work has failed. */
 void job_submit(struct job *job);
 
+/* Runs it beside the other jobs, so that a disk which hangs does not hold them up. It keeps a
+ * thread meanwhile, so each kind of such work may have only one job at a time. */
+void job_submit_aside(struct job *job);
+
 /* Submits a job of local_conf_job(), or fails the action if it could not be made. */
 void step_files(struct local *local, struct job *job, const struct err *err);
 

@@ -144,7 +144,7 @@ void watch_note_high_water(struct local *local)
     local->high_water.written_ms = clock_boot_ms();
     job = job_new(local, work_high_water, after_high_water);
     job->look.high_water = *mark;
-    job_submit(job);
+    job_submit_aside(job);
 }
 
 void local_set_left_behind(struct local *local, bool is_left_behind)

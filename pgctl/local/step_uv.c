@@ -115,6 +115,26 @@ void job_submit(struct job *job)
     local->job_last = job;
 }
 
+static void after_work_aside(uv_work_t *request, int uv_status)
+{
+    struct job *job = request->data;
+    struct local *local = job->local;
+
+    ASSERT(uv_status == 0);
+    job->next(local, job);
+    job_free(job);
+    local_unhold(local);
+}
+
+void job_submit_aside(struct job *job)
+{
+    int rc;
+
+    local_hold(job->local);
+    rc = uv_queue_work(job->local->loop, &job->request, do_work, after_work_aside);
+    ASSERT(rc == 0);
+}
+
 void job_submit_action(struct job *job)
 {
     ASSERT(job->local->busy);

@@ -270,7 +270,7 @@ static void query(struct pg_model *model)
     facts->server_version = 150018;
     see_bypass(model);
     facts->record = model->record;
-    facts->whole_lsn = recovery ? facts->replayed_lsn : facts->position.lsn;
+    facts->whole_lsn = facts->position.lsn;
     record_raise_high_water(&model->high_water, facts, model->notes_high_water);
     facts->high_water = model->high_water;
     if (recovery && model->streaming) {

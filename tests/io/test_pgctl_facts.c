@@ -678,18 +678,8 @@ static void test_wal_that_is_not_on_disk_is_seen(void **state)
     }
 }
 
-static void test_only_whole_records_of_a_primary_count_as_on_its_disk(void **state)
+static void test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record(void **state)
 {
-    static const struct {
-        const char *flushed;
-        const char *inserted;
-        uint64_t whole_lsn;
-    } steps[] = {
-        {"0/2000", "0/5100", 0     },
-        {"0/4000", "0/6100", 0     },
-        {"0/6000", "0/7100", 0x5100},
-        {"0/7200", "0/7200", 0x7200},
-    };
     const char *cells[COLUMNS];
     const struct sql_result result = result_of(cells, 1);
     struct facts_pq memory = {0};
@@ -698,14 +688,12 @@ static void test_only_whole_records_of_a_primary_count_as_on_its_disk(void **sta
 
     (void)state;
     memcpy(cells, standby_row, sizeof cells);
-    cells[0] = "f";
-    cells[8] = "000000070000000000000000";
-    for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
-        cells[1] = steps[i].flushed;
-        cells[16] = steps[i].inserted;
-        test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
-        assert_int_equal(facts.whole_lsn, steps[i].whole_lsn);
-    }
+    cells[2] = "0/4002000"; /* Received. */
+    test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
+    assert_int_equal(facts.whole_lsn, facts.replayed_lsn);
+    cells[2] = "0/4002130";
+    test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
+    assert_int_equal(facts.whole_lsn, 0x4002130);
 }
 
 static void test_a_cell_that_makes_no_sense_changes_nothing(void **state)
@@ -880,7 +868,7 @@ int main(void)
         cmocka_unit_test(test_what_alter_system_sets_in_vain_needs_no_restart),
         cmocka_unit_test(test_what_is_replayed_counts_when_less_is_received),
         cmocka_unit_test(test_wal_that_is_not_on_disk_is_seen),
-        cmocka_unit_test(test_only_whole_records_of_a_primary_count_as_on_its_disk),
+        cmocka_unit_test(test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record),
         cmocka_unit_test(test_a_cell_that_makes_no_sense_changes_nothing),
         cmocka_unit_test(test_rows_of_another_query_are_refused),
         cmocka_unit_test(test_as_many_replicas_as_there_is_room_for_are_read),
