@@ -120,6 +120,9 @@ MUST_CHECK enum status files_check_store_volume(
  * disk that is only full counts as one that works. */
 MUST_CHECK enum status files_try_write(const struct files *files, struct err *err);
 
+/* Syncs the directory of each tablespace. The status is CORRUPT if its disk reports an error. */
+MUST_CHECK enum status files_try_tablespaces(const struct files *files, struct err *err);
+
 /* Makes the next start recover to a target: there is recovery.signal and no standby.signal. A
  * backup of a server that had its configuration elsewhere gets files with which it can start. */
 MUST_CHECK enum status files_prepare_recovery(const struct files *files, struct err *err);

@@ -9,6 +9,8 @@
  * nodes do, they make a new cluster of which the old stores know nothing. So a file in the data
  * directory says where that volume was mounted.
  */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -266,6 +268,34 @@ enum status files_try_write(const struct files *files, struct err *err)
     status = try_write(files, PRODUCT_NAME ".try", err);
     if (status == STATUS_OK) {
         status = try_write(files, "pg_wal/" PRODUCT_NAME ".try", err);
+    }
+    files_act_end(files);
+    return status;
+}
+
+static enum status try_tablespace(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int cause = fd == -1 || fsync(fd) == -1 ? errno : 0;
+
+    (void)context;
+    if (fd != -1) {
+        (void)close(fd);
+    }
+    return cause == EIO ? ERR(err, CORRUPT, "the disk of the tablespace pg_tblspc/%.20s fails: %s",
+                              name, strerror(cause))
+                        : STATUS_OK;
+}
+
+enum status files_try_tablespaces(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, "pg_tblspc", err);
+
+    files_act_begin(files);
+    if (status == STATUS_OK) {
+        status = files_each(path, try_tablespace, NULL, err);
     }
     files_act_end(files);
     return status;

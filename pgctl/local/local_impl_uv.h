@@ -203,6 +203,10 @@ struct probe {
     uint64_t look_ms; /* When it began. */
     bool shuts_down;
     char lost[PG_NAME_SIZE]; /* A file that has to be there and is not; "" if all are. */
+    /* The disks of the tablespaces. */
+    bool sync_running;
+    uint64_t sync_ms;              /* When they were last tried. */
+    char why_failed[PG_TEXT_SIZE]; /* "" if they work. */
     /* The log-in, and the commit if there was a sign of trouble. */
     struct sql *sql; /* NULL: none is under way. */
     bool writes;

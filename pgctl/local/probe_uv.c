@@ -42,6 +42,10 @@ static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
             probe->lost);
         return PG_UNFIT_BROKEN;
     }
+    if (probe->why_failed[0] != '\0') {
+        text_copy_cut(why, PG_TEXT_SIZE, probe->why_failed);
+        return PG_UNFIT_BROKEN;
+    }
     if ((probe->sql != NULL && time_since(clock_boot_ms(), probe->began_ms) >= SILENT_MS) ||
         probe->last == SQL_FAILURE_TIMEOUT) {
         text_copy_cut(
@@ -220,6 +224,33 @@ static void look(struct local *local)
     job_submit(job);
 }
 
+static enum status work_sync(struct job *job, struct err *err)
+{
+    return files_try_tablespaces(&job->files, err);
+}
+
+static void after_sync(struct local *local, struct job *job)
+{
+    struct probe *probe = &local->probe;
+    const bool is_same = local->facts.writable && job->pid == (pid_t)local->status.server_pid;
+
+    probe->sync_running = false;
+    text_copy_cut(
+        probe->why_failed, sizeof probe->why_failed,
+        is_same && job->status == STATUS_CORRUPT ? job->err.text : "");
+}
+
+/* Neither a log-in nor a commit of ours touches them. */
+static void try_tablespaces(struct local *local)
+{
+    struct job *job = job_new(local, work_sync, after_sync);
+
+    local->probe.sync_running = true;
+    local->probe.sync_ms = clock_boot_ms();
+    job->pid = (pid_t)local->status.server_pid;
+    job_submit_aside(job);
+}
+
 void probe_tick(struct local *local)
 {
     struct probe *probe = &local->probe;
@@ -231,6 +262,10 @@ void probe_tick(struct local *local)
     }
     if (!probe->look_running && time_since(now_ms, probe->look_ms) >= LOCAL_TICK_MS) {
         look(local);
+    }
+    if (local->facts.writable && !probe->sync_running &&
+        time_since(now_ms, probe->sync_ms) >= AGAIN_MS) {
+        try_tablespaces(local);
     }
     if (local->facts.writable && probe->sql == NULL) {
         const bool is_suspect = has_sign(local);
@@ -252,6 +287,7 @@ void probe_forget(struct local *local)
     *probe = (struct probe){
         .look_running = probe->look_running,
         .look_ms = probe->look_ms,
+        .sync_running = probe->sync_running,
         .ended_ms = clock_boot_ms(),
     };
     local->facts.unfit = PG_FIT;
