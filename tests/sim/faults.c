@@ -488,11 +488,11 @@ static void rot_wal(struct world *world)
     struct sim_node *victim = prng_chance(&world->prng, 50) ? primary : standby;
     uint64_t marker_lsn;
 
-    if (world->has_rotted || standby == NULL || primary->pg.facts.marker_lsn == 0) {
+    world->rot_us = TIME_NEVER;
+    if (standby == NULL || primary->pg.facts.marker_lsn == 0) {
         return;
     }
     marker_lsn = primary->pg.facts.marker_lsn;
-    world->has_rotted = true;
     node_power_off(victim, span(world) / 4);
     node_power_off(victim == primary ? standby : primary, span(world));
     if (prng_chance(&world->prng, 50)) {
@@ -500,6 +500,25 @@ static void rot_wal(struct world *world)
     }
     pg_model_lose_wal(&victim->pg, prng_between(&world->prng, 1, 300), marker_lsn);
     check_wal_rotted(victim);
+}
+
+/* It does harm only if the other standbys lack that WAL. So first they are cut off for a while. */
+static void prepare_rot(struct world *world)
+{
+    const struct sim_node *primary = find_primary(world);
+    const struct sim_node *standby = primary == NULL ? NULL : find_best_standby(world, primary);
+    const uint64_t span_us = prng_between(&world->prng, 1, 4 * SECOND);
+
+    if (world->rot_us != 0 || standby == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        if (i != primary->number && i != standby->number && !world->nodes[i].witness) {
+            net_block(world, i, primary->number, span_us);
+            net_block(world, primary->number, i, span_us);
+        }
+    }
+    world->rot_us = world->now_us + span_us - 1;
 }
 
 /* --- Operators --- */
@@ -814,7 +833,7 @@ static void inject(struct world *world, enum sim_fault fault)
         empty_names(world);
         return;
     case SIM_FAULT_PG_WAL_ROTS:
-        rot_wal(world);
+        prepare_rot(world);
         return;
     case SIM_FAULTS:
         break;
@@ -872,6 +891,9 @@ void faults_tick(struct world *world)
     }
     if (world->swap_wanted) {
         swap_grantee(world);
+    }
+    if (world->rot_us != 0 && world->now_us >= world->rot_us) {
+        rot_wal(world);
     }
     if (world->doomed != NULL && !world->doomed->pg.bypassed) {
         if (world->doomed->powered) {
@@ -933,6 +955,7 @@ void faults_end(struct world *world)
     world->storm_us = u64_min(world->storm_us, world->now_us); /* A lease may still end by it. */
     world->remote_us = 0;
     world->doomed = NULL;
+    world->rot_us = TIME_NEVER;
     world->swap_wanted = false;
     for (uint32_t i = 0; i < world->node_count; i++) {
         make_well(&world->nodes[i]);

@@ -337,7 +337,7 @@ struct world {
     uint64_t commit_count; /* Acknowledged and not known to be lost. */
     uint64_t commit_space;
     struct sim_commit *commits;
-    bool has_rotted;           /* SIM_FAULT_PG_WAL_ROTS comes once in a run. */
+    uint64_t rot_us; /* When SIM_FAULT_PG_WAL_ROTS strikes, which it does once; 0: not planned. */
     struct sim_node *doomed;   /* It loses power when its synchronous_standby_names are set back. */
     uint64_t sync_ended_index; /* The newest entry that ended synchronous replication. */
     uint32_t waiting_count;

@@ -1028,6 +1028,30 @@ static void test_a_standby_that_has_lost_wal_proves_nothing(void **state)
     assert_int_equal(lab_primary(lab), 1);
 }
 
+/* Its standbys lag, so no other node shows the loss. People have to decide. */
+static void test_a_primary_that_has_lost_wal_does_not_go_on_by_itself(void **state)
+{
+    struct lab_pg *primary;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    primary = &lab_node(lab, 1)->pg;
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 10000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    primary->facts.high_water = (struct pg_high_water){
+        .data_dir_id = primary->facts.record.data_dir_id, .lsn = primary->lsn};
+    primary->lsn -= 1000;
+    primary->facts.wal_end.lsn = primary->facts.control_end.lsn = primary->lsn;
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_on(lab, id);
+    }
+    lab_run(lab, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 0);
+}
+
 /* The standby that is missing may have more WAL. On another timeline this would show. */
 static void test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing(void **state)
 {
@@ -1200,6 +1224,7 @@ int main(void)
         cmocka_unit_test(test_standbys_prove_nothing_about_commits_that_did_not_wait),
         cmocka_unit_test(test_a_standby_that_has_lost_wal_proves_nothing),
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
+        cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_standbys_take_over_from_a_primary_whose_disk_has_failed),
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
