@@ -220,7 +220,8 @@ static void add(
         input->moment == CHOOSE_REVOKED ? status->pledged_position : status->position;
     candidate->shared_lsn = cluster_shared_lsn(cluster, input->last_marker, status->marker_epoch);
     candidate->replays_long =
-        status->in_recovery && status->position.lsn >= status->replayed_lsn + REPLAYS_LONG_BYTES;
+        status->in_recovery && (status->replay_stands ||
+                                status->position.lsn >= status->replayed_lsn + REPLAYS_LONG_BYTES);
     candidate->lacks_slots = status->slots_unready;
     candidate->priority = status->failover_priority;
 }

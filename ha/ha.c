@@ -80,6 +80,7 @@ void ha_log_truncated(struct ha *ha, uint64_t from_index)
     if (ha->durable_index >= from_index) {
         ha->durable_index = from_index - 1;
     }
+    ha->appended_index = u64_min(ha->appended_index, from_index - 1);
 }
 
 void ha_log_appended(struct ha *ha, uint64_t index, uint64_t term, const struct command *command)
@@ -90,6 +91,7 @@ void ha_log_appended(struct ha *ha, uint64_t index, uint64_t term, const struct 
     ASSERT(ha->tail_count == 0 || ha->tail[ha->tail_count - 1].index < index);
     entry = &ha->tail[ha->tail_count++];
     *entry = (struct ha_tail_entry){.index = index, .term = term};
+    ha->appended_index = index;
     if (command != NULL) {
         entry->kind = command->kind;
         entry->epoch = command_epoch(command);
@@ -633,6 +635,7 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     rounds_tick(ha);
     hold_tick(ha);
     postgres_tick(ha);
+    stall_tick(ha);
     status_tick(ha); /* Before the leader looks: its own status is one of those it counts. */
     if (ha->raft.leader) {
         leader_tick(ha);

@@ -118,6 +118,12 @@ struct ha_damage {
     uint64_t unobserved_epoch;  /* In which its observation was ended for a failover; 0: none. */
 };
 
+/* Work that waits; see stall.c. */
+struct ha_stall {
+    uint64_t done;     /* How far it has come. */
+    uint64_t since_ms; /* Since when it has not come further; 0: none waits. */
+};
+
 struct ha {
     struct ha_settings settings;
     struct ha_dynamic dynamic;
@@ -207,6 +213,9 @@ struct ha {
     bool was_primary;            /* Of the status; to start it as a standby does not change this. */
     struct ha_supply supply;
     struct ha_damage damage;
+    struct ha_stall replay_stall;
+    struct ha_stall log_stall;
+    uint64_t appended_index; /* Of the last entry that entered the log since this daemon started. */
     struct ha_copies copies;
     struct ha_cascade cascade;
     struct ha_hold hold;
@@ -476,6 +485,13 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms);
 /* Notes that the primary of this node has died. True if it has died too often and must give way. */
 bool unfit_note_death(struct ha *ha);
 void unfit_tick(struct ha *ha);
+
+/* stall.c: a disk or a replay that stands still. */
+void stall_tick(struct ha *ha);
+/* True if this standby has replayed nothing for some seconds, although WAL waits. */
+bool stall_holds_replay(const struct ha *ha);
+/* A sentence for people; "" if nothing has stood still for long. */
+const char *stall_explain(const struct ha *ha);
 
 /* damage.c: a standby that ends again and again. */
 void damage_tick(struct ha *ha);

@@ -118,6 +118,7 @@ struct ha_status {
     bool receiver_running;
     bool streaming;
     bool replay_paused;
+    bool replay_stands;    /* For some seconds, although WAL waits. */
     bool restores_wal;     /* A restore_command is in effect. */
     bool commits_alone;    /* As in struct pg_facts. */
     bool was_primary;      /* Before the first epoch: my data directory was last a primary's. */

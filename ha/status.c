@@ -175,6 +175,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         : facts->address_fault[0] != '\0' ? facts->address_fault
         : facts->archive_fault[0] != '\0' ? facts->archive_fault
                                           : facts->slots_fault);
+    status->replay_stands = stall_holds_replay(ha);
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
     status->stream_refused = facts->stream_refused;
@@ -196,6 +197,9 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     }
     if (status->trouble[0] == '\0') {
         text_copy_cut(status->trouble, sizeof status->trouble, ha->settings.fault);
+    }
+    if (status->trouble[0] == '\0') {
+        text_copy_cut(status->trouble, sizeof status->trouble, stall_explain(ha));
     }
     if (status->trouble[0] == '\0' && facts->control_fault[0] != '\0' &&
         facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED) {

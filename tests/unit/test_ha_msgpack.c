@@ -352,7 +352,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 26
 #define CLUSTER_PADDING 900
-#define MESSAGE_PADDING 121
+#define MESSAGE_PADDING 128
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

@@ -1,0 +1,52 @@
+/*
+ * What stands still on this node although it has work: the disk of the Raft log, or the replay of a
+ * standby. Neither fails, so nothing else would tell people before a failover needs them.
+ */
+#include "base/time.h"
+#include "ha/ha_impl.h"
+
+#define REPLAY_MS      3000  /* Then an equal node is the better primary. */
+#define REPLAY_TOLD_MS 40000 /* Readers may hold it up for 30 s (max_standby_streaming_delay). */
+#define LOG_MS         5000
+
+static void watch(struct ha_stall *stall, uint64_t done, bool has_work, uint64_t now_ms)
+{
+    if (!has_work || done != stall->done || stall->since_ms == 0) {
+        *stall = (struct ha_stall){.done = done, .since_ms = has_work ? now_ms : 0};
+    }
+}
+
+static bool has_lasted(const struct ha *ha, const struct ha_stall *stall, uint64_t span_ms)
+{
+    return stall->since_ms != 0 && time_since(ha->now_ms, stall->since_ms) >= span_ms;
+}
+
+void stall_tick(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    /* It is idle if the rest is only a part of a record. */
+    const bool replays = facts->run == PG_RUN_UP && facts->sql_ok && facts->in_recovery &&
+                         !facts->mute && !facts->replay_idle &&
+                         facts->received_lsn > facts->replayed_lsn;
+
+    watch(&ha->replay_stall, facts->replayed_lsn, replays, ha->now_ms);
+    watch(&ha->log_stall, ha->durable_index, ha->appended_index > ha->durable_index, ha->now_ms);
+}
+
+bool stall_holds_replay(const struct ha *ha)
+{
+    return has_lasted(ha, &ha->replay_stall, REPLAY_MS);
+}
+
+const char *stall_explain(const struct ha *ha)
+{
+    if (has_lasted(ha, &ha->log_stall, LOG_MS)) {
+        return "the disk of its raft.data_dir hangs or is full, so this node helps to decide "
+               "nothing: repair it";
+    }
+    return has_lasted(ha, &ha->replay_stall, REPLAY_TOLD_MS) && !ha->facts.replay_delayed &&
+                   !ha->facts.replay_paused
+               ? "its replay stands still, so it could not take over soon: look at its disks, and "
+                 "for queries that hold it up"
+               : "";
+}

@@ -1,0 +1,68 @@
+#include <string.h>
+
+#include "ha/ha_impl.h"
+#include "tests/lib/test.h"
+
+static struct ha *new_ha(void)
+{
+    static struct ha ha;
+
+    memset(&ha, 0, sizeof ha);
+    ha.now_ms = 1000;
+    return &ha;
+}
+
+static void pass(struct ha *ha, uint64_t span_ms)
+{
+    stall_tick(ha);
+    ha->now_ms += span_ms;
+    stall_tick(ha);
+}
+
+static void test_a_log_that_gets_to_no_disk_is_told(void **state)
+{
+    struct ha *ha = new_ha();
+
+    (void)state;
+    pass(ha, 60000);
+    ha->appended_index = 9;
+    pass(ha, 4000);
+    ha->durable_index = 8; /* It is only slow. */
+    pass(ha, 4000);
+    assert_string_equal(stall_explain(ha), "");
+    pass(ha, 1000);
+    assert_non_null(strstr(stall_explain(ha), "raft.data_dir"));
+    ha->durable_index = 9;
+    pass(ha, 60000);
+    assert_string_equal(stall_explain(ha), "");
+}
+
+static void test_replay_that_stands_counts_soon_and_is_told_late(void **state)
+{
+    struct ha *ha = new_ha();
+
+    (void)state;
+    ha->facts.run = PG_RUN_UP;
+    ha->facts.sql_ok = ha->facts.in_recovery = ha->facts.replay_idle = true;
+    ha->facts.received_lsn = 8192; /* A part of a record. */
+    pass(ha, 60000);
+    assert_false(stall_holds_replay(ha));
+    ha->facts.replay_idle = false;
+    pass(ha, 3000);
+    assert_true(stall_holds_replay(ha));
+    assert_string_equal(stall_explain(ha), "");
+    pass(ha, 60000);
+    assert_non_null(strstr(stall_explain(ha), "replay stands still"));
+    ha->facts.replay_delayed = true;
+    assert_string_equal(stall_explain(ha), "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_log_that_gets_to_no_disk_is_told),
+        cmocka_unit_test(test_replay_that_stands_counts_soon_and_is_told_late),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
