@@ -490,8 +490,9 @@ void unfit_tick(struct ha *ha);
 void stall_tick(struct ha *ha);
 /* True if this standby has replayed nothing for some seconds, although WAL waits. */
 bool stall_holds_replay(const struct ha *ha);
-/* A sentence for people; "" if nothing has stood still for long. */
-const char *stall_explain(const struct ha *ha);
+/* A sentence for people; "" if it has not stood still for long. */
+const char *stall_explain_log(const struct ha *ha);
+const char *stall_explain_replay(const struct ha *ha);
 
 /* damage.c: a standby that ends again and again. */
 void damage_tick(struct ha *ha);

@@ -38,12 +38,16 @@ bool stall_holds_replay(const struct ha *ha)
     return has_lasted(ha, &ha->replay_stall, REPLAY_MS);
 }
 
-const char *stall_explain(const struct ha *ha)
+const char *stall_explain_log(const struct ha *ha)
 {
-    if (has_lasted(ha, &ha->log_stall, LOG_MS)) {
-        return "the disk of its raft.data_dir hangs or is full, so this node helps to decide "
-               "nothing: repair it";
-    }
+    return has_lasted(ha, &ha->log_stall, LOG_MS)
+               ? "the disk of its raft.data_dir hangs or is full, so this node helps to decide "
+                 "nothing: repair it"
+               : "";
+}
+
+const char *stall_explain_replay(const struct ha *ha)
+{
     return has_lasted(ha, &ha->replay_stall, REPLAY_TOLD_MS) && !ha->facts.replay_delayed &&
                    !ha->facts.replay_paused
                ? "its replay stands still, so it could not take over soon: look at its disks, and "

@@ -144,6 +144,10 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     text_copy_cut(
         status->progress, sizeof status->progress,
         facts->progress[0] != '\0' || facts->unfit == PG_FIT ? facts->progress : facts->why_unfit);
+    if (stall_explain_log(ha)[0] != '\0' && facts->run == PG_RUN_UP) {
+        /* Whatever else waits on this node may do so for this reason. */
+        text_copy_cut(status->progress, sizeof status->progress, stall_explain_log(ha));
+    }
     status->progressed_ago_ms = time_since(ha->now_ms, facts->progress_ms);
     status->shut_out = facts->run == PG_RUN_UP && !facts->sql_ok;
     status->restored = facts->record.restored;
@@ -199,7 +203,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         text_copy_cut(status->trouble, sizeof status->trouble, ha->settings.fault);
     }
     if (status->trouble[0] == '\0') {
-        text_copy_cut(status->trouble, sizeof status->trouble, stall_explain(ha));
+        text_copy_cut(status->trouble, sizeof status->trouble, stall_explain_replay(ha));
     }
     if (status->trouble[0] == '\0' && facts->control_fault[0] != '\0' &&
         facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED) {

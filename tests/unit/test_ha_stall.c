@@ -29,12 +29,12 @@ static void test_a_log_that_gets_to_no_disk_is_told(void **state)
     pass(ha, 4000);
     ha->durable_index = 8; /* It is only slow. */
     pass(ha, 4000);
-    assert_string_equal(stall_explain(ha), "");
+    assert_string_equal(stall_explain_log(ha), "");
     pass(ha, 1000);
-    assert_non_null(strstr(stall_explain(ha), "raft.data_dir"));
+    assert_non_null(strstr(stall_explain_log(ha), "raft.data_dir"));
     ha->durable_index = 9;
     pass(ha, 60000);
-    assert_string_equal(stall_explain(ha), "");
+    assert_string_equal(stall_explain_log(ha), "");
 }
 
 static void test_replay_that_stands_counts_soon_and_is_told_late(void **state)
@@ -50,11 +50,11 @@ static void test_replay_that_stands_counts_soon_and_is_told_late(void **state)
     ha->facts.replay_idle = false;
     pass(ha, 3000);
     assert_true(stall_holds_replay(ha));
-    assert_string_equal(stall_explain(ha), "");
+    assert_string_equal(stall_explain_replay(ha), "");
     pass(ha, 60000);
-    assert_non_null(strstr(stall_explain(ha), "replay stands still"));
+    assert_non_null(strstr(stall_explain_replay(ha), "replay stands still"));
     ha->facts.replay_delayed = true;
-    assert_string_equal(stall_explain(ha), "");
+    assert_string_equal(stall_explain_replay(ha), "");
 }
 
 int main(void)
