@@ -128,6 +128,7 @@ void postgres_renew(void *owner, uint64_t epoch, uint64_t fence_at_ms, uint64_t 
 void postgres_received(struct daemon *daemon, uint64_t from, const uint8_t *bytes, uint32_t size);
 void postgres_act(void *owner, const struct pg_action *action);
 void postgres_watch_closely(void *owner, bool closely);
+void postgres_mark_forked(void *owner);
 void postgres_set_slots(void *owner, const struct pg_slots *slots);
 void postgres_set_sync(void *owner, const struct pg_sync *sync);
 void postgres_call_back(void *owner, enum pg_callback callback, const char *role);

@@ -32,6 +32,7 @@ static const struct engine_ops ops = {
     .renew = postgres_renew,
     .start = postgres_act,
     .watch_closely = postgres_watch_closely,
+    .mark_forked = postgres_mark_forked,
     .set_slots = postgres_set_slots,
     .set_sync = postgres_set_sync,
     .call_back = postgres_call_back,

@@ -76,6 +76,13 @@ void postgres_watch_closely(void *owner, bool closely)
     local_watch_closely(daemon->local, closely);
 }
 
+void postgres_mark_forked(void *owner)
+{
+    const struct daemon *daemon = owner;
+
+    local_mark_forked(daemon->local);
+}
+
 void postgres_set_slots(void *owner, const struct pg_slots *slots)
 {
     const struct daemon *daemon = owner;

@@ -644,6 +644,8 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     asks_tick(ha);
 
     update->watch_closely = ha_is_moving(ha) || is_busy(ha) || rounds_misses_some(ha);
+    update->mark_forked = ha->forked_dir_id != 0 && !ha->facts.record.forked &&
+                          ha->forked_dir_id == ha->facts.record.data_dir_id;
     update->fatal = ha->fatal;
     update->note_count = ha->pending_notes.count;
     memcpy(

@@ -248,6 +248,7 @@ struct ha_update {
     enum pg_callback callback; /* With callback_role. */
     const char *callback_role;
     bool watch_closely; /* True for as long as facts are needed often. */
+    bool mark_forked;   /* True for as long as the record has to say `forked`, and does not. */
 
     uint64_t transfer_to;   /* Raft leadership; 0: no. */
     uint64_t add_learner;   /* Id of a stranger; 0: no. */

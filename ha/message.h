@@ -107,8 +107,9 @@ struct ha_status {
     enum pg_run run;
     uint64_t system_identifier;
     bool writable;
-    uint64_t writable_epoch; /* The epoch of its writable start or promotion; 0: none. */
-    uint64_t bypassed_lsn;   /* As in struct pg_facts. It belongs to this epoch. */
+    uint64_t writable_epoch;   /* The epoch of its writable start or promotion; 0: none. */
+    uint64_t bypassed_lsn;     /* As in struct pg_facts. It belongs to this epoch. */
+    uint64_t old_copy_wall_ms; /* As in struct pg_facts. */
     bool in_recovery;
     bool left_alone; /* The cluster is paused, and nobody here stops or starts PostgreSQL. */
     struct pg_position position;

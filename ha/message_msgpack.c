@@ -52,6 +52,7 @@ static const struct field status_fields[] = {
     FIELD_BOOL("restores", struct ha_status, restores_wal),
     FIELD_BOOL("alone", struct ha_status, commits_alone),
     FIELD_UINT("bypassed", struct ha_status, bypassed_lsn),
+    FIELD_UINT("old_copy", struct ha_status, old_copy_wall_ms),
     FIELD_BOOL("primary", struct ha_status, was_primary),
     FIELD_BOOL("clone.wanted", struct ha_status, wants_clone),
     FIELD_UINT("marker", struct ha_status, marker_epoch),

@@ -136,6 +136,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->nostream = ha->settings.nostream && facts->restores_wal;
     status->commits_alone = facts->commits_alone;
     status->bypassed_lsn = facts->bypassed_lsn;
+    status->old_copy_wall_ms = facts->old_copy_wall_ms;
     status->was_primary = ha->was_primary && ha->cluster.last.epoch == 0;
     status->marker_epoch = postgres_marker(ha);
     status->follows_epoch = facts->conninfo_set ? facts->record.follow_epoch : 0;
@@ -441,6 +442,19 @@ static bool was_overtaken(
            ha_fresh_status(ha, peer->id) != NULL;
 }
 
+/* Only the data directory of this moment is older than the copy. A daemon that has just started
+ * cannot know that of its own. */
+static void note_old_copy(struct ha *ha, const struct ha_message *message)
+{
+    const struct ha_peer *peer = peer_of(ha, message->from);
+    const uint64_t wall_ms = message->status.old_copy_wall_ms;
+
+    if (wall_ms != 0 && peer->heard_ms != 0 && wall_ms != peer->status.old_copy_wall_ms &&
+        message->from == cluster_grantee(&ha->cluster) && message->from != ha->self) {
+        ha->forked_dir_id = ha->facts.record.data_dir_id;
+    }
+}
+
 void status_receive(struct ha *ha, const struct ha_message *message)
 {
     struct ha_peer *peer = peer_of(ha, message->from);
@@ -450,6 +464,7 @@ void status_receive(struct ha *ha, const struct ha_message *message)
     if (was_overtaken(ha, peer, status)) {
         return;
     }
+    note_old_copy(ha, message);
     peer->heard_ms = ha->now_ms;
     peer->status = *status;
     peer->status.member.id = message->from;
@@ -484,8 +499,9 @@ static bool has_other_postgres(const struct ha_status *a, const struct ha_status
            a->receiver_running != b->receiver_running || a->streaming != b->streaming ||
            a->replay_paused != b->replay_paused || a->restores_wal != b->restores_wal ||
            a->commits_alone != b->commits_alone || a->marker_epoch != b->marker_epoch ||
-           a->bypassed_lsn != b->bypassed_lsn || a->follows_epoch != b->follows_epoch ||
-           a->upstream != b->upstream || a->shut_out != b->shut_out || a->restored != b->restored ||
+           a->old_copy_wall_ms != b->old_copy_wall_ms || a->bypassed_lsn != b->bypassed_lsn ||
+           a->follows_epoch != b->follows_epoch || a->upstream != b->upstream ||
+           a->shut_out != b->shut_out || a->restored != b->restored ||
            a->watchdog_failed != b->watchdog_failed || a->guard_rings != b->guard_rings ||
            a->server_version != b->server_version || a->state != b->state || a->role != b->role ||
            a->pending_restart != b->pending_restart ||

@@ -72,6 +72,9 @@ static void drive_postgres(struct engine *engine)
     if (update->callback != PG_CALLBACK_NONE) {
         ENGINE_TELL(engine, call_back, update->callback, update->callback_role);
     }
+    if (update->mark_forked && ops->mark_forked != NULL) {
+        ops->mark_forked(engine->owner);
+    }
     ops->watch_closely(engine->owner, update->watch_closely);
 }
 

@@ -75,6 +75,7 @@ struct engine_ops {
     void (*renew)(void *owner, uint64_t epoch, uint64_t fence_at_ms, uint64_t deadline_ms);
     void (*start)(void *owner, const struct pg_action *action);
     void (*watch_closely)(void *owner, bool closely);
+    void (*mark_forked)(void *owner);                             /* Or NULL. */
     void (*set_sync)(void *owner, const struct pg_sync *sync);    /* Before a start of that time. */
     void (*set_slots)(void *owner, const struct pg_slots *slots); /* Or NULL. */
     void (*call_back)(void *owner, enum pg_callback callback, const char *role); /* Or NULL. */

@@ -177,6 +177,8 @@ struct pg_facts {
     uint64_t bypassed_lsn;
     uint32_t server_version; /* 150018 */
     uint64_t postmaster_start_wall_ms;
+    /* When somebody last started an old copy of this primary on the same timeline; 0: never. */
+    uint64_t old_copy_wall_ms;
     bool pending_restart;
     char pending_restart_reason[512]; /* The text of a JSON object; "" if there is none. */
     /* Others reach the server at this port until its restart, and not at that of connect_address.

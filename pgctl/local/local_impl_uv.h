@@ -454,6 +454,11 @@ struct local {
         bool has_failed;
         uint64_t written_ms;
     } high_water;
+    struct {
+        uint64_t start_wall_ms;
+        uint64_t data_dir_id;
+        struct pg_position flushed;
+    } last_primary; /* As the last status query has shown it, see old_copy_uv.c. */
     bool rights_checked;
     uint64_t skipped_ms; /* When skipped timelines were last looked at; 0: not yet. */
     uint64_t paused_ms;  /* Replay is paused, and we looked for the cause then; 0: it runs. */
@@ -840,6 +845,9 @@ void watch_mark_left_behind(struct local *local);
 
 /* Keeps facts.high_water and its file. It is called after each status query. */
 void watch_note_high_water(struct local *local);
+
+/* Keeps facts.old_copy_wall_ms. It is called after each status query. */
+void old_copy_watch(struct local *local);
 /* What the server said: "..." of "connection to ... failed: FATAL:  28000: ...". */
 const char *watch_words_of_server(const char *why);
 bool watch_is_up(const struct local *local);

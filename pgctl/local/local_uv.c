@@ -334,6 +334,11 @@ void local_watch_closely(struct local *local, bool closely)
     }
 }
 
+void local_mark_forked(struct local *local)
+{
+    watch_mark_forked(local, "somebody has started an old copy of the primary");
+}
+
 /* --- Life. --- */
 
 static void on_timer_closed(uv_handle_t *handle)

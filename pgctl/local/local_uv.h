@@ -99,6 +99,10 @@ uint32_t local_user(const struct local *local);
 /* Asks PostgreSQL for its status more often, because the primary is changing. */
 void local_watch_closely(struct local *local, bool closely);
 
+/* The primary has gone back to an old copy, so this standby must not follow it any more. The facts
+ * show when its record says so. While an action runs, nothing happens. */
+void local_mark_forked(struct local *local);
+
 /* Tells the guard to end. This is for a daemon that ends after it has stopped PostgreSQL. The guard
  * refuses while a process of PostgreSQL is left. */
 void local_dismiss_guard(struct local *local);

@@ -360,6 +360,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     }
     watch_keep_signals(local);
     watch_note_high_water(local);
+    old_copy_watch(local);
     ask_settings(local);
     pause_watch(local);
     held_watch(local);

@@ -2,7 +2,9 @@
 
 import contextlib
 import http.client
+import subprocess
 
+import psycopg2
 import pytest
 
 from lab import TTL, now
@@ -110,6 +112,34 @@ def test_what_was_stopped_in_a_pause_starts_when_it_ends(lab):
         resumed = now()
         lab.wait_for(lambda: probe.wrote_since(resumed), "writes again")
     lab.assert_nothing_lost(probe)
+
+
+def test_no_replica_follows_an_old_copy_of_the_primary(lab):
+    """It goes on on the same timeline. They would confirm its commits with their old position."""
+    primary, replicas = lab.primary(), lab.replicas()
+    node = lab.nodes[primary]
+    lab.patch_config({"postgresql": {"remove_data_directory_on_diverged_timelines": True}})
+    lab.pg_ctl(primary, "-m", "fast", "stop")
+    subprocess.run(["cp", "-a", node.data, node.home / "copy"], check=True)
+    lab.pg_ctl(primary, "-w", "start")
+    lab.sql(primary, "CREATE TABLE undone AS SELECT generate_series(1, 1000)")
+    lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "its daemon sees it")
+    lab.pg_ctl(primary, "-m", "fast", "stop")
+    node.data.rename(node.home / "undone")
+    (node.home / "copy").rename(node.data)
+    lab.pg_ctl(primary, "-w", "start")
+    lab.sql(primary, "CREATE TABLE past_the_replicas AS SELECT generate_series(1, 10000)")
+    lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "it is the primary again")
+    lab.ctl("resume", "--wait")
+
+    def has_caught_up(name):
+        with contextlib.suppress(psycopg2.Error):
+            return lab.sql(name, "SELECT count(*) FROM past_the_replicas") == [(10000,)]
+        return False
+
+    lab.wait_for(lambda: all(map(has_caught_up, replicas)), "both have what it wrote")
+    assert lab.primary() == primary
+    lab.patch_config({"postgresql": {"remove_data_directory_on_diverged_timelines": None}})
 
 
 def test_a_pause_ends_although_the_data_of_the_primary_are_gone(lab):

@@ -1,0 +1,55 @@
+/*
+ * Whether somebody has put an old copy in the place of the primary, and started it in a pause.
+ *
+ * Such a server writes other WAL at positions that its standbys already have, on the same timeline.
+ * They would confirm its commits without having them. It may have written past them before we see
+ * it, so its position tells nothing. But a primary always starts at a checkpoint at the end of its
+ * WAL. So that checkpoint must not lie before what the server had on disk earlier.
+ */
+#include "base/log.h"
+#include "pgctl/local/local_impl_uv.h"
+
+static const char query[] = "SELECT checkpoint_lsn FROM pg_catalog.pg_control_checkpoint()";
+
+static void remember(struct local *local)
+{
+    local->last_primary.start_wall_ms = local->facts.postmaster_start_wall_ms;
+    local->last_primary.data_dir_id = local->facts.record.data_dir_id;
+    local->last_primary.flushed =
+        local->facts.in_recovery ? (struct pg_position){0} : local->facts.position;
+}
+
+static void on_answer(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    uint64_t checkpoint_lsn = 0;
+
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
+        !pg_lsn_parse(sql_cell(result, 0, 0), &checkpoint_lsn)) {
+        return; /* It is asked again. */
+    }
+    if (checkpoint_lsn < local->last_primary.flushed.lsn) {
+        log_warning(
+            "somebody has started an old copy of this primary, so every replica has to be cloned "
+            "again; use `pgbatonctl reinit` where that does not happen");
+        local->facts.old_copy_wall_ms = local->facts.postmaster_start_wall_ms;
+        local_flush(local);
+    }
+    remember(local);
+}
+
+void old_copy_watch(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    struct err err;
+
+    if (!local->is_free || facts->in_recovery ||
+        facts->postmaster_start_wall_ms == local->last_primary.start_wall_ms ||
+        facts->record.data_dir_id != local->last_primary.data_dir_id ||
+        facts->position.timeline != local->last_primary.flushed.timeline) {
+        remember(local);
+    } else if (
+        sql_query(local->watch, query, LOCAL_QUERY_MS, on_answer, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
