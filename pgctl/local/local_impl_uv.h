@@ -458,6 +458,7 @@ struct local {
         uint64_t start_wall_ms;
         uint64_t data_dir_id;
         struct pg_position flushed;
+        bool was_free;
     } last_primary; /* As the last status query has shown it, see old_copy_uv.c. */
     bool rights_checked;
     uint64_t skipped_ms; /* When skipped timelines were last looked at; 0: not yet. */

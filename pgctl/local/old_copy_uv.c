@@ -15,6 +15,7 @@ static void remember(struct local *local)
 {
     local->last_primary.start_wall_ms = local->facts.postmaster_start_wall_ms;
     local->last_primary.data_dir_id = local->facts.record.data_dir_id;
+    local->last_primary.was_free = local->is_free;
     local->last_primary.flushed =
         local->facts.in_recovery ? (struct pg_position){0} : local->facts.position;
 }
@@ -43,7 +44,12 @@ void old_copy_watch(struct local *local)
     const struct pg_facts *facts = &local->facts;
     struct err err;
 
-    if (!local->is_free || facts->in_recovery ||
+    /* A copy from before the pause has standby.signal, so it may come up as a standby first. */
+    if (local->is_free && facts->in_recovery) {
+        return;
+    }
+    /* The pause may have ended before we see what was started in it. */
+    if (!(local->is_free || local->last_primary.was_free) || facts->in_recovery ||
         facts->postmaster_start_wall_ms == local->last_primary.start_wall_ms ||
         facts->record.data_dir_id != local->last_primary.data_dir_id ||
         facts->position.timeline != local->last_primary.flushed.timeline) {

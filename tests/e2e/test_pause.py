@@ -127,6 +127,11 @@ def test_no_replica_follows_an_old_copy_of_the_primary(lab):
     lab.pg_ctl(primary, "-m", "fast", "stop")
     node.data.rename(node.home / "undone")
     (node.home / "copy").rename(node.data)
+    (node.data / "standby.signal").touch()  # As in a copy from before the pause.
+    lab.pg_ctl(primary, "-w", "start")
+    lab.wait_for(lambda: lab.rest(primary, "/patroni")[1]["role"] == "replica", "a standby")
+    lab.pg_ctl(primary, "-m", "fast", "stop")
+    (node.data / "standby.signal").unlink()
     lab.pg_ctl(primary, "-w", "start")
     lab.sql(primary, "CREATE TABLE past_the_replicas AS SELECT generate_series(1, 10000)")
     lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "it is the primary again")
