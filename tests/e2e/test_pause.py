@@ -123,7 +123,11 @@ def test_no_replica_follows_an_old_copy_of_the_primary(lab):
     subprocess.run(["cp", "-a", node.data, node.home / "copy"], check=True)
     lab.pg_ctl(primary, "-w", "start")
     lab.sql(primary, "CREATE TABLE undone AS SELECT generate_series(1, 1000)")
-    lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "its daemon sees it")
+    end = lab.sql(primary, "SELECT pg_current_wal_flush_lsn() - '0/0'")[0][0]
+    lab.wait_for(
+        lambda: lab.rest(primary, "/patroni")[1].get("xlog", {}).get("location", 0) >= end,
+        "its daemon has seen this WAL",
+    )
     lab.pg_ctl(primary, "-m", "fast", "stop")
     node.data.rename(node.home / "undone")
     (node.home / "copy").rename(node.data)
