@@ -271,9 +271,12 @@ bool candidates_outrun(const struct ha *ha, uint64_t primary, struct pg_position
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const struct ha_status *status = ha_known_status(ha, ha->raft.members[i].id);
 
+        /* A node that has missed a start in place tells an older marker for the same WAL. */
         if (status != NULL && status != own && status->data == PG_DATA_VALID &&
             status->system_identifier == own->system_identifier &&
-            status->marker_epoch == own->marker_epoch &&
+            (status->marker_epoch == own->marker_epoch ||
+             cluster_marker_at(&ha->cluster, status->marker_epoch, NULL, status->position) ==
+                 own->marker_epoch) &&
             status->position.timeline == end.timeline &&
             (status->in_recovery ? status->replayed_lsn : status->position.lsn) >
                 end.lsn + WAL_HEADER_BYTES_MAX) {

@@ -1136,6 +1136,27 @@ static void test_a_last_primary_whose_files_were_rolled_back_gives_way(void **st
     }
 }
 
+/* It streams again after a start in place, although its daemon has not heard of it (seed 3700230).
+ */
+static void test_a_standby_that_has_missed_an_epoch_shows_old_files(void **state)
+{
+    struct lab_pg old;
+
+    (void)state;
+    running(3);
+    lab_node(lab, 2)->gets_no_log = true;
+    lab_local(lab, 1, HA_LOCAL_RESTART, 7);
+    lab_run(lab, 2 * TTL_MS);
+    old = lab_node(lab, 1)->pg;
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, TTL_MS);
+    assert_true(lab_node(lab, 2)->pg.lsn > old.lsn);
+    power_cut_with_old_files(&old);
+    lab_run(lab, 5 * TTL_MS);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 1); /* That of the restart. */
+    assert_non_null(strstr(lab_newest(lab, COMMAND_REVOKE)->command.reason, "are older"));
+}
+
 static void test_it_gives_way_even_if_it_lacks_only_a_few_commits(void **state)
 {
     struct lab_pg old;
@@ -3666,6 +3687,7 @@ int main(void)
         TEST(test_a_primary_that_still_serves_is_granted_again),
         TEST(test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss),
         TEST(test_a_last_primary_whose_files_were_rolled_back_gives_way),
+        TEST(test_a_standby_that_has_missed_an_epoch_shows_old_files),
         TEST(test_it_gives_way_even_if_it_lacks_only_a_few_commits),
         TEST(test_when_postgres_dies_a_complete_standby_takes_over),
         TEST(test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place),
