@@ -249,8 +249,6 @@ struct sim_node {
     uint64_t reported_epoch[SIM_NODES_MAX]; /* ... as the writable server of this epoch. */
     uint64_t bypassed_lsn[SIM_NODES_MAX]; /* The same for commits that no standby was asked for. */
     uint64_t bypassed_epoch[SIM_NODES_MAX];
-    uint64_t
-        rotten_lsn; /* The same for the standby whose WAL rotted, at that moment; 0: unknown. */
 };
 
 struct sim_commit {
@@ -258,8 +256,8 @@ struct sim_commit {
     uint64_t at; /* Place in the WAL. */
     uint64_t epoch;
     bool synchronous; /* No failover may lose it. */
-    bool rotten;      /* A disk has lost it, and its daemon had not noted it yet. */
     bool bypassed;    /* The same, but only if the leader has heard that no standby was asked. */
+    bool rotten;      /* It lies beyond the WAL and the high-water mark of a disk that rotted. */
 };
 
 /* A commit that waits for its standbys. */
