@@ -99,7 +99,8 @@ bool damage_note_start(struct ha *ha)
 {
     ASSERT(ha->facts.run == PG_RUN_STOPPED);
     ha->damage.deaths = has_died(ha) ? ha->damage.deaths + 1 : 0;
-    return ha->damage.deaths >= DEATHS_BEFORE_OBSERVED;
+    /* Otherwise its log would know no reason, and it would be restarted once more for nothing. */
+    return ha->damage.deaths >= DEATHS_BEFORE_OBSERVED && !ha->facts.ended_from_outside;
 }
 
 void damage_note_copy(struct ha *ha)

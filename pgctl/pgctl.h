@@ -113,8 +113,9 @@ struct pg_facts {
     uint64_t start_id;   /* From the guard, new for every start of a postmaster; 0: none. */
     bool writable_start; /* It was started writable or promoted, in `start_epoch`. */
     uint64_t start_epoch;
-    bool foreign; /* Somebody else has started it here, where only the guard should. */
-    bool crashed; /* It is STOPPED although nobody asked for it. */
+    bool foreign;            /* Somebody else has started it here, where only the guard should. */
+    bool crashed;            /* It is STOPPED although nobody asked for it. */
+    bool ended_from_outside; /* With `crashed`: somebody has shut it down or killed it. */
     uint64_t stopped_since_ms;
     /* A standby that ended again and again was started to find out why. Its log is for the daemon
      * only. */

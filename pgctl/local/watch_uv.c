@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
@@ -754,6 +755,15 @@ static void after_read_observed(struct local *local, struct job *job)
     local_flush(local);
 }
 
+/* A postmaster that gives up has another exit status than 0, or aborts. */
+static bool was_ended_from_outside(const struct guard_status *status)
+{
+    const int how = status->exit_status;
+
+    return status->exit_known && status->exit_start_id == status->start_id &&
+           (WIFEXITED(how) ? WEXITSTATUS(how) == 0 : WTERMSIG(how) == SIGKILL);
+}
+
 static void note_stopped(struct local *local, bool was_running)
 {
     const struct guard_status *status = &local->status;
@@ -762,6 +772,7 @@ static void note_stopped(struct local *local, bool was_running)
 
     forget_server(local);
     local->facts.crashed = was_running && !fenced;
+    local->facts.ended_from_outside = was_ended_from_outside(status);
     local->facts.stopped_since_ms = status->gone_ms != 0 ? status->gone_ms : clock_boot_ms();
     local->following = false; /* A standby starts without upstream. */
     local->cut = true;

@@ -2584,6 +2584,7 @@ static void test_a_crash_is_seen_and_the_end_of_wal_found(void **state)
     assert_true(proc_signal(postmaster(a), SIGKILL));
     WAIT_FOR(a, a->facts.run == PG_RUN_STOPPED && a->facts.wal_end.lsn != 0);
     assert_true(a->facts.crashed);
+    assert_true(a->facts.ended_from_outside);
     assert_false(a->facts.shut_down_cleanly);
     assert_true(a->facts.was_primary);
     assert_int_equal(a->facts.wal_end.timeline, 3);

@@ -1934,6 +1934,26 @@ static void test_a_replica_does_not_restart_for_its_log_while_the_primary_is_mov
     assert_false(damage_ends_observation(ha));
 }
 
+/* Its log could tell nothing, and the restart for the usual one would end all its sessions again.
+ */
+static void test_a_replica_that_somebody_stops_again_and_again_is_not_observed(void **state)
+{
+    struct lab_node *node;
+    uint64_t starts;
+
+    (void)state;
+    running(3);
+    node = lab_node(lab, a_replica());
+    starts = node->pg.start_count;
+    for (int i = 0; i < 2; i++) {
+        lab_shut_down_by_hand(lab, node->id);
+        lab_run(lab, 1000);
+    }
+    lab_run(lab, 20000);
+    assert_true(lab_all_is_well(lab));
+    assert_int_equal(node->pg.start_count, starts + 2);
+}
+
 /* Its usual log may be what ends it. */
 static void test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary(void **state)
 {
@@ -3725,6 +3745,7 @@ int main(void)
         TEST(test_a_replica_whose_files_are_damaged_is_cloned),
         TEST(test_a_node_that_ends_is_not_cloned_if_that_loses_data_or_does_not_help),
         cmocka_unit_test(test_a_replica_does_not_restart_for_its_log_while_the_primary_is_moved),
+        cmocka_unit_test(test_a_replica_that_somebody_stops_again_and_again_is_not_observed),
         cmocka_unit_test(test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary),
         cmocka_unit_test(test_wal_of_a_cluster_before_is_not_taken_for_that_of_a_new_epoch),
         TEST(test_copies_that_became_the_primary_are_not_counted_as_failures),
