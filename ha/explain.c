@@ -299,8 +299,8 @@ void explain_member(
                    "automatic");
     } else if (status->run == PG_RUN_UP && status->why_unfit[0] != '\0') {
         text_addf(
-            &text, "its PostgreSQL cannot serve: %s; repair it, or start a node that can take over",
-            status->why_unfit);
+            &text, "its PostgreSQL cannot serve: %s; repair it, or %s", status->why_unfit,
+            status->left_alone ? "end the pause" : "start a node that can take over");
     } else if (status->run == PG_RUN_UP && status->progress[0] != '\0') {
         text_add(
             &text, status->progress); /* Of a server that is up: why the daemon has no session. */

@@ -117,6 +117,15 @@ static const char *why_take_back(const struct ha *ha)
     return ha->leaving ? NULL : grantee_why_stop(ha);
 }
 
+/* One that is being shut down, or has lost its files, may never say so. */
+static bool is_no_primary(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    return facts->sql_ok ? facts->in_recovery
+                         : !facts->writable_start && unfit_is_known(ha, ha->now_ms);
+}
+
 /* Somebody has started it while the files were closed, and so it is a standby. Nothing that needs a
  * primary can be done with it, and it would never get a lease. */
 static void stop_standby(struct ha *ha, const char *why)
@@ -155,7 +164,7 @@ static void plan_primary(struct ha *ha)
             why == NULL ? "the cluster is paused" : "somebody has started it in the pause");
     } else if (why == NULL) {
         return;
-    } else if (runs && facts->sql_ok && facts->in_recovery) {
+    } else if (runs && is_no_primary(ha)) {
         stop_standby(ha, why);
     } else if (cannot_be_armed(ha)) {
         action_stop_server(ha, PG_STOP_FAST, "its guard has no deadline for it");

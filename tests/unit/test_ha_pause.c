@@ -306,6 +306,22 @@ static void test_a_primary_that_was_started_as_a_standby_comes_back(void **state
     lab_until(lab, lab_all_is_well, LONG_MS);
 }
 
+/* A WAL sender waits for ever for a standby that is ahead of it. Nobody can log in meanwhile. */
+static void test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs(void **state)
+{
+    struct pg_facts *facts = &postgres(PRIMARY)->facts;
+
+    (void)state;
+    lab_restart_by_hand(lab, PRIMARY);
+    facts->sql_ok = false;
+    facts->unfit = PG_UNFIT_SHUTTING;
+    lab_run(lab, LONG_MS);
+    assert_int_equal(facts->run, PG_RUN_UP);
+    set_pause(false);
+    lab_until(lab, is_over, LONG_MS);
+    lab_until(lab, lab_all_is_well, LONG_MS);
+}
+
 static void test_it_is_restarted_as_a_primary_if_somebody_asks(void **state)
 {
     (void)state;
@@ -639,6 +655,7 @@ int main(void)
         TEST(test_a_daemon_that_is_stopped_leaves_postgresql_running),
         TEST(test_a_replica_streams_after_each_start),
         TEST(test_a_primary_that_was_started_as_a_standby_comes_back),
+        TEST(test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs),
         TEST(test_it_is_restarted_as_a_primary_if_somebody_asks),
         TEST(test_a_restart_starts_what_users_have_stopped),
         TEST(test_what_was_scheduled_does_not_happen_in_a_pause),
