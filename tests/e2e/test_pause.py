@@ -33,13 +33,22 @@ def are_stopped(lab, *names):
     )
 
 
+def stop(lab, name, mode="fast"):
+    lab.pg_ctl(name, "-m", mode, "stop")
+    lab.wait_for(lambda: lab.nodes[name].postmaster() is None, "its end")
+
+
+def start(lab, name):
+    lab.pg_ctl(name, "-w", "start")
+    lab.wait_for(lambda: lab.try_sql(name, "SELECT 1"), "its start")
+
+
 def test_what_is_stopped_by_hand_stays_so_and_is_started_by_hand(lab):
     primary, standby = lab.primary(), lab.replicas()[0]
     epoch = lab.epoch()
     with lab.probe() as probe:
         for name in (standby, primary):
-            lab.pg_ctl(name, "-m", "fast", "stop")
-        lab.wait_for(lambda: are_stopped(lab, primary, standby), "their end")
+            stop(lab, name)
         lab.wait_while(lambda: are_stopped(lab, primary, standby), 3 * TTL, "stopped")
         assert "while the cluster is paused" in lab.ctl("list").stdout
         assert lab.status(primary, "/primary") == 503
@@ -106,8 +115,7 @@ def test_an_operator_still_moves_the_primary(lab):
 def test_what_was_stopped_in_a_pause_starts_when_it_ends(lab):
     primary = lab.primary()
     with lab.probe() as probe:
-        lab.pg_ctl(primary, "-m", "fast", "stop")
-        lab.wait_for(lambda: are_stopped(lab, primary), "its end")
+        stop(lab, primary)
         lab.ctl("resume")
         resumed = now()
         lab.wait_for(lambda: probe.wrote_since(resumed), "writes again")
@@ -119,24 +127,24 @@ def test_no_replica_follows_an_old_copy_of_the_primary(lab):
     primary, replicas = lab.primary(), lab.replicas()
     node = lab.nodes[primary]
     lab.patch_config({"postgresql": {"remove_data_directory_on_diverged_timelines": True}})
-    lab.pg_ctl(primary, "-m", "fast", "stop")
+    stop(lab, primary)
     subprocess.run(["cp", "-a", node.data, node.home / "copy"], check=True)
-    lab.pg_ctl(primary, "-w", "start")
+    start(lab, primary)
     lab.sql(primary, "CREATE TABLE undone AS SELECT generate_series(1, 1000)")
     end = lab.sql(primary, "SELECT pg_current_wal_flush_lsn() - '0/0'")[0][0]
     lab.wait_for(
         lambda: lab.rest(primary, "/patroni")[1].get("xlog", {}).get("location", 0) >= end,
         "its daemon has seen this WAL",
     )
-    lab.pg_ctl(primary, "-m", "fast", "stop")
+    stop(lab, primary)
     node.data.rename(node.home / "undone")
     (node.home / "copy").rename(node.data)
     (node.data / "standby.signal").touch()  # As in a copy from before the pause.
-    lab.pg_ctl(primary, "-w", "start")
+    start(lab, primary)
     lab.wait_for(lambda: lab.rest(primary, "/patroni")[1]["role"] == "replica", "a standby")
-    lab.pg_ctl(primary, "-m", "fast", "stop")
+    stop(lab, primary, "immediate")  # A fast stop waits for ever for replicas that are ahead.
     (node.data / "standby.signal").unlink()
-    lab.pg_ctl(primary, "-w", "start")
+    start(lab, primary)
     lab.sql(primary, "CREATE TABLE past_the_replicas AS SELECT generate_series(1, 10000)")
     lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "it is the primary again")
     lab.ctl("resume", "--wait")
@@ -156,8 +164,7 @@ def test_a_pause_ends_although_the_data_of_the_primary_are_gone(lab):
     primary = lab.primary()
     node = lab.nodes[primary]
     with lab.probe() as probe:
-        lab.pg_ctl(primary, "-m", "fast", "stop")
-        lab.wait_for(lambda: are_stopped(lab, primary), "its end")
+        stop(lab, primary)
         node.data.rename(node.home / "away")
         lab.ctl("resume")
         resumed = now()
