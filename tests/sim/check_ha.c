@@ -816,14 +816,17 @@ static bool was_heard_of(const struct sim_proposal *proposal, struct sim_commit 
            pg_model_lsn(commit.at + 1) <= proposal->bypassed_lsn;
 }
 
-void check_wal_rotted(const struct sim_node *victim)
+/* Nobody can know of a commit that the node had, if neither its WAL nor its mark reaches it now. */
+void check_wal_rotted(const struct sim_node *victim, uint64_t had_count)
 {
     struct world *world = victim->world;
     const uint64_t kept_lsn =
         u64_max(victim->pg.high_water.lsn, pg_model_lsn(victim->pg.wal.count));
 
     for (uint64_t i = 0; i < world->commit_count; i++) {
-        world->commits[i].rotten = pg_model_lsn(world->commits[i].at + 1) > kept_lsn;
+        struct sim_commit *commit = &world->commits[i];
+
+        commit->rotten = commit->at < had_count && pg_model_lsn(commit->at + 1) > kept_lsn;
     }
 }
 

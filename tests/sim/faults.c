@@ -487,6 +487,7 @@ static void rot_wal(struct world *world)
     struct sim_node *standby = primary == NULL ? NULL : find_best_standby(world, primary);
     struct sim_node *victim = prng_chance(&world->prng, 50) ? primary : standby;
     uint64_t marker_lsn;
+    uint64_t had_count;
 
     world->rot_us = TIME_NEVER;
     if (standby == NULL || primary->pg.facts.marker_lsn == 0) {
@@ -498,8 +499,9 @@ static void rot_wal(struct world *world)
     if (prng_chance(&world->prng, 50)) {
         power_cut(world);
     }
+    had_count = victim->pg.wal.count;
     pg_model_lose_wal(&victim->pg, prng_between(&world->prng, 1, 300), marker_lsn);
-    check_wal_rotted(victim);
+    check_wal_rotted(victim, had_count);
 }
 
 /* It does harm only if the other standbys lack that WAL. So first they are cut off for a while. */

@@ -257,7 +257,7 @@ struct sim_commit {
     uint64_t epoch;
     bool synchronous; /* No failover may lose it. */
     bool bypassed;    /* The same, but only if the leader has heard that no standby was asked. */
-    bool rotten;      /* It lies beyond the WAL and the high-water mark of a disk that rotted. */
+    bool rotten;      /* A disk has lost it, and its high-water mark had not come so far. */
 };
 
 /* A commit that waits for its standbys. */
@@ -489,7 +489,7 @@ void check_wait(struct sim_node *node, uint64_t epoch);
 void check_lease(struct sim_node *node, uint64_t deadline_ms);
 void check_start(struct sim_node *node, const struct pg_action *action);
 void check_armed(struct sim_node *node, uint64_t epoch);
-void check_wal_rotted(const struct sim_node *victim);
+void check_wal_rotted(const struct sim_node *victim, uint64_t had_count);
 void check_writable(struct sim_node *node, uint64_t epoch);
 void check_fenced(struct sim_node *node, uint64_t epoch);
 void check_upgrade_begins(struct sim_node *node);
