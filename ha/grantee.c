@@ -32,6 +32,15 @@ static bool replays_still(const struct pg_facts *facts)
            (facts->received_lsn == 0 || facts->received_lsn < facts->replayed_lsn);
 }
 
+/* Rule 33. It may have acknowledged commits after the leader chose it, and then lost power. */
+static bool has_lost_commits(const struct ha *ha, uint64_t end_lsn)
+{
+    const struct cluster_request *request = &ha->cluster.request;
+    const bool is_named = request->kind == CLUSTER_REQUEST_FAILOVER && request->to == ha->self;
+
+    return ha->cluster.sync_count > 0 && !is_named && postgres_has_had_more(ha, end_lsn);
+}
+
 /* Rule 12: a grantee that has less than the position, or another data directory, refuses. */
 static const char *why_refused(const struct ha *ha)
 {
@@ -56,8 +65,13 @@ static const char *why_refused(const struct ha *ha)
     } else if (facts->run != PG_RUN_UP || !facts->sql_ok || replays_still(facts)) {
         return NULL;
     }
-    return end->lsn != 0 && end->lsn < grant->start.lsn ? "its WAL ends before the grant's position"
-                                                        : NULL;
+    if (end->lsn == 0) {
+        return NULL;
+    }
+    if (end->lsn < grant->start.lsn) {
+        return "its WAL ends before the grant's position";
+    }
+    return has_lost_commits(ha, end->lsn) ? "it has less WAL than it had before" : NULL;
 }
 
 /* Time enough under the lease for the guard to be armed and the start to be worth while. */

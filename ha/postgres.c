@@ -400,6 +400,14 @@ uint64_t postgres_marker(const struct ha *ha)
         &ha->cluster, record_epoch_at(&facts->record, end), &facts->record, end);
 }
 
+bool postgres_has_had_more(const struct ha *ha, uint64_t end_lsn)
+{
+    const struct pg_high_water *mark = &ha->facts.high_water;
+
+    return mark->data_dir_id == ha->facts.record.data_dir_id &&
+           end_lsn + WAL_HEADER_BYTES_MAX < mark->lsn;
+}
+
 bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *grant)
 {
     /* A base backup has the record, and so the id, of the files from which it was made. A node that

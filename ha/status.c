@@ -264,15 +264,12 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
 /* Rule 33: the end that this node tells is before its high-water mark. */
 static bool has_lost_wal(const struct ha *ha)
 {
-    const struct pg_facts *facts = &ha->facts;
     const bool is_pledged =
         ha->cluster.phase == CLUSTER_REVOKED && ha->pledged_epoch == ha->cluster.epoch;
     const bool has_ended = ha->stopped.end_final && ha->stopped.epoch == ha->cluster.last.epoch;
     const uint64_t end_lsn = is_pledged ? ha->pledged_position.lsn : ha->stopped.end.lsn;
 
-    return (is_pledged || has_ended) &&
-           facts->high_water.data_dir_id == facts->record.data_dir_id &&
-           end_lsn + WAL_HEADER_BYTES_MAX < facts->high_water.lsn;
+    return (is_pledged || has_ended) && postgres_has_had_more(ha, end_lsn);
 }
 
 /* A new port counts when the server has it. Until the daemon has seen its server, nothing changes.

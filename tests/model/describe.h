@@ -152,6 +152,9 @@ static std::string describe_postgres(const state &s, uint32_t step)
         return "the standby on " + who + " starts again and streams from " + other;
     case STEP_LOSE:
         return who + " loses its data directory" + describe_wal(n);
+    case STEP_ROT:
+        return who + describe_wal(n) + " loses power and its last commit" +
+               (what != 0 ? ", which its high-water mark lacks too" : "");
     case STEP_CLONE:
         return who + " is cloned from " + other + describe_wal(s.nodes[what]);
     case STEP_ASK:

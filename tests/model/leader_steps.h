@@ -125,7 +125,8 @@ class leader_stepper : public stepper
 
             if (has_bit(candidates, to) &&
                 (!opt.sync ||
-                 (!n.writable && s.end > 0 && has_all(n, s.end, s.end_by) && is_eligible(to)))) {
+                 (!n.writable && s.end > 0 && has_all(n, s.end, s.end_by) && is_eligible(to) &&
+                  (to != grantee(s, epoch) || may_stay_in_place(s, to, epoch))))) {
                 propose_grant(i, ENTRY_HANDOVER, epoch + 1, to, fenced);
             }
         }

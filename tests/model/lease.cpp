@@ -24,6 +24,7 @@ static void fill_faults(state &s)
     s.revokes = static_cast<u8>(opt.revokes);
     s.writes = static_cast<u8>(opt.writes);
     s.losses = static_cast<u8>(opt.losses);
+    s.rots = static_cast<u8>(opt.rots);
     s.restarts = static_cast<u8>(opt.restarts);
     s.rules = static_cast<u8>(opt.rules);
     s.retimes = opt.retime > 0;
@@ -138,6 +139,7 @@ static double weight_with_faults(uint32_t step)
         return 0.25;
     case STEP_CRASH:
     case STEP_POWER:
+    case STEP_ROT:
     case STEP_DEATH:
     case STEP_WIPE:
     case STEP_ROLLBACK:
@@ -203,7 +205,7 @@ struct lease_model {
     static void end_faults(state &s)
     {
         s.crashes = s.power = s.deaths = s.wipes = s.rollbacks = s.losses = s.restarts = 0;
-        s.changes = s.rules = s.writes = 0;
+        s.changes = s.rules = s.writes = s.rots = 0;
         s.revokes = 9;
     }
 
@@ -329,7 +331,7 @@ static const char *find_mistake()
     if (opt.epochs < 1 || opt.epochs > EPOCHS_MAX) {
         return "there are too many epochs; build it with a larger MODEL_EPOCHS";
     }
-    if (opt.sync && opt.epochs + opt.writes + opt.power > WAL_MAX) {
+    if (opt.sync && opt.epochs + opt.writes + opt.power + opt.rots > WAL_MAX) {
         return "there is no place for so many commits: epochs, writes and power cuts make them";
     }
     if (!opt.brisk && !is_majority(answer, static_cast<unsigned>(opt.voters))) {

@@ -218,7 +218,12 @@ class node_stepper : public stepper
         if (!may_start(s, i) || (opt.sync && !has_what_was_granted(s, i, own))) {
             return;
         }
-        if (has_bit(s.gone, own)) {
+        if (opt.lost_refuses && s.nodes[i].high_water != 0) {
+            return;
+        }
+        if (own == top_epoch(s, s.decided) && !has_all(s.nodes[i], s.acked, s.acked_by)) {
+            fault = "the primary starts without a commit that was acknowledged";
+        } else if (has_bit(s.gone, own)) {
             fault = "PostgreSQL is started, and its node has said that it is gone";
         } else if (s.nodes[i].is_late) {
             fault = "PostgreSQL is started in an epoch that had served";

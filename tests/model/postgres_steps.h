@@ -30,6 +30,7 @@ class postgres_stepper : public stepper
         if (s.nodes[i].up) {
             pledge(i);
         }
+        rot(i);
     }
 
     void forget_asked() const
@@ -114,8 +115,9 @@ class postgres_stepper : public stepper
             n.length == 0) {
             return;
         }
-        while (!is_beginning_of(n, s.nodes[to])) {
+        while (!is_beginning_of(n, s.nodes[to]) && !is_on_timeline(s, n, epoch)) {
             n.wal[--n.length] = 0;
+            n.high_water = 0;
             n.data |= opt.rewinds;
         }
         n.source = static_cast<u8>(to + 1);
@@ -133,9 +135,29 @@ class postgres_stepper : public stepper
         if (s.losses > 0 && n.data == 0) {
             t.losses--;
             n.data = 1;
-            n.length = n.source = n.stored = 0;
+            n.length = n.high_water = n.source = n.stored = 0;
             memset(n.wal, 0, sizeof n.wal);
             next(t, step_of(STEP_LOSE, i));
+        }
+    }
+
+    /* The high-water mark lags. Nobody can know of a commit that it lacks too, so that one is given
+     * up. */
+    void rot(int i) const
+    {
+        for (int lags = 0; lags <= 1 && s.rots > 0 && s.nodes[i].length > 1; lags++) {
+            state t = s;
+            node &n = t.nodes[i];
+
+            t.rots--;
+            cut_power(t, i);
+            if (!lags) {
+                n.high_water = std::max(n.high_water, n.length);
+            } else if (t.acked == n.length && has_all(n, t.acked, t.acked_by)) {
+                t.acked_by = n.wal[--t.acked - 1];
+            }
+            n.wal[--n.length] = 0;
+            next(t, step_of(STEP_ROT, i, lags));
         }
     }
 

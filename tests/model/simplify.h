@@ -83,6 +83,9 @@ static void simplify_node(node &n)
     if (opt.one_start) {
         n.stopping = 0;
     }
+    if (n.length >= n.high_water) {
+        n.high_water = 0;
+    }
     if (n.writable || opt.power == 0) {
         n.is_late = 0;
     }

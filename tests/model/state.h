@@ -51,6 +51,7 @@ typedef uint8_t u8;
     X(strict, 0, "1: no grant is marked proven; 2: a leader may leave the mark out")         \
     X(writes, 0, "commits of clients")                                                       \
     X(losses, 0, "of a data directory")                                                      \
+    X(rots, 0, "power cuts after which a disk lacks the last commit of its WAL")             \
     X(restarts, 0, "of a standby's PostgreSQL, which goes by its files")                     \
     X(rewinds, 0, "1: a rewind makes another data directory, as a copy does")                \
     X(rules, 0, "changes of the synchronous set or of W")                                    \
@@ -105,6 +106,9 @@ typedef uint8_t u8;
     X(freed_once, 1, "27: a guard drops its deadline only once for each PAUSE and epoch")         \
     X(recorded, 1, "27: PostgreSQL that does not run is left to users only if its files say so")  \
     X(closed_first, 1, "27: and \"gone\" is said when they do not say so any more")               \
+    X(high_water, 1, "33: a node with less WAL than its high-water mark proves nothing")          \
+    X(lost_refuses, 1, "33: and refuses a grant")                                                 \
+    X(in_place, 1, "34: a primary stays on its timeline only if no node can have more of it")     \
     X(nobody_waits, 1, "0013: with nobody to grant, ttl has passed since a majority has pledged") \
     X(nobody_failsafe, 1, "0013: and since a node with PostgreSQL has, or lost its store")        \
     X(mark, 1, "0016: a node that was rolled back knows it by its mark")
@@ -213,6 +217,7 @@ struct node {
     u8 data;         /* 1: its data directory was lost once. */
     u8 length;       /* Of its WAL, in commits. */
     u8 wal[WAL_MAX]; /* The epoch that wrote each commit; the first of an epoch is its marker. */
+    u8 high_water;   /* The length that it had, while it has less; otherwise 0. */
     u8 source;       /* The upstream of its standby: the node plus 1; 0: none. */
     u8 stored;       /* What its files name as the upstream after a pledge. Only without rule 8. */
     u8 cut;          /* Newest epoch for which it has pledged as a standby. */
@@ -253,7 +258,7 @@ struct state {
     entry asked;  /* A change of the synchronous rules that is on its way to a leader. */
     u8 lost;      /* The node that never comes back. */
     u8 crashes, power, deaths, wipes, rollbacks, changes, revokes; /* How many of each are left. */
-    u8 writes, losses, restarts, rules, retimes, pauses, users;
+    u8 writes, losses, rots, restarts, rules, retimes, pauses, users;
 };
 
 static bool has_bit(unsigned mask, int i)

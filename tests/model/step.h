@@ -40,6 +40,7 @@ enum step_kind {
     STEP_NAMES,
     STEP_ASK,
     STEP_FORGET,
+    STEP_ROT,
 };
 
 /* --- A step as a number: five bits for the kind, three for the node, the others for details --- */

@@ -43,10 +43,20 @@ static bool lacks_acknowledged(const state &s)
            !has_all(s.nodes[primary], s.acked, s.acked_by);
 }
 
+/* PostgreSQL sees no difference, and takes its position for a confirmation. */
+static bool streams_with_other_wal(const state &s, int i, int from)
+{
+    return streams_from(s, i, from) && is_on_timeline(s, s.nodes[i], s.nodes[from].started) &&
+           !is_beginning_of(s.nodes[i], s.nodes[from]);
+}
+
 static const char *find_violation_of(const state &s, int i, int j)
 {
     const bool are_writable = s.nodes[i].writable && s.nodes[j].writable;
 
+    if (streams_with_other_wal(s, i, j) || streams_with_other_wal(s, j, i)) {
+        return "a standby has other WAL than its primary on the same timeline";
+    }
     if (may_acknowledge(s, i) && may_acknowledge(s, j)) {
         return "two nodes can acknowledge synchronous commits";
     }

@@ -163,6 +163,33 @@ static bool has_what_was_granted(const state &s, int i, int epoch)
                              !is_before(marker_of(n), n.length, grant.marker, grant.length));
 }
 
+/* --- A start in place, which begins no timeline --- */
+
+/* True if the WAL of the node ends on the timeline on which this epoch goes on. */
+static bool is_on_timeline(const state &s, const node &n, int epoch)
+{
+    const entry &grant = s.log[find_grant(s, epoch)];
+
+    return grant.type == ENTRY_HANDOVER && grant.node == grantee(s, epoch - 1) &&
+           marker_of(n) == epoch - 1;
+}
+
+/* Rule 34: its machine has kept running, or every node has told that it has no more WAL. */
+static bool may_stay_in_place(const state &s, int i, int epoch)
+{
+    const unsigned others = run_postgres(config_at(s, s.decided));
+
+    if (!opt.in_place || opt.rots == 0 || s.nodes[i].started == epoch) {
+        return true;
+    }
+    for (int j = 0; j < opt.nodes; j++) {
+        if (has_bit(others, j) && (!s.nodes[j].up || is_behind(s.nodes[i], s.nodes[j]))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* --- Acknowledgement --- */
 
 static bool streams_from(const state &s, int i, int from)
@@ -195,9 +222,13 @@ static bool is_acknowledged(const state &s, int i, int length)
 
 /* --- The proof (rule 21) --- */
 
+/* True if it has the data directory that the rule names, and all that was in it (rule 33). */
 static bool is_recorded(const state &s, const sync_rule &r, int i)
 {
-    return !opt.same_data || has_bit(r.data, i) == (s.nodes[i].data != 0);
+    const node &n = s.nodes[i];
+
+    return (!opt.same_data || has_bit(r.data, i) == (n.data != 0)) &&
+           (!opt.high_water || n.high_water == 0);
 }
 
 /* True if the node has pledged as a standby and writes no WAL itself. Then its pledge tells where

@@ -1052,6 +1052,37 @@ static void test_a_primary_that_has_lost_wal_does_not_go_on_by_itself(void **sta
     assert_int_equal(lab_primary(lab), 0);
 }
 
+static bool second_is_granted(const struct lab *any)
+{
+    return lab_cluster(any)->phase == CLUSTER_GRANTED && lab_cluster(any)->last.node == 2;
+}
+
+/* It lost power after its first commits and before SERVING. It still has the grant's position. */
+static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
+{
+    struct lab_pg *grantee;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, true);
+    grantee = &lab_node(lab, 2)->pg;
+    lab_power_off(lab, 1);
+    lab_until(lab, second_is_granted, 10 * TTL_MS);
+    lab_power_off(lab, 2);
+    grantee->facts.high_water = (struct pg_high_water){
+        .data_dir_id = grantee->facts.record.data_dir_id, .lsn = grantee->lsn + 1000};
+    lab_power_on(lab, 2);
+    lab_run(lab, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 0);
+    lab_ask(
+        lab, lab->leader,
+        &(struct command){
+            .kind = COMMAND_REQUEST_SET,
+            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 2}
+    });
+    lab_until(lab, lab_somebody_serves, 10 * TTL_MS); /* An operator may want it all the same. */
+    assert_int_equal(lab_primary(lab), 2);
+}
+
 /* The standby that is missing may have more WAL. On another timeline this would show. */
 static void test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing(void **state)
 {
@@ -1225,6 +1256,7 @@ int main(void)
         cmocka_unit_test(test_a_standby_that_has_lost_wal_proves_nothing),
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
+        cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
         cmocka_unit_test(test_standbys_take_over_from_a_primary_whose_disk_has_failed),
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
