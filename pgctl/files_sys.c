@@ -235,7 +235,7 @@ enum content {
 static bool is_kept_there(const char *name)
 {
     return text_equal(name, "standby.signal") || text_equal(name, "promote") ||
-           text_starts_with(name, FILES_RESERVE_NAME) ||
+           text_starts_with(name, RECORD_FILE_NAME) || text_starts_with(name, FILES_RESERVE_NAME) ||
            text_starts_with(name, FILES_STORE_NOTE_NAME);
 }
 
@@ -744,6 +744,19 @@ enum status files_write_record(
     } while (status == STATUS_FULL && files_use_reserve(files));
     files_act_end(files);
     return status;
+}
+
+enum status files_keep_record(
+    const struct files *files, pid_t pid, const struct pg_record *record, bool *was_missing,
+    struct err *err)
+{
+    struct files_socket socket;
+
+    files_act_begin(files);
+    *was_missing = !has_file(files, RECORD_FILE_NAME) && can_tell(files, RECORD_FILE_NAME) &&
+                   files_ask_server(files, pid, &socket) == FILES_SERVER_READY;
+    files_act_end(files);
+    return *was_missing ? files_write_record(files, record, err) : STATUS_OK;
 }
 
 enum status files_remove_record(const struct files *files, struct err *err)

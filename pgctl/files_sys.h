@@ -134,6 +134,11 @@ MUST_CHECK enum status files_remove_record(const struct files *files, struct err
 MUST_CHECK enum status files_write_record(
     const struct files *files, const struct pg_record *record, struct err *err);
 
+/* Writes the record again if it is missing, and if the server `pid` still runs in the directory. */
+MUST_CHECK enum status files_keep_record(
+    const struct files *files, pid_t pid, const struct pg_record *record, bool *was_missing,
+    struct err *err);
+
 /* Notes the mark for files_look_at(). It does not wait for the disk, so after a power cut the note
  * may be an older one, or none. */
 MUST_CHECK enum status files_write_high_water(

@@ -93,7 +93,7 @@ struct job {
     bool protects;           /* Make sure that nobody else can write in the directory. */
     bool leaves_open;        /* PostgreSQL is left to its users. */
     bool unprotected;        /* files_protect() has failed; see `err`. */
-    bool is_missing;         /* The password file was missing. */
+    bool is_missing;         /* The file that the job keeps was missing. */
     enum auto_step auto_step;
     bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
     bool cleaned;   /* See files_clean_auto(). */

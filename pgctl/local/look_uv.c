@@ -229,8 +229,12 @@ static enum status keep_signals(struct job *job, struct err *err)
 
 static enum status work_keep_signals(struct job *job, struct err *err)
 {
-    const enum status status = keep_signals(job, err);
+    enum status status = keep_signals(job, err);
 
+    /* People are told to delete a record with one of these marks. */
+    if (status == STATUS_OK && !job->record.forked && !job->record.left_behind) {
+        status = files_keep_record(&job->files, job->pid, &job->record, &job->is_missing, err);
+    }
     return status == STATUS_OK ? files_keep_history(&job->files, &job->history, err) : status;
 }
 
@@ -242,6 +246,11 @@ static void after_keep_signals(struct local *local, struct job *job)
             "standby.signal was missing in the data directory of the primary. It keeps others from "
             "starting a second primary there");
         local->unprotected = true; /* Somebody may have done so meanwhile. */
+    }
+    if (job->is_missing && job->status == STATUS_OK) {
+        log_warning(
+            RECORD_FILE_NAME
+            " was removed from the data directory. A failover needs it, so it is written again");
     }
     local->history_copied = job->history.copied;
     if (job->history.is_restored) {
@@ -277,6 +286,8 @@ void watch_keep_signals(struct local *local)
     job = job_new(local, work_keep_signals, after_keep_signals);
     job->protects = !facts->in_recovery;
     job->leaves_open = local->is_free;
+    job->pid = (pid_t)local->status.server_pid;
+    job->record = local->record;
     job->history = (struct files_history){
         .timeline = facts->position.timeline, .copied = local->history_copied};
     job_submit(job);

@@ -3243,7 +3243,18 @@ static void test_a_primary_whose_signal_file_is_removed_is_watched(void **state)
     WAIT_FOR(b, b->local->job_first == NULL);
     remove_file(b, "standby.signal");
     WAIT_FOR(b, has_file(b, "pg/data/standby.signal"));
+}
+
+/* With a new one it would count as another data directory, which proves nothing in a failover. */
+static void test_a_record_that_is_removed_while_the_server_runs_comes_back(void **state)
+{
+    const uint64_t id = b->facts.record.data_dir_id;
+
+    (void)state;
+    remove_file(b, "pgbaton.record");
+    WAIT_FOR(b, has_file(b, "pg/data/pgbaton.record"));
     do_stop(b, PG_STOP_FAST);
+    assert_int_equal(b->facts.record.data_dir_id, id);
 }
 
 /* The startup process has seen WAL. It stands still until the test has looked. */
@@ -4320,6 +4331,7 @@ int main(void)
         cmocka_unit_test(test_the_guards_death_is_the_servers_and_counts_as_a_crash),
         cmocka_unit_test(test_a_server_that_takes_the_place_of_one_that_starts_is_seen_at_once),
         cmocka_unit_test(test_a_primary_whose_signal_file_is_removed_is_watched),
+        cmocka_unit_test(test_a_record_that_is_removed_while_the_server_runs_comes_back),
         cmocka_unit_test(test_the_signal_file_is_back_while_a_primary_recovers),
         cmocka_unit_test(test_a_primary_that_ran_before_is_taken_over_without_a_restart),
         cmocka_unit_test(test_a_primary_that_is_granted_again_gets_the_next_marker_and_goes_on),
