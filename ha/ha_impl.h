@@ -239,6 +239,7 @@ struct ha {
     bool restart_wanted;
     uint64_t restart_reply;      /* The id of the request; 0: no caller waits. */
     uint64_t restart_start_id;   /* The server that will be replaced. */
+    bool restart_is_tried;       /* PREPARE_STOP has found nothing against the next start. */
     uint64_t restart_gone_ms;    /* When this server was gone; 0: not yet. */
     uint64_t restart_timeout_ms; /* 0: as configured. */
     struct ha_restart scheduled; /* The restart that is scheduled for later. */

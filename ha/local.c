@@ -61,6 +61,7 @@ static void begin_restart(struct ha *ha, const struct ha_restart *restart, uint6
     ha->restart_wanted = true;
     ha->restart_reply = reply;
     ha->restart_start_id = ha->facts.start_id;
+    ha->restart_is_tried = false;
     ha->restart_gone_ms = 0;
     ha->restart_timeout_ms = restart->timeout_ms;
 }
@@ -250,7 +251,8 @@ static void look_after_restart(struct ha *ha)
         ha->restart_timeout_ms != 0 && ha->restart_gone_ms != 0 &&
         time_since(ha->now_ms, ha->restart_gone_ms) >= ha->restart_timeout_ms) {
         give_up_restart(ha);
-    } else if (facts->run == PG_RUN_STOPPED && facts->data == PG_DATA_BROKEN) {
+    } else if (
+        (facts->run == PG_RUN_STOPPED || facts->in_recovery) && facts->data == PG_DATA_BROKEN) {
         end_restart_broken(ha);
     } else if (waits_in_vain(ha)) {
         end_restart(ha, 503, "there is no primary to follow");

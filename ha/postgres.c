@@ -200,6 +200,7 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
     case PG_ACTION_PREPARE_STOP:
         ha->prepared_epoch = ha->action.epoch;
         ha->prepared_ms = ha->now_ms;
+        ha->restart_is_tried = ha->action.restarts;
         return;
     case PG_ACTION_FETCH:
     case PG_ACTION_FREE:

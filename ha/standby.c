@@ -17,6 +17,7 @@
 
 #define REINIT_MS         5000  /* By then commits wait for another standby, if there is one. */
 #define STRANDED_MS       3000  /* An action that waits for a node that is primary no more. */
+#define TRIAL_MS          30000 /* Of the settings, before a restart. */
 #define REWIND_AGAIN_MS   1000  /* After a refused rewind, doubled with each of them ... */
 #define REWIND_PATIENT_MS 60000 /* ... up to this. */
 
@@ -712,6 +713,23 @@ static const char *why_clone(const struct ha *ha)
     return supply_needs_copy(ha) ? wal_is_removed : NULL;
 }
 
+/* It is not stopped if it would not start again. A trial that hangs proves nothing. */
+static void restart(struct ha *ha)
+{
+    const bool under_way = ha->action.kind == PG_ACTION_PREPARE_STOP;
+
+    if (ha->restart_is_tried ||
+        (under_way && time_since(ha->now_ms, ha->action_since_ms) >= TRIAL_MS)) {
+        action_stop_server(ha, PG_STOP_FAST, "restart");
+    } else if (!under_way) {
+        action_start(
+            ha,
+            (struct pg_action){
+                .kind = PG_ACTION_PREPARE_STOP, .epoch = ha->cluster.epoch, .restarts = true},
+            "restart");
+    }
+}
+
 static void follow(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -755,7 +773,7 @@ static void follow(struct ha *ha)
         return;
     }
     if (ha->restart_wanted && facts->run == PG_RUN_UP && facts->start_id == ha->restart_start_id) {
-        action_stop_server(ha, PG_STOP_FAST, "restart");
+        restart(ha);
         return;
     }
     if (facts->run == PG_RUN_UP && facts->replay_blocked) {

@@ -269,7 +269,7 @@ enum pg_action_kind {
     PG_ACTION_CUT, /* Remove primary_conninfo and restore_command everywhere, end the receiver. */
     /* Do everything in a planned stop that may take long, while the server still serves: a
      * checkpoint, then before_stop. Every other action may cancel this one. It fails if this node
-     * could not follow `upstream` afterwards. */
+     * could not follow `upstream` afterwards. Of a standby it only asks whether it would start. */
     PG_ACTION_PREPARE_STOP,
     PG_ACTION_STOP,   /* As `stop` says. It ends when no process of the tree is left. */
     PG_ACTION_REWIND, /* To `upstream`. No server runs. After a failure data may be PARTIAL. */

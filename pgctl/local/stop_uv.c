@@ -475,6 +475,8 @@ static void after_trial(struct local *local)
 {
     if (local->why_not[0] != '\0') {
         refuse_restart(local, local->why_not);
+    } else if (local->facts.in_recovery) {
+        local_ok(local); /* Nobody waits for its stop. */
     } else {
         begin_checkpoint(local);
     }
@@ -578,9 +580,22 @@ static void look_at_files(struct local *local)
     }
 }
 
+/* Its roles and slots follow the primary, and a start may be what repairs them. */
+static void look_at_standby(struct local *local)
+{
+    char sql[sizeof ask_files + sizeof " LIMIT 1"];
+
+    if (local->facts.sql_ok && local->watch != NULL) {
+        (void)snprintf(sql, sizeof sql, "%s LIMIT 1", ask_files);
+        step_sql(local, local->watch, sql, LOCAL_QUERY_MS, on_files);
+    } else {
+        check_restart(local, after_trial);
+    }
+}
+
 static void try_upstream(struct local *local)
 {
-    remote_try(local, look_at_files);
+    remote_try(local, local->facts.in_recovery ? look_at_standby : look_at_files);
 }
 
 void action_prepare_stop(struct local *local)

@@ -106,6 +106,18 @@ def test_a_typo_in_a_file_refuses_a_restart_of_the_primary(lab, file, line, told
     assert f"PostgreSQL would not start again: {file}, line {number}: {told}" in answer
 
 
+def test_a_library_that_is_gone_refuses_a_restart_of_a_replica(lab):
+    """A restart of the cluster begins with the replicas, and commits may wait for them."""
+    name = lab.replicas()[0]
+    before = lab.nodes[name].postmaster()
+    lab.sql(name, "ALTER SYSTEM SET shared_preload_libraries = 'gone'")
+    status, answer = lab.rest(name, "/restart", "POST", {})
+    lab.sql(name, "ALTER SYSTEM RESET shared_preload_libraries")
+    assert (status, lab.nodes[name].postmaster()) == (503, before)
+    assert 'PostgreSQL would not start again: could not access file "gone"' in answer
+    assert lab.rest(name, "/restart", "POST", {})[0] == 200
+
+
 def test_a_pg_hba_that_postgresql_cannot_read_refuses_a_restart_of_the_primary(lab):
     """Somebody has edited it as root, or removed it."""
     with lab.undisturbed() as name:

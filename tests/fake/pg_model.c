@@ -1221,6 +1221,8 @@ static void step_prepare_stop(struct pg_model *model)
             query(model);
         }
         succeed(model);
+    } else if (model->facts.in_recovery) {
+        succeed(model);
     } else {
         fail(model, "PostgreSQL is not running");
     }
