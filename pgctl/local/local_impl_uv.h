@@ -845,7 +845,7 @@ void watch_mark_forked(struct local *local, const char *why);
 void watch_mark_left_behind(struct local *local);
 
 /* Keeps facts.high_water and its file. It is called after each status query. */
-void watch_note_high_water(struct local *local);
+void high_water_watch(struct local *local);
 
 /* Keeps facts.old_copy_wall_ms. It is called after each status query. */
 void old_copy_watch(struct local *local);

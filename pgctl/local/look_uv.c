@@ -9,12 +9,8 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
-
-#define HIGH_WATER_EVERY_MS   1000
-#define HIGH_WATER_STEP_BYTES 16384
 
 /* --- The record. --- */
 
@@ -106,45 +102,6 @@ void watch_mark_forked(struct local *local, const char *why)
         why);
     record.forked = record.fork_has_data = true;
     write_record(local, &record);
-}
-
-static enum status work_high_water(struct job *job, struct err *err)
-{
-    return files_write_high_water(&job->files, job->look.high_water, err);
-}
-
-static void after_high_water(struct local *local, struct job *job)
-{
-    if (job->status != STATUS_OK && !local->high_water.has_failed) {
-        log_warning("if this node loses WAL, that may stay unnoticed: %s", job->err.text);
-    }
-    local->high_water.has_failed = job->status != STATUS_OK;
-    local->high_water.is_running = false;
-    if (job->status == STATUS_OK) {
-        local->high_water.written = job->look.high_water;
-    }
-}
-
-/* Only a proof needs it, so an asynchronous cluster is spared these writes. So is an idle one. */
-void watch_note_high_water(struct local *local)
-{
-    struct pg_high_water *mark = &local->facts.high_water;
-    const struct pg_high_water *written = &local->high_water.written;
-    struct job *job;
-
-    record_raise_high_water(mark, &local->facts, local->dynamic.synchronous_mode != CONF_SYNC_OFF);
-    if (local->high_water.is_running ||
-        time_since(clock_boot_ms(), local->high_water.written_ms) < HIGH_WATER_EVERY_MS ||
-        (mark->lsn == 0 && written->lsn == 0) ||
-        (mark->data_dir_id == written->data_dir_id && mark->marker_epoch == written->marker_epoch &&
-         mark->lsn >= written->lsn && mark->lsn - written->lsn < HIGH_WATER_STEP_BYTES)) {
-        return;
-    }
-    local->high_water.is_running = true;
-    local->high_water.written_ms = clock_boot_ms();
-    job = job_new(local, work_high_water, after_high_water);
-    job->look.high_water = *mark;
-    job_submit_aside(job);
 }
 
 void local_set_left_behind(struct local *local, bool is_left_behind)

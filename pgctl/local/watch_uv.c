@@ -360,7 +360,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
             (struct pg_position){.timeline = facts->position.timeline, .lsn = facts->received_lsn});
     }
     watch_keep_signals(local);
-    watch_note_high_water(local);
+    high_water_watch(local);
     old_copy_watch(local);
     ask_settings(local);
     pause_watch(local);

@@ -1,0 +1,51 @@
+/*
+ * The high-water mark: how far the WAL of this node has reached on its disk. A node that has less
+ * after a start has lost some (docs/decisions/0036-high-water-mark.md).
+ */
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/time.h"
+#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/record.h"
+
+#define EVERY_MS   1000
+#define STEP_BYTES 16384
+
+static enum status work_write(struct job *job, struct err *err)
+{
+    return files_write_high_water(&job->files, job->look.high_water, err);
+}
+
+static void after_write(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK && !local->high_water.has_failed) {
+        log_warning("if this node loses WAL, that may stay unnoticed: %s", job->err.text);
+    }
+    local->high_water.has_failed = job->status != STATUS_OK;
+    local->high_water.is_running = false;
+    if (job->status == STATUS_OK) {
+        local->high_water.written = job->look.high_water;
+    }
+}
+
+/* Only a proof needs it, so an asynchronous cluster is spared these writes. So is an idle one. */
+void high_water_watch(struct local *local)
+{
+    struct pg_high_water *mark = &local->facts.high_water;
+    const struct pg_high_water *written = &local->high_water.written;
+    struct job *job;
+
+    record_raise_high_water(mark, &local->facts, local->dynamic.synchronous_mode != CONF_SYNC_OFF);
+    if (local->high_water.is_running ||
+        time_since(clock_boot_ms(), local->high_water.written_ms) < EVERY_MS ||
+        (mark->lsn == 0 && written->lsn == 0) ||
+        (mark->data_dir_id == written->data_dir_id && mark->marker_epoch == written->marker_epoch &&
+         mark->lsn >= written->lsn && mark->lsn - written->lsn < STEP_BYTES)) {
+        return;
+    }
+    local->high_water.is_running = true;
+    local->high_water.written_ms = clock_boot_ms();
+    job = job_new(local, work_write, after_write);
+    job->look.high_water = *mark;
+    job_submit_aside(job);
+}
