@@ -304,6 +304,10 @@ void explain_member(
     } else if (status->run == PG_RUN_UP && status->progress[0] != '\0') {
         text_add(
             &text, status->progress); /* Of a server that is up: why the daemon has no session. */
+    } else if (status->left_alone && status->replay_paused && member->leader) {
+        text_add(
+            &text, "it is the primary, and its recovery is paused, perhaps at its target: if the "
+                   "data are right, run SELECT pg_wal_replay_resume() there");
     } else if (
         status->left_alone && status->run == PG_RUN_UP && status->in_recovery && member->leader) {
         text_add(

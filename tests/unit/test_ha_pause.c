@@ -306,6 +306,19 @@ static void test_a_primary_that_was_started_as_a_standby_comes_back(void **state
     lab_until(lab, lab_all_is_well, LONG_MS);
 }
 
+/* A restart would not end its recovery. */
+static void test_a_primary_at_the_target_of_a_recovery_says_what_ends_it(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    lab_restart_by_hand(lab, PRIMARY);
+    postgres(PRIMARY)->facts.replay_paused = true;
+    lab_run(lab, 2000);
+    ha_view(lab_node(lab, OTHER)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[PRIMARY - 1].problem, "pg_wal_replay_resume()"));
+}
+
 /* A WAL sender waits for ever for a standby that is ahead of it. Nobody can log in meanwhile. */
 static void test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs(void **state)
 {
@@ -655,6 +668,7 @@ int main(void)
         TEST(test_a_daemon_that_is_stopped_leaves_postgresql_running),
         TEST(test_a_replica_streams_after_each_start),
         TEST(test_a_primary_that_was_started_as_a_standby_comes_back),
+        TEST(test_a_primary_at_the_target_of_a_recovery_says_what_ends_it),
         TEST(test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs),
         TEST(test_it_is_restarted_as_a_primary_if_somebody_asks),
         TEST(test_a_restart_starts_what_users_have_stopped),
