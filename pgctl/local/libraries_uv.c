@@ -68,11 +68,12 @@ static void after_take(struct local *local, struct job *job)
         log_error("%s", job->err.text);
     }
     if (!job->took_back) {
+        /* "could not write init file" has no SQLSTATE of its own, and is never translated. */
         (void)snprintf(
-            fault, sizeof fault,
-            NO_CLIENTS ": %.60s; correct session_preload_libraries or "
-                       "local_preload_libraries",
-            job->why);
+            fault, sizeof fault, NO_CLIENTS ": %.60s; %s", job->why,
+            strstr(job->why, "init file") != NULL
+                ? "its disk may be full"
+                : "correct session_preload_libraries or local_preload_libraries");
         set_fault(local, fault);
         return;
     }
