@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/name.h"
@@ -470,6 +471,7 @@ enum status files_comment_out(
     status = real == NULL ? files_sys_err(err, "find", path)
                           : file_read_alloc(real, CONF_LIMIT_BYTES, &text, NULL, err);
     if (status == STATUS_OK) {
+        ASSERT(text != NULL);
         status = comment_out(real, text, line, err);
     }
     files_act_end(files);

@@ -110,13 +110,8 @@ enum status files_sync(const struct files *files, struct err *err)
 bool files_syncfs_reports(void)
 {
     struct utsname kernel;
-    unsigned major = 0;
-    unsigned minor = 0;
 
-    if (uname(&kernel) == -1 || sscanf(kernel.release, "%u.%u", &major, &minor) != 2) {
-        return false;
-    }
-    return major > 5 || (major == 5 && minor >= 8);
+    return uname(&kernel) == 0 && strverscmp(kernel.release, "5.8") >= 0;
 }
 
 /* With unix_socket_directories = '.' the lock of a socket is a file like any other. */

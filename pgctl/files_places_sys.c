@@ -201,9 +201,12 @@ static enum status add_links(
 /* "wal 1234 /path" or "tablespace 1234 /path" */
 static bool parse_place(char *line, struct place *place)
 {
+    const char *number = line + strcspn(line, " ");
     char *path = strchr(line, '/');
+    char *end = NULL;
 
-    if (path == NULL || sscanf(line, "%*s %" SCNu64, &place->inode) != 1) {
+    place->inode = strtoull(number, &end, 10);
+    if (path == NULL || end == number) {
         return false;
     }
     place->has_wal = text_starts_with(line, "wal ");

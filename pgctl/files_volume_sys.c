@@ -22,7 +22,7 @@
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
 
-#define NOTE_SIZE (8 * FILES_PATH_SIZE)
+#define NOTE_SIZE ((size_t)8 * FILES_PATH_SIZE)
 
 /* Bind mounts do not count: the sandbox of a service is made of them. */
 static bool is_mount_point(const char *dir)

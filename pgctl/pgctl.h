@@ -241,7 +241,7 @@ struct pg_lost_wal {
 };
 
 #define PG_STANDBYS_MAX 16
-#define PG_SYNC_SIZE    (PG_STANDBYS_MAX * 2 * PG_NAME_SIZE) /* Of all names, quoted. */
+#define PG_SYNC_SIZE    ((size_t)PG_STANDBYS_MAX * 2 * PG_NAME_SIZE) /* Of all names, quoted. */
 
 struct pg_standby {
     uint64_t node;

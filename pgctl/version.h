@@ -16,7 +16,7 @@
 #define PG_MAJOR_MIN 13
 
 /* The same in the form of server_version_num. */
-#define PG_SERVER_VERSION_MIN (PG_MAJOR_MIN * 10000)
+#define PG_SERVER_VERSION_MIN (PG_MAJOR_MIN * INT64_C(10000))
 
 /* 14: a reload changes restore_command. In older versions only a start does. */
 static inline bool pg_reloads_restore_command(uint32_t major)

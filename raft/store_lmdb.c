@@ -234,6 +234,7 @@ static enum status fill_image(
             free(made);
             return status;
         }
+        ASSERT(record.entry.data != NULL);
         memcpy(bytes, record.entry.data, record.entry.size_bytes);
         entries[i] = record.entry;
         entries[i].data = bytes;
