@@ -246,6 +246,11 @@ void conf_dynamic_read(
             problems, tree_get(root, "pause"),
             "a standby cluster cannot be paused; run resume, or leave out standby_cluster");
     }
+    if (dynamic->synchronous_mode_strict && tree_get(root, "synchronous_mode") == NULL) {
+        problem_warning(
+            problems, tree_get(root, "synchronous_mode_strict"),
+            "has no effect without synchronous_mode; set that to quorum or on");
+    }
     check_hosts(dynamic, problems);
     read_slots(dynamic, problems);
     read_matchers(dynamic, problems);
@@ -270,6 +275,10 @@ static const char *refuse_new(const void *owner, const struct node *node, const 
     const char *misplaced = conf_why_misplaced(node);
     char hint[CONF_HINT_SIZE];
 
+    if (text_equal(path, "bootstrap") || text_equal(path, "dcs")) {
+        misplaced = "is a section of the settings file; give its settings without it, such as "
+                    "synchronous_mode=quorum";
+    }
     if ((node_text(node) != NULL || misplaced != NULL) && is_new(change, path)) {
         problem_error(
             change->problems, node, "%s%s",

@@ -418,8 +418,8 @@ static const char *why_deadly(const struct node *node, bool for_primary, bool is
     }
     if (text_equal_nocase(node->key, "synchronous_standby_names") && value[0] != '\0' &&
         !is_synchronous) {
-        return "is refused, because every write would hang while no standby is there; set "
-               "synchronous_mode: true, and the daemon names the standbys";
+        return "is refused, because every write would hang while no standby is there; remove "
+               "it, or set synchronous_mode: true, and the daemon names the standbys";
     }
     if ((text_equal_nocase(node->key, "promote_trigger_file") ||
          text_equal_nocase(node->key, "trigger_file")) &&

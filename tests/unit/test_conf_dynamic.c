@@ -142,6 +142,7 @@ static void test_a_change_may_bring_no_setting_that_is_unknown(void **state)
         {"use_pg_rewind: on",                           "put it into the section postgresql"            },
         {"pg_hba: [local all all peer]",                "put it into the section postgresql"            },
         {"tags: {nofailover: true}",                    "tags: has no effect here; put it at the top"   },
+        {"bootstrap: {dcs: {ttl: 5}}",                  "give its settings without it"                  },
         {"standby_cluster: {host: 'a,10.1.0.1:5432'}",
          "has a port; give it in standby_cluster.port"                                                  },
         {"standby_cluster: {host: '10.1.0.1,fe80::1'}", NULL                                            },
