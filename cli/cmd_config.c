@@ -134,6 +134,12 @@ static int make_wanted(struct ctl *ctl, const struct change *change, struct node
         *config = change->wanted;
     } else if (change->replace != NULL) {
         status = read_file(ctl, change->replace, config);
+        if (status == CTL_OK &&
+            (*config)->count == 0) { /* Most often a command before it failed. */
+            return ctl_error(
+                "%s has no settings, and would remove all; give at least one, such as ttl",
+                change->replace);
+        }
     } else if (change->apply != NULL) {
         status = read_file(ctl, change->apply, &patch);
         if (status == CTL_OK) {

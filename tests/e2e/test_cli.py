@@ -984,6 +984,8 @@ def test_edit_config_applies_and_replaces_from_files(cluster):
     refused(cluster.ctl("edit-config", "--apply", "/none/such", "--force"), "/none/such")
     part.write_text("- a\n- b\n")
     refused(cluster.ctl("edit-config", "--replace", str(part), "--force"), "not a map")
+    part.write_text("")
+    refused(cluster.ctl("edit-config", "--replace", str(part), "--force"), "has no settings")
 
 
 def give_state(cluster, cluster_id="5f0000aa01000001", lsn="0/9000148", config_version=1):
