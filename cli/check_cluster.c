@@ -36,6 +36,12 @@ static void check_primary(struct check *check, const struct node *cluster)
     }
 }
 
+/* The sentence of explain_sync() in ha/explain.c. */
+static bool has_commits_alone(const struct node *cluster)
+{
+    return strstr(member_field(member_find_leader(cluster), "problem"), "wait for none") != NULL;
+}
+
 /* Every member can say why it would not do. A cluster without a candidate looks healthy until its
  * primary is lost. */
 static void check_failover(struct check *check, const struct node *cluster)
@@ -61,6 +67,10 @@ static void check_failover(struct check *check, const struct node *cluster)
             add_name(&cannot, member_field(member, "name"));
             text_addf(&cannot, " %s", why);
         }
+    }
+    if (can.length > 0 && has_commits_alone(cluster)) {
+        check_add(check, CHECK_WARNING, "failover", "", "%s can take over only on request", names);
+        return;
     }
     if (can.length > 0) {
         check_add(check, CHECK_OK, "failover", "", "%s can take over", names);
@@ -137,6 +147,13 @@ void check_synchronous(
                                 ? 1
                                 : (uint32_t)member_number(config, "synchronous_node_count");
 
+    if (member_flag(config, "synchronous_mode_strict") &&
+        tree_child(config, "synchronous_mode") == NULL) {
+        check_add(
+            check, CHECK_WARNING, "synchronous", "",
+            "synchronous_mode_strict has no effect without synchronous_mode");
+        check_help(check, "`" CTL_NAME " edit-config -s synchronous_mode=quorum`");
+    }
     if (wanted >= losses || !has_synchronous(cluster)) {
         return;
     }

@@ -99,8 +99,8 @@ int cmd_lost(struct ctl *ctl, int argc, char **argv)
         text_add(
             &ctl->text,
             "The reports are on these members, usually in <data_dir>.lost, with the WAL.\n"
-            "If a commit still waited for a synchronous replica, its client got no "
-            "answer.\n");
+            "Clients may have been told that these were committed, unless they still waited for a "
+            "synchronous replica.\n");
         status = ctl_print(ctl);
     }
     return all ? status : CTL_FAILED;

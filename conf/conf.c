@@ -645,8 +645,7 @@ void conf_check_parameters(
     pgparams_check_names(postgresql->recovery_conf, false, is_synchronous, problems);
 }
 
-/* As far as this file knows: the cluster may have changed it. */
-static bool begins_synchronous(const struct conf *conf)
+bool conf_begins_synchronous(const struct conf *conf)
 {
     const struct node *node = tree_get(conf->root, "bootstrap.dcs.synchronous_mode");
     bool truth = false;
@@ -1036,7 +1035,7 @@ void conf_postgresql_read(
     if (section != NULL) {
         conf_read_unknown(
             tables, ARRAY_SIZE(tables), section, why_postgresql, postgresql, problems);
-        check_postgresql_section(postgresql, begins_synchronous(conf), problems);
+        check_postgresql_section(postgresql, conf_begins_synchronous(conf), problems);
     }
 }
 

@@ -380,6 +380,9 @@ void conf_postgresql_read(
     struct conf_postgresql *postgresql, struct tree *tree, const struct conf *conf,
     const struct node *dynamic_postgresql, struct problems *problems);
 
+/* True if bootstrap.dcs has a synchronous_mode. The cluster may have another one. */
+bool conf_begins_synchronous(const struct conf *conf);
+
 /* Errors for the parameters of all roles; see pgparams_check_names(). */
 void conf_check_parameters(
     const struct conf_postgresql *postgresql, bool is_synchronous, struct problems *problems);

@@ -183,6 +183,9 @@ bool settings_configure(void *owner, const char *json, size_t size, struct ha_dy
         return false;
     }
     fill_dynamic(daemon->effective, dynamic);
+    dynamic->sync_only_in_file =
+        conf_begins_synchronous(&daemon->conf.conf) &&
+        tree_get(daemon->effective->dynamic.root, "synchronous_mode") == NULL;
     return true;
 }
 

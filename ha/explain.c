@@ -246,6 +246,35 @@ static bool claims_another_name(const struct ha *ha, const struct ha_member_view
     return rival != NULL && rival->id != member->id;
 }
 
+/* Why commits are less safe than the settings say. */
+static void explain_sync(const struct ha *ha, struct text *out)
+{
+    const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
+
+    if (sync_is_held_up(ha)) {
+        text_add(
+            out, "synchronous_mode has no effect yet: install the newest version on all nodes, "
+                 "and remove those that never come");
+    } else if (sync_waits_for_nobody(ha)) {
+        text_add(
+            out, "no synchronous replica is there, so commits wait for none; if this node is "
+                 "lost, no other one takes over by itself: repair a replica, or take the tag "
+                 "nosync from one");
+    } else if (!sync_is_wanted(ha) || ha->cluster.phase != CLUSTER_SERVING) {
+        return;
+    } else if (!sync_covers_all(ha)) {
+        text_add(
+            out, "synchronous_mode does not protect yet: until the replicas have all that was "
+                 "written before it, a failover may lose commits");
+    } else if (newest->wanted < ha->dynamic.sync_node_count) {
+        text_addf(
+            out,
+            "commits wait for only %u of the %u replicas that synchronous_node_count asks for: "
+            "repair or add a replica, or lower it",
+            newest->wanted, ha->dynamic.sync_node_count);
+    }
+}
+
 void explain_member(
     const struct ha *ha, const struct ha_member_view *member, char *sentence, size_t size)
 {
@@ -346,15 +375,13 @@ void explain_member(
             &text, "the pause has not begun, and another node may take over: install the newest "
                    "version on all nodes, and remove those that never come");
     }
-    if (text.length == 0 && member->leader && sync_is_held_up(ha)) {
-        text_add(
-            &text, "synchronous_mode has no effect yet: install the newest version on all nodes, "
-                   "and remove those that never come");
+    if (text.length == 0 && member->leader) {
+        explain_sync(ha, &text);
     }
-    if (text.length == 0 && member->leader && sync_waits_for_nobody(ha)) {
+    /* Any user can cause this, so it hides nothing else. */
+    if (text.length == 0 && member->leader && status->commits_alone && sync_is_wanted(ha)) {
         text_add(
-            &text, "no synchronous replica is there, so commits wait for none; if this node is "
-                   "lost, no other one takes over by itself: repair a replica, or take the tag "
-                   "nosync from one");
+            &text, "a role or a database has a lower synchronous_commit, so a failover may lose "
+                   "its commits, and takes longer: \\drds in psql shows which");
     }
 }

@@ -42,9 +42,10 @@ struct ha_dynamic {
     uint64_t primary_stop_timeout_ms;  /* Of a planned stop that is not hard; 0: the default. */
     uint64_t primary_probe_timeout_ms; /* How long a primary may be unable to serve; 0: always. */
     enum ha_sync_mode sync_mode;
-    bool sync_strict;                /* If there is no standby, commits wait for one. */
-    bool strict_reads;               /* No primary begins while an older one could be read. */
-    uint32_t sync_node_count;        /* How many standbys must have a commit. */
+    bool sync_only_in_file;   /* bootstrap.dcs here asks for it, and the cluster never did. */
+    bool sync_strict;         /* If there is no standby, commits wait for one. */
+    bool strict_reads;        /* No primary begins while an older one could be read. */
+    uint32_t sync_node_count; /* How many standbys must have a commit. */
     uint64_t maximum_sync_lag_bytes; /* A standby that lags more is not waited for. */
     bool failsafe_mode;
     bool pause;

@@ -543,6 +543,8 @@ bool sync_waits_for(const struct ha *ha, uint64_t node);
 bool sync_counts_on_data(const struct ha *ha);
 /* True if the mode is synchronous, but not every member is known to understand it. */
 bool sync_is_held_up(const struct ha *ha);
+/* True if the settings ask for synchronous commits, and this is no standby cluster. */
+bool sync_is_wanted(const struct ha *ha);
 /* True if the mode is synchronous, but the primary has no standby to wait for. So what it
  * acknowledges proves no other node. */
 bool sync_waits_for_nobody(const struct ha *ha);

@@ -245,6 +245,13 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             "with its synchronous_commit, commits wait for no replica, and a failover may lose "
             "them in spite of synchronous_mode: set it to on");
     }
+    if (status->trouble[0] == '\0' && ha->dynamic.sync_only_in_file &&
+        ha->cluster.config_version != 0) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "synchronous_mode in its file has no effect, because bootstrap.dcs is only for a new "
+            "cluster: set it with pgbatonctl edit-config");
+    }
     if (status->trouble[0] == '\0') {
         text_copy_cut(status->trouble, sizeof status->trouble, facts->locale_fault);
     }

@@ -185,14 +185,14 @@ static void wait_for_nobody(const struct ha *ha, uint64_t primary, struct cluste
     }
 }
 
-static bool is_wanted(const struct ha *ha)
+bool sync_is_wanted(const struct ha *ha)
 {
     return ha->dynamic.sync_mode != HA_SYNC_OFF && !ha->dynamic.standby_cluster;
 }
 
 bool sync_is_held_up(const struct ha *ha)
 {
-    return is_wanted(ha) && !leader_all_know(ha, COMMAND_SYNC_BESIDE);
+    return sync_is_wanted(ha) && !leader_all_know(ha, COMMAND_SYNC_BESIDE);
 }
 
 static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cluster_sync *rule)
@@ -203,7 +203,7 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
     uint32_t count;
 
     memset(rule, 0, sizeof *rule);
-    if (!is_wanted(ha) || sync_is_held_up(ha)) {
+    if (!sync_is_wanted(ha) || sync_is_held_up(ha)) {
         return;
     }
     count = find_standbys(ha, primary, serves, false, nodes);
@@ -477,6 +477,19 @@ static bool some_commit_alone(const struct ha *ha)
     return false;
 }
 
+static void describe_rule(const struct ha *ha, const struct cluster_sync *rule, struct text *text)
+{
+    text_addf(text, "commits of %s waited for ", ha_name(ha, rule->owner));
+    if (has_standby(rule, rule->owner)) {
+        text_add(text, "no replica");
+        return;
+    }
+    text_addf(text, "%u of", rule->wanted);
+    for (uint32_t i = 0; i < rule->count; i++) {
+        text_addf(text, " %s", ha_name(ha, rule->standbys[i].node));
+    }
+}
+
 void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, size_t size)
 {
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
@@ -496,10 +509,7 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
     } else if (some_commit_alone(ha)) {
         text_add(&text, "with a lower synchronous_commit, commits may be lost; other ");
     }
-    text_addf(&text, "commits of %s waited for %u of", ha_name(ha, newest->owner), newest->wanted);
-    for (uint32_t i = 0; i < newest->count; i++) {
-        text_addf(&text, " %s", ha_name(ha, newest->standbys[i].node));
-    }
+    describe_rule(ha, newest, &text);
     text_add(&text, "; WAL ends:");
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct cluster_member *member = &ha->cluster.members[i];

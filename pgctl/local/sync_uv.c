@@ -471,7 +471,7 @@ const char *sync_explain(struct local *local)
     }
     if (waits_for_replay(local)) {
         return "commits with synchronous_commit = remote_apply wait for the replay on the "
-               "synchronous standbys: resume it there, or set synchronous_commit: on";
+               "synchronous standbys: end its pause or delay there, or set synchronous_commit: on";
     }
     if (local->sync.alone_ms == 0 || time_since(clock_boot_ms(), local->sync.alone_ms) < ALONE_MS) {
         return "";

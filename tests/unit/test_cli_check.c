@@ -245,6 +245,8 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
          "pgbatonctl restart demo n2"                                                                                                                                                                             },
         {CLUSTER,     ",{\"name\": \"n3\", \"role\": \"replica\", \"state\": \"streaming\"}", "",
          CHECK_WRONG,                                                                                                                                                "name 3 nodes, and the cluster has 2 members"},
+        {CLUSTER,     "\"leader\"",                                                           "\"leader\", \"problem\": \"commits wait for none\"",   CHECK_WARNING,
+         "can take over only on request"                                                                                                                                                                          },
         {STATE_OF_N2, "0.1.0",                                                                "0.0.9",                                                CHECK_WARNING, "n1 has 0.1.0, n2 has 0.0.9"                 },
         {STATE_OF_N2, "150018",                                                               "150003",                                               CHECK_WARNING, "n2 has 15.3"                                },
         {STATE_OF_N2, "2.36",                                                                 "2.41",                                                 CHECK_WARNING, "REINDEX"                                    },
@@ -280,10 +282,11 @@ static void test_commits_on_fewer_nodes_than_may_be_lost_are_told(void **state)
         const char *config;
         const char *want;
     } cases[] = {
-        {"quorum_standby", "{}",                              "synchronous_node_count=2"},
-        {"sync_standby",   "{\"synchronous_node_count\": 1}", "synchronous_node_count=2"},
-        {"sync_standby",   "{\"synchronous_node_count\": 2}", "0 ok\n"                  },
-        {"replica",        "{}",                              "0 ok\n"                  },
+        {"quorum_standby", "{}",                                  "synchronous_node_count=2"},
+        {"sync_standby",   "{\"synchronous_node_count\": 1}",     "synchronous_node_count=2"},
+        {"sync_standby",   "{\"synchronous_node_count\": 2}",     "0 ok\n"                  },
+        {"replica",        "{}",                                  "0 ok\n"                  },
+        {"replica",        "{\"synchronous_mode_strict\": true}", "synchronous_mode=quorum" },
     };
     struct fixture *fixture = *state;
 

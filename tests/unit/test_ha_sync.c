@@ -1162,6 +1162,41 @@ static void test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mo
     assert_proof("with a lower synchronous_commit, commits may be lost; other commits of n1");
 }
 
+static void assert_primary_says(const char *words)
+{
+    static struct ha_view view;
+
+    lab_run(lab, 3 * TTL_MS);
+    ha_view(lab_node(lab, 2)->ha, lab->now_ms, &view);
+    if (words[0] == '\0') {
+        assert_string_equal(view.members[0].problem, "");
+    }
+    assert_non_null(strstr(view.members[0].problem, words));
+}
+
+static void test_people_read_when_commits_are_less_safe_than_the_settings_say(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    lab->dynamic.sync_only_in_file = true;
+    configure();
+    assert_primary_says("bootstrap.dcs is only for a new cluster");
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+    lab->write_bytes = 100;
+    lab->dynamic.sync_only_in_file = false;
+    lab->dynamic.sync_mode = HA_SYNC_QUORUM;
+    lab->dynamic.sync_strict = true;
+    configure();
+    assert_primary_says("does not protect yet");
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = false;
+    assert_primary_says("");
+    lab_node(lab, 1)->pg.facts.commits_alone = true;
+    assert_primary_says("a role or a database has a lower synchronous_commit");
+    lab->dynamic.sync_node_count = 3;
+    configure();
+    assert_primary_says("only 2 of the 3 replicas");
+}
+
 /* Somebody has copied the settings file of the synchronous standby. */
 static void test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it(void **state)
 {
@@ -1261,6 +1296,7 @@ int main(void)
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
         cmocka_unit_test(test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode),
+        cmocka_unit_test(test_people_read_when_commits_are_less_safe_than_the_settings_say),
         cmocka_unit_test(test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it),
         cmocka_unit_test(test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up),
     };
