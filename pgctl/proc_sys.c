@@ -413,7 +413,7 @@ pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared)
     return oldest;
 }
 
-uint32_t proc_end_waiting_logins(pid_t parent, const char *cluster)
+uint32_t proc_end_logins(pid_t parent, const char *step)
 {
     char *list = read_children(parent);
     char *rest = list;
@@ -422,10 +422,12 @@ uint32_t proc_end_waiting_logins(pid_t parent, const char *cluster)
     pid_t pid;
 
     while (list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
-        const char *client = read_title(pid, title) ? find_client(title, cluster) : NULL;
+        /* The step follows the address of the client: "10.0.0.2(4711)" or "[local]". */
+        const char *after = read_title(pid, title) && text_ends_with(title, step)
+                                ? &title[strlen(title) - strlen(step)]
+                                : title;
 
-        if (client != NULL && (text_ends_with(client, " startup waiting") ||
-                               text_ends_with(client, " authentication waiting"))) {
+        if (after - title >= 2 && after[-1] == ' ' && (after[-2] == ')' || after[-2] == ']')) {
             count += proc_signal(pid, SIGTERM);
         }
     }

@@ -36,9 +36,10 @@ pid_t proc_find_child(pid_t parent, const char *kind, char title[PROC_TITLE_SIZE
  */
 pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared);
 
-/* Sends SIGTERM to the clients of this postmaster that wait for a lock while they log in. No view
- * of PostgreSQL shows them. Returns their number. */
-uint32_t proc_end_waiting_logins(pid_t parent, const char *cluster);
+/* Sends SIGTERM to the clients of this postmaster that are at this step of their log-in, as their
+ * titles say: "authentication", or "startup waiting". No view of PostgreSQL shows them. Returns
+ * their number. */
+uint32_t proc_end_logins(pid_t parent, const char *step);
 
 /* Calls `visit` for every child of this kind. */
 typedef void proc_visit(void *context, pid_t pid, const char *title);

@@ -55,7 +55,7 @@ struct sql_events {
 typedef void sql_callback(void *owner, const struct sql_result *result);
 
 /* How many queries may wait or run. One more is refused. */
-#define SQL_QUEUE_MAX 14
+#define SQL_QUEUE_MAX 16
 
 /*
  * Copies the settings and begins to connect. The status is INVALID if there are too many settings,

@@ -36,6 +36,33 @@
     "SELECT pid FROM pg_catalog.pg_stat_get_activity(NULL) WHERE " MAY_HOLD_UP \
     " AND " REPLAY_IS_HELD_UP " ORDER BY backend_start, pid"
 
+#define WAITS_FOR_ALL                                      \
+    "SELECT FROM pg_catalog.pg_stat_get_activity(NULL)"    \
+    " WHERE backend_type OPERATOR(pg_catalog.=) 'startup'" \
+    " AND wait_event OPERATOR(pg_catalog.=) 'ProcSignalBarrier'"
+
+/* --- Clients that never send their password. They close no files for a minute. --- */
+
+static void on_waits_for_all(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    if (result->failure == SQL_FAILURE_NONE && result->row_count > 0 &&
+        proc_end_logins((pid_t)local->status.server_pid, "authentication") > 0) {
+        log_warning("log-ins that are not finished are ended, because replay waits for them");
+    }
+}
+
+static void end_unfinished_logins(struct local *local)
+{
+    struct err err;
+
+    if (sql_query(local->watch, WAITS_FOR_ALL, LOCAL_QUERY_MS, on_waits_for_all, local, &err) !=
+        STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
 /* --- Before a promotion: at once. --- */
 
 static void on_blockers(struct local *local, const struct sql_result *result)
@@ -50,6 +77,7 @@ void replay_free(struct local *local, local_step *next)
 {
     local->replay.freed_ms = clock_boot_ms();
     local->replay.next = next;
+    end_unfinished_logins(local);
     step_sql(local, local->watch, BLOCKERS, LOCAL_QUERY_MS, on_blockers);
 }
 
@@ -111,8 +139,11 @@ void replay_watch(struct local *local)
         replay->since_ms = now_ms;
         return;
     }
-    if ((keeps_pledge(local) || keeps_commits(local)) &&
-        time_since(now_ms, replay->since_ms) >= PLEDGE_PATIENCE_MS) {
+    if (time_since(now_ms, replay->since_ms) < PLEDGE_PATIENCE_MS) {
+        return;
+    }
+    end_unfinished_logins(local);
+    if (keeps_pledge(local) || keeps_commits(local)) {
         if (sql_query(local->watch, BLOCKERS, LOCAL_QUERY_MS, on_pledge_held, local, &err) !=
             STATUS_OK) {
             log_debug("%s", err.text);
@@ -128,9 +159,7 @@ void replay_watch(struct local *local)
         " AND (wait_event OPERATOR(pg_catalog.=) 'ClientWrite' OR %s)"
         " AND query_start OPERATOR(pg_catalog.<) (pg_catalog.clock_timestamp()"
         " OPERATOR(pg_catalog.-) '10 seconds'::pg_catalog.interval)"
-        " AND " REPLAY_IS_HELD_UP " AND (EXISTS (SELECT FROM pg_catalog.pg_stat_get_activity(NULL)"
-        " WHERE backend_type OPERATOR(pg_catalog.=) 'startup'"
-        " AND wait_event OPERATOR(pg_catalog.=) 'ProcSignalBarrier')"
+        " AND " REPLAY_IS_HELD_UP " AND (EXISTS (" WAITS_FOR_ALL ")"
         " OR EXISTS (SELECT FROM pg_catalog.pg_show_all_settings()"
         " WHERE name OPERATOR(pg_catalog.=) 'max_standby_streaming_delay'"
         " AND setting OPERATOR(pg_catalog.<>) '-1'"
@@ -159,7 +188,9 @@ void replay_end_logins(struct local *local)
     }
     local->replay.logins_ms = clock_boot_ms();
     if (proc_find_child(server, "startup", title) != 0 && text_ends_with(title, " waiting") &&
-        proc_end_waiting_logins(server, local->conf->scope) > 0) {
+        proc_end_logins(server, "startup waiting") +
+                proc_end_logins(server, "authentication waiting") >
+            0) {
         log_warning(
             "log-ins that wait for a lock on the catalogue are ended, because replay waits");
     }

@@ -5,6 +5,8 @@ import datetime
 import contextlib
 import os
 import signal
+import socket
+import struct
 
 import pytest
 
@@ -276,3 +278,21 @@ def test_a_scheduled_restart_is_made_at_its_time(lab):
     assert lab.primary() == primary
     lab.wait_for(lambda: schedules(lab, primary) == {}, "nothing more to be scheduled")
     lab.assert_nothing_lost(probe)
+
+
+def test_log_ins_that_never_send_their_password_hold_up_no_replay(lab):
+    """After DROP DATABASE replay waits for every process, and these answer only after a minute."""
+    hello = struct.pack("!I", 196608) + b"user\0postgres\0\0"
+    old = lab.primary()
+    lab.sql(old, "CREATE DATABASE dropped")
+    with contextlib.ExitStack() as stack:
+        for name in lab.replicas():
+            with lab.net.inside("client"):
+                client = socket.create_connection((lab.nodes[name].address, 5432), timeout=60)
+            stack.enter_context(client).sendall(struct.pack("!I", len(hello) + 4) + hello)
+            assert client.recv(1) == b"R"  # It asks for the password.
+        lab.sql(old, "DROP DATABASE dropped")
+        lab.ctl("switchover", "--force")
+        new = lab.wait_for_another_primary(old)
+        assert "log-ins that are not finished are ended" in lab.nodes[new].log.read_text()
+        lab.wait_until_healthy()

@@ -33,7 +33,7 @@ struct answer {
     uint32_t column_count;
 };
 
-#define ANSWERS_MAX 16
+#define ANSWERS_MAX (SQL_QUEUE_MAX + 2)
 
 /* A connection and all that it has told us. */
 struct client {
