@@ -227,6 +227,12 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             "it lacks replication slots, because all are in use: raise max_replication_slots and "
             "restart, or drop some");
     }
+    if (status->trouble[0] == '\0' && facts->checkpoint_stuck) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "a session keeps a page locked, so no checkpoint ends, WAL piles up, and no replica "
+            "can be rewound or cloned: restart it, or switch over");
+    }
     if (status->trouble[0] == '\0' && facts->fsync_off) {
         text_copy_cut(
             status->trouble, sizeof status->trouble,

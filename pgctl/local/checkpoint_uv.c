@@ -127,6 +127,53 @@ void checkpoint_begin(struct local *local)
     open_connection(local);
 }
 
+/* --- One that stands still. A session can keep a page locked while it runs a user's function. ---
+ */
+
+#define LOOK_EVERY_MS 10000
+#define LOOK_AGAIN_MS 1000
+#define STUCK_LOOKS   3 /* Under load it waits for pages too, but only for a moment. */
+
+static const char waits_for_page[] =
+    "SELECT FROM pg_catalog.pg_stat_get_activity(NULL)"
+    " WHERE backend_type OPERATOR(pg_catalog.=) 'checkpointer'"
+    " AND wait_event OPERATOR(pg_catalog.~) '^Buffer(Content|Share|Exclusive)'";
+
+static void on_looked(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    const bool was_stuck = local->facts.checkpoint_stuck;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        return; /* It is asked again. */
+    }
+    local->checkpoint_waits = result->row_count > 0 ? local->checkpoint_waits + 1 : 0;
+    local->facts.checkpoint_stuck = local->checkpoint_waits >= STUCK_LOOKS;
+    if (local->facts.checkpoint_stuck && !was_stuck) {
+        log_warning("the checkpoint stands still, because a session keeps a page locked");
+    }
+    if (local->facts.checkpoint_stuck && local->checkpointed != NULL) {
+        checkpoint_cancel(local); /* The stop gets rid of that session. */
+    }
+    local_flush(local);
+}
+
+void checkpoint_watch(struct local *local)
+{
+    const bool is_urgent = local->checkpointed != NULL || local->checkpoint_waits > 0;
+    struct err err;
+
+    if (!local->facts.writable || time_since(clock_boot_ms(), local->checkpoint_look_ms) <
+                                      (is_urgent ? LOOK_AGAIN_MS : LOOK_EVERY_MS)) {
+        return;
+    }
+    local->checkpoint_look_ms = clock_boot_ms();
+    if (sql_query(local->watch, waits_for_page, LOCAL_QUERY_MS, on_looked, local, &err) !=
+        STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
 void checkpoint_cancel(struct local *local)
 {
     if (local->checkpoint != NULL) {

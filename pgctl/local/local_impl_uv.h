@@ -560,6 +560,8 @@ struct local {
     /* The checkpoint after a promotion, or before a stop. */
     struct sql *checkpoint; /* NULL: none runs. */
     uint64_t checkpoint_ms;
+    uint64_t checkpoint_look_ms; /* When it was last asked whether any checkpoint waits ... */
+    uint32_t checkpoint_waits;   /* ... and how often in a row one did. */
     bool checkpoint_due; /* This server was promoted, and its checkpoint was not requested yet. */
 
     struct {
@@ -1156,6 +1158,9 @@ void local_signal_reload(const struct local *local);
  * result is logged and local->checkpointed is called. */
 void checkpoint_begin(struct local *local);
 void checkpoint_cancel(struct local *local);
+/* Keeps facts.checkpoint_stuck, and lets no stop wait for such a checkpoint. It is called after
+ * each status query. */
+void checkpoint_watch(struct local *local);
 
 /* --- slots_uv.c --- */
 

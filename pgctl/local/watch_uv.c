@@ -371,6 +371,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     edits_watch(local);
     archive_watch(local);
     locales_watch(local);
+    checkpoint_watch(local);
     promote_archive_skipped(local);
     slots_tend(local);
     logical_tend(local);
@@ -692,6 +693,8 @@ static void forget_server(struct local *local)
     facts->progress[0] = '\0';
     facts->archive_fault[0] = facts->edit_fault[0] = facts->locale_fault[0] = '\0';
     local->archive_ms = local->locales_ms = 0;
+    local->checkpoint_waits = 0;
+    facts->checkpoint_stuck = false;
     /* What the control file says of a server that runs is what it was before the start. */
     facts->shut_down_cleanly = facts->was_primary = false;
     facts->control_end = facts->wal_end = (struct pg_position){0};

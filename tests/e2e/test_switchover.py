@@ -7,6 +7,7 @@ import os
 import signal
 import socket
 import struct
+import threading
 
 import pytest
 
@@ -296,3 +297,26 @@ def test_log_ins_that_never_send_their_password_hold_up_no_replay(lab):
         new = lab.wait_for_another_primary(old)
         assert "log-ins that are not finished are ended" in lab.nodes[new].log.read_text()
         lab.wait_until_healthy()
+
+
+def test_a_checkpoint_that_a_session_holds_up_is_told_and_delays_no_switchover(lab):
+    """GiST calls this function while it has a page locked, and no signal ends the session then."""
+    old = lab.primary()
+    lab.sql(old, """
+        CREATE FUNCTION sleeps(a float8, b float8) RETURNS float8 IMMUTABLE LANGUAGE sql
+            AS 'SELECT a - b FROM pg_sleep(CASE current_user WHEN ''slow'' THEN 600 ELSE 0 END)';
+        CREATE TYPE span AS RANGE (subtype = float8, subtype_diff = sleeps);
+        CREATE TABLE spans (s span);
+        CREATE INDEX ON spans USING gist (s);
+        CREATE ROLE slow;
+        GRANT INSERT ON spans TO slow""")
+    insert = "SET ROLE slow; INSERT INTO spans SELECT span(i, i + 9) FROM generate_series(1, 999) i"
+    session = threading.Thread(target=lab.try_sql, args=(old, insert), daemon=True)
+    session.start()
+    asleep = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    lab.wait_for(lambda: lab.sql(old, asleep), "its sleep")
+    lab.ask(old, "/switchover", {"leader": old})
+    lab.wait_for_another_primary(old)
+    assert "a session keeps a page locked" in lab.nodes[old].log.read_text()
+    lab.wait_until_healthy()
+    session.join(60)
