@@ -74,12 +74,23 @@ static void end_restart(struct ha *ha, uint32_t code, const char *text)
     ha->restart_reply = 0;
 }
 
-void local_restart_failed(struct ha *ha)
+void local_restart_failed(struct ha *ha, const char *why)
 {
     char text[PG_TEXT_SIZE + 24];
 
-    (void)snprintf(text, sizeof text, "restart failed: %s", ha->why_failed);
+    (void)snprintf(text, sizeof text, "restart failed: %s", why);
     end_restart(ha, 503, text);
+}
+
+/* The standby runs on, so a refusal is no failure of this node. */
+void local_trial_done(struct ha *ha, const struct pg_action_done *done)
+{
+    if (done->result != PG_RESULT_REFUSED) {
+        ha->restart_is_tried = true; /* Even if it has failed: that says nothing against a start. */
+    } else if (ha->restart_wanted) {
+        ha_note(ha, HA_NOTE_REQUEST, ha->cluster.epoch, ha->self, "no restart: %s", done->text);
+        local_restart_failed(ha, done->text);
+    }
 }
 
 static void end_restart_broken(struct ha *ha)

@@ -87,7 +87,7 @@ static void fail(struct ha *ha, const struct pg_action_done *done)
     if (ha->restart_wanted &&
         (done->kind == PG_ACTION_START_STANDBY || done->kind == PG_ACTION_START_PRIMARY ||
          (done->kind == PG_ACTION_PREPARE_STOP && done->result == PG_RESULT_REFUSED))) {
-        local_restart_failed(ha);
+        local_restart_failed(ha, done->text);
     }
     ha_note(
         ha, HA_NOTE_ACTION_FAILED, ha->action.epoch, ha->action.upstream.node, "%s: %s",
@@ -200,7 +200,6 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
     case PG_ACTION_PREPARE_STOP:
         ha->prepared_epoch = ha->action.epoch;
         ha->prepared_ms = ha->now_ms;
-        ha->restart_is_tried = ha->action.restarts;
         return;
     case PG_ACTION_FETCH:
     case PG_ACTION_FREE:
@@ -294,6 +293,8 @@ void postgres_done(struct ha *ha, const struct pg_action_done *done)
     }
     if (done->kind == PG_ACTION_FETCH) {
         ha->fetched_epoch = ended.epoch; /* If it has failed, the leader goes on without it. */
+    } else if (done->kind == PG_ACTION_PREPARE_STOP && ha->facts.in_recovery) {
+        local_trial_done(ha, done);
     } else if (done->result == PG_RESULT_OK) {
         succeed(ha, done);
     } else if (done->result == PG_RESULT_DIVERGED) {

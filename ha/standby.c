@@ -713,12 +713,13 @@ static const char *why_clone(const struct ha *ha)
     return supply_needs_copy(ha) ? wal_is_removed : NULL;
 }
 
-/* It is not stopped if it would not start again. A trial that hangs proves nothing. */
+/* It is not stopped if it would not start again. A trial that hangs proves nothing. And one that
+ * does not follow yet has no time for it: the commits of a new primary may wait. */
 static void restart(struct ha *ha)
 {
     const bool under_way = ha->action.kind == PG_ACTION_PREPARE_STOP;
 
-    if (ha->restart_is_tried ||
+    if (ha->restart_is_tried || ha->followed_epoch != ha->cluster.epoch ||
         (under_way && time_since(ha->now_ms, ha->action_since_ms) >= TRIAL_MS)) {
         action_stop_server(ha, PG_STOP_FAST, "restart");
     } else if (!under_way) {

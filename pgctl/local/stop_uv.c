@@ -585,7 +585,7 @@ static void look_at_standby(struct local *local)
 {
     char sql[sizeof ask_files + sizeof " LIMIT 1"];
 
-    if (local->facts.sql_ok && local->watch != NULL) {
+    if (local->facts.sql_ok && local->watch_up) {
         (void)snprintf(sql, sizeof sql, "%s LIMIT 1", ask_files);
         step_sql(local, local->watch, sql, LOCAL_QUERY_MS, on_files);
     } else {

@@ -118,6 +118,19 @@ def test_a_library_that_is_gone_refuses_a_restart_of_a_replica(lab):
     assert lab.rest(name, "/restart", "POST", {})[0] == 200
 
 
+def test_a_replica_can_be_restarted_when_its_files_have_their_owner_again(lab):
+    name = lab.replicas()[0]
+    data = lab.nodes[name].data
+    os.chown(data / "pg_hba.conf", 0, 0)
+    os.chown(data, 0, 0)
+    data.chmod(0o755)  # So that PostgreSQL runs on.
+    assert lab.rest(name, "/restart", "POST", {})[0] == 503
+    for path in (data, data / "pg_hba.conf"):
+        own_by_postgres(path)
+    data.chmod(0o700)
+    lab.wait_for(lambda: lab.rest(name, "/restart", "POST", {})[0] == 200, "its restart")
+
+
 def test_a_pg_hba_that_postgresql_cannot_read_refuses_a_restart_of_the_primary(lab):
     """Somebody has edited it as root, or removed it."""
     with lab.undisturbed() as name:

@@ -188,6 +188,16 @@ static void test_a_primary_that_does_not_start_in_the_time_given_gives_way(void 
     assert_answer(PRIMARY, 503, "postgres is still starting");
 }
 
+/* For example, the daemon has no session there. */
+static void test_a_replica_is_restarted_if_nothing_can_be_learned_of_its_next_start(void **state)
+{
+    (void)state;
+    lab_node(lab, STANDBY)->pg.fails_to_prepare = true;
+    ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
+    lab_run(lab, 2000);
+    assert_answer(STANDBY, 200, "restarted successfully");
+}
+
 /* Somebody has changed the owner of its files, for example. */
 static void test_a_restart_ends_if_the_files_cannot_be_used(void **state)
 {
@@ -553,6 +563,7 @@ int main(void)
         TEST(test_a_replica_that_does_not_start_in_the_time_given_is_told_of),
         TEST(test_a_primary_that_does_not_start_in_the_time_given_gives_way),
         TEST(test_a_restart_ends_if_the_files_cannot_be_used),
+        TEST(test_a_replica_is_restarted_if_nothing_can_be_learned_of_its_next_start),
         TEST(test_a_restart_may_take_longer_than_is_configured),
         TEST(test_a_restart_is_made_when_its_time_comes),
         TEST(test_a_restart_is_scheduled_once_and_can_be_deleted),
