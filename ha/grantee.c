@@ -210,7 +210,8 @@ static void prepare(struct ha *ha)
         action_start(ha, grantee_action(ha, PG_ACTION_START_PRIMARY), ha->cluster.last.reason);
     } else if (
         facts->run == PG_RUN_UP && facts->sql_ok &&
-        (!replays_still(facts) || facts->position.lsn >= ha->cluster.last.start.lsn)) {
+        (!replays_still(facts) || (facts->position.lsn >= ha->cluster.last.start.lsn &&
+                                   !has_lost_commits(ha, facts->position.lsn)))) {
         /* Also of a server that is writable under the epoch before: it gets the new marker, and
          * the guard the new epoch. */
         action_start(ha, grantee_action(ha, PG_ACTION_PROMOTE), ha->cluster.last.reason);
