@@ -295,7 +295,8 @@ def test_log_ins_that_never_send_their_password_hold_up_no_replay(lab):
         lab.sql(old, "DROP DATABASE dropped")
         lab.ctl("switchover", "--force")
         new = lab.wait_for_another_primary(old)
-        assert "log-ins that are not finished are ended" in lab.nodes[new].log.read_text()
+        if int(lab.sql(new, "SHOW server_version_num")[0][0]) >= 150000:  # Older ones do not wait.
+            assert "log-ins that are not finished are ended" in lab.nodes[new].log.read_text()
         lab.wait_until_healthy()
 
 
