@@ -413,6 +413,7 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     if (!member->leader && !member->member.witness) {
         put_positions(item, show, member);
     }
+    put_if(item, "no_synchronous_replica", member->waits_for_none);
     if (!member->leader && !member->candidate) {
         put_text(item, "cannot_take_over", member->takeover);
     }

@@ -36,12 +36,6 @@ static void check_primary(struct check *check, const struct node *cluster)
     }
 }
 
-/* The sentence of explain_sync() in ha/explain.c. */
-static bool has_commits_alone(const struct node *cluster)
-{
-    return strstr(member_field(member_find_leader(cluster), "problem"), "wait for none") != NULL;
-}
-
 /* Every member can say why it would not do. A cluster without a candidate looks healthy until its
  * primary is lost. */
 static void check_failover(struct check *check, const struct node *cluster)
@@ -68,7 +62,7 @@ static void check_failover(struct check *check, const struct node *cluster)
             text_addf(&cannot, " %s", why);
         }
     }
-    if (can.length > 0 && has_commits_alone(cluster)) {
+    if (can.length > 0 && member_flag(member_find_leader(cluster), "no_synchronous_replica")) {
         check_add(check, CHECK_WARNING, "failover", "", "%s can take over only on request", names);
         return;
     }

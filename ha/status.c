@@ -227,12 +227,6 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             "it lacks replication slots, because all are in use: raise max_replication_slots and "
             "restart, or drop some");
     }
-    if (status->trouble[0] == '\0' && facts->checkpoint_stuck) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "a session keeps a page locked, so no checkpoint ends, WAL piles up, and no replica "
-            "can be rewound or cloned: restart it, or switch over");
-    }
     if (status->trouble[0] == '\0' && facts->fsync_off) {
         text_copy_cut(
             status->trouble, sizeof status->trouble,
@@ -251,13 +245,6 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             "with its synchronous_commit, commits wait for no replica, and a failover may lose "
             "them in spite of synchronous_mode: set it to on");
     }
-    if (status->trouble[0] == '\0' && ha->dynamic.sync_only_in_file &&
-        ha->cluster.config_version != 0) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "synchronous_mode in its file has no effect, because bootstrap.dcs is only for a new "
-            "cluster: set it with pgbatonctl edit-config");
-    }
     if (status->trouble[0] == '\0') {
         text_copy_cut(status->trouble, sizeof status->trouble, facts->locale_fault);
     }
@@ -271,6 +258,19 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         (void)snprintf(
             status->trouble, sizeof status->trouble,
             "ALTER SYSTEM has no effect on %s: use pgbatonctl edit-config", facts->overridden);
+    }
+    if (status->trouble[0] == '\0' && facts->checkpoint_stuck) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "a session keeps a page locked, so no checkpoint ends, WAL piles up, and no replica "
+            "can be rewound or cloned: restart it, or switch over");
+    }
+    if (status->trouble[0] == '\0' && ha->dynamic.sync_only_in_file &&
+        ha->cluster.config_version != 0) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "synchronous_mode in its file has no effect, because bootstrap.dcs is only for a new "
+            "cluster: set it with pgbatonctl edit-config");
     }
 }
 

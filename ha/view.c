@@ -175,6 +175,7 @@ static void fill_member(
             }
         }
     }
+    view->waits_for_none = view->leader && sync_waits_for_nobody(ha);
     explain_member(ha, view, view->problem, sizeof view->problem);
 }
 

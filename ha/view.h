@@ -54,8 +54,9 @@ struct ha_member_view {
     bool leader;       /* Grantee of a SERVING epoch. */
     bool sync_standby; /* As in struct ha_health. */
     bool quorum_standby;
-    const char *takeover;          /* "may take over", or why not. The text follows the name. */
-    bool candidate;                /* A switchover to it, for now, would be accepted. */
+    bool waits_for_none;  /* The leader, in a synchronous mode without a synchronous replica. */
+    const char *takeover; /* "may take over", or why not. The text follows the name. */
+    bool candidate;       /* A switchover to it, for now, would be accepted. */
     char problem[HA_PROBLEM_SIZE]; /* Why it does not run as it should, and what helps; or "". */
     struct ha_status status;       /* Zero unless known. */
 };

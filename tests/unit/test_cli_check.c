@@ -245,7 +245,7 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
          "pgbatonctl restart demo n2"                                                                                                                                                                             },
         {CLUSTER,     ",{\"name\": \"n3\", \"role\": \"replica\", \"state\": \"streaming\"}", "",
          CHECK_WRONG,                                                                                                                                                "name 3 nodes, and the cluster has 2 members"},
-        {CLUSTER,     "\"leader\"",                                                           "\"leader\", \"problem\": \"commits wait for none\"",   CHECK_WARNING,
+        {CLUSTER,     "\"leader\"",                                                           "\"leader\", \"no_synchronous_replica\": true",         CHECK_WARNING,
          "can take over only on request"                                                                                                                                                                          },
         {STATE_OF_N2, "0.1.0",                                                                "0.0.9",                                                CHECK_WARNING, "n1 has 0.1.0, n2 has 0.0.9"                 },
         {STATE_OF_N2, "150018",                                                               "150003",                                               CHECK_WARNING, "n2 has 15.3"                                },
