@@ -2,14 +2,17 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <netinet/in.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -24,6 +27,8 @@
 #define CHILDREN_LIMIT_BYTES    ((size_t)256 * 1024)
 #define CONNECTIONS_LIMIT_BYTES ((size_t)4 * 1024 * 1024)
 #define ENVIRONMENT_LIMIT_BYTES ((size_t)4 * 1024 * 1024)
+
+#define HURRIED_NICE (-10) /* As the loop of the daemon, which must not wait for it. */
 
 /* The titles of all processes of PostgreSQL begin with this, except that of the postmaster. */
 #define TITLE_PREFIX "postgres: "
@@ -433,6 +438,26 @@ uint32_t proc_end_logins(pid_t parent, const char *step)
     }
     free(list);
     return count;
+}
+
+void proc_hurry(pid_t pid)
+{
+    const struct sched_param none = {0};
+    char path[64];
+    int fd;
+
+    if (pid <= 0 || sched_setscheduler(pid, SCHED_OTHER | SCHED_RESET_ON_FORK, &none) == -1 ||
+        setpriority(PRIO_PROCESS, (id_t)pid, HURRIED_NICE) == -1) {
+        return;
+    }
+    /* Outside of a cgroup the kernel shares the processors among sessions first, and each process
+     * of PostgreSQL is a session. */
+    (void)snprintf(path, sizeof path, "/proc/%ld/autogroup", (long)pid);
+    fd = getsid(pid) == pid ? open(path, O_WRONLY | O_CLOEXEC) : -1;
+    if (fd != -1) {
+        (void)dprintf(fd, "%d", HURRIED_NICE);
+        (void)close(fd);
+    }
 }
 
 bool proc_has_children(pid_t pid)

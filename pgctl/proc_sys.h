@@ -41,6 +41,10 @@ pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared);
  * their number. */
 uint32_t proc_end_logins(pid_t parent, const char *step);
 
+/* Lets this process have the processor before ordinary ones, until its end. Its children do not
+ * inherit that. Without CAP_SYS_NICE, or if `pid` is 0, nothing happens. */
+void proc_hurry(pid_t pid);
+
 /* Calls `visit` for every child of this kind. */
 typedef void proc_visit(void *context, pid_t pid, const char *title);
 void proc_each_child(pid_t parent, const char *kind, proc_visit *visit, void *context);

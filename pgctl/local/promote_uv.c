@@ -553,6 +553,9 @@ static void promote_mute(struct local *local)
 
 void action_promote(struct local *local)
 {
+    /* All clients wait for this process, and take its processor while they try to connect. It ends
+     * with the promotion. */
+    proc_hurry(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
     local->was_mute = local->facts.mute;
     if (local->was_mute) {
         promote_mute(local);

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/pidfd.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -202,6 +203,19 @@ static void test_every_process_of_a_server_is_ended_whatever_became_of_its_progr
             &world->err);
         assert_ended_by_sigkill(world);
     }
+}
+
+static void test_a_process_that_is_hurried_goes_first_and_its_children_do_not(void **state)
+{
+    struct world *world = *state;
+    const int own = getpriority(PRIO_PROCESS, 0);
+
+    proc_hurry(0); /* To the kernel that is we. */
+    assert_int_equal(getpriority(PRIO_PROCESS, 0), own);
+    start(world, copy_program(world, "postgres"), "postgres: startup", world->data_dir);
+    proc_hurry(world->pid);
+    assert_true(getpriority(PRIO_PROCESS, (id_t)world->pid) < 0);
+    assert_int_equal(sched_getscheduler(world->pid), SCHED_OTHER | SCHED_RESET_ON_FORK);
 }
 
 static void test_others_are_left_alone(void **state)
@@ -587,6 +601,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_every_process_of_a_server_is_ended_whatever_became_of_its_program),
+        TEST(test_a_process_that_is_hurried_goes_first_and_its_children_do_not),
         TEST(test_others_are_left_alone),
         TEST(test_a_process_is_known_by_what_it_has_inherited),
         TEST(test_a_directory_is_known_by_itself_and_not_by_its_path),
