@@ -33,6 +33,8 @@
  * and after a failover by nobody. */
 #define STUCK_ARCHIVER_MS 5000
 
+#define FROZEN_MS 3000 /* A debugger may let it go on by then. */
+
 /* --- 4. The end of WAL. --- */
 
 static void report(struct local *local)
@@ -152,6 +154,13 @@ static bool is_stuck(const struct local *local)
     return is_shut_down(local) && still_ms >= (archives ? STUCK_ARCHIVER_MS : STUCK_MS);
 }
 
+/* It takes no signal but SIGKILL. For the stop of a primary the cluster has limits of its own. */
+static bool is_frozen_standby(const struct local *local)
+{
+    return local->facts.in_recovery && proc_is_stopped((pid_t)local->status.server_pid) &&
+           time_since(clock_boot_ms(), local->stop.asked_ms) >= FROZEN_MS;
+}
+
 /* Whether a fast stop is to be made a harder one now. */
 static bool wants_pressing(struct local *local)
 {
@@ -165,6 +174,9 @@ static bool wants_pressing(struct local *local)
         log_warning(
             "PostgreSQL is shut down, but it hangs while it sends or archives WAL; ending it");
         stop->mode = GUARD_STOP_IMMEDIATE;
+    } else if (stop->mode == GUARD_STOP_FAST && is_frozen_standby(local)) {
+        log_warning("somebody has stopped the postmaster with a signal; killing it");
+        stop->mode = GUARD_STOP_KILL;
     } else if (stop->mode == GUARD_STOP_FAST && waits_for_session(local)) {
         log_warning(
             "a session does not end, so PostgreSQL is ended without it: pid=%ld",
@@ -246,6 +258,7 @@ static void ask_guard(struct local *local)
     local->stop_asked = true;
     local->stop = (struct stop){
         .mode = guard_mode(local->action.stop),
+        .asked_ms = clock_boot_ms(),
         .moved_ms = clock_boot_ms(),
     };
     local->facts.run = PG_RUN_STOPPING;

@@ -98,3 +98,10 @@ def test_a_writable_postgresql_that_the_system_starts_after_a_power_cut_gets_a_g
     lab.wait_until_healthy()
     assert lab.sql(lab.primary(), "SELECT count(*) FROM kept") == [(before + 1,)]
     assert node.guard() is not None
+
+
+def test_a_replica_whose_postmaster_got_sigstop_can_be_restarted(lab):
+    name = lab.replicas()[0]
+    os.kill(lab.nodes[name].postmaster(), signal.SIGSTOP)
+    assert lab.rest(name, "/restart", "POST", {})[0] == 200
+    lab.wait_until_healthy()
