@@ -6,6 +6,7 @@
 # nothing. If the clone is too shallow, it prints no path and says so.
 set -eu
 cd "$(dirname "$0")/.."
+unset MAKEFLAGS MFLAGS MODE OUT # To `make drill`, MODE is that of the replication.
 
 # A newer one may replace it, but it must build with the packages of today.
 revision=${1:-07d2cf4}
