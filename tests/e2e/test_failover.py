@@ -26,26 +26,18 @@ def stop_senders(lab, primary):
         os.kill(sender, signal.SIGSTOP)
 
 
-def kill_with_unsent_rows(lab, table):
-    """True if another node has taken over. Wherever the primary is, it has the rows."""
-    old, epoch = lab.primary(), lab.epoch()
-    lab.sql(old, f"CREATE TABLE {table} (n int)")
+def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
+    old = lab.primary()
+    lab.sql(old, "CREATE TABLE unsent (n int)")
     lab.sql(old, "SELECT pg_switch_wal()")  # So that a segment ends in what follows, too.
     lab.sql(old, "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 14000000))")
     stop_senders(lab, old)
-    lab.sql(old, f"INSERT INTO {table} SELECT generate_series(1, 50000)")
+    lab.sql(old, "INSERT INTO unsent SELECT generate_series(1, 50000)")
     lab.kill_postmaster(old)
-    lab.wait_for(lambda: lab.epoch() > epoch, "another epoch")
+    new = lab.wait_for_another_primary(old)
+    assert lab.sql(new, "SELECT count(*) FROM unsent") == [(50000,)]
     lab.wait_until_healthy()
-    new = lab.primary()
-    assert lab.sql(new, f"SELECT count(*) FROM {table}") == [(50000,)]
     assert "rewind" not in lab.node(old).log.read_text()
-    return new != old
-
-
-def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
-    """If the disk stands still for half a second, they rightly give up, and it starts in place."""
-    assert any(kill_with_unsent_rows(lab, f"unsent{attempt}") for attempt in range(3))
 
 
 def test_the_candidate_of_a_switchover_fetches_what_the_stopped_primary_has_not_sent(lab):
