@@ -249,7 +249,7 @@ struct tail {
 struct libraries {
     struct sql *sql;      /* NULL: none is under way. */
     int64_t conf_wall_ms; /* With the settings that were read then it was last tried; 0: never. */
-    uint64_t asked_ms;    /* When the stop began. */
+    uint64_t asked_ms;
     const struct conf_user *user; /* A replica logs in at the primary as this one. */
     bool locked_out;              /* It was the log-in of the daemon itself that failed. */
     bool took_back;               /* What ALTER SYSTEM had set, and that is not in effect yet. */
@@ -261,7 +261,7 @@ struct edits {
     bool running;      /* The question, or the work that follows from its answer. */
     bool needs_reload; /* Since the last question the daemon has asked for one that it needs ... */
     bool mends;        /* ... or it had before that question. */
-    uint64_t asked_ms; /* When the stop began. */
+    uint64_t asked_ms;
     int64_t conf_wall_ms; /* The settings that were read then have been compared with ours. */
     bool has_written;     /* This daemon has written the files, ... */
     uint64_t written_ms;
@@ -276,8 +276,8 @@ struct missing {
     uint64_t lsn;    /* Where the WAL of this standby ended when it was looked at last, ... */
     bool streamed;   /* ... and whether a receiver streamed then. */
     uint64_t since_ms;
-    uint64_t asked_ms; /* When the stop began. */
-    uint32_t answers;  /* How many answers in a row said that the WAL is removed. */
+    uint64_t asked_ms;
+    uint32_t answers; /* How many answers in a row said that the WAL is removed. */
     struct pg_position need;
     uint32_t newest;        /* Timeline of that server. */
     uint32_t history;       /* The timeline whose history is asked for next. */
