@@ -272,6 +272,9 @@ static void test_what_is_wrong_and_what_helps_shows_in_the_list(void **state)
     show = show_of_node();
     expect_no_part(show_cluster(&show), "problem");
     expect_no_part(show_cluster(&show), "cannot_take_over");
+    expect_no_part(show_cluster(&show), "no_synchronous_replica");
+    node.view.members[0].waits_for_none = true;
+    expect_part(show_cluster(&show), "\"no_synchronous_replica\": true");
     second->candidate = false;
     second->takeover = "is tagged nofailover";
     text_copy_cut(second->problem, sizeof second->problem, "its replay is paused");
