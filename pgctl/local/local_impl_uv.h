@@ -242,7 +242,9 @@ struct tail {
     uint64_t next_lsn; /* The next piece begins here; 0: none was asked for yet. */
     bool waits;        /* For this piece. */
     bool has_written;
-    uint64_t woken_ms; /* When replay was last told to look for more. */
+    uint64_t woken_ms;   /* When replay was last told to look for more. */
+    uint32_t idle_looks; /* Answers to the status query through which replay has slept, ... */
+    uint64_t looked_ms;  /* ... and when the last one came. */
 };
 
 /* The log-in that loads libraries; see libraries_uv.c. */

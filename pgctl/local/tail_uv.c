@@ -17,8 +17,15 @@
 #include "pgctl/proc_sys.h"
 #include "pgctl/tail.h"
 
-#define STANDSTILL_MS 500 /* Neither a piece has come, nor has replay moved. */
-#define WAKE_MS       50
+#define WAKE_MS   50
+#define ANSWER_MS 2000 /* The disk of the primary may stand still for a moment. */
+
+/* Replay that sleeps through so many answers to the status query, and for this long, has no use for
+ * what it got. Time alone does not show that, because the whole machine may have stood still. */
+#define IDLE_LOOKS 15
+#define IDLE_MS    500
+
+#define STANDSTILL_MS 5000 /* Replay that is not asleep, but does not get on either. */
 
 /* The job gets a message with room for the piece that this question asks for. */
 static struct job *new_piece_job(
@@ -108,9 +115,15 @@ static enum status work_write(struct job *job, struct err *err)
     return files_write_piece(&job->files, &job->piece, job->message, err);
 }
 
-static void after_write(struct local *local, struct job *job)
+static void note_progress(struct local *local)
 {
     local->step_ms = clock_boot_ms();
+    local->tail.idle_looks = 0;
+}
+
+static void after_write(struct local *local, struct job *job)
+{
+    note_progress(local);
     local->tail.next_lsn += job->piece.size_bytes;
     local->tail.has_written = true;
     if (local->tail.next_lsn < local->action.end.lsn) {
@@ -157,6 +170,28 @@ static void wake_replay(struct local *local)
     }
 }
 
+/* NULL: there is hope. */
+static const char *why_give_up(struct local *local)
+{
+    const uint64_t still_ms = time_since(clock_boot_ms(), local->step_ms);
+    struct tail *tail = &local->tail;
+
+    if (!watch_is_up(local)) {
+        return "PostgreSQL of this node does not answer any more";
+    }
+    if (tail->waits) {
+        return still_ms >= ANSWER_MS ? "no answer has come" : NULL;
+    }
+    if (tail->looked_ms != local->query_ms) {
+        tail->looked_ms = local->query_ms;
+        tail->idle_looks +=
+            proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
+    }
+    return still_ms >= (tail->idle_looks >= IDLE_LOOKS ? IDLE_MS : STANDSTILL_MS)
+               ? "replay does not go on"
+               : NULL;
+}
+
 /* It asks only when replay has caught up. So WAL does not lie in the files for long without
  * PostgreSQL telling of it. */
 static void await_replay(struct local *local)
@@ -164,6 +199,7 @@ static void await_replay(struct local *local)
     const struct pg_facts *facts = &local->facts;
     const uint64_t now_ms = clock_boot_ms();
     struct tail *tail = &local->tail;
+    const char *why;
 
     if (facts->position.lsn >= local->action.end.lsn) {
         local_ok(local);
@@ -171,14 +207,11 @@ static void await_replay(struct local *local)
     }
     if (facts->replayed_lsn != local->last_replayed) {
         local->last_replayed = facts->replayed_lsn;
-        local->step_ms = now_ms;
+        note_progress(local);
     }
-    if (!watch_is_up(local)) {
-        local_fail(local, "PostgreSQL of this node does not answer any more");
-        return;
-    }
-    if (time_since(now_ms, local->step_ms) >= STANDSTILL_MS) {
-        local_fail(local, "%s", tail->waits ? "no answer has come" : "replay does not go on");
+    why = why_give_up(local);
+    if (why != NULL) {
+        local_fail(local, "%s", why);
         return;
     }
     if (tail->next_lsn == 0 && facts->replay_idle && local->control_known) {

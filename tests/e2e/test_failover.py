@@ -40,6 +40,27 @@ def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
     assert "rewind" not in lab.node(old).log.read_text()
 
 
+def test_a_standby_whose_replay_stands_still_for_a_moment_does_not_give_up_the_last_wal(lab):
+    old, slow = lab.primary(), lab.replicas()[0]
+    lab.sql(old, "CREATE TABLE late (n int)")
+    stop_senders(lab, old)
+    [(startup,)] = lab.sql(slow, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
+    lab.sql(old, "INSERT INTO late VALUES (1)")
+    logged = len(lab.node(slow).log.read_text())
+
+    def says(words):
+        return words in lab.node(slow).log.read_text()[logged:]
+
+    os.kill(startup, signal.SIGSTOP)  # As if it waited for its disk.
+    try:
+        lab.kill_postmaster(old)
+        lab.wait_for(lambda: says("action: fetch"), "the fetch")
+        lab.wait_while(lambda: not says('action="fetch"'), 0.8, "the fetch goes on")
+    finally:
+        os.kill(startup, signal.SIGCONT)
+    lab.wait_for(lambda: says('action="fetch" done'), "the end of the fetch")
+
+
 def test_the_candidate_of_a_switchover_fetches_what_the_stopped_primary_has_not_sent(lab):
     old, candidate = lab.primary(), lab.replicas()[0]
     lab.sql(old, "CREATE TABLE kept_back (n int)")
