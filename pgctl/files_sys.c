@@ -1037,6 +1037,16 @@ enum files_server files_ask_server(
                : FILES_SERVER_COMING;
 }
 
+bool files_open_wal_is_deleted(const struct files *files, pid_t pid)
+{
+    bool is_deleted;
+
+    files_act_begin(files);
+    is_deleted = proc_has_deleted_wal(pid);
+    files_act_end(files);
+    return is_deleted;
+}
+
 void files_find_lost(const struct files *files, pid_t pid, char name[PG_NAME_SIZE])
 {
     static const char *const needed[] = {"base", "global/pg_control", "pg_xact"};

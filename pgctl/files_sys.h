@@ -596,6 +596,9 @@ bool files_is_in_production(const struct files *files);
  */
 void files_find_lost(const struct files *files, pid_t pid, char name[PG_NAME_SIZE]);
 
+/* Asks proc_has_deleted_wal() as the user of PostgreSQL, who may look at its processes. */
+bool files_open_wal_is_deleted(const struct files *files, pid_t pid);
+
 /* Makes the directories of the sockets that are missing, such as one below /run after a reboot.
  * `conf` is the text of the settings. If this fails, PostgreSQL says the same when it starts. */
 void files_make_socket_dirs(const struct files *files, const char *conf);

@@ -22,6 +22,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/text.h"
+#include "pgctl/wal.h"
 
 #define STAT_LIMIT_BYTES        ((size_t)4 * 1024)
 #define CHILDREN_LIMIT_BYTES    ((size_t)256 * 1024)
@@ -311,28 +312,60 @@ static unsigned long find_listener(FILE *list, const struct address *address, ui
     return found;
 }
 
-static bool has_socket(pid_t pid, unsigned long inode)
+/* `link` is a name for proc_read_link(). */
+typedef bool open_file_test(pid_t pid, const char *link, const void *context);
+
+static bool has_open(pid_t pid, open_file_test *is_wanted, const void *context)
 {
     char path[64];
-    char wanted[64];
     const struct dirent *entry;
     bool found = false;
     DIR *dir;
 
-    (void)snprintf(wanted, sizeof wanted, "socket:[%lu]", inode);
     (void)snprintf(path, sizeof path, "/proc/%ld/fd", (long)pid);
     dir = opendir(path);
     while (dir != NULL && !found && (entry = readdir(dir)) != NULL) {
-        char name[32];
-        char target[PATH_MAX];
+        char link[32];
 
-        (void)snprintf(name, sizeof name, "fd/%.20s", entry->d_name);
-        found = proc_read_link(pid, name, target) && text_equal(target, wanted);
+        (void)snprintf(link, sizeof link, "fd/%.20s", entry->d_name);
+        found = is_wanted(pid, link, context);
     }
     if (dir != NULL) {
         (void)closedir(dir);
     }
     return found;
+}
+
+static bool leads_to(pid_t pid, const char *link, const void *wanted)
+{
+    char target[PATH_MAX];
+
+    return proc_read_link(pid, link, target) && text_equal(target, wanted);
+}
+
+static bool has_socket(pid_t pid, unsigned long inode)
+{
+    char wanted[64];
+
+    (void)snprintf(wanted, sizeof wanted, "socket:[%lu]", inode);
+    return has_open(pid, leads_to, wanted);
+}
+
+static bool is_deleted_wal(pid_t pid, const char *link, const void *unused)
+{
+    char target[PATH_MAX];
+    struct stat info;
+    uint32_t timeline;
+
+    (void)unused;
+    return proc_stat_link(pid, link, &info) && info.st_nlink == 0 &&
+           proc_read_link(pid, link, target) && strrchr(target, '/') != NULL &&
+           wal_segment_timeline(strrchr(target, '/') + 1, &timeline);
+}
+
+bool proc_has_deleted_wal(pid_t pid)
+{
+    return has_open(pid, is_deleted_wal, NULL);
 }
 
 bool proc_listens(pid_t pid, const struct sockaddr *at)

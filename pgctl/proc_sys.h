@@ -59,6 +59,9 @@ bool proc_read_link(pid_t pid, const char *name, char target[PATH_MAX]);
 /* The file or directory that such a link leads to, even if its path means something else here. */
 bool proc_stat_link(pid_t pid, const char *name, struct stat *info);
 
+/* True if the process has a segment of WAL open that is in no directory any more. */
+bool proc_has_deleted_wal(pid_t pid);
+
 /* True if the process is in our PID namespace, and not in that of a container. */
 bool proc_is_near(pid_t pid);
 

@@ -75,6 +75,7 @@ struct job {
     struct controldata control;
     struct files_wal wal;
     pid_t pid;
+    pid_t receiver_pid;
     struct wal_shape shape;
     struct pg_position record_at;
     uint32_t record_bytes;

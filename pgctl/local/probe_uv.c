@@ -9,6 +9,7 @@
  * seen to answer in the end, and one that hangs does not collect our sessions. For how long the
  * cluster bears a server that is not fit to serve, ha/unfit.c decides.
  */
+#include <signal.h>
 #include <stdio.h>
 
 #include "base/clock_sys.h"
@@ -192,10 +193,24 @@ static bool has_sign(const struct local *local)
            proc_is_stopped((pid_t)local->status.server_pid);
 }
 
+/* Somebody has made room in pg_wal. The receiver would go on confirming commits that are in no
+ * file, and a promotion would fail. The next receiver gets the segment anew. */
+static void renew_deleted_wal(const struct job *job)
+{
+    if (job->receiver_pid != 0 && files_open_wal_is_deleted(&job->files, job->receiver_pid) &&
+        proc_find_child(job->pid, "walreceiver", NULL) == job->receiver_pid &&
+        proc_signal(job->receiver_pid, SIGTERM)) {
+        log_warning(
+            "somebody has deleted the WAL segment that this replica receives; it is fetched "
+            "again. Never delete files in pg_wal");
+    }
+}
+
 static enum status work_look(struct job *job, struct err *err)
 {
     struct files_socket socket;
 
+    renew_deleted_wal(job);
     job->server = files_ask_server(&job->files, job->pid, &socket);
     files_find_lost(&job->files, job->pid, job->lost);
     return files_keep_places(&job->files, err); /* Somebody may have made a tablespace. */
@@ -221,6 +236,7 @@ static void look(struct local *local)
     local->probe.look_running = true;
     local->probe.look_ms = clock_boot_ms();
     job->pid = (pid_t)local->status.server_pid;
+    job->receiver_pid = local->memory.receiver_pid;
     job_submit(job);
 }
 

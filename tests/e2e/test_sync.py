@@ -99,6 +99,23 @@ def test_a_reader_on_the_other_replica_does_not_keep_it_from_the_next_primary(la
         lab.recover()
 
 
+def test_a_replica_does_not_go_on_confirming_commits_into_a_deleted_file(lab):
+    primary = lab.primary()
+    lab.sql(primary, "SELECT pg_switch_wal()")
+    lab.sql(primary, "CREATE TABLE confirmed AS SELECT 1 AS n")
+    [(segment,)] = lab.sql(primary, "SELECT pg_walfile_name(pg_current_wal_lsn())")
+    lab.wait_until_replicated(replayed=True)
+    files = [lab.node(name).data / "pg_wal" / segment for name in lab.replicas()]
+    for file in files:
+        file.unlink()
+    lab.wait_for(lambda: all(file.exists() for file in files), "the segment again")
+    lab.sql(primary, "INSERT INTO confirmed VALUES (2)")
+    lab.wait_until_healthy()
+    lab.kill_node(primary)
+    assert lab.sql(lab.wait_for_another_primary(primary), "SELECT sum(n) FROM confirmed") == [(3,)]
+    lab.recover()
+
+
 def test_the_mode_is_changed_while_clients_write(lab):
     standby = lab.replicas()[0]
     with lab.probe() as probe:
