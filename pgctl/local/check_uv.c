@@ -531,6 +531,9 @@ static void add_overrides(const struct check *check, const struct job *job, stru
     }
     if (check->without_memory) {
         run_spec_arg(spec, "--shared_buffers=1MB");
+    }
+    /* Any file may ask for them. If the machine has none, the real start would get none either. */
+    if (check->without_memory && proc_memory_bytes(true) != 0) {
         run_spec_arg(spec, "--huge_pages=off");
     }
     add_libraries(check, spec);

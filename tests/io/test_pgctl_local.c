@@ -3580,6 +3580,11 @@ static void test_a_restart_that_alter_system_would_end_is_refused(void **state)
     sql(b, "ALTER SYSTEM SET log_directory = '/nowhere/log'", NULL, 0);
     assert_restart_is_refused("{}", "log_directory \"/nowhere/log\": No such file or directory");
     sql(b, "ALTER SYSTEM SET log_directory = 'made'", NULL, 0);
+    if (proc_memory_bytes(true) == 0) {
+        sql(b, "ALTER SYSTEM SET huge_pages = on", NULL, 0);
+        assert_restart_is_refused("{}", "could not map anonymous shared memory");
+        sql(b, "ALTER SYSTEM RESET huge_pages", NULL, 0);
+    }
     prepare.restarts = true;
     expect_ok(b, &prepare);
     sql(b, "ALTER SYSTEM RESET ALL", NULL, 0);
