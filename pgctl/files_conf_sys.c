@@ -492,6 +492,27 @@ enum status files_read_copy(const struct files *files, char **text, struct err *
     return status;
 }
 
+bool files_base_has_changed(const struct files *files)
+{
+    char name[112];
+    char *before = NULL;
+    char *now = NULL;
+    struct names names;
+    struct err err;
+    bool differs;
+
+    set_names(files, &names);
+    (void)snprintf(name, sizeof name, "%s.backup", names.base);
+    files_act_begin(files);
+    differs = read_in(files->config_dir, names.base, &now, NULL, &err) == STATUS_OK &&
+              read_in(files->data_dir, name, &before, NULL, &err) == STATUS_OK &&
+              !text_equal(now, before);
+    files_act_end(files);
+    free(now);
+    free(before);
+    return differs;
+}
+
 void files_dir_of(const char *path, char dir[FILES_PATH_SIZE])
 {
     char *slash;

@@ -248,6 +248,9 @@ MUST_CHECK enum status files_remove_private_dir(
 MUST_CHECK enum status files_keep_copies(const struct files *files, struct err *err);
 MUST_CHECK enum status files_read_copy(const struct files *files, char **text, struct err *err);
 
+/* True if <base_name>.base.conf differs from its copy. False if one of them cannot be read. */
+bool files_base_has_changed(const struct files *files);
+
 /*
  * What ALTER SYSTEM has set may keep PostgreSQL from starting. The first function brings back
  * postgresql.auto.conf as it was at the last start that came up, and keeps the newer one beside it,

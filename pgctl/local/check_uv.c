@@ -395,6 +395,18 @@ static void judge_restart(struct check *check, const char *output)
     finish(check);
 }
 
+static void judge_listen(struct check *check, const char *output)
+{
+    struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX];
+    struct local *local = check->local;
+
+    trial_explain_listen(output, local->pg.listen.port, local->why_not);
+    if (!trial_passed(output) && trial_read(output, complaints) != 0) {
+        text_copy_cut(local->why_no_trial, sizeof local->why_no_trial, complaints[0].text);
+    }
+    finish(check);
+}
+
 static void judge(struct check *check, const char *output)
 {
     struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX];
@@ -444,8 +456,7 @@ static void on_run_done(void *owner, const struct run_result *result)
         check->hash = 0;
         finish(check);
     } else if (check->listens) {
-        trial_explain_listen(result->errors, local->pg.listen.port, local->why_not);
-        finish(check);
+        judge_listen(check, result->errors);
     } else if (check->restarts) {
         judge_restart(check, result->errors);
     } else {

@@ -29,10 +29,7 @@ static bool ended_by_itself(const struct local *local)
 
 static void after_auto(struct local *local, struct job *job)
 {
-    const char *why = job->why[0] != '\0'                 ? job->why
-                      : local->facts.why_ended[0] != '\0' ? local->facts.why_ended
-                      : local->check.stuck[0] != '\0'     ? local->check.stuck
-                                                          : LOCAL_SEE_LOG;
+    const char *why = job->why;
 
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
@@ -65,7 +62,6 @@ static void after_auto(struct local *local, struct job *job)
     local_fail(local, "PostgreSQL ended while it was starting: %s", why);
 }
 
-/* No trial looks at what ALTER SYSTEM has set. */
 static enum status work_auto(struct job *job, struct err *err)
 {
     switch (job->auto_step) {
@@ -79,6 +75,30 @@ static enum status work_auto(struct job *job, struct err *err)
     UNREACHABLE();
 }
 
+/* `logged` is what the log of PostgreSQL says. */
+static const char *find_reason(const struct local *local, const char *logged)
+{
+    return logged[0] != '\0'                   ? logged
+           : local->facts.why_ended[0] != '\0' ? local->facts.why_ended
+           : local->check.stuck[0] != '\0'     ? local->check.stuck
+           : local->why_no_trial[0] != '\0'    ? local->why_no_trial
+                                               : LOCAL_SEE_LOG;
+}
+
+/* What ALTER SYSTEM has set stays if the start is known to fail without it as well. Otherwise it
+ * might be missing just when people have repaired the true reason. */
+static enum auto_step choose_auto_step(struct local *local, const char *why)
+{
+    if (local->auto_is_old) {
+        text_copy_cut(local->why_not_auto, sizeof local->why_not_auto, why);
+        return AUTO_GIVE_BACK;
+    }
+    return ended_by_itself(local) && local->why_no_trial[0] == '\0' &&
+                   !text_equal(why, local->why_not_auto)
+               ? AUTO_TAKE_BACK
+               : AUTO_STAYS;
+}
+
 static void after_traces(struct local *local, struct job *job)
 {
     struct job *next = job_new(local, work_auto, after_auto);
@@ -87,12 +107,10 @@ static void after_traces(struct local *local, struct job *job)
     if (job->status != STATUS_OK && job->status != STATUS_NOT_FOUND) {
         log_warning("%s", job->err.text);
     }
-    text_copy_cut(next->why, sizeof next->why, job->why);
+    text_copy_cut(next->why, sizeof next->why, find_reason(local, job->why));
     next->text = job->text;
     job->text = NULL;
-    next->auto_step = local->auto_is_old       ? AUTO_GIVE_BACK
-                      : ended_by_itself(local) ? AUTO_TAKE_BACK
-                                               : AUTO_STAYS;
+    next->auto_step = choose_auto_step(local, next->why);
     job_submit_action(next);
 }
 
@@ -112,7 +130,7 @@ static void after_listen(struct local *local)
 void start_failed(struct local *local)
 {
     local->comes_up = false;
-    local->why_not[0] = '\0';
+    local->why_not[0] = local->why_no_trial[0] = '\0';
     if (ended_by_itself(local)) {
         check_listen(local, after_listen);
     } else {
@@ -141,9 +159,11 @@ void start_watch(struct local *local)
         return;
     }
     local->comes_up = false;
-    if (!local->auto_is_old) {
+    if (!local->auto_is_old && !local->was_observed) {
         local->facts.auto_refused[0] = '\0';
     }
+    local->was_observed = local->facts.observed;
     local->auto_is_old = false;
+    local->why_not_auto[0] = '\0';
     job_submit(job_new(local, work_keep_copies, after_copies));
 }

@@ -95,6 +95,7 @@ struct job {
     bool leaves_open;        /* PostgreSQL is left to its users. */
     bool unprotected;        /* files_protect() has failed; see `err`. */
     bool is_missing;         /* The file that the job keeps was missing. */
+    bool base_has_changed;   /* See files_base_has_changed(). */
     enum auto_step auto_step;
     bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
     bool cleaned;   /* See files_clean_auto(). */
@@ -495,13 +496,16 @@ struct local {
     bool went_back;               /* The settings are those of an older start, see failed_uv.c. */
     bool comes_up;                /* We have started it, and it has not answered yet. */
     bool auto_is_old;    /* The next start has what ALTER SYSTEM set before the last one. */
+    bool was_observed;   /* The last start that came up was. So the daemon follows it by another. */
     uint64_t sound;      /* The hash of the last candidate with which PostgreSQL would start. */
     local_step *checked; /* The action's; called when a check has ended. */
     local_step *tried; /* The action's; called when check_listen() or check_restart() has ended. */
     /* What it or a checkpoint has found; "" if the server could listen, start and let us in. */
     char why_not[PG_TEXT_SIZE];
-    local_step *measured;  /* The action's; called when a measurement has ended. */
-    local_step *recovered; /* The action's; called when a restored backup is recovered. */
+    char why_no_trial[PG_TEXT_SIZE]; /* See check_listen(). */
+    char why_not_auto[PG_TEXT_SIZE]; /* So a start has failed without the newest ALTER SYSTEM. */
+    local_step *measured;            /* The action's; called when a measurement has ended. */
+    local_step *recovered;           /* The action's; called when a restored backup is recovered. */
     const struct node *recovery_conf; /* Of the settings, for this; NULL: the backup's own. */
     bool recovers_all;                /* To the end of the archive, see recover_all(). */
     bool backup_restores;             /* The files of the backup have a restore_command. */
@@ -1024,7 +1028,8 @@ bool check_go_back(struct local *local, char **live);
 
 /*
  * Finds out whether the server of this node, which has ended, could not listen at its addresses.
- * Then the action goes on with `next`, and local->why_not says why.
+ * Then the action goes on with `next`, and local->why_not says why. This trial is without what
+ * ALTER SYSTEM has set. If it fails, for whatever reason, local->why_no_trial has the complaint.
  */
 void check_listen(struct local *local, local_step *next);
 

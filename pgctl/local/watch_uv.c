@@ -733,6 +733,7 @@ static void note_new_start(struct local *local)
 
 static enum status work_read_observed(struct job *job, struct err *err)
 {
+    job->base_has_changed = files_base_has_changed(&job->files);
     return files_read_observed(&job->files, &job->text, err);
 }
 
@@ -752,6 +753,13 @@ static void after_read_observed(struct local *local, struct job *job)
         local->restore_ends = true;
     }
     trial_explain_listen(job->text, local->pg.listen.port, why);
+    /* Lines that people add to postgresql.conf are moved there, and they would look in vain. */
+    if (why[0] == '\0' && job->base_has_changed && !facts->files_at_fault &&
+        facts->why_ended[0] != '\0') {
+        (void)snprintf(
+            why, sizeof why, "%.90s; %.20s.base.conf has changed since its last start",
+            facts->why_ended, job->files.base_name);
+    }
     if (why[0] != '\0') {
         text_copy_cut(facts->why_ended, sizeof facts->why_ended, why);
     }

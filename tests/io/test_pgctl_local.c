@@ -2799,12 +2799,42 @@ static void test_a_start_that_alter_system_prevents_is_followed_by_one_without(v
     assert_true(file_has(a, "postgresql.auto.conf", "5MB"));
     action = new_action(PG_ACTION_START_STANDBY);
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
+    action = new_action(PG_ACTION_START_STANDBY);
+    assert_int_equal(run_action(a, &action), PG_RESULT_FAILED); /* It is not tried again. */
     assert_int_equal(rmdir(path), 0);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     await_copies(a);
     WAIT_SQL(a, "SHOW work_mem", "6MB");
     assert_string_equal(a->facts.auto_refused, "");
+    sql(a, "ALTER SYSTEM RESET ALL", NULL, 0);
+    WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
+}
+
+static void test_a_wrong_line_in_another_file_costs_nothing_that_alter_system_has_set(void **state)
+{
+    struct pg_action action = new_action(PG_ACTION_START_STANDBY);
+    char path[TEST_PATH_SIZE];
+    struct stat before;
+
+    (void)state;
+    test_path(path, a->data, "postgresql.base.conf");
+    await_copies(a);
+    assert_int_equal(stat(path, &before), 0);
+    sql(a, "ALTER SYSTEM SET work_mem = '7MB'", NULL, 0);
+    do_stop(a, PG_STOP_FAST);
+    append(a, "postgresql.base.conf", "no_such_parameter = 1\n");
+    assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
+    assert_non_null(strstr(a->done.text, "no_such_parameter"));
+    action = new_action(PG_ACTION_START_STANDBY);
+    action.observed = true;
+    assert_true(file_has(a, "postgresql.auto.conf", "7MB"));
+    assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
+    WAIT_FOR(a, strstr(a->facts.why_ended, "postgresql.base.conf has changed") != NULL);
+    assert_int_equal(truncate(path, before.st_size), 0);
+    do_simple(a, PG_ACTION_START_STANDBY, 0);
+    do_towards(a, PG_ACTION_FOLLOW, b);
+    WAIT_SQL(a, "SHOW work_mem", "7MB");
     sql(a, "ALTER SYSTEM RESET ALL", NULL, 0);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
 }
@@ -4318,6 +4348,7 @@ int main(void)
         cmocka_unit_test(test_a_crashed_primary_is_rewound),
         cmocka_unit_test(test_a_start_that_fails_is_followed_by_one_with_the_settings_of_before),
         cmocka_unit_test(test_a_start_that_alter_system_prevents_is_followed_by_one_without),
+        cmocka_unit_test(test_a_wrong_line_in_another_file_costs_nothing_that_alter_system_has_set),
         cmocka_unit_test(test_alter_system_gives_no_standby_a_recovery_target),
         cmocka_unit_test(test_a_library_that_is_not_there_locks_nobody_out),
         cmocka_unit_test(test_a_replica_tells_that_its_next_stream_would_be_refused),
