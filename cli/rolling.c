@@ -35,7 +35,7 @@ static bool streams(struct ctl *ctl, const struct node *member, bool *pending)
     const bool streaming = ctl_get_from(ctl, member, "/patroni", &status, &err) == STATUS_OK &&
                            text_equal(member_field(status, "replication_state"), "streaming");
 
-    *pending = streaming && node_bool(tree_child(status, "pending_restart"), pending) && *pending;
+    *pending = member_flag(status, "pending_restart");
     ctl->tree = before;
     return streaming;
 }
@@ -156,11 +156,26 @@ static int find_pending(struct ctl *ctl, const struct selection *selection, stru
         if (wait_for_replica(ctl, selection->members[i], &pending) != CTL_OK) {
             return CTL_FAILED;
         }
+        /* One that was not waited for may stream by now. */
+        if (!text_equal(member_field(selection->members[i], "state"), "streaming")) {
+            (void)streams(ctl, selection->members[i], &pending);
+        }
         if (pending) {
             again->members[again->count++] = selection->members[i];
         }
     }
     return CTL_OK;
+}
+
+/* A standby leader is a replica, too. */
+static bool waits_for_other_site(struct ctl *ctl, const struct node *leader)
+{
+    bool pending = false;
+
+    if (text_equal(member_field(leader, "role"), "standby_leader")) {
+        (void)streams(ctl, leader, &pending);
+    }
+    return pending;
 }
 
 int rolling_send(struct ctl *ctl, const struct selection *selection, const struct each_call *call)
@@ -176,6 +191,11 @@ int rolling_send(struct ctl *ctl, const struct selection *selection, const struc
     if (status != CTL_OK || ordered.count < 2 ||
         !member_is_leader(ordered.members[ordered.count - 1])) {
         return status;
+    }
+    if (waits_for_other_site(ctl, ordered.members[ordered.count - 1])) {
+        return ctl_error(
+            "a restart is still pending: a standby cluster can take a lower value only after the "
+            "primary of the other site has it; restart that site with this value first");
     }
     status = find_pending(ctl, &ordered, &again);
     if (status != CTL_OK || again.count == 0) {

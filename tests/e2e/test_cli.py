@@ -703,6 +703,16 @@ def test_replicas_that_had_to_wait_for_the_leader_are_restarted_again(cluster):
     out = well(cluster.ctl("restart", "demo", "--force"))
     assert cluster.changes == [f"{name} /restart" for name in ("n2", "n3", "n1", "n3")]
     assert "restarted once more: n3\n" in out
+    cluster.view["members"][2]["state"] = "running"  # It had just been restarted.
+    assert "restarted once more: n3\n" in well(cluster.ctl("restart", "demo", "--force"))
+
+
+def test_a_standby_cluster_is_told_that_the_other_site_needs_a_lower_value_first(cluster):
+    cluster.view["members"][0]["role"] = "standby_leader"
+    cluster.answer_all("POST /restart", 200, "restarted successfully")
+    cluster.answer_all("GET /patroni", 200, STREAMING | {"pending_restart": True})
+    refused(cluster.ctl("restart", "demo", "--force"), "restart that site with this value first")
+    assert cluster.changes == [f"{name} /restart" for name in ("n2", "n3", "n1")]
 
 
 def test_restart_can_switch_over_in_place_of_restarting_the_leader(cluster):
