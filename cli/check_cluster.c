@@ -98,9 +98,26 @@ static uint32_t count_votes(const struct check_member members[], uint32_t count)
     return votes;
 }
 
+/* Voters whose daemon does not answer. */
+static uint32_t count_lost(const struct check_member members[], uint32_t count)
+{
+    const struct node *list = tree_child(any_state(members, count), "members");
+    const struct node *member = list == NULL ? NULL : list->first;
+    uint32_t lost = 0;
+
+    for (; member != NULL; member = member->next) {
+        for (uint32_t i = 0; i < count; i++) {
+            lost += member_flag(member, "voter") && members[i].state == NULL &&
+                    text_equal(members[i].name, member_field(member, "name"));
+        }
+    }
+    return lost;
+}
+
 static void check_votes(struct check *check, const struct check_member members[], uint32_t count)
 {
     const uint32_t votes = count_votes(members, count);
+    const uint32_t lost = count_lost(members, count);
 
     if (votes == 0) {
         return; /* Nobody tells. */
@@ -111,6 +128,13 @@ static void check_votes(struct check *check, const struct check_member members[]
             votes == 1 ? "one node has a vote, so nothing replaces it"
                        : "two nodes have a vote, and the cluster needs both of them");
         check_help(check, "add a node; one without PostgreSQL is enough: `witness: true`");
+        return;
+    }
+    if (lost > 0) {
+        check_add(
+            check, CHECK_WARNING, "votes", "",
+            "%u nodes have a vote, but only %u of them answer, and the cluster needs %u", votes,
+            votes - lost, votes / 2 + 1);
         return;
     }
     check_add(

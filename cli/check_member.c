@@ -29,11 +29,12 @@ static void check_entry(struct check *check, const struct check_member *member, 
 {
     const char *state = member_field(member->entry, "state");
     const char *problem = member_field(member->entry, "problem");
+    /* These are the words of sync_explain() in pgctl/local/sync_uv.c. */
+    const bool serves = is_well(member->entry) && !text_starts_with(problem, "every commit waits");
 
     if (problem[0] != '\0') {
         check_add(
-            check, is_well(member->entry) ? CHECK_WARNING : CHECK_WRONG, "member", member->name,
-            "%s", problem);
+            check, serves ? CHECK_WARNING : CHECK_WRONG, "member", member->name, "%s", problem);
     } else if (is_well(member->entry)) {
         check_add(
             check, CHECK_OK, "member", member->name, "%s, %s", member_field(member->entry, "role"),

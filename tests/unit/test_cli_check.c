@@ -183,7 +183,8 @@ static struct node *parse_changed(
 
 enum {
     CLUSTER,
-    STATE_OF_N2
+    STATE_OF_N2,
+    N2_IS_SILENT
 };
 
 static void check_changed(struct fixture *fixture, int where, const char *from, const char *to)
@@ -207,6 +208,7 @@ static void check_changed(struct fixture *fixture, int where, const char *from, 
             .primary_code = i == 0 ? 200 : 503,
             .replica_code = i == 0 ? 503 : 200,
         };
+        members[i].state = where == N2_IS_SILENT && i == 1 ? NULL : members[i].state;
         for (int k = 0; k < i; k++) {
             members[i].entry = members[i].entry->next;
         }
@@ -233,39 +235,42 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
         enum check_state want;
         const char *part;
     } cases[] = {
-        {CLUSTER,     "\"scope\"",                                                            "\"pause\": true, \"scope\"",                           CHECK_WARNING, "pgbatonctl resume"                          },
-        {CLUSTER,     "\"scope\"",                                                            "\"problem\": \"no majority\", \"scope\"",              CHECK_WRONG,
-         "no majority"                                                                                                                                                                                            },
-        {CLUSTER,     "\"leader\"",                                                           "\"replica\"",                                          CHECK_WRONG,   "no node is primary"                         },
-        {CLUSTER,     "\"streaming\"",                                                        "\"unknown\"",                                          CHECK_WRONG,   "pgbatonctl member remove n2"                },
-        {CLUSTER,     "\"streaming\"",                                                        "\"streaming\", \"problem\": \"its replay is paused\"",
-         CHECK_WARNING,                                                                                                                                              "its replay is paused"                       },
-        {CLUSTER,     "\"streaming\"",                                                        "\"starting\"",                                         CHECK_WARNING, "n2  replica, starting"                      },
-        {CLUSTER,     "\"streaming\"",                                                        "\"streaming\", \"pending_restart\": true",             CHECK_WARNING,
-         "pgbatonctl restart demo n2"                                                                                                                                                                             },
-        {CLUSTER,     ",{\"name\": \"n3\", \"role\": \"replica\", \"state\": \"streaming\"}", "",
-         CHECK_WRONG,                                                                                                                                                "name 3 nodes, and the cluster has 2 members"},
-        {CLUSTER,     "\"leader\"",                                                           "\"leader\", \"no_synchronous_replica\": true",         CHECK_WARNING,
-         "can take over only on request"                                                                                                                                                                          },
-        {STATE_OF_N2, "0.1.0",                                                                "0.0.9",                                                CHECK_WARNING, "n1 has 0.1.0, n2 has 0.0.9"                 },
-        {STATE_OF_N2, "150018",                                                               "150003",                                               CHECK_WARNING, "n2 has 15.3"                                },
-        {STATE_OF_N2, "2.36",                                                                 "2.41",                                                 CHECK_WARNING, "REINDEX"                                    },
-        {STATE_OF_N2, "1728000000000",                                                        "1728000090000",                                        CHECK_WARNING,
-         "that of n2 is 90.0 s ahead of that of n1"                                                                                                                                                               },
-        {STATE_OF_N2, "\"connected\": true, \"why\": \"\"",
-         "\"connected\": false, \"why\": \"wrong password\"",                                                                                         CHECK_WRONG,
-         "n2  has no connection to 10.0.0.1:2222: wrong password"                                                                                                                                                 },
-        {STATE_OF_N2, "\"connected\": true, \"why\": \"\"",
-         "\"connected\": false, \"why\": \"could not connect: connection refused\"",                                                                  CHECK_WRONG,
-         "/etc/hosts"                                                                                                                                                                                             },
-        {STATE_OF_N2, "\"store_commit_last_ms\": 2",                                          "\"store_commit_last_ms\": 900",                        CHECK_WARNING,
-         "900 ms"                                                                                                                                                                                                 },
-        {STATE_OF_N2, "\"ready\"",                                                            "\"missing\"",                                          CHECK_WARNING, "modprobe softdog"                           },
-        {STATE_OF_N2, "\"clock_kept\": true",                                                 "\"clock_kept\": false",                                CHECK_WARNING, "chrony"                                     },
-        {STATE_OF_N2, "\"free_bytes\": 50",                                                   "\"free_bytes\": 1",                                    CHECK_WRONG,   "pg_wal has"                                 },
-        {STATE_OF_N2, "\"free_bytes\": 50",
-         "\"error\": \"Read-only file system\", \"free_bytes\": 50",                                                                                  CHECK_WRONG,
-         "nothing can be written to pg_wal: Read-only"                                                                                                                                                            },
+        {CLUSTER,      "\"scope\"",                                                            "\"pause\": true, \"scope\"",                                CHECK_WARNING, "pgbatonctl resume"                             },
+        {CLUSTER,      "\"scope\"",                                                            "\"problem\": \"no majority\", \"scope\"",                   CHECK_WRONG,
+         "no majority"                                                                                                                                                                                                     },
+        {CLUSTER,      "\"leader\"",                                                           "\"replica\"",                                               CHECK_WRONG,   "no node is primary"                            },
+        {CLUSTER,      "\"streaming\"",                                                        "\"unknown\"",                                               CHECK_WRONG,   "pgbatonctl member remove n2"                   },
+        {CLUSTER,      "\"streaming\"",                                                        "\"streaming\", \"problem\": \"its replay is paused\"",
+         CHECK_WARNING,                                                                                                                                                    "its replay is paused"                          },
+        {CLUSTER,      "\"streaming\"",                                                        "\"starting\"",                                              CHECK_WARNING, "n2  replica, starting"                         },
+        {CLUSTER,      "\"streaming\"",                                                        "\"streaming\", \"pending_restart\": true",                  CHECK_WARNING,
+         "pgbatonctl restart demo n2"                                                                                                                                                                                      },
+        {CLUSTER,      ",{\"name\": \"n3\", \"role\": \"replica\", \"state\": \"streaming\"}", "",
+         CHECK_WRONG,                                                                                                                                                      "name 3 nodes, and the cluster has 2 members"   },
+        {CLUSTER,      "\"leader\"",                                                           "\"leader\", \"no_synchronous_replica\": true",              CHECK_WARNING,
+         "can take over only on request"                                                                                                                                                                                   },
+        {CLUSTER,      "\"running\"",                                                          "\"running\", \"problem\": \"every commit waits, because\"",
+         CHECK_WRONG,                                                                                                                                                      "every commit waits"                            },
+        {STATE_OF_N2,  "0.1.0",                                                                "0.0.9",                                                     CHECK_WARNING, "n1 has 0.1.0, n2 has 0.0.9"                    },
+        {N2_IS_SILENT, NULL,                                                                   NULL,                                                        CHECK_WRONG,   "only 2 of them answer, and the cluster needs 2"},
+        {STATE_OF_N2,  "150018",                                                               "150003",                                                    CHECK_WARNING, "n2 has 15.3"                                   },
+        {STATE_OF_N2,  "2.36",                                                                 "2.41",                                                      CHECK_WARNING, "REINDEX"                                       },
+        {STATE_OF_N2,  "1728000000000",                                                        "1728000090000",                                             CHECK_WARNING,
+         "that of n2 is 90.0 s ahead of that of n1"                                                                                                                                                                        },
+        {STATE_OF_N2,  "\"connected\": true, \"why\": \"\"",
+         "\"connected\": false, \"why\": \"wrong password\"",                                                                                               CHECK_WRONG,
+         "n2  has no connection to 10.0.0.1:2222: wrong password"                                                                                                                                                          },
+        {STATE_OF_N2,  "\"connected\": true, \"why\": \"\"",
+         "\"connected\": false, \"why\": \"could not connect: connection refused\"",                                                                        CHECK_WRONG,
+         "/etc/hosts"                                                                                                                                                                                                      },
+        {STATE_OF_N2,  "\"store_commit_last_ms\": 2",                                          "\"store_commit_last_ms\": 900",                             CHECK_WARNING,
+         "900 ms"                                                                                                                                                                                                          },
+        {STATE_OF_N2,  "\"ready\"",                                                            "\"missing\"",                                               CHECK_WARNING, "modprobe softdog"                              },
+        {STATE_OF_N2,  "\"clock_kept\": true",                                                 "\"clock_kept\": false",                                     CHECK_WARNING, "chrony"                                        },
+        {STATE_OF_N2,  "\"free_bytes\": 50",                                                   "\"free_bytes\": 1",                                         CHECK_WRONG,   "pg_wal has"                                    },
+        {STATE_OF_N2,  "\"free_bytes\": 50",
+         "\"error\": \"Read-only file system\", \"free_bytes\": 50",                                                                                        CHECK_WRONG,
+         "nothing can be written to pg_wal: Read-only"                                                                                                                                                                     },
     };
     struct fixture *fixture = *state;
 
