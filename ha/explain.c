@@ -246,6 +246,19 @@ static bool claims_another_name(const struct ha *ha, const struct ha_member_view
     return rival != NULL && rival->id != member->id;
 }
 
+/* If not, commits are not less safe, but wait. The primary says so if that lasts. */
+static bool enough_stream(const struct ha *ha, const struct cluster_sync *rule)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const struct ha_status *status = ha_fresh_status(ha, rule->standbys[i].node);
+
+        count += status != NULL && status->streaming;
+    }
+    return count >= rule->wanted;
+}
+
 /* Why commits are less safe than the settings say. */
 static void explain_sync(const struct ha *ha, struct text *out)
 {
@@ -266,7 +279,7 @@ static void explain_sync(const struct ha *ha, struct text *out)
         text_add(
             out, "synchronous_mode does not protect yet: until the replicas have all that was "
                  "written before it, a failover may lose commits");
-    } else if (newest->wanted < ha->dynamic.sync_node_count) {
+    } else if (newest->wanted < ha->dynamic.sync_node_count && enough_stream(ha, newest)) {
         text_addf(
             out,
             "commits wait for only %u of the %u replicas that synchronous_node_count asks for: "
