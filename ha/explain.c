@@ -288,6 +288,19 @@ static void explain_sync(const struct ha *ha, struct text *out)
     }
 }
 
+/* Users can cause some troubles. These must not hide that commits are not safe. */
+static void add_sync(const struct ha *ha, struct text *out)
+{
+    char sentence[HA_WHY_SIZE];
+    struct text text;
+
+    text_init(&text, sentence, sizeof sentence);
+    explain_sync(ha, &text);
+    if (text.length > 0) {
+        text_addf(out, "%s%s", out->length == 0 ? "" : "; and ", sentence);
+    }
+}
+
 void explain_member(
     const struct ha *ha, const struct ha_member_view *member, char *sentence, size_t size)
 {
@@ -388,8 +401,8 @@ void explain_member(
             &text, "the pause has not begun, and another node may take over: install the newest "
                    "version on all nodes, and remove those that never come");
     }
-    if (text.length == 0 && member->leader) {
-        explain_sync(ha, &text);
+    if (member->leader && text_equal(sentence, status->trouble)) {
+        add_sync(ha, &text);
     }
     /* Any user can cause this, so it hides nothing else. */
     if (text.length == 0 && member->leader && status->commits_alone && sync_is_wanted(ha)) {
