@@ -711,6 +711,7 @@ static void take_update(struct lab *lab, struct lab_node *node)
                 ha_note_text(note->kind), note->text);
         }
     }
+    pg->facts.record.forked |= update->mark_forked;
     node->left |= update->left;
     node->fatal |= update->fatal;
 }

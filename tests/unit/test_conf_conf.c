@@ -677,6 +677,8 @@ static void test_ignored_settings_are_warned_of_only_if_they_ask_for_something(v
         {"bootstrap: {dcs: {loop_wait: soon}}",                                    "loop_wait: has no effect here"                            },
         {"bootstrap: {dcs: {retry_timeout: 3}}",                                   "retry_timeout: has no effect here"                        },
         {"bootstrap: {dcs: {synchronous_mode: on, synchronous_mode_strict: yes}}", NULL                                                       },
+        {"bootstrap: {dcs: {synchronous_mode_strict: yes}}",
+         "has no effect without synchronous_mode"                                                                                             },
         {"bootstrap: {dcs: {synchronous_mode: false}}",                            NULL                                                       },
         {"bootstrap: {dcs: {check_timeline: true}}",                               "check_timeline: has no effect here"                       },
         {"bootstrap: {dcs: {postgresql: {pg_ctl_timeout: 60}}}",                   NULL                                                       },

@@ -132,6 +132,18 @@ static void test_it_also_ends_if_somebody_has_started_it(void **state)
     lab_until(lab, first_is_stopped, 1000);
 }
 
+/* It writes other WAL where the replicas have some already. */
+static void test_replicas_give_up_their_files_for_an_old_copy_of_the_primary(void **state)
+{
+    (void)state;
+    lab_run(lab, 1000);
+    assert_false(postgres(CANDIDATE)->facts.record.forked);
+    postgres(PRIMARY)->facts.old_copy_wall_ms = 1;
+    lab_run(lab, 2000);
+    assert_true(postgres(CANDIDATE)->facts.record.forked && postgres(OTHER)->facts.record.forked);
+    assert_false(postgres(PRIMARY)->facts.record.forked);
+}
+
 static enum ha_member_state state_of(uint64_t id)
 {
     static struct ha_view view;
@@ -667,6 +679,7 @@ int main(void)
         TEST(test_what_ended_before_a_pause_is_not_left_to_users),
         TEST(test_a_daemon_that_is_stopped_leaves_postgresql_running),
         TEST(test_a_replica_streams_after_each_start),
+        TEST(test_replicas_give_up_their_files_for_an_old_copy_of_the_primary),
         TEST(test_a_primary_that_was_started_as_a_standby_comes_back),
         TEST(test_a_primary_at_the_target_of_a_recovery_says_what_ends_it),
         TEST(test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs),
