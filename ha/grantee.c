@@ -66,7 +66,10 @@ static const char *why_refused(const struct ha *ha)
         return NULL;
     }
     if (end->lsn == 0) {
-        return NULL;
+        /* A primary would write at once. As a standby under no grant it replays, and then tells. */
+        return facts->run == PG_RUN_STOPPED && facts->was_primary && has_lost_commits(ha, 0)
+                   ? "the end of its WAL could not be read, so it may lack commits"
+                   : NULL;
     }
     if (end->lsn < grant->start.lsn) {
         return "its WAL ends before the grant's position";

@@ -1083,6 +1083,54 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
+/* The same, and replay has still to show where its WAL ends. */
+static void test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark(void **state)
+{
+    (void)state;
+    for (uint64_t lost_bytes = 0; lost_bytes <= 1000; lost_bytes += 1000) {
+        struct lab_pg *grantee;
+
+        running(3, HA_SYNC_QUORUM, true);
+        grantee = &lab_node(lab, 2)->pg;
+        lab_power_off(lab, 1);
+        lab_until(lab, second_is_granted, 10 * TTL_MS);
+        grantee->hides_end = true;
+        grantee->lsn += grantee->unreplayed_bytes = 500;
+        lab_power_off(lab, 2);
+        grantee->facts.received_lsn = 0;
+        grantee->facts.high_water = (struct pg_high_water){
+            .data_dir_id = grantee->facts.record.data_dir_id, .lsn = grantee->lsn + lost_bytes};
+        lab_power_on(lab, 2);
+        lab_run(lab, 2 * TTL_MS);
+        assert_true(second_is_granted(lab) && grantee->facts.in_recovery);
+        grantee->unreplayed_bytes = 0;
+        lab_run(lab, 2 * TTL_MS);
+        assert_int_equal(lab_primary(lab), lost_bytes == 0 ? 2 : 0);
+    }
+}
+
+/* pg_waldump does not find the end of its damaged WAL. Its standbys lag, and do not show the loss.
+ */
+static void test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place(void **state)
+{
+    (void)state;
+    for (uint64_t lost_bytes = 0; lost_bytes <= 1000; lost_bytes += 1000) {
+        struct lab_pg *primary;
+
+        running(3, HA_SYNC_QUORUM, false);
+        primary = &lab_node(lab, 1)->pg;
+        lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+        lab_run(lab, 10000);
+        primary->facts.high_water = (struct pg_high_water){
+            .data_dir_id = primary->facts.record.data_dir_id, .lsn = primary->lsn};
+        primary->lsn -= lost_bytes;
+        primary->hides_end = true;
+        lab_postgres_dies(lab, 1);
+        lab_run(lab, 15 * TTL_MS);
+        assert_int_equal(lab_primary(lab), lost_bytes == 0 ? 1 : 0);
+    }
+}
+
 /* The standby that is missing may have more WAL. On another timeline this would show. */
 static void test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing(void **state)
 {
@@ -1299,6 +1347,8 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
+        cmocka_unit_test(test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark),
+        cmocka_unit_test(test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place),
         cmocka_unit_test(test_standbys_take_over_from_a_primary_whose_disk_has_failed),
         cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
         cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
