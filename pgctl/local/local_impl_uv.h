@@ -79,6 +79,7 @@ struct job {
     struct wal_shape shape;
     struct pg_position record_at;
     uint32_t record_bytes;
+    uint64_t whole_lsn; /* See files_find_whole_end(). */
     uint32_t set_aside; /* See files_set_aside_wal(). */
     struct files_timelines timelines;
     struct files_history history;
@@ -530,7 +531,9 @@ struct local {
     local_step *poll_check;
     uint64_t step_ms; /* Notes of the running action, down to last_replayed. */
     uint32_t attempt;
-    bool recovery_seen; /* START_PRIMARY: the server has read its signal files. */
+    bool recovery_seen;        /* START_PRIMARY: the server has read its signal files. */
+    uint64_t promised_lsn;     /* PROMOTE: replay has to get here, to the last whole record ... */
+    uint64_t promised_for_lsn; /* ... of the WAL that was received up to here. */
     uint64_t last_replayed;
     struct sql *work;
     uint64_t work_ms; /* Since when the connection is tried. */

@@ -304,6 +304,32 @@ void promote_archive_skipped(struct local *local)
 
 static void ask_recovery(struct local *local);
 
+/*
+ * PostgreSQL takes damaged WAL for the end of it, and is promoted all the same. But this node was
+ * chosen for what it had received, and may have confirmed those commits. Nobody follows it before
+ * its marker, so it ends here. Its next pledge has the true end, and is before its high-water mark.
+ */
+static bool ends_too_early(struct local *local, const char *replayed_text)
+{
+    struct pg_high_water *mark = &local->facts.high_water;
+    char whole[PG_LSN_TEXT_SIZE];
+    uint64_t replayed = 0;
+
+    if (!pg_lsn_parse(replayed_text, &replayed) ||
+        replayed + WAL_HEADER_BYTES_MAX >= local->promised_lsn) {
+        return false;
+    }
+    (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT); /* It may have ended already. */
+    if (local->dynamic.synchronous_mode != CONF_SYNC_OFF) {
+        mark->lsn = u64_max(mark->lsn, local->promised_lsn);
+    }
+    pg_lsn_print(local->promised_lsn, whole);
+    local_fail(
+        local, "its WAL is damaged: replay ends at %s, and it had received up to %s", replayed_text,
+        whole);
+    return true;
+}
+
 static void on_recovery(struct local *local, const struct sql_result *result)
 {
     if (lacks_locks(local, result)) {
@@ -315,6 +341,9 @@ static void on_recovery(struct local *local, const struct sql_result *result)
         return;
     }
     if (text_equal(sql_cell(result, 0, 0), "f")) {
+        if (ends_too_early(local, sql_cell(result, 0, 1))) {
+            return;
+        }
         log_info(
             "promoted after %llu ms",
             (unsigned long long)time_since(clock_boot_ms(), local->step_ms));
@@ -343,7 +372,10 @@ static void ask_recovery(struct local *local)
         return;
     }
     step_sql(
-        local, local->watch, "SELECT pg_catalog.pg_is_in_recovery()", LOCAL_QUERY_MS, on_recovery);
+        local, local->watch,
+        "SELECT pg_catalog.pg_is_in_recovery(),"
+        " coalesce(pg_catalog.pg_last_wal_replay_lsn(), '0/0')",
+        LOCAL_QUERY_MS, on_recovery);
 }
 
 /* --- 4. Armed, then promoted: never the other way round. --- */
@@ -447,10 +479,53 @@ static void run_pre_promote(struct local *local)
 static void ask_replay(struct local *local);
 static void write_hurry_files(struct local *local);
 
-/*
- * What was received may end in the middle of a record, which is never replayed: replay is over
- * when it has all, or stands still and nothing holds it up.
- */
+static enum status work_find_whole(struct job *job, struct err *err)
+{
+    return files_find_whole_end(
+        &job->files, job->piece.at, job->piece.shape, job->record_at.lsn, &job->whole_lsn, err);
+}
+
+static void after_find_whole(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_warning("the last WAL that this node has received cannot be read: %s", job->err.text);
+    }
+    local->promised_lsn = job->status == STATUS_OK ? job->whole_lsn : job->piece.at.lsn;
+    ask_replay(local);
+}
+
+/* A primary sends whole records or whole pages. So what was received may end in the middle of a
+ * record, which is never replayed. False if the files have to tell where that record begins. */
+static bool find_promised(struct local *local, uint64_t received, uint64_t replayed)
+{
+    const struct wal_shape shape = {
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    struct job *job;
+
+    if (received == local->promised_for_lsn) {
+        return true;
+    }
+    local->promised_for_lsn = received;
+    if (replayed >= received || !local->control_known) {
+        local->promised_lsn = replayed;
+        return true;
+    }
+    if (received % shape.page_bytes != 0) {
+        local->promised_lsn = received;
+        return true;
+    }
+    job = job_new(local, work_find_whole, after_find_whole);
+    job->may_fail = true;
+    job->piece = (struct files_piece){
+        .at = {.timeline = local->facts.position.timeline, .lsn = received},
+          .shape = shape
+    };
+    job->record_at.lsn = replayed - replayed % shape.page_bytes;
+    job_submit_action(job);
+    return false;
+}
+
+/* Replay is over when it has all, or stands still and nothing holds it up. */
 static void on_replay(struct local *local, const struct sql_result *result)
 {
     const uint64_t now_ms = clock_boot_ms();
@@ -462,6 +537,9 @@ static void on_replay(struct local *local, const struct sql_result *result)
         !pg_lsn_parse(sql_cell(result, 0, 0), &received) ||
         !pg_lsn_parse(sql_cell(result, 0, 1), &replayed)) {
         local_fail(local, "could not read the state of replay: %s", result->text);
+        return;
+    }
+    if (!find_promised(local, received, replayed)) {
         return;
     }
     if (replayed != local->last_replayed) {
@@ -480,7 +558,8 @@ static void on_replay(struct local *local, const struct sql_result *result)
         !local->hurry && (replayed < received || text_equal(sql_cell(result, 0, 2), "t") ||
                           promote_reads_rest(local) || local->holds_writes)) {
         write_hurry_files(local);
-    } else if (replayed < received && time_since(now_ms, local->step_ms) < STANDSTILL_MS) {
+    } else if (
+        replayed < local->promised_lsn && time_since(now_ms, local->step_ms) < STANDSTILL_MS) {
         step_poll(local, REPLAY_POLL_MS, ask_replay);
     } else if (replayed < received && text_equal(sql_cell(result, 0, 4), "t")) {
         local->step_ms = now_ms;
@@ -556,6 +635,7 @@ void action_promote(struct local *local)
     /* All clients wait for this process, and take its processor while they try to connect. It ends
      * with the promotion. */
     proc_hurry(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
+    local->promised_lsn = local->promised_for_lsn = 0;
     local->was_mute = local->facts.mute;
     if (local->was_mute) {
         promote_mute(local);

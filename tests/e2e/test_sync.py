@@ -100,6 +100,7 @@ def test_a_reader_on_the_other_replica_does_not_keep_it_from_the_next_primary(la
 
 
 def test_a_replica_does_not_go_on_confirming_commits_into_a_deleted_file(lab):
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     primary = lab.primary()
     lab.sql(primary, "SELECT pg_switch_wal()")
     lab.sql(primary, "CREATE TABLE confirmed AS SELECT 1 AS n")
@@ -114,6 +115,30 @@ def test_a_replica_does_not_go_on_confirming_commits_into_a_deleted_file(lab):
     lab.kill_node(primary)
     assert lab.sql(lab.wait_for_another_primary(primary), "SELECT sum(n) FROM confirmed") == [(3,)]
     lab.recover()
+
+
+def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab):
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    primary, (damaged, behind) = lab.primary(), lab.replicas()
+    lab.sql(primary, "CREATE TABLE read (n int); CREATE TABLE unreplayed (n int)")
+    lab.wait_until_replicated(replayed=True)
+    with contextlib.closing(lab.connect(damaged)) as reader:
+        reader.cursor().execute("BEGIN; SELECT FROM read")
+        lab.sql(primary, "TRUNCATE read")
+        lab.sql(primary, "SELECT pg_switch_wal()")
+        lab.sql(primary, "INSERT INTO unreplayed SELECT generate_series(1, 5000)")
+        [(segment,)] = lab.sql(primary, "SELECT pg_walfile_name(pg_current_wal_lsn())")
+        lab.wait_until_replicated()
+        with open(lab.node(damaged).data / "pg_wal" / segment, "r+b") as file:
+            file.seek(16384)
+            file.write(bytes(4096))
+        lab.net.cut_port(primary, behind, 5432)
+        lab.sql(primary, "INSERT INTO unreplayed VALUES (0)")
+        lab.kill_node(primary)
+        lab.wait_for(lambda: "has less WAL" in lab.ctl("list").stdout, "a word about it")
+    assert lab.primary() is None
+    lab.recover()
+    assert lab.sql(lab.primary(), "SELECT count(*) FROM unreplayed") == [(5001,)]
 
 
 def test_the_mode_is_changed_while_clients_write(lab):
