@@ -58,6 +58,9 @@ static void after_last_look(struct local *local, struct job *job)
  * identifier of a new cluster that was not finished. And a backup may come without WAL. */
 static void forget_files(struct local *local)
 {
+    if (local->went_back) {
+        check_forget(local); /* The files may have been why it did not start. */
+    }
     local->control_known = false;
     local->facts.system_identifier = 0;
     local->facts.control_end = local->facts.wal_end = (struct pg_position){0};

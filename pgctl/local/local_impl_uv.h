@@ -544,6 +544,7 @@ struct local {
     uint32_t record_jobs;        /* How many jobs write the record. */
     struct pg_record old_record; /* Before a rewind or clone. */
     bool rewind_writes; /* pg_rewind has said what it will copy. It writes nothing before that. */
+    bool rewind_has_marked;  /* The directory is marked as partial. */
     bool rewind_recovered;   /* Recovery before it has written a checkpoint of its own. */
     bool rewind_restores;    /* pg_rewind may fetch WAL by the restore_command. */
     char rewind_failed[256]; /* Why it ended before. */

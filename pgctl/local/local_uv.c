@@ -265,6 +265,10 @@ void local_start(struct local *local, const struct pg_action *action)
         add_done(
             local, &local->action, PG_RESULT_CANCELLED, (struct pg_position){0},
             "cancelled by the next action");
+        /* The next look would see the mark, but the owner may start a server before that. */
+        if (local->action.kind == PG_ACTION_REWIND && local->rewind_has_marked) {
+            local->facts.data = PG_DATA_PARTIAL;
+        }
         step_cancel(local);
         local->hurry = local->holds_writes = false;
         local->facts.progress[0] = '\0';

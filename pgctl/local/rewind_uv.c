@@ -150,6 +150,7 @@ static void after_undo(struct local *local, struct job *job)
         step_poll(local, UNDO_AGAIN_MS, undo);
         return;
     }
+    local->rewind_has_marked = false;
     log_info("pg_rewind wrote nothing: %s", local->rewind_failed);
     step_sql(local, local->work, "SELECT 1", LOCAL_QUERY_MS, after_question);
 }
@@ -251,6 +252,7 @@ static enum status work_prepare(struct job *job, struct err *err)
 static void after_prepare(struct local *local, struct job *job)
 {
     (void)job;
+    local->rewind_has_marked = true;
     run_rewind(local);
 }
 
@@ -433,7 +435,7 @@ static void connect_to_source(struct local *local)
 
 void action_rewind(struct local *local)
 {
-    local->rewind_restores = local->rewind_recovered = false;
+    local->rewind_restores = local->rewind_recovered = local->rewind_has_marked = false;
     if (!watch_is_gone(local)) {
         local_fail(local, "PostgreSQL is %s, cannot rewind", pg_run_name(local->facts.run));
         return;

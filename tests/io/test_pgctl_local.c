@@ -3097,6 +3097,31 @@ static void test_a_rewind_that_breaks_off_leaves_no_database(void **state)
     set_pg_rewind(a, NULL);
 }
 
+/* The owner would start a server at once, and believe where its WAL ends. */
+static void test_a_rewind_that_is_cancelled_leaves_no_database(void **state)
+{
+    static const char text[] = "#!/bin/sh\necho need to copy 9 MB >&2\nexec sleep 600\n";
+    const struct pg_action rewind = towards(PG_ACTION_REWIND, b);
+    struct pg_action stop = new_action(PG_ACTION_STOP);
+    char script[TEST_PATH_SIZE];
+    struct err err;
+
+    (void)state;
+    test_path(script, a->dir, "pg_rewind.sh");
+    test_ok(file_replace(script, text, strlen(text), 0755, &err), &err);
+    set_pg_rewind(a, script);
+    local_start(a->local, &rewind);
+    WAIT_FOR(a, strstr(a->facts.progress, "need to copy") != NULL);
+    stop.stop = PG_STOP_IMMEDIATE;
+    local_start(a->local, &stop);
+    WAIT_FOR(a, a->cancelled.id == rewind.id);
+    assert_int_equal(a->facts.data, PG_DATA_PARTIAL);
+    WAIT_FOR(a, a->done.id == stop.id);
+    test_ok(files_clear_partial(&a->local->files, &err), &err); /* For the tests that follow. */
+    WAIT_FOR(a, a->facts.data == PG_DATA_VALID && !a->facts.record.partial);
+    set_pg_rewind(a, NULL);
+}
+
 /*
  * What the source writes while pg_rewind works is needed for consistency, and only streaming
  * brings it: the standby is pointed at its upstream before it accepts connections.
@@ -4358,6 +4383,7 @@ int main(void)
         cmocka_unit_test(test_a_rewind_that_is_refused_leaves_the_database_whole),
         cmocka_unit_test(test_a_rewind_that_the_source_ends_has_only_failed),
         cmocka_unit_test(test_a_rewind_that_breaks_off_leaves_no_database),
+        cmocka_unit_test(test_a_rewind_that_is_cancelled_leaves_no_database),
         cmocka_unit_test(test_a_rewind_under_load_becomes_consistent_by_streaming),
         cmocka_unit_test(test_a_stop_cancels_a_clone_and_leaves_it_partial),
         cmocka_unit_test(test_a_rewind_that_cannot_reach_its_source_changes_nothing),
