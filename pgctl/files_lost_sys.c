@@ -24,30 +24,18 @@
 #define LIST_NAME   "transactions"
 #define BLOCK_BYTES 32768
 
-static enum status root_path(const struct files *files, char path[FILES_PATH_SIZE], struct err *err)
+static enum status root_path(
+    const struct files *files, bool is_spare, char path[FILES_PATH_SIZE], struct err *err)
 {
     struct text text;
 
     text_init(&text, path, FILES_PATH_SIZE);
-    text_addf(&text, "%s.lost", files->data_dir);
-    if (!file_exists(path) && file_exists(files->spare_lost_dir)) {
-        text_copy_cut(path, FILES_PATH_SIZE, files->spare_lost_dir);
+    if (is_spare) {
+        text_add(&text, files->spare_lost_dir);
+    } else {
+        text_addf(&text, "%s.lost", files->data_dir);
     }
     return text_overflowed(&text) ? ERR(err, INVALID, "\"%s\" is too long", path) : STATUS_OK;
-}
-
-/* The parent of the data directory often belongs to root. */
-static enum status make_root(const struct files *files, struct err *err)
-{
-    char root[FILES_PATH_SIZE];
-    enum status status = root_path(files, root, err);
-
-    if (status == STATUS_OK && !file_exists(root) &&
-        files_make_private_dir(files, root, err) != STATUS_OK) {
-        log_warning("%s; so only a report is kept, and no WAL", err->text);
-        status = files_make_private_dir(files, files->spare_lost_dir, err);
-    }
-    return status;
 }
 
 /* --- Copies of WAL. --- */
@@ -236,7 +224,7 @@ static enum status set_paths(
     const struct files *files, struct files_lost *lost, char root[FILES_PATH_SIZE],
     char wal_dir[FILES_PATH_SIZE], struct err *err)
 {
-    enum status status = root_path(files, root, err);
+    enum status status = root_path(files, lost->report.is_spare, root, err);
 
     name_report(&lost->report);
     if (status == STATUS_OK) {
@@ -248,20 +236,17 @@ static enum status set_paths(
     return status == STATUS_OK ? files_path(lost->list, lost->dir, LIST_NAME, err) : status;
 }
 
-enum status files_begin_lost(const struct files *files, struct files_lost *lost, struct err *err)
+static enum status begin(const struct files *files, struct files_lost *lost, struct err *err)
 {
     char root[FILES_PATH_SIZE];
     char wal_dir[FILES_PATH_SIZE];
-    enum status status = make_root(files, err);
+    enum status status = set_paths(files, lost, root, wal_dir, err);
 
-    if (status == STATUS_OK) {
-        status = set_paths(files, lost, root, wal_dir, err);
+    if (status == STATUS_OK && !file_exists(root)) {
+        status = files_make_private_dir(files, root, err);
     }
     if (status != STATUS_OK) {
         return status;
-    }
-    if (text_equal(root, files->spare_lost_dir)) {
-        lost->keep_bytes = 0; /* WAL must not fill the disk of the Raft store. */
     }
     files_act_begin(files);
     status = find_first(wal_dir, lost, err);
@@ -276,6 +261,20 @@ enum status files_begin_lost(const struct files *files, struct files_lost *lost,
     }
     files_act_end(files);
     return status;
+}
+
+/* The parent of the data directory often belongs to root, and a volume may be full or read-only. */
+enum status files_begin_lost(const struct files *files, struct files_lost *lost, struct err *err)
+{
+    const enum status status = begin(files, lost, err);
+
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        return status;
+    }
+    log_warning("%s; so only a report is kept, and no WAL", err->text);
+    lost->report.is_spare = true;
+    lost->keep_bytes = 0; /* WAL must not fill the disk of the Raft store. */
+    return begin(files, lost, err);
 }
 
 static enum status count_transactions(struct files_lost *lost, struct err *err)
@@ -326,7 +325,7 @@ static enum status write_report(const struct files_lost *lost, struct err *err)
 enum status files_finish_lost(const struct files *files, struct files_lost *lost, struct err *err)
 {
     char root[FILES_PATH_SIZE];
-    enum status status = root_path(files, root, err);
+    enum status status = root_path(files, lost->report.is_spare, root, err);
 
     if (status != STATUS_OK) {
         return status;
@@ -367,7 +366,9 @@ static bool read_report(const char *root, const char *name, struct pg_lost_wal *
     return true;
 }
 
-uint32_t files_list_lost(const struct files *files, struct pg_lost_wal reports[PG_LOST_MAX])
+/* The newest ones. Returns their number. */
+static uint32_t list_in(
+    const struct files *files, bool is_spare, struct pg_lost_wal reports[PG_LOST_MAX])
 {
     struct dirent **names = NULL;
     char root[FILES_PATH_SIZE];
@@ -375,17 +376,34 @@ uint32_t files_list_lost(const struct files *files, struct pg_lost_wal reports[P
     struct err err;
     int count;
 
-    if (root_path(files, root, &err) != STATUS_OK) {
+    if (root_path(files, is_spare, root, &err) != STATUS_OK) {
         return 0;
     }
     files_act_begin(files);
     count = scandir(root, &names, is_report, alphasort);
     for (int i = count - 1; i >= 0 && found < PG_LOST_MAX; i--) {
         if (read_report(root, names[i]->d_name, &reports[found])) {
-            reports[found++].is_spare = text_equal(root, files->spare_lost_dir);
+            reports[found++].is_spare = is_spare;
         }
     }
     free_names(names, count);
     files_act_end(files);
     return found;
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    return strcmp(((const struct pg_lost_wal *)b)->name, ((const struct pg_lost_wal *)a)->name);
+}
+
+uint32_t files_list_lost(const struct files *files, struct pg_lost_wal reports[PG_LOST_MAX])
+{
+    struct pg_lost_wal all[2 * PG_LOST_MAX];
+    uint32_t count = list_in(files, false, all);
+
+    count += list_in(files, true, &all[count]);
+    qsort(all, count, sizeof all[0], newest_first);
+    count = count < PG_LOST_MAX ? count : PG_LOST_MAX;
+    memcpy(reports, all, count * sizeof all[0]);
+    return count;
 }

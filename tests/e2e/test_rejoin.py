@@ -1,6 +1,7 @@
 """A primary that wrote what nobody else has comes back by rewinding, not by a new copy."""
 
 import json
+import shutil
 
 from lab import now
 
@@ -52,6 +53,19 @@ def test_a_primary_with_wal_of_its_own_is_rewound(lab):
     report = next(r for r in reports if r["member"] == old and r["transactions"] >= len(alone))
     assert report["wal_kept"]
     assert list((lab.nodes[old].data.parent / f"{lab.nodes[old].data.name}.lost").glob("*/0000*"))
+
+
+def test_lost_transactions_are_reported_although_their_directory_takes_nothing(lab):
+    old, _, _, _ = diverge(lab)
+    folder = lab.nodes[old].data.with_name(f"{lab.nodes[old].data.name}.lost")
+    folder.mkdir(exist_ok=True)
+    folder.chmod(0o555)
+    lab.net.heal()
+    lab.wait_until_healthy()
+    shutil.chown(folder, "postgres")
+    folder.chmod(0o700)
+    reports = json.loads(lab.ctl("lost", "-f", "json").stdout)
+    assert any(r["directory"].startswith(str(lab.nodes[old].raft)) for r in reports), reports
 
 
 def test_a_rewound_node_can_become_primary_again(lab):
