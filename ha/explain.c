@@ -10,6 +10,7 @@
 #include "ha/ha_impl.h"
 
 #define STREAM_MS 5000
+#define STEP_MS   10000
 #define HELLO_MS  2000 /* The first status of a daemon that has just started. */
 
 /* A voter whose store is a new one counts again when a majority has let it in. If too many have
@@ -182,8 +183,12 @@ static void explain_stopped(const struct ha_status *status, struct text *out)
         return;
     case HA_STATE_STOPPED:
     case HA_STATE_STOP_FAILED:
-        /* Without a failure it only waits for a primary. */
-        if (status->why_failed[0] != '\0') {
+        /* Without a step or a failure it only waits for a primary. */
+        if (status->progress[0] != '\0' && status->progressed_ago_ms >= STEP_MS) {
+            text_addf(
+                out, "has not got on for %llu s: %s; if this lasts, look at its disks and its log",
+                (unsigned long long)(status->progressed_ago_ms / 1000), status->progress);
+        } else if (status->why_failed[0] != '\0') {
             text_addf(out, "its PostgreSQL does not run: %s", status->why_failed);
         }
         return;

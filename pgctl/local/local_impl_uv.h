@@ -642,6 +642,9 @@ void job_submit(struct job *job);
  * thread meanwhile, so each kind of such work may have only one job at a time. */
 void job_submit_aside(struct job *job);
 
+/* Says what the action does now, in facts.progress. People read it if the step takes long. */
+void step_tell(struct local *local, const char *what);
+
 /* Submits a job of local_conf_job(), or fails the action if it could not be made. */
 void step_files(struct local *local, struct job *job, const struct err *err);
 

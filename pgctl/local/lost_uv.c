@@ -23,6 +23,7 @@ static void go_on(struct local *local)
 
     ASSERT(next != NULL);
     local->lost_next = NULL;
+    step_tell(local, "");
     next(local);
 }
 
@@ -167,6 +168,7 @@ void lost_keep(struct local *local, local_step *next)
         go_on(local);
         return;
     }
+    step_tell(local, "it copies WAL that only it has to <data_dir>.lost");
     job = job_new(local, work_begin, after_begin);
     job->may_fail = true;
     job->lost_wal = (struct files_lost){

@@ -335,6 +335,7 @@ static void recover(struct local *local)
 {
     struct job *job;
 
+    step_tell(local, "it is being rewound");
     if (local->control.state == CONTROL_STATE_SHUT_DOWN) {
         prepare(local);
         return;
@@ -430,6 +431,7 @@ static void ask_source(struct local *local)
 
 static void connect_to_source(struct local *local)
 {
+    step_tell(local, "it waits for a checkpoint of the primary, to be rewound");
     step_connect_there(local, action_rewind_user(local), ask_source);
 }
 

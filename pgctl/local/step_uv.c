@@ -174,6 +174,13 @@ static void on_run_done(void *owner, const struct run_result *result)
     local_unhold(local);
 }
 
+void step_tell(struct local *local, const char *what)
+{
+    text_copy_cut(local->facts.progress, sizeof local->facts.progress, what);
+    local->facts.progress_ms = clock_boot_ms();
+    local_flush(local);
+}
+
 /* What a program says about its progress is shown as it is. */
 static void on_run_line(void *owner, const char *line)
 {
@@ -185,10 +192,7 @@ static void on_run_line(void *owner, const char *line)
     if (strstr(line, "need to copy") != NULL) {
         local->rewind_writes = true;
     }
-    line += strspn(line, " ");
-    text_copy_cut(local->facts.progress, sizeof local->facts.progress, line);
-    local->facts.progress_ms = clock_boot_ms();
-    local_flush(local);
+    step_tell(local, &line[strspn(line, " ")]);
 }
 
 static void start_run(

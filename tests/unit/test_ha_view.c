@@ -411,27 +411,28 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
         struct ha_status status;
         const char *problem;
     } cases[] = {
-        {good, ""                                                                           },
-        {good, "does not stream from the primary; if this lasts: look at its log"           },
-        {good, "does not stream from the primary; if this lasts: its WAL diverged"          },
-        {good, ""                                                                           }, /* From the archive. */
-        {good, "its replay is paused: run SELECT pg_wal_replay_resume() there"              },
+        {good, ""                                                                                },
+        {good, "does not stream from the primary; if this lasts: look at its log"                },
+        {good, "does not stream from the primary; if this lasts: its WAL diverged"               },
+        {good, ""                                                                                }, /* From the archive. */
+        {good, "its replay is paused: run SELECT pg_wal_replay_resume() there"                   },
         {good, "its watchdog is required and does not work: repair it, or set watchdog.mode: "
-               "automatic"                                                    },
-        {good, "its PostgreSQL does not start: no space left"                               },
-        {good, "its PostgreSQL has crashed: look at its log"                                },
-        {good, "its PostgreSQL does not run: its WAL diverged"                              },
-        {good, ""                                                                           }, /* It waits for a primary. */
-        {good, ""                                                                           }, /* It is being cloned. */
-        {good, "could not make the new cluster: no such locale"                             },
+               "automatic"                                                         },
+        {good, "its PostgreSQL does not start: no space left"                                    },
+        {good, "its PostgreSQL has crashed: look at its log"                                     },
+        {good, "its PostgreSQL does not run: its WAL diverged"                                   },
+        {good, ""                                                                                }, /* It waits for a primary. */
+        {good, ""                                                                                }, /* It is being cloned. */
+        {good, "could not make the new cluster: no such locale"                                  },
         {good, "its data directory cannot be used: look at its log; if this cannot be repaired, "
-               "and nobody needs these data, move them away, and it is cloned"},
-        {good, "the daemon cannot log in: no pg_hba.conf entry"                             },
+               "and nobody needs these data, move them away, and it is cloned"     },
+        {good, "the daemon cannot log in: no pg_hba.conf entry"                                  },
         {good, "its PostgreSQL cannot serve: its disk hangs; repair it, or start a node that can "
-               "take over"                                                    },
-        {good, "archive_command fails"                                                      },
-        {good, "a setting is not in effect: ssl"                                            },
-        {good, "does not stream from the primary; if this lasts: its WAL diverged"          },
+               "take over"                                                         },
+        {good, "archive_command fails"                                                           },
+        {good, "a setting is not in effect: ssl"                                                 },
+        {good, "does not stream from the primary; if this lasts: its WAL diverged"               },
+        {good, "has not got on for 12 s: it copies; if this lasts, look at its disks and its log"},
     };
     const struct ha *ha = lab_node(lab, 2)->ha;
     struct ha_member_view late = {.known = true, .fresh = true, .status = good};
@@ -460,6 +461,9 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
     cases[7].status.state = HA_STATE_CRASHED;
     cases[8].status.state = cases[9].status.state = HA_STATE_STOPPED;
     text_copy_cut(cases[8].status.why_failed, PG_TEXT_SIZE, "its WAL diverged");
+    text_copy_cut(cases[9].status.progress, PG_TEXT_SIZE, "it copies");
+    cases[18].status = cases[9].status;
+    cases[18].status.progressed_ago_ms = 12000;
     cases[10].status.state = HA_STATE_CREATING_REPLICA;
     cases[11].status.state = HA_STATE_INITDB_FAILED;
     text_copy_cut(cases[11].status.why_failed, PG_TEXT_SIZE, "no such locale");
