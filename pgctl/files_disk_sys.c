@@ -29,6 +29,17 @@ static bool is_roomy(const char *dir)
            (volume.f_files == 0 || volume.f_favail >= ROOMY_INODES);
 }
 
+bool files_wal_lacks_room(const struct files *files, uint64_t wanted_bytes)
+{
+    char path[FILES_PATH_SIZE];
+    struct statvfs volume;
+    struct err err;
+
+    return files_path(path, files->data_dir, "pg_wal", &err) == STATUS_OK &&
+           statvfs(path, &volume) == 0 && volume.f_blocks != 0 &&
+           volume.f_bavail < wanted_bytes / volume.f_frsize;
+}
+
 /* Random bytes, because a file system may need no room for zeros. */
 enum status files_keep_reserve(const struct files *files, struct err *err)
 {

@@ -599,6 +599,9 @@ bool files_is_in_production(const struct files *files);
  */
 void files_find_lost(const struct files *files, pid_t pid, char name[PG_NAME_SIZE]);
 
+/* True if the volume of pg_wal is known to have less room than this. */
+bool files_wal_lacks_room(const struct files *files, uint64_t wanted_bytes);
+
 /* Asks proc_has_deleted_wal() as the user of PostgreSQL, who may look at its processes. */
 bool files_open_wal_is_deleted(const struct files *files, pid_t pid);
 

@@ -198,6 +198,7 @@ struct pg_facts {
     char locale_fault[PG_TEXT_SIZE];  /* Which locale of a database is missing; "" if none is. */
     char overridden[80];              /* What ALTER SYSTEM has set and the cluster decides. */
     bool checkpoint_stuck;            /* A session keeps a page locked that it has to write. */
+    bool wal_lacks_room;              /* Its volume was nearly full when a server last ran. */
     bool files_commit_alone;          /* synchronous_commit of the files waits for no standby. */
     bool fsync_off;                   /* The setting: commits are not on disk. */
     bool set_read_only;               /* ALTER SYSTEM has set default_transaction_read_only. */

@@ -96,6 +96,7 @@ struct job {
     bool leaves_open;        /* PostgreSQL is left to its users. */
     bool unprotected;        /* files_protect() has failed; see `err`. */
     bool is_missing;         /* The file that the job keeps was missing. */
+    bool lacks_room;         /* See files_wal_lacks_room(). */
     bool base_has_changed;   /* See files_base_has_changed(). */
     enum auto_step auto_step;
     bool took_back; /* See files_take_back_auto() and files_take_libraries(). */

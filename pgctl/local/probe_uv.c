@@ -24,6 +24,8 @@
 #define SILENT_MS      3000   /* An answer that takes longer is a sign of trouble. */
 #define PATIENCE_MS    600000 /* Then the log-in was lost on its way. */
 
+#define ROOM_SEGMENTS 3 /* A promotion copies one, and the next one is needed soon. */
+
 /* --- The verdict. --- */
 
 static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
@@ -211,9 +213,22 @@ static enum status work_look(struct job *job, struct err *err)
     struct files_socket socket;
 
     renew_deleted_wal(job);
+    job->lacks_room =
+        files_wal_lacks_room(&job->files, (uint64_t)job->shape.segment_bytes * ROOM_SEGMENTS);
     job->server = files_ask_server(&job->files, job->pid, &socket);
     files_find_lost(&job->files, job->pid, job->lost);
     return files_keep_places(&job->files, err); /* Somebody may have made a tablespace. */
+}
+
+static void note_room(struct local *local, bool lacks_room)
+{
+    if (lacks_room != local->facts.wal_lacks_room) {
+        if (lacks_room) {
+            log_warning("hardly any space is left on the volume of pg_wal");
+        }
+        local->facts.wal_lacks_room = lacks_room;
+        local_flush(local);
+    }
 }
 
 static void after_look(struct local *local, struct job *job)
@@ -222,6 +237,7 @@ static void after_look(struct local *local, struct job *job)
 
     probe->look_running = false;
     watch_note_places(local, job);
+    note_room(local, job->lacks_room);
     if (local->facts.run == PG_RUN_UP && job->pid == (pid_t)local->status.server_pid) {
         probe->shuts_down = job->server == FILES_SERVER_ENDING;
         text_copy_cut(probe->lost, sizeof probe->lost, job->lost);
@@ -237,6 +253,7 @@ static void look(struct local *local)
     local->probe.look_ms = clock_boot_ms();
     job->pid = (pid_t)local->status.server_pid;
     job->receiver_pid = local->memory.receiver_pid;
+    job->shape.segment_bytes = local->control.segment_bytes;
     job_submit(job);
 }
 
