@@ -173,6 +173,7 @@ static void run_with_body(struct exchange *exchange)
     if (read_body(exchange)) {
         calls[exchange->call->route->kind](exchange);
     }
+    exchange->tree = NULL;
     free(memory);
 }
 

@@ -187,6 +187,7 @@ void check_synchronous(
 
 typedef const char *version_of(const struct check_member *member, char text[64]);
 
+/* NOLINTNEXTLINE(readability-non-const-parameter): it is a version_of. */
 static const char *program_version(const struct check_member *member, char text[64])
 {
     (void)text;
@@ -208,6 +209,7 @@ static const char *server_version(const struct check_member *member, char text[6
     return text;
 }
 
+/* NOLINTNEXTLINE(readability-non-const-parameter): it is a version_of. */
 static const char *libc_version(const struct check_member *member, char text[64])
 {
     (void)text;

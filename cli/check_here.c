@@ -247,6 +247,7 @@ void check_installed(
     unsigned major = 0;
     unsigned minor = 0;
 
+    /* NOLINTNEXTLINE(cert-err34-c): PostgreSQL writes these numbers. */
     if (sscanf(installed, "postgres (PostgreSQL) %u.%u", &major, &minor) == 2 &&
         major == running / 10000 && minor > running_minor) {
         check_add(

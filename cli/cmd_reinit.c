@@ -244,7 +244,7 @@ int cmd_reinit(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG("wait", 0, &reinit.wait, "wait until the members are replicas again"),
     };
     struct node *cluster = NULL;
-    struct selection selection;
+    struct selection selection = {.count = 0};
     int first;
     int status;
     const enum options_result result =

@@ -151,7 +151,7 @@ enum status ctl_get(
         const enum status result = ctl_get_at(ctl, ctl->nodes.urls[i], path, root, etag, &one);
 
         /* A node that says why it cannot answer tells more than one that is down. */
-        if (result == STATUS_OK || result != STATUS_IO || !was_answered) {
+        if (result != STATUS_IO || !was_answered) {
             status = result;
             *err = one;
         }

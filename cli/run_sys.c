@@ -40,7 +40,9 @@ NORETURN static void run(const char *const arguments[])
         words[i] = strdup(arguments[i]); /* execvp() takes no constants. */
     }
     (void)setenv("LC_ALL", "C", 1); /* What it says is parsed. */
-    (void)execvp(words[0], words);
+    if (words[0] != NULL) {
+        (void)execvp(words[0], words);
+    }
     _exit(NOT_RUN);
 }
 

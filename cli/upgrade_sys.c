@@ -348,7 +348,7 @@ static enum status check_names(const struct upgrade *upgrade, struct err *err)
     static const char sql[] =
         "SELECT pg_catalog.translate(datname, E'\\n\\r', '**') FROM pg_catalog.pg_database"
         " WHERE datname OPERATOR(pg_catalog.~) E'[\\n\\r]' LIMIT 1";
-    char output[OUTPUT_SIZE];
+    char output[OUTPUT_SIZE] = "";
     const enum status status = ask(upgrade, "template1", sql, output, err);
 
     if (status != STATUS_OK || output[0] == '\0') {

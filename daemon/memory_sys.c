@@ -39,6 +39,7 @@ void memory_keep_sparse(void *memory, size_t size)
     const uintptr_t end = ((uintptr_t)memory + size) / page * page;
 
     /* Without it the process is a little larger, that is all. */
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel tells addresses as numbers. */
     (void)madvise((void *)start, end - start, MADV_NOHUGEPAGE);
 }
 
@@ -51,6 +52,7 @@ static bool read_mapping(const char *line, struct mapping *mapping)
     char permissions[5];
     unsigned long inode;
 
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
     if (sscanf(
             line, "%" SCNxPTR "-%" SCNxPTR " %4s %*s %*s %lu", &start, &end, permissions, &inode) !=
         4) {
@@ -77,7 +79,9 @@ static void drop_file_pages(FILE *maps)
 
     while (fgets(line, sizeof line, maps) != NULL) {
         if (!read_mapping(line, &mapping) && mapping.is_file &&
+            /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
             sscanf(line, "Anonymous: %lu kB", &anonymous_kb) == 1 && anonymous_kb == 0) {
+            /* NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel tells addresses as numbers. */
             (void)madvise((void *)mapping.start, mapping.end - mapping.start, MADV_DONTNEED);
         }
     }

@@ -74,7 +74,9 @@ void hold_tick(struct ha *ha)
 
     if (!ha->settings.has_pooler) {
         hold->since_ms = 0;
-    } else if (primary != NULL && primary->hold != 0 && primary->hold != hold->id) {
+        return;
+    }
+    if (primary != NULL && primary->hold != 0 && primary->hold != hold->id) {
         hold->id = primary->hold;
         hold->since_ms = hold->since_ms == 0 ? ha->now_ms : hold->since_ms;
         hold->is_done = false;

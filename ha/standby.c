@@ -647,7 +647,7 @@ static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
         mend(ha, rejoin, upstream);
     } else if (!follows && seeks_lost_timeline(ha, upstream)) {
         action_stop_server(ha, PG_STOP_FAST, "only a restart ends its search for a lost timeline");
-    } else if (!follows) {
+    } else if (!follows) { /* NOLINT(bugprone-branch-clone): the order of the cases matters. */
         follow_now(ha, &source);
     } else if (!facts->receiver_running && supply_begin_clone(ha)) {
         rebuild(ha, PG_ACTION_CLONE, upstream, wal_is_removed);

@@ -26,7 +26,7 @@
 
 #define PAUSE_FIRST_MS 60000
 #define PAUSE_MOST_MS  3600000
-#define FORGET_MS      (24 * PAUSE_MOST_MS)
+#define FORGET_MS      (UINT64_C(24) * PAUSE_MOST_MS)
 
 /* A standby leader may lack WAL like any other standby. */
 static bool serves(const struct ha *ha)

@@ -44,7 +44,7 @@ static void try_to_write(const char *dir, char error[MACHINE_ERROR_SIZE])
 /* Two directories on one disk are told once. */
 static void look_at_disks(const struct machine_places *places, struct machine *machine)
 {
-    dev_t known[MACHINE_DISKS_MAX];
+    dev_t known[MACHINE_DISKS_MAX] = {0};
 
     for (uint32_t i = 0; i < places->dir_count; i++) {
         struct machine_disk *disk = &machine->disks[machine->disk_count];

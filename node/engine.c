@@ -70,6 +70,7 @@ static bool find_news(struct engine *engine, struct ha_event *news)
 
         engine->raft_stepped = false;
         raft_view_fill(engine->raft, &view);
+        /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c) */
         if (memcmp(&view, &engine->raft_view, sizeof view) != 0) {
             memcpy(&engine->raft_view, &view, sizeof view);
             *news = (struct ha_event){.kind = HA_EVENT_RAFT, .raft = &engine->raft_view};

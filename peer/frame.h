@@ -18,7 +18,7 @@
 
 #define FRAME_VERSION      1
 #define FRAME_HEADER_BYTES 40
-#define FRAME_PAYLOAD_MAX  (1024u * 1024)
+#define FRAME_PAYLOAD_MAX  (1u << 20)
 
 /* These numbers are on the wire. A node skips a channel that it does not know, because a newer node
  * may have more channels. */

@@ -177,7 +177,7 @@ static void add_include(
 static enum status put_conf(
     const struct files *files, const char *trial, const char *conf, char **live, struct err *err)
 {
-    const size_t size = strlen(conf) + 2 * FILES_PATH_SIZE + 16;
+    const size_t size = strlen(conf) + (size_t)2 * FILES_PATH_SIZE + 16;
     char path[FILES_PATH_SIZE];
     char name[96];
     char *data = malloc(size);

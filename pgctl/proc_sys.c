@@ -189,6 +189,7 @@ void proc_add_unsent(char *list, uint16_t port, uint32_t *hash)
 {
     char *rest;
 
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
     /* sscanf() first looks for the end of its string, and there may be 27,000 lines. */
     for (char *line = strtok_r(list, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
@@ -197,6 +198,7 @@ void proc_add_unsent(char *list, uint16_t port, uint32_t *hash)
         unsigned unsent;
 
         /* "0: 0100007F:1538 0100007F:A2C4 01 0000A2F0:00000000 ...": addresses, state, bytes. */
+        /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
         if (sscanf(
                 line, " %*u: %*[0-9A-F]:%x %*[0-9A-F]:%x %*x %x:", &local_port, &remote_port,
                 &unsent) == 3 &&
@@ -272,11 +274,13 @@ static bool parse_socket(const char *line, int word_count, struct socket_line *p
     }
     at += strspn(at, ": ");
     for (int i = 0; i < word_count; i++) {
+        /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
         if (sscanf(at, "%8" SCNx32, &parsed->address.words[i]) != 1) {
             return false;
         }
         at += 8;
     }
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
     return sscanf(
                at, ":%x %*[0-9A-F]:%*x %x %*x:%*x %*x:%*x %*x %*u %*u %lu", &parsed->port,
                &parsed->state, &parsed->inode) == 3;
@@ -630,6 +634,7 @@ static bool belongs_to(pid_t pid, uid_t uid)
     if (file_read_alloc(path, STAT_LIMIT_BYTES, &text, NULL, &err) == STATUS_OK) {
         line = strstr(text, "\nUid:");
     }
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
     belongs = line != NULL && sscanf(line, "\nUid: %*u %u", &effective) == 1 && effective == uid;
     free(text);
     return belongs;

@@ -22,7 +22,7 @@
 #define TAIL_HEADER_BYTES 32
 
 /* Lease rounds share the connection, and must not wait long behind a piece. */
-#define TAIL_PIECE_BYTES_MAX (256u * 1024)
+#define TAIL_PIECE_BYTES_MAX (256u << 10)
 
 /* These numbers are on the wire. */
 enum tail_kind {

@@ -41,7 +41,7 @@ MUST_CHECK enum status local_open(
 void local_start(struct local *local, const struct pg_action *action);
 
 /* Takes a message that events->send of another node has given; see pgctl/tail.h. */
-void local_receive(struct local *local, uint64_t node, const uint8_t *bytes, uint32_t size);
+void local_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uint32_t size);
 
 /* Tells the guard the new end of the lease. Call it after every completed round. */
 void local_renew(struct local *local, uint64_t epoch, uint64_t fence_at_ms, uint64_t deadline_ms);
