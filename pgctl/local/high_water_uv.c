@@ -49,3 +49,12 @@ void high_water_watch(struct local *local)
     job->look.high_water = *mark;
     job_submit_aside(job);
 }
+
+void high_water_put_out_of_reach(struct local *local)
+{
+    /* First it has to be a mark of these files and of their epoch. */
+    record_raise_high_water(&local->facts.high_water, &local->facts, true);
+    local->facts.high_water.lsn = UINT64_MAX / 2;
+    local->high_water.written_ms = 0;
+    high_water_watch(local);
+}

@@ -864,6 +864,8 @@ void watch_mark_left_behind(struct local *local);
 
 /* Keeps facts.high_water and its file. It is called after each status query. */
 void high_water_watch(struct local *local);
+/* These files are known to have lost WAL. No end of WAL reaches the mark any more in this epoch. */
+void high_water_put_out_of_reach(struct local *local);
 
 /* Keeps facts.old_copy_wall_ms. It is called after each status query. */
 void old_copy_watch(struct local *local);

@@ -307,21 +307,20 @@ static void ask_recovery(struct local *local);
 /*
  * PostgreSQL takes damaged WAL for the end of it, and is promoted all the same. But this node was
  * chosen for what it had received, and may have confirmed those commits. Nobody follows it before
- * its marker, so it ends here. Its next pledge has the true end, and is before its high-water mark.
+ * its marker, so it ends here. It has written some WAL of its own by now, which must not pass for
+ * what is missing. So its high-water mark is put out of reach, until it follows the next primary.
  */
 static bool ends_too_early(struct local *local, const char *replayed_text)
 {
-    struct pg_high_water *mark = &local->facts.high_water;
     char whole[PG_LSN_TEXT_SIZE];
     uint64_t replayed = 0;
 
-    if (!pg_lsn_parse(replayed_text, &replayed) ||
-        replayed + WAL_HEADER_BYTES_MAX >= local->promised_lsn) {
+    if (!pg_lsn_parse(replayed_text, &replayed) || replayed >= local->promised_lsn) {
         return false;
     }
     (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT); /* It may have ended already. */
     if (local->dynamic.synchronous_mode != CONF_SYNC_OFF) {
-        mark->lsn = u64_max(mark->lsn, local->promised_lsn);
+        high_water_put_out_of_reach(local);
     }
     pg_lsn_print(local->promised_lsn, whole);
     local_fail(
@@ -500,6 +499,7 @@ static bool find_promised(struct local *local, uint64_t received, uint64_t repla
 {
     const struct wal_shape shape = {
         .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    uint64_t page_lsn;
     struct job *job;
 
     if (received == local->promised_for_lsn) {
@@ -510,14 +510,19 @@ static bool find_promised(struct local *local, uint64_t received, uint64_t repla
         local->promised_lsn = replayed;
         return true;
     }
-    if (received % shape.page_bytes != 0) {
+    page_lsn = received - received % shape.page_bytes;
+    if (received > wal_record_begin(page_lsn, shape)) {
         local->promised_lsn = received;
+        return true;
+    }
+    if (replayed >= page_lsn) {
+        local->promised_lsn = replayed;
         return true;
     }
     job = job_new(local, work_find_whole, after_find_whole);
     job->may_fail = true;
     job->piece = (struct files_piece){
-        .at = {.timeline = local->facts.position.timeline, .lsn = received},
+        .at = {.timeline = local->facts.position.timeline, .lsn = page_lsn},
           .shape = shape
     };
     job->record_at.lsn = replayed - replayed % shape.page_bytes;
