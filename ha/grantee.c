@@ -41,6 +41,15 @@ static bool has_lost_commits(const struct ha *ha, uint64_t end_lsn)
     return ha->cluster.sync_count > 0 && !is_named && postgres_has_had_more(ha, end_lsn);
 }
 
+/* A primary would write at once. As a standby under no grant it replays, and then tells. */
+static bool may_lack_commits(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    return facts->run == PG_RUN_STOPPED && facts->wal_end.lsn == 0 && facts->was_primary &&
+           has_lost_commits(ha, 0);
+}
+
 /* Rule 12: a grantee that has less than the position, or another data directory, refuses. */
 static const char *why_refused(const struct ha *ha)
 {
@@ -66,10 +75,8 @@ static const char *why_refused(const struct ha *ha)
         return NULL;
     }
     if (end->lsn == 0) {
-        /* A primary would write at once. As a standby under no grant it replays, and then tells. */
-        return facts->run == PG_RUN_STOPPED && facts->was_primary && has_lost_commits(ha, 0)
-                   ? "the end of its WAL could not be read, so it may lack commits"
-                   : NULL;
+        return may_lack_commits(ha) ? "the end of its WAL could not be read, so it may lack commits"
+                                    : NULL;
     }
     if (end->lsn < grant->start.lsn) {
         return "its WAL ends before the grant's position";
@@ -176,6 +183,9 @@ static void prepare(struct ha *ha)
             postgres_give_up_grant(ha, epoch, "its control file could not be read");
         }
         return;
+    }
+    if (may_lack_commits(ha) && time_since(ha->now_ms, ha->granted_ms) < CONTROL_PATIENCE_MS) {
+        return; /* A slow disk may still tell. */
     }
     refusal = why_refused(ha);
     if (refusal != NULL) {

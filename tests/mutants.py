@@ -111,7 +111,7 @@ MUTANTS = [
      "!is_named && postgres_has_had_more(ha, end_lsn);",
      "!is_named && postgres_has_had_more(ha, end_lsn) && false;"),
     ("rule-33-unknown-end", "a grantee starts although nobody knows where its WAL ends",
-     "ha/grantee.c", "facts->was_primary && has_lost_commits(ha, 0)", "false"),
+     "ha/grantee.c", "           has_lost_commits(ha, 0);", "           false;"),
     ("rule-33-replay", "a grantee is promoted before its replay has shown what it has",
      "ha/grantee.c", "(!replays_still(facts) || (facts->position.lsn >=",
      "(true || (facts->position.lsn >="),

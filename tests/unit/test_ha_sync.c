@@ -1126,6 +1126,8 @@ static void test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place
         primary->lsn -= lost_bytes;
         primary->hides_end = true;
         lab_postgres_dies(lab, 1);
+        lab_run(lab, 3 * TTL_MS);
+        assert_int_equal(lab_node(lab, 1)->noted[HA_NOTE_REFUSES_GRANT], 0); /* It may be slow. */
         lab_run(lab, 15 * TTL_MS);
         assert_int_equal(lab_primary(lab), lost_bytes == 0 ? 1 : 0);
     }
