@@ -90,7 +90,9 @@ static const char *find_reason(const struct local *local, const char *logged)
 static enum auto_step choose_auto_step(struct local *local, const char *why)
 {
     if (local->auto_is_old) {
-        text_copy_cut(local->why_not_auto, sizeof local->why_not_auto, why);
+        const bool is_known = ended_by_itself(local) && !text_equal(why, LOCAL_SEE_LOG);
+
+        text_copy_cut(local->why_not_auto, sizeof local->why_not_auto, is_known ? why : "");
         return AUTO_GIVE_BACK;
     }
     return ended_by_itself(local) && local->why_no_trial[0] == '\0' &&

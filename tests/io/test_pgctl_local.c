@@ -2797,10 +2797,11 @@ static void test_a_start_that_alter_system_prevents_is_followed_by_one_without(v
     action = new_action(PG_ACTION_START_STANDBY);
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
     assert_true(file_has(a, "postgresql.auto.conf", "5MB"));
-    action = new_action(PG_ACTION_START_STANDBY);
-    assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
-    action = new_action(PG_ACTION_START_STANDBY);
-    assert_int_equal(run_action(a, &action), PG_RESULT_FAILED); /* It is not tried again. */
+    for (int i = 0; i < 2; i++) { /* It is not taken back again for the same reason. */
+        action = new_action(PG_ACTION_START_STANDBY);
+        action.observed = true;
+        assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
+    }
     assert_int_equal(rmdir(path), 0);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
