@@ -29,15 +29,21 @@ static bool is_roomy(const char *dir)
            (volume.f_files == 0 || volume.f_favail >= ROOMY_INODES);
 }
 
+bool files_lacks_room(const char *dir, uint64_t wanted_bytes)
+{
+    struct statvfs volume;
+
+    return statvfs(dir, &volume) == 0 && volume.f_blocks != 0 &&
+           volume.f_bavail < wanted_bytes / volume.f_frsize;
+}
+
 bool files_wal_lacks_room(const struct files *files, uint64_t wanted_bytes)
 {
     char path[FILES_PATH_SIZE];
-    struct statvfs volume;
     struct err err;
 
     return files_path(path, files->data_dir, "pg_wal", &err) == STATUS_OK &&
-           statvfs(path, &volume) == 0 && volume.f_blocks != 0 &&
-           volume.f_bavail < wanted_bytes / volume.f_frsize;
+           files_lacks_room(path, wanted_bytes);
 }
 
 /* Random bytes, because a file system may need no room for zeros. */

@@ -23,6 +23,7 @@
 #define REPORT_NAME "report"
 #define LIST_NAME   "transactions"
 #define BLOCK_BYTES 32768
+#define LIST_BYTES  (UINT64_C(1) << 20) /* Some thousand transactions. */
 
 static enum status root_path(
     const struct files *files, bool is_spare, char path[FILES_PATH_SIZE], struct err *err)
@@ -258,6 +259,11 @@ static enum status begin(const struct files *files, struct files_lost *lost, str
     }
     if (status == STATUS_OK) {
         status = copy_wal(root, wal_dir, lost, err);
+    }
+    /* pg_waldump would not say that it cannot write its list. */
+    if (status == STATUS_OK && !lost->report.is_spare && files_lacks_room(lost->dir, LIST_BYTES)) {
+        status = file_remove_tree(lost->dir, err);
+        status = status != STATUS_OK ? status : ERR(err, FULL, "\"%s\" has no room", root);
     }
     files_act_end(files);
     return status;

@@ -1,9 +1,11 @@
 """A primary that wrote what nobody else has comes back by rewinding, not by a new copy."""
 
 import json
-import shutil
 
-from lab import now
+import pytest
+
+import net
+from lab import now, own_by_postgres
 
 
 def inodes(node):
@@ -55,17 +57,27 @@ def test_a_primary_with_wal_of_its_own_is_rewound(lab):
     assert list((lab.nodes[old].data.parent / f"{lab.nodes[old].data.name}.lost").glob("*/0000*"))
 
 
-def test_lost_transactions_are_reported_although_their_directory_takes_nothing(lab):
+@pytest.mark.parametrize("options", ["ro", "size=4k"], ids=["read-only", "full"])
+def test_lost_transactions_are_reported_although_their_directory_takes_nothing(lab, options):
     old, _, _, _ = diverge(lab)
     folder = lab.nodes[old].data.with_name(f"{lab.nodes[old].data.name}.lost")
     folder.mkdir(exist_ok=True)
-    folder.chmod(0o555)
-    lab.net.heal()
-    lab.wait_until_healthy()
-    shutil.chown(folder, "postgres")
-    folder.chmod(0o700)
-    reports = json.loads(lab.ctl("lost", "-f", "json").stdout)
-    assert any(r["directory"].startswith(str(lab.nodes[old].raft)) for r in reports), reports
+    own_by_postgres(folder)
+
+    def count_spare():
+        reports = json.loads(lab.ctl("lost", "-f", "json").stdout)
+        return sum(r["directory"].startswith(str(lab.nodes[old].raft)) for r in reports)
+
+    before = len(list(lab.nodes[old].raft.glob("lost/*")))
+    net.run("mount", "-t", "tmpfs", "-o", options, "tmpfs", str(folder))
+    try:
+        lab.kill_daemon(old)  # The next one sees the volume.
+        lab.net.heal()
+        lab.start(old)
+        lab.wait_until_healthy()
+        assert count_spare() == before + 1
+    finally:
+        net.run("umount", str(folder))
 
 
 def test_a_rewound_node_can_become_primary_again(lab):
