@@ -2,6 +2,8 @@
  * What people read if no node is primary, or if a member does not run as it should: one sentence
  * that says why, and what helps. Every answer, table and refusal uses these sentences.
  */
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/name.h"
 #include "base/number.h"
@@ -294,13 +296,20 @@ static void explain_sync(const struct ha *ha, struct text *out)
 }
 
 /* Users can cause some troubles. These must not hide that commits are not safe. */
-static void add_sync(const struct ha *ha, struct text *out)
+static void add_sync(const struct ha *ha, const struct ha_status *status, struct text *out)
 {
     char sentence[HA_WHY_SIZE];
     struct text text;
 
     text_init(&text, sentence, sizeof sentence);
     explain_sync(ha, &text);
+    /* Any user can cause this, so it hides nothing else. */
+    if (text.length == 0 && status->commits_alone && sync_is_wanted(ha) &&
+        strstr(status->trouble, "synchronous_commit") == NULL) {
+        text_add(
+            &text, "a role or a database has a lower synchronous_commit, so a failover may lose "
+                   "its commits, and takes longer: \\drds in psql shows which");
+    }
     if (text.length > 0) {
         text_addf(out, "%s%s", out->length == 0 ? "" : "; and ", sentence);
     }
@@ -407,12 +416,6 @@ void explain_member(
                    "version on all nodes, and remove those that never come");
     }
     if (member->leader && text_equal(sentence, status->trouble)) {
-        add_sync(ha, &text);
-    }
-    /* Any user can cause this, so it hides nothing else. */
-    if (text.length == 0 && member->leader && status->commits_alone && sync_is_wanted(ha)) {
-        text_add(
-            &text, "a role or a database has a lower synchronous_commit, so a failover may lose "
-                   "its commits, and takes longer: \\drds in psql shows which");
+        add_sync(ha, status, &text);
     }
 }

@@ -184,12 +184,6 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
     status->stream_refused = facts->stream_refused;
-    if (status->trouble[0] == '\0' && facts->wal_lacks_room && facts->run == PG_RUN_UP) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "the volume of its pg_wal is nearly full, and a primary needs room there: enlarge it; "
-            "slots of members that are down keep WAL, see pg_replication_slots");
-    }
     if (status->trouble[0] == '\0' && facts->run == PG_RUN_UNKNOWN && !facts->guard_ok &&
         !ha->settings.witness && time_since(ha->now_ms, ha->start_ms) >= GUARD_MS) {
         text_copy_cut(
@@ -250,6 +244,12 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             status->trouble, sizeof status->trouble,
             "with its synchronous_commit, commits wait for no replica, and a failover may lose "
             "them in spite of synchronous_mode: set it to on");
+    }
+    if (status->trouble[0] == '\0' && facts->wal_lacks_room && facts->run == PG_RUN_UP) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "the volume of its pg_wal is nearly full, and a primary needs room there: enlarge it; "
+            "slots of members that are down keep WAL, see pg_replication_slots");
     }
     if (status->trouble[0] == '\0') {
         text_copy_cut(status->trouble, sizeof status->trouble, facts->locale_fault);
