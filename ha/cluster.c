@@ -440,6 +440,11 @@ static void end_request_won(struct cluster *cluster, uint64_t winner)
     struct text text;
 
     text_init(&text, line, sizeof line);
+    if (request->kind == CLUSTER_REQUEST_SWITCHOVER && winner == request->from) {
+        text_addf(&text, "Switchover failed: \"%s\" is the leader again", name_of(cluster, winner));
+        end_request(cluster, 503, line);
+        return;
+    }
     if (request->to == 0 || request->to == winner) {
         text_addf(&text, "Successfully %s to \"%s\"", done, name_of(cluster, winner));
     } else {

@@ -614,6 +614,18 @@ static void test_what_a_grant_means_for_the_request(void **state)
     }
 }
 
+static void test_a_switchover_has_failed_if_the_old_leader_serves_in_the_end(void **state)
+{
+    (void)state;
+    serve_first();
+    APPLY(request(CLUSTER_REQUEST_SWITCHOVER, 9, A, B));
+    APPLY(hand_over(2, A, B));
+    APPLY(revoke(3));
+    APPLY(grant(3, A, false));
+    APPLY(serving(3));
+    check_outcome(9, 503, "Switchover failed: \"n1\" is the leader again");
+}
+
 static void test_a_restart_keeps_the_switchover_that_is_not_due(void **state)
 {
     struct command later = request(CLUSTER_REQUEST_SWITCHOVER, 9, A, B);
@@ -1173,6 +1185,7 @@ int main(void)
         TEST(test_a_late_copy_of_a_request_that_ended_does_nothing),
         TEST(test_what_a_grant_means_for_the_request),
         TEST(test_a_restart_keeps_the_switchover_that_is_not_due),
+        TEST(test_a_switchover_has_failed_if_the_old_leader_serves_in_the_end),
         TEST(test_revoke_and_serving_leave_the_request_alone),
         TEST(test_a_request_is_cleared_by_its_id),
         TEST(test_who_clears_a_request_hears_how_it_ended),
