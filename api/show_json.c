@@ -354,6 +354,10 @@ static void put_positions(
     put_lsn_and_lag(item, "receive_lsn", "receive_lag", show, received);
     put_lsn_and_lag(item, "replay_lsn", "replay_lag", show, replayed);
     put_lsn_and_lag(item, "lsn", "lag", show, received > replayed ? received : replayed);
+    /* For those who choose a candidate: the timeline does not tell whose WAL is newer. */
+    if (heard && show->view->primary == 0) {
+        put_number(item, "wal_epoch", status->marker_epoch);
+    }
 }
 
 /* The member from which it streams. */

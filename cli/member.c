@@ -101,10 +101,13 @@ static bool has_lag(const struct node *member)
     return lag[0] >= '0' && lag[0] <= '9';
 }
 
+/* A promotion that has failed leaves a newer timeline and no newer WAL. Only nodes of an older
+ * version do not tell the epoch. */
 static bool has_more_wal(const struct node *a, const struct node *b)
 {
-    const uint64_t of_a = member_number(a, "timeline");
-    const uint64_t of_b = member_number(b, "timeline");
+    const char *key = tree_child(a, "wal_epoch") != NULL ? "wal_epoch" : "timeline";
+    const uint64_t of_a = member_number(a, key);
+    const uint64_t of_b = member_number(b, key);
 
     return of_a != of_b ? of_a > of_b : member_number(a, "lag") < member_number(b, "lag");
 }

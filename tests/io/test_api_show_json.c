@@ -273,6 +273,10 @@ static void test_what_is_wrong_and_what_helps_shows_in_the_list(void **state)
     expect_no_part(show_cluster(&show), "problem");
     expect_no_part(show_cluster(&show), "cannot_take_over");
     expect_no_part(show_cluster(&show), "no_synchronous_replica");
+    expect_no_part(show_cluster(&show), "wal_epoch");
+    node.view.primary = 0;
+    expect_part(show_cluster(&show), "\"wal_epoch\": ");
+    api_node_init(&node);
     node.view.members[0].waits_for_none = true;
     expect_part(show_cluster(&show), "\"no_synchronous_replica\": true");
     second->candidate = false;

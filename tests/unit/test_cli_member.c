@@ -111,6 +111,10 @@ static void test_a_member_with_more_wal_is_found_while_no_primary_runs(void **st
         {"{\"name\": \"a\", \"lag\": \"unknown\"}, {\"name\": \"b\", \"lag\": 10}",                 "" },
         {"{\"name\": \"a\", \"lag\": 0, \"timeline\": 1},"
          " {\"name\": \"b\", \"lag\": 9, \"timeline\": 2}",                                "b"},
+        {"{\"name\": \"a\", \"lag\": 0, \"timeline\": 1, \"wal_epoch\": 1},"
+         " {\"name\": \"b\", \"lag\": 9, \"timeline\": 2, \"wal_epoch\": 1}",              "" },
+        {"{\"name\": \"a\", \"lag\": 9, \"timeline\": 2, \"wal_epoch\": 1},"
+         " {\"name\": \"b\", \"lag\": 0, \"timeline\": 1, \"wal_epoch\": 1}",              "b"},
         {"{\"name\": \"a\", \"lag\": 20}, {\"name\": \"b\", \"lag\": 10},"
          " {\"name\": \"c\", \"lag\": 5}, {\"role\": \"leader\", \"state\": \"unknown\"}", "c"},
         {"{\"name\": \"a\", \"lag\": 20}, {\"name\": \"b\", \"lag\": 10},"
