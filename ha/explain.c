@@ -352,6 +352,10 @@ void explain_member(
         member->member.witness ||
         (status->data == PG_DATA_BROKEN && status->state == HA_STATE_CREATING_REPLICA)) {
         return; /* A witness has no data, and a copy repairs them. */
+    } else if (status->data == PG_DATA_BROKEN && status->wants_clone) {
+        text_addf(
+            &text, "its data directory cannot be used: %s; it waits to be cloned",
+            or_its_log(status->trouble));
     } else if (status->data == PG_DATA_BROKEN) {
         text_addf(
             &text,

@@ -20,6 +20,18 @@ enum basis {
     BASIS_PROOF, /* The old primary can acknowledge no commit any more. */
 };
 
+static bool are_all_heard(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const uint64_t id = ha->cluster.members[i].id;
+
+        if (id != 0 && ha_fresh_status(ha, id) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* The last primary has all the data, unless the cluster went on without it. Beside that, the node
  * that is nearest to being chosen tells what helps. */
 static void add_what_helps(
@@ -31,7 +43,11 @@ static void add_what_helps(
         ha_fresh_status(ha, served->node) == NULL) {
         text_addf(text, "start \"%.40s\", the last primary, or ", served->name);
     }
-    text_addf(text, "%s: ", choose_why_not_help(nearest->why_not));
+    text_addf(
+        text, "%s: ",
+        nearest->why_not == CHOOSE_UNPROVEN && are_all_heard(ha)
+            ? "name the node with the most WAL in a failover"
+            : choose_why_not_help(nearest->why_not));
 }
 
 static void add_reason(

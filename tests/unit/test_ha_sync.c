@@ -1031,6 +1031,7 @@ static void test_a_standby_that_has_lost_wal_proves_nothing(void **state)
 /* Its standbys lag, so no other node shows the loss. People have to decide. */
 static void test_a_primary_that_has_lost_wal_does_not_go_on_by_itself(void **state)
 {
+    static struct ha_view view;
     struct lab_pg *primary;
 
     (void)state;
@@ -1050,6 +1051,8 @@ static void test_a_primary_that_has_lost_wal_does_not_go_on_by_itself(void **sta
     }
     lab_run(lab, 10 * TTL_MS);
     assert_int_equal(lab_primary(lab), 0);
+    ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.problem, "name the node with the most WAL")); /* All are there. */
 }
 
 static bool second_is_granted(const struct lab *any)

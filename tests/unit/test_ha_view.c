@@ -432,6 +432,7 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
         {good, "archive_command fails"                                                           },
         {good, "a setting is not in effect: ssl"                                                 },
         {good, "does not stream from the primary; if this lasts: its WAL diverged"               },
+        {good, "its data directory cannot be used: look at its log; it waits to be cloned"       },
         {good, "has not got on for 12 s: it copies; if this lasts, look at its disks and its log"},
     };
     const struct ha *ha = lab_node(lab, 2)->ha;
@@ -462,8 +463,10 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
     cases[8].status.state = cases[9].status.state = HA_STATE_STOPPED;
     text_copy_cut(cases[8].status.why_failed, PG_TEXT_SIZE, "its WAL diverged");
     text_copy_cut(cases[9].status.progress, PG_TEXT_SIZE, "it copies");
-    cases[18].status = cases[9].status;
-    cases[18].status.progressed_ago_ms = 12000;
+    cases[19].status = cases[9].status;
+    cases[19].status.progressed_ago_ms = 12000;
+    cases[18].status.data = PG_DATA_BROKEN;
+    cases[18].status.wants_clone = true;
     cases[10].status.state = HA_STATE_CREATING_REPLICA;
     cases[11].status.state = HA_STATE_INITDB_FAILED;
     text_copy_cut(cases[11].status.why_failed, PG_TEXT_SIZE, "no such locale");
