@@ -278,9 +278,10 @@ struct edits {
 
 /* The question to the server that is followed, if its WAL does not arrive; see missing_uv.c. */
 struct missing {
-    struct sql *sql; /* NULL: nothing is being asked. */
-    uint64_t lsn;    /* Where the WAL of this standby ended when it was looked at last, ... */
-    bool streamed;   /* ... and whether a receiver streamed then. */
+    struct sql *sql;       /* NULL: nothing is being asked. */
+    uint64_t lsn;          /* Where the WAL of this standby ended when it was looked at last, ... */
+    bool streamed;         /* ... and whether a receiver streamed then. */
+    uint64_t replayed_lsn; /* Where replay stood then. */
     uint64_t since_ms;
     uint64_t asked_ms;
     uint32_t answers; /* How many answers in a row said that the WAL is removed. */

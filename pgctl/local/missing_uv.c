@@ -5,7 +5,8 @@
  * says. So when nothing has come for some seconds, we ask the same server for the same WAL, as the
  * same user. If it is removed, PostgreSQL says so in words of its own, and so it does where the
  * history of a timeline between ours and its own is removed. Every other answer only tells people
- * what is wrong: a password, a line that pg_hba.conf lacks, no free WAL sender.
+ * what is wrong: a password, a line that pg_hba.conf lacks, no free WAL sender. WAL that comes and
+ * cannot be replayed counts as removed, too.
  *
  * The archive comes first. While restore_command runs the standby does not wait for more WAL, and
  * one that fails may succeed a little later.
@@ -97,6 +98,17 @@ static void judge(struct local *local, const struct sql_result *result)
 
 /* --- 3. The WAL itself. --- */
 
+/* Replay waits for a record that was received. It has fetched that record anew after each try, so
+ * the copy of the other server is the bad one. */
+static bool cannot_replay(const struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+
+    return facts->run == PG_RUN_UP && facts->replay_idle &&
+           facts->whole_lsn > facts->replayed_lsn &&
+           facts->replayed_lsn == local->missing.replayed_lsn;
+}
+
 /* It begins to stream, or says that it cannot. If it does, the standby gets all that there is, up
  * to the end that this server has told. */
 static void on_stream(void *owner, const struct sql_result *result)
@@ -105,6 +117,11 @@ static void on_stream(void *owner, const struct sql_result *result)
 
     if (result->failure != SQL_FAILURE_STREAMS) {
         judge(local, result);
+        return;
+    }
+    if (cannot_replay(local)) {
+        note_removed(local, "what it sends cannot be replayed, so its WAL is damaged or deleted");
+        hang_up(local);
         return;
     }
     local->missing.answers = 0;
@@ -292,10 +309,12 @@ static bool gets_wal(struct local *local)
                          facts->received_lsn >= facts->replayed_lsn;
     const bool has_streamed = missing->streamed;
     const bool has_moved = facts->position.lsn != missing->lsn;
+    const bool is_useless = cannot_replay(local);
 
+    missing->replayed_lsn = facts->replayed_lsn;
     missing->streamed = streams;
     missing->lsn = facts->position.lsn;
-    return has_moved || (streams && has_streamed);
+    return !is_useless && (has_moved || (streams && has_streamed));
 }
 
 void missing_watch(struct local *local)

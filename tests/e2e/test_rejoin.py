@@ -1,6 +1,8 @@
 """A primary that wrote what nobody else has comes back by rewinding, not by a new copy."""
 
 import json
+import os
+import signal
 
 import pytest
 
@@ -89,6 +91,27 @@ def test_a_rewound_node_can_become_primary_again(lab):
     assert status == 200, text
     lab.wait_until_healthy()
     assert lab.primary() == old
+
+
+def test_replicas_that_get_damaged_wal_from_the_primary_are_cloned(lab):
+    """Each new session makes the deleted segment anew, with zeros before its own records."""
+    primary = lab.primary()
+    lab.sql(primary, "CREATE TABLE holed AS SELECT generate_series(1, 3000) AS n")
+    lab.wait_until_replicated(replayed=True)
+    senders = [pid for (pid,) in lab.sql(primary, "SELECT pid FROM pg_stat_replication")]
+    for sender in senders:
+        os.kill(sender, signal.SIGSTOP)
+    lab.sql(primary, "INSERT INTO holed SELECT generate_series(1, 3000)")
+    [(segment,)] = lab.sql(primary, "SELECT pg_walfile_name(pg_current_wal_lsn())")
+    (lab.nodes[primary].data / "pg_wal" / segment).unlink()
+    lab.sql(primary, "INSERT INTO holed VALUES (0)")
+    lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    for sender in senders:
+        os.kill(sender, signal.SIGCONT)
+    for name in lab.replicas():
+        lab.wait_for(lambda: lab.try_sql(name, "SELECT count(*) FROM holed") == [(6001,)], name)
+        assert "cannot be replayed" in lab.nodes[name].log.read_text()
+    lab.wait_until_healthy()
 
 
 def test_a_standby_whose_data_is_gone_is_cloned_again(lab):
