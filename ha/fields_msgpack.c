@@ -216,11 +216,16 @@ const msgpack_object *fields_find(const msgpack_object *map, const char *key)
 
 bool fields_read_text(const msgpack_object *value, char *target, size_t size)
 {
-    if (value->type != MSGPACK_OBJECT_STR || value->via.str.size >= size ||
-        memchr(value->via.str.ptr, '\0', value->via.str.size) != NULL) {
+    const char *text;
+
+    if (value->type != MSGPACK_OBJECT_STR || value->via.str.size >= size) {
         return false;
     }
-    memcpy(target, value->via.str.ptr, value->via.str.size);
+    text = value->via.str.size == 0 ? "" : value->via.str.ptr; /* It may be NULL then. */
+    if (memchr(text, '\0', value->via.str.size) != NULL) {
+        return false;
+    }
+    memcpy(target, text, value->via.str.size);
     target[value->via.str.size] = '\0';
     return true;
 }

@@ -334,13 +334,13 @@ static bool get_address(const msgpack_object *object, char address[RAFT_ADDRESS_
     if (object->type != MSGPACK_OBJECT_STR || object->via.str.size >= RAFT_ADDRESS_SIZE) {
         return false;
     }
+    memset(address, 0, RAFT_ADDRESS_SIZE);
     for (uint32_t i = 0; i < object->via.str.size; i++) {
         if (object->via.str.ptr[i] <= ' ' || object->via.str.ptr[i] > '~') {
             return false;
         }
+        address[i] = object->via.str.ptr[i];
     }
-    memset(address, 0, RAFT_ADDRESS_SIZE);
-    memcpy(address, object->via.str.ptr, object->via.str.size);
     return true;
 }
 
