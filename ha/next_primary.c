@@ -46,7 +46,7 @@ static void add_what_helps(
     text_addf(
         text, "%s: ",
         nearest->why_not == CHOOSE_UNPROVEN && are_all_heard(ha)
-            ? "name the node with the most WAL in a failover"
+            ? "name a candidate in a failover"
             : choose_why_not_help(nearest->why_not));
 }
 

@@ -1052,7 +1052,7 @@ static void test_a_primary_that_has_lost_wal_does_not_go_on_by_itself(void **sta
     lab_run(lab, 10 * TTL_MS);
     assert_int_equal(lab_primary(lab), 0);
     ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.problem, "name the node with the most WAL")); /* All are there. */
+    assert_non_null(strstr(view.problem, "primary: name a candidate")); /* All are there. */
 }
 
 static bool second_is_granted(const struct lab *any)
