@@ -932,6 +932,15 @@ void held_end(struct local *local, const struct sql_result *result, const char *
     " AND (wait_event_type OPERATOR(pg_catalog.~) '^(Lock|Buffer)'" \
     " OR wait_event OPERATOR(pg_catalog.~) '^(RecoveryConflict|ProcSignalBarrier)'))"
 
+/*
+ * Where the last whole record ends that a standby has received. A primary sends whole records or
+ * whole pages, so the rest may be half a record, which is never replayed. If the result is NULL,
+ * `whole_lsn` has the answer. Otherwise the files have to tell: submit this job, and `next` finds
+ * the answer in job->whole_lsn. The status of the job is NOT_FOUND if that WAL is gone.
+ */
+struct job *replay_find_whole(
+    struct local *local, uint64_t received, uint64_t replayed, uint64_t *whole_lsn, job_next *next);
+
 /* A step of a promotion: if replay is held up, the sessions that may do so are ended. Then comes
  * `next`, which has to look again. */
 void replay_free(struct local *local, local_step *next);

@@ -70,6 +70,50 @@ static void note_ahead(struct local *local)
     hang_up(local);
 }
 
+/* Replay waits for more, as it did at the last look, although more was received. */
+static bool replay_stands(const struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+
+    return facts->run == PG_RUN_UP && facts->replay_idle &&
+           facts->received_lsn > facts->replayed_lsn &&
+           facts->replayed_lsn == local->missing.replayed_lsn;
+}
+
+/* Replay fetches a bad record anew after each try. So the copy of the other server is bad, too. */
+static void judge_replay(struct local *local, uint64_t whole_lsn)
+{
+    if (local->following && replay_stands(local) && whole_lsn > local->facts.replayed_lsn) {
+        note_removed(local, "what it sends cannot be replayed, so its WAL is damaged or deleted");
+    } else {
+        local->missing.answers = 0;
+    }
+}
+
+static void after_find_whole(struct local *local, struct job *job)
+{
+    judge_replay(
+        local, job->status == STATUS_OK          ? job->whole_lsn
+               : job->status == STATUS_NOT_FOUND ? job->piece.at.lsn
+                                                 : 0);
+}
+
+static void look_for_damage(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    uint64_t whole_lsn = 0;
+    struct job *job = replay_stands(local) ? replay_find_whole(
+                                                 local, facts->received_lsn, facts->replayed_lsn,
+                                                 &whole_lsn, after_find_whole)
+                                           : NULL;
+
+    if (job != NULL) {
+        job_submit(job);
+    } else {
+        judge_replay(local, whole_lsn);
+    }
+}
+
 static void give_up(struct local *local, const char *why)
 {
     struct missing *missing = &local->missing;
@@ -98,17 +142,6 @@ static void judge(struct local *local, const struct sql_result *result)
 
 /* --- 3. The WAL itself. --- */
 
-/* Replay waits for a record that was received. It has fetched that record anew after each try, so
- * the copy of the other server is the bad one. */
-static bool cannot_replay(const struct local *local)
-{
-    const struct pg_facts *facts = &local->facts;
-
-    return facts->run == PG_RUN_UP && facts->replay_idle &&
-           facts->whole_lsn > facts->replayed_lsn &&
-           facts->replayed_lsn == local->missing.replayed_lsn;
-}
-
 /* It begins to stream, or says that it cannot. If it does, the standby gets all that there is, up
  * to the end that this server has told. */
 static void on_stream(void *owner, const struct sql_result *result)
@@ -119,15 +152,10 @@ static void on_stream(void *owner, const struct sql_result *result)
         judge(local, result);
         return;
     }
-    if (cannot_replay(local)) {
-        note_removed(local, "what it sends cannot be replayed, so its WAL is damaged or deleted");
-        hang_up(local);
-        return;
-    }
-    local->missing.answers = 0;
     local->missing.why[0] = '\0';
     local->missing.idle_pid = local->memory.receiver_pid;
     hang_up(local);
+    look_for_damage(local);
 }
 
 static void ask(struct local *local, const char *command, sql_callback *callback)
@@ -309,7 +337,8 @@ static bool gets_wal(struct local *local)
                          facts->received_lsn >= facts->replayed_lsn;
     const bool has_streamed = missing->streamed;
     const bool has_moved = facts->position.lsn != missing->lsn;
-    const bool is_useless = cannot_replay(local);
+    const bool is_useless =
+        replay_stands(local) && (facts->whole_lsn > facts->replayed_lsn || !streams);
 
     missing->replayed_lsn = facts->replayed_lsn;
     missing->streamed = streams;

@@ -478,12 +478,6 @@ static void run_pre_promote(struct local *local)
 static void ask_replay(struct local *local);
 static void write_hurry_files(struct local *local);
 
-static enum status work_find_whole(struct job *job, struct err *err)
-{
-    return files_find_whole_end(
-        &job->files, job->piece.at, job->piece.shape, job->record_at.lsn, &job->whole_lsn, err);
-}
-
 static void after_find_whole(struct local *local, struct job *job)
 {
     if (job->status != STATUS_OK) {
@@ -493,41 +487,21 @@ static void after_find_whole(struct local *local, struct job *job)
     ask_replay(local);
 }
 
-/* A primary sends whole records or whole pages. So what was received may end in the middle of a
- * record, which is never replayed. False if the files have to tell where that record begins. */
+/* False if the files have to tell first. */
 static bool find_promised(struct local *local, uint64_t received, uint64_t replayed)
 {
-    const struct wal_shape shape = {
-        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
-    uint64_t page_lsn;
     struct job *job;
 
     if (received == local->promised_for_lsn) {
         return true;
     }
     local->promised_for_lsn = received;
-    if (replayed >= received || !local->control_known) {
-        local->promised_lsn = replayed;
-        return true;
+    job = replay_find_whole(local, received, replayed, &local->promised_lsn, after_find_whole);
+    if (job != NULL) {
+        job->may_fail = true;
+        job_submit_action(job);
     }
-    page_lsn = received - received % shape.page_bytes;
-    if (received > wal_record_begin(page_lsn, shape)) {
-        local->promised_lsn = received;
-        return true;
-    }
-    if (replayed >= page_lsn) {
-        local->promised_lsn = replayed;
-        return true;
-    }
-    job = job_new(local, work_find_whole, after_find_whole);
-    job->may_fail = true;
-    job->piece = (struct files_piece){
-        .at = {.timeline = local->facts.position.timeline, .lsn = page_lsn},
-          .shape = shape
-    };
-    job->record_at.lsn = replayed - replayed % shape.page_bytes;
-    job_submit_action(job);
-    return false;
+    return job == NULL;
 }
 
 /* Replay is over when it has all, or stands still and nothing holds it up. */

@@ -41,6 +41,43 @@
     " WHERE backend_type OPERATOR(pg_catalog.=) 'startup'" \
     " AND wait_event OPERATOR(pg_catalog.=) 'ProcSignalBarrier'"
 
+/* --- How far replay has to get. --- */
+
+static enum status work_find_whole(struct job *job, struct err *err)
+{
+    return files_find_whole_end(
+        &job->files, job->piece.at, job->piece.shape, job->record_at.lsn, &job->whole_lsn, err);
+}
+
+struct job *replay_find_whole(
+    struct local *local, uint64_t received, uint64_t replayed, uint64_t *whole_lsn, job_next *next)
+{
+    const struct wal_shape shape = {
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    uint64_t page_lsn;
+    struct job *job;
+
+    *whole_lsn = replayed;
+    if (replayed >= received || !local->control_known) {
+        return NULL;
+    }
+    page_lsn = received - received % shape.page_bytes;
+    if (received > wal_record_begin(page_lsn, shape)) {
+        *whole_lsn = received;
+        return NULL;
+    }
+    if (replayed >= page_lsn) {
+        return NULL;
+    }
+    job = job_new(local, work_find_whole, next);
+    job->piece = (struct files_piece){
+        .at = {.timeline = local->facts.position.timeline, .lsn = page_lsn},
+          .shape = shape
+    };
+    job->record_at.lsn = replayed - replayed % shape.page_bytes;
+    return job;
+}
+
 /* --- Clients that never send their password. They close no files for a minute. --- */
 
 static void on_waits_for_all(void *owner, const struct sql_result *result)

@@ -101,7 +101,7 @@ def test_replicas_that_get_damaged_wal_from_the_primary_are_cloned(lab):
     senders = [pid for (pid,) in lab.sql(primary, "SELECT pid FROM pg_stat_replication")]
     for sender in senders:
         os.kill(sender, signal.SIGSTOP)
-    lab.sql(primary, "INSERT INTO holed SELECT generate_series(1, 3000)")
+    lab.sql(primary, "INSERT INTO holed SELECT generate_series(1, 30000)")
     [(segment,)] = lab.sql(primary, "SELECT pg_walfile_name(pg_current_wal_lsn())")
     (lab.nodes[primary].data / "pg_wal" / segment).unlink()
     lab.sql(primary, "INSERT INTO holed VALUES (0)")
@@ -109,7 +109,7 @@ def test_replicas_that_get_damaged_wal_from_the_primary_are_cloned(lab):
     for sender in senders:
         os.kill(sender, signal.SIGCONT)
     for name in lab.replicas():
-        lab.wait_for(lambda: lab.try_sql(name, "SELECT count(*) FROM holed") == [(6001,)], name)
+        lab.wait_for(lambda: lab.try_sql(name, "SELECT count(*) FROM holed") == [(33001,)], name)
         assert "cannot be replayed" in lab.nodes[name].log.read_text()
     lab.wait_until_healthy()
 

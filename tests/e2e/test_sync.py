@@ -120,11 +120,11 @@ def test_a_replica_does_not_go_on_confirming_commits_into_a_deleted_file(lab):
 def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     primary, (damaged, behind) = lab.primary(), lab.replicas()
-    lab.sql(primary, "CREATE TABLE read (n int); CREATE TABLE unreplayed (n int)")
+    lab.sql(primary, "CREATE TABLE being_read (n int); CREATE TABLE unreplayed (n int)")
     lab.wait_until_replicated(replayed=True)
     with contextlib.closing(lab.connect(damaged)) as reader:
-        reader.cursor().execute("BEGIN; SELECT FROM read")
-        lab.sql(primary, "TRUNCATE read")
+        reader.cursor().execute("BEGIN; SELECT FROM being_read")
+        lab.sql(primary, "TRUNCATE being_read")
         lab.sql(primary, "SELECT pg_switch_wal()")
         lab.sql(primary, "INSERT INTO unreplayed SELECT generate_series(1, 5000)")
         [(segment,)] = lab.sql(primary, "SELECT pg_walfile_name(pg_current_wal_lsn())")
