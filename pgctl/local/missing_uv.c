@@ -5,8 +5,8 @@
  * says. So when nothing has come for some seconds, we ask the same server for the same WAL, as the
  * same user. If it is removed, PostgreSQL says so in words of its own, and so it does where the
  * history of a timeline between ours and its own is removed. Every other answer only tells people
- * what is wrong: a password, a line that pg_hba.conf lacks, no free WAL sender. WAL that comes and
- * cannot be replayed counts as removed, too.
+ * what is wrong: a password, a line that pg_hba.conf lacks, no free WAL sender. So does WAL that
+ * comes and cannot be replayed.
  *
  * The archive comes first. While restore_command runs the standby does not wait for more WAL, and
  * one that fails may succeed a little later.
@@ -80,40 +80,6 @@ static bool replay_stands(const struct local *local)
            facts->replayed_lsn == local->missing.replayed_lsn;
 }
 
-/* Replay fetches a bad record anew after each try. So the copy of the other server is bad, too. */
-static void judge_replay(struct local *local, uint64_t whole_lsn)
-{
-    if (local->following && replay_stands(local) && whole_lsn > local->facts.replayed_lsn) {
-        note_removed(local, "what it sends cannot be replayed, so its WAL is damaged or deleted");
-    } else {
-        local->missing.answers = 0;
-    }
-}
-
-static void after_find_whole(struct local *local, struct job *job)
-{
-    judge_replay(
-        local, job->status == STATUS_OK          ? job->whole_lsn
-               : job->status == STATUS_NOT_FOUND ? job->piece.at.lsn
-                                                 : 0);
-}
-
-static void look_for_damage(struct local *local)
-{
-    const struct pg_facts *facts = &local->facts;
-    uint64_t whole_lsn = 0;
-    struct job *job = replay_stands(local) ? replay_find_whole(
-                                                 local, facts->received_lsn, facts->replayed_lsn,
-                                                 &whole_lsn, after_find_whole)
-                                           : NULL;
-
-    if (job != NULL) {
-        job_submit(job);
-    } else {
-        judge_replay(local, whole_lsn);
-    }
-}
-
 static void give_up(struct local *local, const char *why)
 {
     struct missing *missing = &local->missing;
@@ -152,10 +118,18 @@ static void on_stream(void *owner, const struct sql_result *result)
         judge(local, result);
         return;
     }
-    local->missing.why[0] = '\0';
+    /* Either copy of that WAL may be damaged. If it is the primary's, only the replicas have some
+     * commits on a disk until its next checkpoint. So nothing is cloned without being asked. */
+    text_copy_cut(
+        local->missing.why, sizeof local->missing.why,
+        replay_stands(local)
+            ? "cannot replay WAL that it has received; if its log calls it invalid, "
+              "run CHECKPOINT on the primary, then restart this node, and at last "
+              "reinit it"
+            : "");
+    local->missing.answers = 0;
     local->missing.idle_pid = local->memory.receiver_pid;
     hang_up(local);
-    look_for_damage(local);
 }
 
 static void ask(struct local *local, const char *command, sql_callback *callback)

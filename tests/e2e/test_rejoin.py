@@ -93,7 +93,7 @@ def test_a_rewound_node_can_become_primary_again(lab):
     assert lab.primary() == old
 
 
-def test_replicas_that_get_damaged_wal_from_the_primary_are_cloned(lab):
+def test_replicas_that_get_damaged_wal_from_the_primary_say_what_helps(lab):
     """Each new session makes the deleted segment anew, with zeros before its own records."""
     primary = lab.primary()
     lab.sql(primary, "CREATE TABLE holed AS SELECT generate_series(1, 3000) AS n")
@@ -108,9 +108,11 @@ def test_replicas_that_get_damaged_wal_from_the_primary_are_cloned(lab):
     lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
     for sender in senders:
         os.kill(sender, signal.SIGCONT)
+    lab.wait_for(lambda: lab.ctl("list").stdout.count("cannot replay WAL") == 2, "a word about it")
+    lab.sql(primary, "CHECKPOINT")
     for name in lab.replicas():
+        lab.ctl("reinit", "demo", name, "--force")
         lab.wait_for(lambda: lab.try_sql(name, "SELECT count(*) FROM holed") == [(33001,)], name)
-        assert "cannot be replayed" in lab.nodes[name].log.read_text()
     lab.wait_until_healthy()
 
 
