@@ -262,8 +262,8 @@ static enum status begin(const struct files *files, struct files_lost *lost, str
     }
     /* pg_waldump would not say that it cannot write its list. */
     if (status == STATUS_OK && !lost->report.is_spare && files_lacks_room(lost->dir, LIST_BYTES)) {
-        status = file_remove_tree(lost->dir, err);
-        status = status != STATUS_OK ? status : ERR(err, FULL, "\"%s\" has no room", root);
+        (void)rmdir(lost->dir); /* It stays if it has a copy of the WAL. */
+        status = ERR(err, FULL, "\"%s\" has no room for a report", lost->dir);
     }
     files_act_end(files);
     return status;
@@ -277,7 +277,7 @@ enum status files_begin_lost(const struct files *files, struct files_lost *lost,
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
         return status;
     }
-    log_warning("%s; so only a report is kept, and no WAL", err->text);
+    log_warning("%s; so the report goes to \"%s\", without WAL", err->text, files->spare_lost_dir);
     lost->report.is_spare = true;
     lost->keep_bytes = 0; /* WAL must not fill the disk of the Raft store. */
     return begin(files, lost, err);
