@@ -189,7 +189,6 @@ void proc_add_unsent(char *list, uint16_t port, uint32_t *hash)
 {
     char *rest;
 
-    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
     /* sscanf() first looks for the end of its string, and there may be 27,000 lines. */
     for (char *line = strtok_r(list, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
