@@ -11,6 +11,8 @@
 #define EVERY_MS   1000
 #define STEP_BYTES 16384
 
+#define OUT_OF_REACH_LSN (UINT64_MAX / 2)
+
 static enum status work_write(struct job *job, struct err *err)
 {
     return files_write_high_water(&job->files, job->look.high_water, err);
@@ -25,6 +27,11 @@ static void after_write(struct local *local, struct job *job)
     local->high_water.is_running = false;
     if (job->status == STATUS_OK) {
         local->high_water.written = job->look.high_water;
+    }
+    /* That happened during this write. No status query may come soon, because the server ends. */
+    if (local->facts.high_water.lsn == OUT_OF_REACH_LSN &&
+        job->look.high_water.lsn != OUT_OF_REACH_LSN && !local->closing) {
+        high_water_put_out_of_reach(local);
     }
 }
 
@@ -54,7 +61,7 @@ void high_water_put_out_of_reach(struct local *local)
 {
     /* First it has to be a mark of these files and of their epoch. */
     record_raise_high_water(&local->facts.high_water, &local->facts, true);
-    local->facts.high_water.lsn = UINT64_MAX / 2;
+    local->facts.high_water.lsn = OUT_OF_REACH_LSN;
     local->high_water.written_ms = 0;
     high_water_watch(local);
 }
