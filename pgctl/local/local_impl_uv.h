@@ -936,7 +936,7 @@ void held_end(struct local *local, const struct sql_result *result, const char *
  * Where the last whole record ends that a standby has received. A primary sends whole records or
  * whole pages, so the rest may be half a record, which is never replayed. If the result is NULL,
  * `whole_lsn` has the answer. Otherwise the files have to tell: submit this job, and `next` finds
- * the answer in job->whole_lsn. The status of the job is NOT_FOUND if that WAL is gone.
+ * the answer in job->whole_lsn.
  */
 struct job *replay_find_whole(
     struct local *local, uint64_t received, uint64_t replayed, uint64_t *whole_lsn, job_next *next);
