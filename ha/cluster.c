@@ -404,6 +404,9 @@ static bool remove_member(struct cluster *cluster, const struct command *command
         }
         return false;
     }
+    if (!member->witness) {
+        cluster->removal_timeline = cluster->served.served_at.timeline;
+    }
     memset(member, 0, sizeof *member);
     note_outcome(cluster, command->id, 200, "member removed");
     return true;

@@ -211,6 +211,12 @@ static void prepare(struct ha *ha)
     if (!grantee_has_lease(ha) || has_served(ha)) {
         return;
     }
+    /* Rule 34. Replicas follow from the marker on, and a power cut may have cost it WAL since. */
+    if (facts->run == PG_RUN_STOPPED && facts->record.marker_epoch == epoch) {
+        postgres_refuse_grant(ha, epoch, "it was down after its first commits");
+        ha->tries_again = true;
+        return;
+    }
     /* Its first commits have to follow the rule that was decided with the grant. */
     if (ha->sync.id == 0) {
         return;

@@ -221,6 +221,7 @@ enum files {
     FILES_NEWEST,
     FILES_UNKNOWN, /* Not enough nodes have told yet where their WAL ends. */
     FILES_OLD,
+    FILES_UNTOLD, /* A node that was removed may have more WAL, and may join again. */
 };
 
 /* Its daemon saw the server run and end. So the machine kept running, and these are the same files.
@@ -265,6 +266,9 @@ static enum files compare_files(const struct ha *ha)
         } else if (ha_fresh_status(ha, ha->raft.members[i].id) != NULL) {
             return FILES_UNKNOWN;
         }
+    }
+    if (!has_kept_watch(ha) && ha->cluster.removal_timeline == old->stopped.end.timeline) {
+        return FILES_UNTOLD;
     }
     return told * 2 > voters ? FILES_NEWEST : FILES_UNKNOWN;
 }
@@ -313,6 +317,8 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     } else if (files == FILES_UNKNOWN && !has_kept_watch(ha)) {
         leader_revoke(
             ha, "the last primary was down, and a node that may have more WAL is missing");
+    } else if (files == FILES_UNTOLD) {
+        leader_revoke(ha, "the last primary was down, and a removed node may have more WAL");
     } else if (leader_hopeless_in_place(ha, stopped)) {
         (void)snprintf(
             reason, sizeof reason,

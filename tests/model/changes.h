@@ -39,6 +39,7 @@ static void begin_epoch(state &s, int i, int epoch)
     n.source = n.stored = n.change = n.probe = 0;
     n.names[0] = s.log[find_grant(s, epoch)].sync;
     n.names[1] = {};
+    n.marked = static_cast<u8>(opt.rots > 0 ? epoch : 0);
     write_commit(n, epoch);
 }
 

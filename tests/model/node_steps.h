@@ -221,6 +221,9 @@ class node_stepper : public stepper
         if (opt.lost_refuses && s.nodes[i].high_water != 0) {
             return;
         }
+        if (opt.marked_once && s.nodes[i].marked == own) {
+            return;
+        }
         if (own == top_epoch(s, s.decided) && !has_all(s.nodes[i], s.acked, s.acked_by)) {
             fault = "the primary starts without a commit that was acknowledged";
         } else if (has_bit(s.gone, own)) {

@@ -109,6 +109,8 @@ typedef uint8_t u8;
     X(high_water, 1, "33: a node with less WAL than its high-water mark proves nothing")          \
     X(lost_refuses, 1, "33: and refuses a grant")                                                 \
     X(in_place, 1, "34: a primary stays on its timeline only if no node can have more of it")     \
+    X(removed_counts, 1, "34: also a node that was removed may have more of it")                  \
+    X(marked_once, 1, "34: a grantee that has written its marker does not start again")           \
     X(nobody_waits, 1, "0013: with nobody to grant, ttl has passed since a majority has pledged") \
     X(nobody_failsafe, 1, "0013: and since a node with PostgreSQL has, or lost its store")        \
     X(mark, 1, "0016: a node that was rolled back knows it by its mark")
@@ -218,6 +220,7 @@ struct node {
     u8 length;       /* Of its WAL, in commits. */
     u8 wal[WAL_MAX]; /* The epoch that wrote each commit; the first of an epoch is its marker. */
     u8 high_water;   /* The length that it had, while it has less; otherwise 0. */
+    u8 marked;       /* The epoch whose marker its record says that it wrote. Only with rots=. */
     u8 source;       /* The upstream of its standby: the node plus 1; 0: none. */
     u8 stored;       /* What its files name as the upstream after a pledge. Only without rule 8. */
     u8 cut;          /* Newest epoch for which it has pledged as a standby. */

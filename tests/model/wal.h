@@ -165,13 +165,31 @@ static bool has_what_was_granted(const state &s, int i, int epoch)
 
 /* --- A start in place, which begins no timeline --- */
 
-/* True if the WAL of the node ends on the timeline on which this epoch goes on. */
-static bool is_on_timeline(const state &s, const node &n, int epoch)
+static bool is_in_place(const state &s, int epoch)
 {
     const entry &grant = s.log[find_grant(s, epoch)];
 
-    return grant.type == ENTRY_HANDOVER && grant.node == grantee(s, epoch - 1) &&
-           marker_of(n) == epoch - 1;
+    return grant.type == ENTRY_HANDOVER && grant.node == grantee(s, epoch - 1);
+}
+
+/* True if the WAL of the node ends on the timeline on which this epoch goes on. */
+static bool is_on_timeline(const state &s, const node &n, int epoch)
+{
+    return marker_of(n) == epoch || (is_in_place(s, epoch) && marker_of(n) == epoch - 1);
+}
+
+/* True if a node with PostgreSQL was removed while the timeline of this epoch was written. */
+static bool has_lost_member(const state &s, int epoch)
+{
+    while (epoch > 1 && is_in_place(s, epoch)) {
+        epoch--;
+    }
+    for (int k = find_grant(s, epoch) + 1; k < s.decided; k++) {
+        if ((run_postgres(config_at(s, k)) & ~run_postgres(config_at(s, k + 1))) != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Rule 34: its machine has kept running, or every node has told that it has no more WAL. */
@@ -187,7 +205,7 @@ static bool may_stay_in_place(const state &s, int i, int epoch)
             return false;
         }
     }
-    return true;
+    return !opt.removed_counts || !has_lost_member(s, epoch);
 }
 
 /* --- Acknowledgement --- */

@@ -1095,6 +1095,32 @@ static void test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss
     assert_true(lab_cluster(lab)->last.start.lsn >= end_lsn);
 }
 
+/* Its PostgreSQL may have streamed on, and nobody asks it where its WAL ends (seed 3905590). */
+static void test_after_a_removal_a_primary_that_was_down_begins_a_timeline(void **state)
+{
+    (void)state;
+    running(3);
+    lab->log[lab->log_count++] = (struct lab_entry){
+        .term = lab->term,
+        .command = {.kind = COMMAND_MEMBER_REMOVE, .node = 3},
+    };
+    settle();
+    for (uint32_t cuts = 1; cuts <= 2; cuts++) {
+        lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+        lab_run(lab, 100);
+        for (uint64_t id = 1; id <= 3; id++) {
+            lab_power_off(lab, id);
+        }
+        lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = false;
+        for (uint64_t id = 1; id <= 3; id++) {
+            lab_power_on(lab, id);
+        }
+        lab_until(lab, lab_all_is_well, 20000);
+        assert_int_equal(lab_primary(lab), 1);
+        assert_int_equal(lab_cluster(lab)->last.served_at.timeline, 2); /* Only the first time. */
+    }
+}
+
 /* Somebody puts an old copy of its files there while all nodes are off. */
 static void power_cut_with_old_files(const struct lab_pg *old)
 {
@@ -3078,6 +3104,29 @@ static bool second_node_is_writable(const struct lab *any)
     return any->nodes[1].pg.facts.writable;
 }
 
+/* Rule 34: replicas may have WAL of this epoch that its disk has lost (seed 3903092). */
+static void test_a_grantee_that_was_down_after_its_marker_needs_another_epoch(void **state)
+{
+    (void)state;
+    running(3);
+    lab_switchover(lab, 1, 1, 2, 7);
+    lab_until(lab, second_node_is_writable, 2000);
+    assert_int_equal(lab_node(lab, 2)->pg.facts.record.marker_epoch, 2);
+    lab->log_stalled = lab_node(lab, 1)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 100);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    assert_int_equal(lab_count(lab, COMMAND_SERVING), 1);
+    lab->log_stalled = lab_node(lab, 1)->pg.stalled = lab_node(lab, 3)->pg.stalled = false;
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_on(lab, id);
+    }
+    lab_until(lab, lab_all_is_well, 20000);
+    assert_int_equal(epoch(), 3);
+    assert_int_equal(lab_primary(lab), 2); /* It has the most WAL, and did nothing wrong. */
+}
+
 /* Rule 14: the power went before it had SERVING on its own disk, and the others decided it. */
 static void test_a_grantee_that_does_not_know_that_it_served_does_not_start_again(void **state)
 {
@@ -3706,6 +3755,7 @@ int main(void)
         TEST(test_a_primary_serves_on_while_the_log_decides_nothing),
         TEST(test_a_primary_that_still_serves_is_granted_again),
         TEST(test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss),
+        TEST(test_after_a_removal_a_primary_that_was_down_begins_a_timeline),
         TEST(test_a_last_primary_whose_files_were_rolled_back_gives_way),
         TEST(test_a_standby_that_has_missed_an_epoch_shows_old_files),
         TEST(test_it_gives_way_even_if_it_lacks_only_a_few_commits),
@@ -3799,6 +3849,7 @@ int main(void)
         TEST(test_nodes_that_fail_at_once_wait_before_they_are_tried_again),
         TEST(test_a_node_that_fails_does_not_keep_the_others_from_their_turn),
         TEST(test_a_grant_outlives_the_wait_of_a_voter_that_restarts),
+        TEST(test_a_grantee_that_was_down_after_its_marker_needs_another_epoch),
         TEST(test_a_grantee_that_does_not_know_that_it_served_does_not_start_again),
         TEST(test_before_the_first_epoch_members_come_in),
         TEST(test_the_cluster_begins_with_the_configuration_of_whoever_has_one),
