@@ -69,6 +69,8 @@ struct pg_record {
     /* Its cluster went on without it. No new cluster begins with it, unless people want that. */
     bool left_behind;
     uint64_t free_epoch; /* It is left to its users as the primary of this epoch; 0: it is not. */
+    /* A promotion began before replay had come here, and nobody has seen that it did; 0: none. */
+    uint64_t promised_lsn;
 };
 
 /* How far the WAL of a data directory has reached on its disk, in whole records. The daemon keeps

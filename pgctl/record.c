@@ -33,6 +33,8 @@ void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE])
     text_addf(&out, "restored: %s\n", record->restored ? "yes" : "no");
     text_addf(&out, "left_behind: %s\n", record->left_behind ? "yes" : "no");
     text_addf(&out, "free_epoch: %" PRIu64 "\n", record->free_epoch);
+    pg_lsn_print(record->promised_lsn, lsn);
+    text_addf(&out, "promised_lsn: %s\n", lsn);
     text_addf(&out, CHECKSUM_KEY "%08" PRIx32 "\n", crc32c(0, text, out.length));
     ASSERT(!text_overflowed(&out));
 }
@@ -70,6 +72,10 @@ static bool parse_fields(const char *text, struct pg_record *record)
         lines_value(text, "left_behind", value, sizeof value) && text_equal(value, "yes");
     if (!lines_number(text, "free_epoch", 10, UINT64_MAX, &record->free_epoch)) {
         record->free_epoch = 0;
+    }
+    if (!lines_value(text, "promised_lsn", value, sizeof value) ||
+        !pg_lsn_parse(value, &record->promised_lsn)) {
+        record->promised_lsn = 0;
     }
     return true;
 }
@@ -113,6 +119,7 @@ void record_follow(
     record->follow_epoch = upstream->epoch;
     record->follow_timeline = upstream->timeline;
     record->follow_lsn = upstream->marker_lsn;
+    record->promised_lsn = 0;
     record->restored = record->left_behind = false;
 }
 

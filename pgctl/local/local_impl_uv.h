@@ -867,6 +867,9 @@ void watch_mark_left_behind(struct local *local);
 void high_water_watch(struct local *local);
 /* These files are known to have lost WAL. No end of WAL reaches the mark any more in this epoch. */
 void high_water_put_out_of_reach(struct local *local);
+/* Does so if the stopped server was promoted, and nobody saw whether it had replayed all its WAL.
+ */
+void high_water_doubt_promotion(struct local *local);
 
 /* Keeps facts.old_copy_wall_ms. It is called after each status query. */
 void old_copy_watch(struct local *local);

@@ -162,7 +162,7 @@ static void write_marker(struct local *local)
     job->record.marker_epoch = local->action.epoch;
     job->record.follow_epoch = 0;
     job->record.follow_timeline = 0;
-    job->record.follow_lsn = 0;
+    job->record.follow_lsn = job->record.promised_lsn = 0;
     job->record.partial = false;
     job->record.restored = job->record.left_behind = false;
     record_begin(job);
@@ -309,20 +309,22 @@ static void ask_recovery(struct local *local);
  * chosen for what it had received, and may have confirmed those commits. Nobody follows it before
  * its marker, so it ends here. It has written some WAL of its own by now, which must not pass for
  * what is missing. So its high-water mark is put out of reach, until it follows the next primary.
+ * The promise stands in the record, because another daemon may have begun the promotion.
  */
 static bool ends_too_early(struct local *local, const char *replayed_text)
 {
+    const uint64_t promised_lsn = local->record.promised_lsn;
     char whole[PG_LSN_TEXT_SIZE];
     uint64_t replayed = 0;
 
-    if (!pg_lsn_parse(replayed_text, &replayed) || replayed >= local->promised_lsn) {
+    if (!pg_lsn_parse(replayed_text, &replayed) || replayed >= promised_lsn) {
         return false;
     }
     (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT); /* It may have ended already. */
     if (local->dynamic.synchronous_mode != CONF_SYNC_OFF) {
         high_water_put_out_of_reach(local);
     }
-    pg_lsn_print(local->promised_lsn, whole);
+    pg_lsn_print(promised_lsn, whole);
     local_fail(
         local, "its WAL is damaged: replay ends at %s, and it had received up to %s", replayed_text,
         whole);
@@ -408,6 +410,8 @@ static void signal_promote(struct local *local, struct job *job)
 
 static void on_armed(struct local *local, const struct guard_refused *refused)
 {
+    const uint64_t promised_lsn =
+        local->last_replayed < local->promised_lsn ? local->promised_lsn : 0;
     struct job *job;
 
     if (refused != NULL) {
@@ -416,8 +420,13 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
             refused->text);
         return;
     }
-    if (!local->facts.in_recovery) {
-        action_write_marker(local); /* It is writable already, and has its new deadline. */
+    if (!local->facts.in_recovery) { /* It is writable already, and has its new deadline. */
+        if (local->record.promised_lsn != 0) {
+            local->step_ms = clock_boot_ms();
+            ask_recovery(local);
+        } else {
+            action_write_marker(local);
+        }
         return;
     }
     job = job_new(local, work_promote, signal_promote);
@@ -427,9 +436,12 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
         .next = local->action.timeline,
     };
     /* If it dies before it has written its marker, nothing else tells which WAL it continued. */
-    if (local->record.data_dir_id != 0 && local->action.marker_epoch > local->record.marker_epoch) {
+    if (local->record.data_dir_id != 0 &&
+        (local->action.marker_epoch > local->record.marker_epoch ||
+         promised_lsn != local->record.promised_lsn)) {
         job->record = local->record;
-        job->record.marker_epoch = local->action.marker_epoch;
+        job->record.marker_epoch = u64_max(local->action.marker_epoch, local->record.marker_epoch);
+        job->record.promised_lsn = promised_lsn;
         record_begin(job);
     }
     job_submit_action(job);

@@ -1,11 +1,14 @@
 """Synchronous replication: no acknowledged row is lost, whatever happens to the primary."""
 
 import contextlib
+import signal
 
 import psycopg2.extras
 import pytest
 
 from lab import Lab, dsn, now
+
+WAL_ENDS_WITH_PAGE = "SELECT mod(pg_last_wal_receive_lsn() - '0/0', 8192) = 0"
 
 
 @pytest.fixture(name="lab", scope="module")
@@ -117,10 +120,53 @@ def test_a_replica_does_not_go_on_confirming_commits_into_a_deleted_file(lab):
     lab.recover()
 
 
-def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab):
+def hold_next_promotion(lab, name):
+    """At the end of its recovery PostgreSQL makes the file "held", and waits until that is gone."""
+    node = lab.node(name)
+    (node.home / "hold").touch()
+    command = (f"cd {node.home}; mv hold held;"
+               " for _ in $(seq 3000); do [ -e held ] && sleep 0.02; done; true")
+    node.change_settings({"postgresql": {"recovery_conf": {"recovery_end_command": command}}})
+    lab.signal_daemon(name, signal.SIGHUP)
+    lab.wait_for(lambda: lab.sql(name, "SHOW recovery_end_command") == [(command,)], command)
+
+
+def is_watched(_lab, _name):
+    pass
+
+
+def lose_daemon_in_promotion(lab, name):
+    held = lab.node(name).home / "held"
+    lab.wait_for(held.exists, "the end of recovery")
+    lab.kill_daemon(name)
+    held.unlink()
+    lab.wait_for(lambda: lab.try_sql(name, "SELECT NOT pg_is_in_recovery()") == [(True,)]
+                 or lab.node(name).postmaster() is None, "the promotion")
+    # Its own WAL then reaches further than what it has lost.
+    lab.try_sql(name, "SET synchronous_commit = off; SELECT pg_switch_wal()")
+    lab.try_sql(name, "SET synchronous_commit = local; CREATE TABLE own (n int)")
+
+
+def daemon_comes_back_at_once(lab, name):
+    lose_daemon_in_promotion(lab, name)
+    lab.start(name)
+
+
+def daemon_comes_back_after_the_fence(lab, name):
+    lose_daemon_in_promotion(lab, name)
+    lab.wait_for(lambda: lab.node(name).postmaster() is None, "the fence")
+    lab.start(name)
+
+
+@pytest.mark.parametrize(
+    "promotion", [is_watched, daemon_comes_back_at_once, daemon_comes_back_after_the_fence])
+def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab, promotion):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     primary, (damaged, behind) = lab.primary(), lab.replicas()
-    lab.sql(primary, "CREATE TABLE being_read (n int); CREATE TABLE unreplayed (n int)")
+    lab.sql(primary, "DROP TABLE IF EXISTS being_read, unreplayed;"
+            " CREATE TABLE being_read (n int); CREATE TABLE unreplayed (n int)")
+    if promotion is not is_watched:
+        hold_next_promotion(lab, damaged)
     lab.wait_until_replicated(replayed=True)
     with contextlib.closing(lab.connect(damaged)) as reader:
         reader.cursor().execute("BEGIN; SELECT FROM being_read")
@@ -134,7 +180,11 @@ def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab
             file.write(bytes(4096))
         lab.net.cut_port(primary, behind, 5432)
         lab.sql(primary, "INSERT INTO unreplayed VALUES (0)")
+        if promotion is is_watched:  # What it has received then ends with a page.
+            lab.sql(primary, "SELECT pg_switch_wal()")
+            lab.wait_for(lambda: lab.sql(damaged, WAL_ENDS_WITH_PAGE) == [(True,)], "the segment")
         lab.kill_node(primary)
+        promotion(lab, damaged)
         lab.wait_for(lambda: "has less WAL" in lab.ctl("list").stdout, "a word about it")
     assert lab.primary() is None
     lab.recover()

@@ -16,6 +16,7 @@ static const struct pg_record full = {
     .restored = true,
     .left_behind = true,
     .free_epoch = UINT64_MAX,
+    .promised_lsn = UINT64_MAX,
 };
 
 static void test_a_record_comes_back_as_it_was(void **state)
@@ -38,6 +39,7 @@ static void test_a_record_comes_back_as_it_was(void **state)
     assert_true(back.restored);
     assert_true(back.left_behind);
     assert_int_equal(back.free_epoch, full.free_epoch);
+    assert_int_equal(back.promised_lsn, full.promised_lsn);
 }
 
 static void test_any_changed_byte_is_noticed(void **state)
