@@ -145,6 +145,19 @@ static bool has_served(const struct ha *ha)
            time_since(ha->now_ms, ha->served_ms) < cluster_ttl_max(&ha->cluster);
 }
 
+/*
+ * Rule 34: replicas may have WAL of this epoch that a power cut has cost these files. After a start
+ * in place they stream even before the marker. So only the daemon that pledged, or told of the
+ * stop, knows that nothing was written since.
+ */
+static bool may_have_written(const struct ha *ha)
+{
+    const bool was_there = ha->pledged_epoch == ha->cluster.epoch || ha->stopped.epoch != 0;
+
+    return ha->facts.record.marker_epoch == ha->cluster.epoch ||
+           (ha->cluster.served.epoch != 0 && !was_there);
+}
+
 /* If its disk is full, or PostgreSQL ignores the reload, somebody else shall try. */
 static void await_sync(struct ha *ha)
 {
@@ -211,9 +224,8 @@ static void prepare(struct ha *ha)
     if (!grantee_has_lease(ha) || has_served(ha)) {
         return;
     }
-    /* Rule 34. Replicas follow from the marker on, and a power cut may have cost it WAL since. */
-    if (facts->run == PG_RUN_STOPPED && facts->record.marker_epoch == epoch) {
-        postgres_refuse_grant(ha, epoch, "it was down after its first commits");
+    if (facts->run == PG_RUN_STOPPED && may_have_written(ha)) {
+        postgres_refuse_grant(ha, epoch, "it was down, and may have written in this epoch before");
         ha->tries_again = true;
         return;
     }

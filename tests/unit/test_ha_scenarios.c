@@ -3104,27 +3104,53 @@ static bool second_node_is_writable(const struct lab *any)
     return any->nodes[1].pg.facts.writable;
 }
 
+static bool first_node_has_a_marker(const struct lab *any)
+{
+    return any->nodes[0].pg.facts.record.marker_epoch != 0;
+}
+
+static bool is_revoked_again(const struct lab *any)
+{
+    return lab_count(any, COMMAND_REVOKE) == 2;
+}
+
 /* Rule 34: replicas may have WAL of this epoch that its disk has lost (seed 3903092). */
 static void test_a_grantee_that_was_down_after_its_marker_needs_another_epoch(void **state)
 {
     (void)state;
-    running(3);
-    lab_switchover(lab, 1, 1, 2, 7);
-    lab_until(lab, second_node_is_writable, 2000);
-    assert_int_equal(lab_node(lab, 2)->pg.facts.record.marker_epoch, 2);
-    lab->log_stalled = lab_node(lab, 1)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
-    lab_run(lab, 100);
+    lab = lab_new(3);
+    lab_until(lab, first_node_has_a_marker, 10000);
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_off(lab, id);
     }
-    assert_int_equal(lab_count(lab, COMMAND_SERVING), 1);
-    lab->log_stalled = lab_node(lab, 1)->pg.stalled = lab_node(lab, 3)->pg.stalled = false;
+    assert_int_equal(lab_count(lab, COMMAND_SERVING), 0);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_on(lab, id);
+    }
+    lab_until(lab, is_revoked_again, 10000);
+    lab_until(lab, lab_somebody_serves, 4000); /* It did nothing wrong, so it does not rest. */
+    assert_int_equal(epoch(), 2);
+    lab_until(lab, lab_all_is_well, 10000);
+}
+
+static void test_so_does_one_that_was_down_during_its_start_in_place(void **state)
+{
+    (void)state;
+    running(3);
+    lab_local(lab, 1, HA_LOCAL_RESTART, 7);
+    lab_until(lab, is_handed_over, 2000);
+    lab_node(lab, 1)->pg.hangs = true;
+    lab_run(lab, 100);
+    assert_int_equal(lab_node(lab, 1)->pg.facts.record.marker_epoch, 1);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    lab_node(lab, 1)->pg.hangs = false;
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_on(lab, id);
     }
     lab_until(lab, lab_all_is_well, 20000);
-    assert_int_equal(epoch(), 3);
-    assert_int_equal(lab_primary(lab), 2); /* It has the most WAL, and did nothing wrong. */
+    assert_true(lab_cluster(lab)->last.served_at.timeline > 1);
 }
 
 /* Rule 14: the power went before it had SERVING on its own disk, and the others decided it. */
@@ -3850,6 +3876,7 @@ int main(void)
         TEST(test_a_node_that_fails_does_not_keep_the_others_from_their_turn),
         TEST(test_a_grant_outlives_the_wait_of_a_voter_that_restarts),
         TEST(test_a_grantee_that_was_down_after_its_marker_needs_another_epoch),
+        TEST(test_so_does_one_that_was_down_during_its_start_in_place),
         TEST(test_a_grantee_that_does_not_know_that_it_served_does_not_start_again),
         TEST(test_before_the_first_epoch_members_come_in),
         TEST(test_the_cluster_begins_with_the_configuration_of_whoever_has_one),
