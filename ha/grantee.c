@@ -152,7 +152,7 @@ static bool has_served(const struct ha *ha)
  */
 static bool may_have_written(const struct ha *ha)
 {
-    const bool was_there = ha->pledged_epoch == ha->cluster.epoch || ha->stopped.epoch != 0;
+    const bool was_there = ha->pledged_epoch == ha->cluster.epoch || ha->has_told_stop;
 
     return ha->facts.record.marker_epoch == ha->cluster.epoch ||
            (ha->cluster.served.epoch != 0 && !was_there);

@@ -493,6 +493,7 @@ static void report_stopped(struct ha *ha)
         }
     }
     ASSERT(stopped->epoch == last->epoch);
+    ha->has_told_stop = ha->has_told_stop || ha_log_epoch(ha) == ha->cluster.epoch;
     if (stopped->end_final) {
         return;
     }

@@ -3146,6 +3146,7 @@ static void test_so_does_one_that_was_down_during_its_start_in_place(void **stat
         lab_power_off(lab, id);
     }
     lab_node(lab, 1)->pg.hangs = false;
+    lab_node(lab, 1)->applies_slowly = true; /* So it sees the epoch before again. */
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_on(lab, id);
     }
