@@ -71,7 +71,7 @@ void high_water_doubt_promotion(struct local *local)
 {
     const uint64_t mark_lsn = local->facts.high_water.lsn;
 
-    if (local->record.promised_lsn != 0 && controldata_is_primarys(&local->control) &&
+    if (local->record.promised_lsn > local->kept_lsn && controldata_is_primarys(&local->control) &&
         mark_lsn != 0 && mark_lsn != OUT_OF_REACH_LSN) {
         log_warning("PostgreSQL has ended during its promotion, and may not have replayed all WAL");
         high_water_put_out_of_reach(local);

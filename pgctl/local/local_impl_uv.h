@@ -536,6 +536,7 @@ struct local {
     bool recovery_seen;        /* START_PRIMARY: the server has read its signal files. */
     uint64_t promised_lsn;     /* PROMOTE: replay has to get here, to the last whole record ... */
     uint64_t promised_for_lsn; /* ... of the WAL that was received up to here. */
+    uint64_t kept_lsn;         /* The last promotion that was checked has replayed up to here. */
     uint64_t last_replayed;
     struct sql *work;
     uint64_t work_ms; /* Since when the connection is tried. */

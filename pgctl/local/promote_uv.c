@@ -317,7 +317,9 @@ static bool ends_too_early(struct local *local, const char *replayed_text)
     char whole[PG_LSN_TEXT_SIZE];
     uint64_t replayed = 0;
 
-    if (!pg_lsn_parse(replayed_text, &replayed) || replayed >= promised_lsn) {
+    /* 0: somebody has restarted it since, and runs it as a primary. */
+    if (!pg_lsn_parse(replayed_text, &replayed) || replayed == 0 || replayed >= promised_lsn) {
+        local->kept_lsn = replayed;
         return false;
     }
     (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT); /* It may have ended already. */
@@ -626,7 +628,7 @@ void action_promote(struct local *local)
     /* All clients wait for this process, and take its processor while they try to connect. It ends
      * with the promotion. */
     proc_hurry(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
-    local->promised_lsn = local->promised_for_lsn = 0;
+    local->promised_lsn = local->promised_for_lsn = local->kept_lsn = 0;
     local->was_mute = local->facts.mute;
     if (local->was_mute) {
         promote_mute(local);
