@@ -181,6 +181,9 @@ static void on_names(void *owner, const struct sql_result *result)
         /* The session of the status query may be older than the access lines. */
         (void)connect_other_way(local, local->sync.sql, result->failure, result->text);
         drop(local);
+        if (result->failure == SQL_FAILURE_FULL) {
+            held_make_room(local);
+        }
         /* Commits that wait may have all connections, and only the new names end their wait. */
         if (local->sync.tries % TRIES_MAX == 1 || needs_no_session(local)) {
             write_files(local);

@@ -1675,6 +1675,18 @@ static struct pg_sync wait_for_standby(const char *name)
     return sync;
 }
 
+/* A grantee is promoted only when it has them, and it has to log in to see that. */
+static void test_a_tenant_with_all_locks_does_not_keep_new_names_from_a_standby(void **state)
+{
+    const pid_t tenant = take_all_locks(b);
+    int result = 0;
+
+    (void)state;
+    set_sync(b, wait_for_standby("a"), "\"a\"");
+    WAIT_FOR(b, has_ended(tenant, &result));
+    set_sync(b, (struct pg_sync){.wanted = 0}, "");
+}
+
 /* The session of the status query is older than these lines, and has come through the socket. */
 static void append(const struct node_under_test *node, const char *name, const char *lines)
 {
@@ -4319,6 +4331,7 @@ int main(void)
         cmocka_unit_test(test_a_tenant_who_takes_all_locks_of_a_standby_is_thrown_out),
         cmocka_unit_test(test_another_clusters_primary_is_not_followed),
         cmocka_unit_test(test_commits_wait_for_the_standby_that_is_named),
+        cmocka_unit_test(test_a_tenant_with_all_locks_does_not_keep_new_names_from_a_standby),
         cmocka_unit_test(test_a_standby_that_does_not_answer_is_told),
         cmocka_unit_test(test_names_that_somebody_sets_in_a_file_are_set_back),
         cmocka_unit_test(test_names_that_the_session_of_the_daemon_never_sees_are_set_back),
