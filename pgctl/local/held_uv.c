@@ -15,8 +15,8 @@
  * The signals come from us, because pg_cancel_backend() reads pg_authid.
  *
  * PostgreSQL looks between two steps of a query whether the session is to end. Some functions take
- * hours for one step, such as the distance of two long paths. Only SIGKILL ends such a session, and
- * PostgreSQL ends all others with it.
+ * hours for one step, such as the distance of two long paths. So does a long error message that the
+ * client does not read. Only SIGKILL ends such a session, and PostgreSQL ends all others with it.
  */
 #include <signal.h>
 #include <stdlib.h>
@@ -155,11 +155,15 @@ static void on_waiters(void *owner, const struct sql_result *result)
     } else if (held->since_ms == 0) {
         held->since_ms = clock_boot_ms();
     } else if (time_since(clock_boot_ms(), held->since_ms) >= BORNE_MS) {
-        log_warning(
-            "a session kept everybody from logging in by a lock on the catalogue%s, pid=%ld",
-            is_again(local) ? " again, and is ended" : ", and its statement is cancelled",
-            (long)read_pid(result, 0));
-        signal_all(result, is_again(local) ? SIGTERM : SIGINT);
+        if (is_again(local)) {
+            held_end(local, result, "their locks on the catalogue kept everybody from logging in");
+        } else {
+            log_warning(
+                "a session kept everybody from logging in by a lock on the catalogue, and its "
+                "statement is cancelled, pid=%ld",
+                (long)read_pid(result, 0));
+            signal_all(result, SIGINT);
+        }
         held->signalled_ms = clock_boot_ms();
     }
 }

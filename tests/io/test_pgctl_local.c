@@ -4214,6 +4214,21 @@ static void test_wal_that_ends_with_its_segment_is_measured(void **state)
     assert_false(b->facts.crashed);
 }
 
+/* So it is with one that sends a long error message, which its client does not read. */
+static void test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed(void **state)
+{
+    pid_t locker;
+    int result = 0;
+
+    (void)state;
+    do_simple(b, PG_ACTION_START_PRIMARY, 99);
+    locker = query_start(
+        "postgres", b->port,
+        "BEGIN; LOCK TABLE pg_database; COPY (SELECT) TO PROGRAM 'kill -STOP $PPID'");
+    WAIT_FOR(b, (b->local->probe.ended_ms = 0, b->facts.run == PG_RUN_STOPPED));
+    WAIT_FOR(b, has_ended(locker, &result));
+}
+
 static void test_a_callback_is_told_action_role_and_scope(void **state)
 {
     static const char script[] = "#!/bin/sh\necho \"$@\" >$(dirname $0)/callback.out.new\n"
@@ -4438,6 +4453,7 @@ int main(void)
         cmocka_unit_test(test_a_standby_that_is_ahead_of_its_primary_is_marked),
         cmocka_unit_test(test_a_standby_whose_wal_is_removed_says_so),
         cmocka_unit_test(test_wal_that_ends_with_its_segment_is_measured),
+        cmocka_unit_test(test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed),
         cmocka_unit_test(test_a_callback_is_told_action_role_and_scope),
         cmocka_unit_test(test_a_callback_that_runs_may_finish_when_the_daemon_ends),
     };
