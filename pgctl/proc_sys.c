@@ -124,8 +124,8 @@ static bool is_kind(const char *title, const char *kind)
     return false;
 }
 
-/* "user database 10.0.0.2(4711) what it does"; NULL if the process serves no client. Users choose
- * names for databases, such as "x: postgres", so only the place in the title counts. */
+/* "user database 10.0.0.2(4711) what it does"; NULL if the process runs no code of users. They
+ * choose names for databases, such as "x: postgres", so only the place in the title counts. */
 static const char *find_client(const char *title, const char *cluster)
 {
     const size_t length = strlen(cluster);
@@ -136,6 +136,10 @@ static const char *find_client(const char *title, const char *cluster)
     }
     if (text_starts_with(client, cluster) && text_starts_with(&client[length], ": ")) {
         client += length + 2;
+    }
+    if (text_starts_with(client, "autovacuum worker ") ||
+        text_starts_with(client, "parallel worker ")) {
+        return client;
     }
     return strpbrk(client, "([") != NULL && !text_starts_with(client, "walsender ") ? client : NULL;
 }

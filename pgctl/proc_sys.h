@@ -31,8 +31,9 @@ pid_t proc_find_child(pid_t parent, const char *kind, char title[PROC_TITLE_SIZE
 
 /*
  * Sends SIGTERM to all sessions of clients below this postmaster, but not to those of the role
- * `spared` and not to WAL senders. `cluster` is the cluster_name of this PostgreSQL. Returns the
- * oldest session that got the signal, or 0 if there is none.
+ * `spared` and not to WAL senders. Parallel workers and those of autovacuum count as sessions.
+ * `cluster` is the cluster_name of this PostgreSQL. Returns the oldest session that got the signal,
+ * or 0 if there is none.
  */
 pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared);
 

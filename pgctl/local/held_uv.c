@@ -66,15 +66,19 @@ static const char lockers_query[] =
                   " AND NOT EXISTS (SELECT FROM pg_catalog.pg_stat_get_activity(strong.pid)"
                   " WHERE wait_event OPERATOR(pg_catalog.=) 'SyncRep'))");
 
-/* The clients that have temporary files beside the data. The name of each file has their pid. */
-static const char fillers_query[] =
-    "SELECT pid FROM pg_catalog.pg_stat_get_activity(NULL)"
-    " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'"
+/* The processes that run code of users: their sessions, but also parallel workers, and autovacuum,
+ * which computes the expressions of their indexes. */
+#define USERS_PROCESSES                                     \
+    "SELECT pid FROM pg_catalog.pg_stat_get_activity(NULL)" \
+    " WHERE datid IS NOT NULL AND backend_type OPERATOR(pg_catalog.<>) 'walsender'"
+
+/* Those that have temporary files beside the data. The name of each file has their pid. */
+static const char fillers_query[] = USERS_PROCESSES
     " AND pid::pg_catalog.text OPERATOR(pg_catalog.=) ANY (ARRAY("
     "SELECT pg_catalog.substring(name, '^pgsql_tmp([0-9]+)')"
     " FROM pg_catalog.pg_ls_dir('base/pgsql_tmp', true, false) AS file (name))) ORDER BY pid";
 
-/* The clients with the most locks: what the others have fills less than half of the table. */
+/* Those with the most locks: what the others have fills less than half of the table. */
 static const char holders_query[] =
     "SELECT pid FROM (SELECT pid, pg_catalog.sum(locks) OVER (ORDER BY locks, pid) AS sum"
     " FROM (SELECT pid, pg_catalog.count(*) AS locks FROM pg_catalog.pg_lock_status()"
@@ -82,9 +86,8 @@ static const char holders_query[] =
     " WHERE sum OPERATOR(pg_catalog.>)"
     " (pg_catalog.current_setting('max_locks_per_transaction')::pg_catalog.numeric"
     " OPERATOR(pg_catalog.*) pg_catalog.current_setting('max_connections')::pg_catalog.numeric"
-    " OPERATOR(pg_catalog./) 2) AND pid OPERATOR(pg_catalog.=) ANY (ARRAY("
-    "SELECT pid FROM pg_catalog.pg_stat_get_activity(NULL)"
-    " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend')) ORDER BY sum DESC";
+    " OPERATOR(pg_catalog./) 2) AND pid OPERATOR(pg_catalog.=) ANY (ARRAY(" USERS_PROCESSES
+    ")) ORDER BY sum DESC";
 
 /* Did we have to do this a short time ago? */
 static bool is_again(const struct local *local)

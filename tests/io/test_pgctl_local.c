@@ -1252,6 +1252,33 @@ static void test_a_tenant_who_takes_all_locks_is_thrown_out(void **state)
     assert_sql(a, "SELECT 1", "1");
 }
 
+static void test_so_is_a_worker_that_has_many_for_him(void **state)
+{
+    pid_t owner;
+    pid_t tenant;
+    int result = 0;
+
+    (void)state;
+    sql(a,
+        "CREATE FUNCTION hoard() RETURNS void PARALLEL SAFE LANGUAGE plpgsql AS $$ BEGIN"
+        " PERFORM pg_advisory_lock(-i) FROM generate_series(1, 8000) AS i;"
+        " PERFORM pg_sleep(600); END $$",
+        NULL, 0);
+    owner = query_start(
+        "tenant", a->port,
+        "SELECT set_config(name, 'on', false) FROM pg_settings"
+        " WHERE name IN ('force_parallel_mode', 'debug_parallel_query'); SELECT hoard()");
+    WAIT_SQL(
+        a, "SELECT backend_type FROM pg_stat_activity WHERE wait_event = 'PgSleep'",
+        "parallel worker");
+    tenant = take_all_locks(a);
+    WAIT_FOR(
+        a, has_ended(owner, &result) ||
+               (keep_tenant(a, &tenant), a->local->probe.ended_ms = 0, false));
+    WAIT_FOR(a, has_ended(tenant, &result) || (a->local->probe.ended_ms = 0, false));
+    WAIT_FOR(a, a->facts.unfit == PG_FIT);
+}
+
 /* It would be too late when it is promoted, or started again as a standby. */
 static void test_parameters_of_the_other_role_are_asked_about_too(void **state)
 {
@@ -4328,6 +4355,7 @@ int main(void)
         cmocka_unit_test(test_a_tenant_who_waits_for_the_catalogue_keeps_nobody_from_logging_in),
         cmocka_unit_test(test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_for_it),
         cmocka_unit_test(test_a_tenant_who_takes_all_locks_is_thrown_out),
+        cmocka_unit_test(test_so_is_a_worker_that_has_many_for_him),
         cmocka_unit_test(test_parameters_of_the_other_role_are_asked_about_too),
         cmocka_unit_test(test_a_query_that_new_settings_overtake_is_not_believed_for_long),
         cmocka_unit_test(test_a_clone_keeps_its_places_and_what_others_have_there),
