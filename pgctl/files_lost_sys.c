@@ -286,6 +286,7 @@ enum status files_begin_lost(const struct files *files, struct files_lost *lost,
 static enum status count_transactions(struct files_lost *lost, struct err *err)
 {
     FILE *lines = fopen(lost->list, "re");
+    struct lost_own own = {0};
     char *line = NULL;
     size_t size = 0;
 
@@ -293,7 +294,7 @@ static enum status count_transactions(struct files_lost *lost, struct err *err)
         return files_sys_err(err, "open", lost->list);
     }
     while (getline(&line, &size, lines) != -1) {
-        lost_count_line(&lost->report, line);
+        lost_count_line(&lost->report, &own, line);
     }
     free(line);
     (void)fclose(lines);

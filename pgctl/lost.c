@@ -1,6 +1,7 @@
 #include "pgctl/lost.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -23,17 +24,37 @@ static void copy_time(const char *line, char time[PG_LOST_TIME_SIZE])
     }
 }
 
-void lost_count_line(struct pg_lost_wal *lost, const char *line)
+static bool is_own(const struct lost_own *own, uint32_t xid)
 {
-    const char *commit = strstr(line, "desc: COMMIT");
+    for (uint32_t i = 0; i < own->count; i++) {
+        if (own->xids[i] == xid) {
+            return true;
+        }
+    }
+    return false;
+}
 
-    if (commit == NULL) {
+void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char *line)
+{
+    /* Only the first counts: users choose the names of prepared transactions, which come later. */
+    const char *desc = strstr(line, "desc: ");
+    const char *tx = strstr(line, "tx: ");
+    uint32_t xid;
+
+    if (desc == NULL || tx == NULL) {
+        return;
+    }
+    xid = (uint32_t)strtoul(&tx[strlen("tx: ")], NULL, 10);
+    if (text_starts_with(desc, LOST_OWN_MESSAGE) && xid != 0 && own->count < LOST_OWN_MAX) {
+        own->xids[own->count++] = xid;
+    }
+    if (!text_starts_with(desc, "desc: COMMIT") || is_own(own, xid)) {
         return;
     }
     lost->transactions++;
-    copy_time(commit, lost->last_commit);
+    copy_time(desc, lost->last_commit);
     if (lost->transactions == 1) {
-        copy_time(commit, lost->first_commit);
+        copy_time(desc, lost->first_commit);
     }
 }
 

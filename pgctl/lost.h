@@ -14,8 +14,20 @@
 
 #define LOST_REPORT_SIZE 512
 
-/* Counts the transaction if this line of `pg_waldump --rmgr=Transaction` is a commit. */
-void lost_count_line(struct pg_lost_wal *lost, const char *line);
+#define LOST_OWN_MAX 256
+
+/* What pg_waldump prints of a message of the daemon, from version 14 on. */
+#define LOST_OWN_MESSAGE "desc: MESSAGE transactional, prefix \"pgbaton\";"
+
+/* The daemon's own transactions. They hold only a message, so nobody misses them. */
+struct lost_own {
+    uint32_t count;
+    uint32_t xids[LOST_OWN_MAX];
+};
+
+/* Takes a line of pg_waldump. A message of the daemon is noted in `own`. A commit is counted,
+ * unless `own` has its transaction. */
+void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char *line);
 
 /* Writes everything but `name` and `wal_kept`, which the directory tells. */
 void lost_print(const struct pg_lost_wal *lost, char text[LOST_REPORT_SIZE]);

@@ -13,6 +13,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/lost.h"
 
 /* pg_waldump reads some 500 MB/s. */
 #define DUMP_LIMIT_MS 60000
@@ -78,6 +79,14 @@ static void after_finish(struct local *local, struct job *job)
 
 /* --- 2. Which transactions there are. --- */
 
+/* Lists the daemon's own messages, and then all ends of transactions. Before version 15 pg_waldump
+ * takes only one kind of record at a time. A message of a user may be very long. */
+static const char list_script[] =
+    "exec >\"$PGBATON_LIST\"; dump=$1; shift;"
+    " \"$dump\" --rmgr=LogicalMessage \"$@\" 2>/dev/null | cut -c -300 | grep -F '" LOST_OWN_MESSAGE
+    "';"
+    " exec \"$dump\" --rmgr=Transaction";
+
 static void dump(struct local *local);
 
 static void after_dump(struct local *local, const struct run_result *result)
@@ -117,11 +126,10 @@ static void dump(struct local *local)
     local_spec(local, &spec, DUMP_LIMIT_MS);
     run_spec_env(&spec, "TZ=UTC");
     run_spec_env(&spec, "PGBATON_LIST=%s", lost->list);
-    run_spec_shell(&spec, "exec >\"$PGBATON_LIST\"; exec");
+    run_spec_shell(&spec, list_script);
     local_program(local, NULL, "pg_waldump", &spec);
     run_spec_arg(&spec, "--path=%s/pg_wal", local->files.data_dir);
     run_spec_arg(&spec, "--start=%s", start);
-    run_spec_arg(&spec, "--rmgr=Transaction");
     run_spec_arg(&spec, "%s", first);
     run_spec_arg(&spec, "%s", last);
     step_run(local, &spec, after_dump);

@@ -22,6 +22,7 @@ def diverge(lab):
     with lab.probe(where=old, nodes=[old]) as inside:
         lab.net.cut(old)
         moment = now()
+        lab.try_sql(old, "SELECT pg_logical_emit_message(true, 'pgbaton', 'probe')", where=old)
         new = lab.wait_for_another_primary(old)
     alone = [w.row for w in inside.acknowledged() if w.sent > moment]
     assert alone, "the old primary wrote nothing after the cut"
@@ -56,7 +57,11 @@ def test_a_primary_with_wal_of_its_own_is_rewound(lab):
     reports = json.loads(lab.ctl("lost", "-f", "json").stdout)
     report = next(r for r in reports if r["member"] == old and r["transactions"] >= len(alone))
     assert report["wal_kept"]
-    assert list((lab.nodes[old].data.parent / f"{lab.nodes[old].data.name}.lost").glob("*/0000*"))
+    [kept] = (lab.nodes[old].data.parent / f"{lab.nodes[old].data.name}.lost").iterdir()
+    assert list(kept.glob("0000*"))
+    # A commit like those of the daemon is not among them.
+    listed = (kept / "transactions").read_text()
+    assert report["transactions"] == listed.count("desc: COMMIT") - listed.count("desc: MESSAGE")
 
 
 @pytest.mark.parametrize("options", ["ro", "size=4k"], ids=["read-only", "full"])

@@ -7,19 +7,40 @@
 static void test_commits_are_counted_and_nothing_else(void **state)
 {
     struct pg_lost_wal lost = {0};
+    struct lost_own own = {0};
 
     (void)state;
-    lost_count_line(&lost, HEAD("0/0155D4E8") "desc: ABORT 2026-12-23 21:58:07.000001 UTC\n");
+    lost_count_line(
+        &lost, &own, HEAD("0/0155D400") "desc: PREPARE gid desc: COMMIT 2026: 2026-12-23\n");
+    lost_count_line(&lost, &own, HEAD("0/0155D4E8") "desc: ABORT 2026-12-23 21:58:07.000001 UTC\n");
     assert_int_equal(lost.transactions, 0);
-    lost_count_line(&lost, HEAD("0/0155D4E8") "desc: COMMIT 2026-12-23 21:58:08.123456 UTC\n");
     lost_count_line(
-        &lost, HEAD("0/0155D600") "desc: COMMIT 2026-12-23 21:58:09.5 UTC; inval msgs: catcache 7");
+        &lost, &own, HEAD("0/0155D4E8") "desc: COMMIT 2026-12-23 21:58:08.123456 UTC\n");
     lost_count_line(
-        &lost, HEAD("0/0155D700") "desc: COMMIT_PREPARED 742: 2026-12-23 21:58:10.000001 UTC\n");
-    lost_count_line(&lost, "pg_waldump: error: error in WAL record at 0/155D718");
+        &lost, &own,
+        HEAD("0/0155D600") "desc: COMMIT 2026-12-23 21:58:09.5 UTC; inval msgs: catcache 7");
+    lost_count_line(
+        &lost, &own,
+        HEAD("0/0155D700") "desc: COMMIT_PREPARED 742: 2026-12-23 21:58:10.000001 UTC\n");
+    lost_count_line(&lost, &own, "pg_waldump: error: error in WAL record at 0/155D718");
     assert_int_equal(lost.transactions, 3);
     assert_string_equal(lost.first_commit, "2026-12-23 21:58:08.123456 UTC");
     assert_string_equal(lost.last_commit, "2026-12-23 21:58:10.000001 UTC");
+}
+
+static void test_a_commit_of_the_daemon_is_no_loss(void **state)
+{
+    static const char commit[] = HEAD("0/0155D528") "desc: COMMIT 2026-12-23 21:58:08.123456 UTC\n";
+    struct pg_lost_wal lost = {0};
+    struct lost_own own = {0};
+
+    (void)state;
+    lost_count_line(&lost, &own, "rmgr: LogicalMessage tx:        734, " LOST_OWN_MESSAGE);
+    lost_count_line(&lost, &own, commit);
+    assert_int_equal(lost.transactions, 1);
+    lost_count_line(&lost, &own, "rmgr: LogicalMessage tx:        735, " LOST_OWN_MESSAGE);
+    lost_count_line(&lost, &own, commit);
+    assert_int_equal(lost.transactions, 1);
 }
 
 static void test_a_report_comes_back_as_it_was(void **state)
@@ -53,6 +74,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commits_are_counted_and_nothing_else),
+        cmocka_unit_test(test_a_commit_of_the_daemon_is_no_loss),
         cmocka_unit_test(test_a_report_comes_back_as_it_was),
     };
 
