@@ -303,6 +303,18 @@ static struct value slots_unready(const struct show *show)
     return of_flag(facts_of(show)->slots_unready);
 }
 
+static struct value no_sync_replica(const struct show *show)
+{
+    const struct ha_member_view *self = show_self(show);
+
+    return of_flag(self != NULL && self->waits_for_none);
+}
+
+static struct value commits_wait(const struct show *show)
+{
+    return of_flag(facts_of(show)->writable && facts_of(show)->commits_wait);
+}
+
 struct metric {
     const char *name; /* Without its prefix. */
     const char *help;
@@ -367,6 +379,10 @@ static const struct metric own[] = {
     GAUGE(watchdog_failed, "1 if a required watchdog cannot be used, else 0.", watchdog_failed),
     GAUGE(cascading, "1 if this node streams from another replica, else 0.", cascading),
     GAUGE(slots_unready, "1 if a failover to it would lose a logical slot.", slots_unready),
+    GAUGE(
+        no_synchronous_replica, "1 if commits should wait for a replica, and do not.",
+        no_sync_replica),
+    GAUGE(commits_wait, "1 if every commit waits for replicas that get no WAL.", commits_wait),
 };
 
 static void add_label(struct text *out, const char *value)

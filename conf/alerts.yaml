@@ -26,6 +26,18 @@ groups:
         annotations:
           summary: "{{ $labels.name }} is {{ $value | humanize1024 }}B behind the primary."
 
+      - alert: NoSynchronousReplica
+        expr: pgbaton_no_synchronous_replica == 1
+        for: 1m
+        annotations:
+          summary: "Commits of {{ $labels.name }} wait for no replica, so nobody takes over if it fails."
+
+      - alert: CommitsWait
+        expr: pgbaton_commits_wait == 1
+        for: 10s
+        annotations:
+          summary: "Every commit of {{ $labels.name }} waits for a replica. `pgbatonctl list` says what helps."
+
       - alert: NodeIsMissing # Also for an hour after you have removed a member.
         expr: pgbaton_raft_peers_up < max_over_time(pgbaton_raft_peers_up[1h])
         for: 1m

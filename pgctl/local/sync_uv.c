@@ -454,6 +454,8 @@ const char *sync_explain(struct local *local)
         local->sync.alone_ms = clock_boot_ms();
     }
     doubt_disk(local, local->sync.alone_ms != 0 && count == 0);
+    local->facts.commits_wait =
+        local->sync.alone_ms != 0 && time_since(clock_boot_ms(), local->sync.alone_ms) >= ALONE_MS;
     local->facts.sync_failed = local->sync.why_failed[0] != '\0';
     if (facts->sync_failed) {
         return local->sync.why_failed;
@@ -476,7 +478,7 @@ const char *sync_explain(struct local *local)
         return "commits with synchronous_commit = remote_apply wait for the replay on the "
                "synchronous standbys: end its pause or delay there, or set synchronous_commit: on";
     }
-    if (local->sync.alone_ms == 0 || time_since(clock_boot_ms(), local->sync.alone_ms) < ALONE_MS) {
+    if (!facts->commits_wait) {
         return "";
     }
     return rule->strict

@@ -81,6 +81,8 @@ static const struct sample samples[] = {
     {"pgbaton_watchdog_failed",              "0",              "0",              "0"         },
     {"pgbaton_cascading",                    "0",              "0",              "0"         },
     {"pgbaton_slots_unready",                "0",              "0",              "0"         },
+    {"pgbaton_no_synchronous_replica",       "0",              "0",              "0"         },
+    {"pgbaton_commits_wait",                 "0",              "0",              "0"         },
 };
 
 static const char *value_of(const struct sample *sample, size_t which)
@@ -180,6 +182,7 @@ static void test_flags_follow_what_they_stand_for(void **state)
     node.facts.pending_restart = true;
     node.facts.watchdog_failed = true;
     node.facts.slots_unready = true;
+    node.facts.commits_wait = node.view.members[0].waits_for_none = true;
     node.facts.replay_paused = true; /* Means nothing on a primary. */
     node.health.cluster_known = false;
     node.health.failsafe = true;
@@ -191,6 +194,8 @@ static void test_flags_follow_what_they_stand_for(void **state)
     assert_non_null(strstr(output, "patroni_pending_restart{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "pgbaton_watchdog_failed{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "pgbaton_slots_unready{scope=\"demo\",name=\"n1\"} 1\n"));
+    assert_non_null(strstr(output, "no_synchronous_replica{scope=\"demo\",name=\"n1\"} 1\n"));
+    assert_non_null(strstr(output, "pgbaton_commits_wait{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "patroni_xlog_paused{scope=\"demo\",name=\"n1\"} 0\n"));
     assert_non_null(strstr(output, "patroni_cluster_unlocked{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "patroni_failover_priority{scope=\"demo\",name=\"n1\"} 0\n"));
