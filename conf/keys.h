@@ -242,7 +242,8 @@
     X("tags.nosync", "", BOOL, tags.nosync, "", "false", NULL, RELOAD,                             \
       "Commits wait for this node only with synchronous_mode_strict, if no other is there.")       \
     X("tags.sync_priority", "", COUNT, tags.sync_priority, "", "1", NULL, RELOAD,                  \
-      "With synchronous_mode on, commits wait for the replicas with the highest priority.")        \
+      "With synchronous_mode on, commits wait for the replicas with the highest priority; 0 is "   \
+      "nosync.")                                                                                   \
     X("tags.clonefrom", "", BOOL, tags.clonefrom, "", "false", NULL, RELOAD,                       \
       "New replicas are copied from this node if possible.")                                       \
     X("tags.noloadbalance", "", BOOL, tags.noloadbalance, "", "false", NULL, RELOAD,               \

@@ -232,7 +232,7 @@ tags:
   #novote: false
   # Commits wait for this node only with synchronous_mode_strict, if no other is there. (default false; reload)
   #nosync: false
-  # With synchronous_mode on, commits wait for the replicas with the highest priority. (default 1; reload)
+  # With synchronous_mode on, commits wait for the replicas with the highest priority; 0 is nosync. (default 1; reload)
   #sync_priority: 1
   # New replicas are copied from this node if possible. (default false; reload)
   #clonefrom: false

@@ -86,7 +86,7 @@ static const struct own {
     {"cluster_name",              "it is the scope"                                               },
     {"hot_standby",               "it is always on"                                               },
     {"restart_after_crash",       "the cluster decides where a primary that crashed goes on"      },
-    {"synchronous_standby_names", "change synchronous_mode"                                       },
+    {"synchronous_standby_names", "remove it, and use synchronous_mode"                           },
     {"primary_conninfo",
      "change postgresql.authentication.replication in the settings file of each node"             },
     {"primary_slot_name",         "change postgresql.use_slots"                                   },
@@ -419,7 +419,7 @@ static const char *why_deadly(const struct node *node, bool for_primary, bool is
     if (text_equal_nocase(node->key, "synchronous_standby_names") && value[0] != '\0' &&
         !is_synchronous) {
         return "is refused, because every write would hang while no standby is there; remove "
-               "it, or set synchronous_mode: true, and the daemon names the standbys";
+               "it; with synchronous_mode: true the daemon names the standbys itself";
     }
     if ((text_equal_nocase(node->key, "promote_trigger_file") ||
          text_equal_nocase(node->key, "trigger_file")) &&

@@ -279,7 +279,7 @@ static void explain_sync(const struct ha *ha, struct text *out)
         text_add(
             out, "no synchronous replica is there, so commits wait for none; if this node is "
                  "lost, no other one takes over by itself: repair a replica, or take the tag "
-                 "nosync from one");
+                 "nosync or sync_priority: 0 from one");
     } else if (!sync_is_wanted(ha) || ha->cluster.phase != CLUSTER_SERVING) {
         return;
     } else if (!sync_covers_all(ha)) {
