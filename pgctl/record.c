@@ -128,16 +128,19 @@ void record_raise_high_water(
 {
     /* What it has counts, even if an operator has named it, or restored a backup in a pause. */
     const bool is_primary = facts->writable || (facts->free_pause != 0 && !facts->in_recovery);
+    /* The record says it a little later than the WAL does. */
+    const uint64_t epoch = record_epoch_at(
+        &facts->record,
+        (struct pg_position){.timeline = facts->position.timeline, .lsn = facts->whole_lsn});
 
     /* A node that has come to a later epoch has all that counts of the older ones. */
-    if (mark->data_dir_id != facts->record.data_dir_id ||
-        mark->marker_epoch < facts->record.marker_epoch) {
-        *mark = (struct pg_high_water){
-            .data_dir_id = facts->record.data_dir_id, .marker_epoch = facts->record.marker_epoch};
+    if (mark->data_dir_id != facts->record.data_dir_id || mark->marker_epoch < epoch) {
+        *mark =
+            (struct pg_high_water){.data_dir_id = facts->record.data_dir_id, .marker_epoch = epoch};
     }
     if (facts->whole_lsn > mark->lsn || (facts->whole_lsn != 0 && is_primary)) {
         mark->lsn = facts->whole_lsn;
-        mark->marker_epoch = facts->record.marker_epoch;
+        mark->marker_epoch = epoch;
     }
     if (!is_wanted && mark->lsn == facts->whole_lsn) {
         mark->lsn = 0;
