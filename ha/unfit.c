@@ -111,7 +111,8 @@ bool unfit_note_death(struct ha *ha)
 }
 
 /* What people and the leader are told. It stays until the server is fit again, or another epoch has
- * begun. */
+ * begun. The files of initdb are not started before the first grant, so nothing would end it there.
+ */
 void unfit_tick(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -126,7 +127,7 @@ void unfit_tick(struct ha *ha)
                     : "; it stays primary, because no other node may take over");
         }
     } else if (
-        facts->run == PG_RUN_UP &&
+        (facts->run == PG_RUN_UP || ha->cluster.last.epoch == 0) &&
         (ha->unfit_epoch == 0 || ha->unfit_epoch != ha->cluster.last.epoch)) {
         ha->why_unfit[0] = '\0';
     }

@@ -339,6 +339,19 @@ static void test_what_holds_up_a_switchover_keeps_no_unfit_primary_in_its_place(
     }
 }
 
+/* Somebody ran the new files by hand, and they are stopped again (seed 3921274). */
+static void test_a_server_that_was_unfit_before_the_first_grant_gets_it(void **state)
+{
+    struct ha *ha;
+
+    (void)state;
+    lab = lab_new(3);
+    lab_step(lab);
+    ha = lab_node(lab, PRIMARY)->ha;
+    text_copy_cut(ha->why_unfit, sizeof ha->why_unfit, WHY);
+    lab_until(lab, lab_all_is_well, 10000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -358,6 +371,7 @@ int main(void)
         cmocka_unit_test(test_a_standby_that_has_just_lost_files_does_not_take_over),
         cmocka_unit_test(test_a_standby_whose_volume_is_gone_replays_nothing_more),
         cmocka_unit_test(test_after_the_third_death_another_node_goes_first),
+        cmocka_unit_test(test_a_server_that_was_unfit_before_the_first_grant_gets_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
