@@ -71,13 +71,22 @@ static void find_successors(const struct ha *ha, uint64_t only, struct choose_in
     }
 }
 
+/* Where the WAL of another data directory ends says nothing about what the primary had. */
+static bool has_same_files(const struct ha *ha)
+{
+    const struct cluster_grant *last = &ha->cluster.last;
+
+    return last->data_dir_id == 0 ||
+           ha_known_status(ha, last->node)->member.data_dir_id == last->data_dir_id;
+}
+
 /* A standby that has everything of it. */
 static uint64_t find_complete(const struct ha *ha, const struct ha_stopped *stopped, uint64_t only)
 {
     struct choose_input input;
 
     find_successors(ha, only, &input);
-    return stopped->end_final ? choose_primary(&input) : 0;
+    return stopped->end_final && has_same_files(ha) ? choose_primary(&input) : 0;
 }
 
 /* One that could still get everything: it streams, or did a moment ago. */
@@ -233,6 +242,13 @@ static bool has_kept_watch(const struct ha *ha)
     return old != NULL && old->writable_start_id == old->status.start_id;
 }
 
+/* What a node said before it knew of the stop may be a second old, and it may be down by now. */
+static bool has_told_since(const struct ha *ha, uint64_t node)
+{
+    return node == ha->cluster.last.node ||
+           ha_peer(ha, node)->heard_ms >= ha->handover_ms + CATCH_UP_MS;
+}
+
 /* After all nodes were down, the standbys are still on their way. Each one that is heard may show
  * that the files of the last primary are an old copy, or have lost WAL. If it went on with them on
  * the same timeline, nothing would show that a standby has other WAL there (rule 34). */
@@ -256,8 +272,8 @@ static enum files compare_files(const struct ha *ha)
             status != NULL && (status->data != PG_DATA_UNKNOWN || status->member.witness);
 
         if (!has_kept_watch(ha) && !ha_is_witness(ha, ha->raft.members[i].id) &&
-            (!has_looked || status->data == PG_DATA_BROKEN ||
-             (has_data && status->position.lsn == 0))) {
+            (!has_looked || !has_told_since(ha, ha->raft.members[i].id) ||
+             status->data == PG_DATA_BROKEN || (has_data && status->position.lsn == 0))) {
             return FILES_UNKNOWN;
         }
         voters += ha->raft.members[i].voter ? 1 : 0;

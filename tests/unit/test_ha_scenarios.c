@@ -1162,6 +1162,42 @@ static void test_a_last_primary_whose_files_were_rolled_back_gives_way(void **st
     }
 }
 
+/* The leader stays up, and remembers only an older position of the standby (seed 3919781). */
+static void test_a_standby_that_was_heard_before_the_power_cut_has_not_told(void **state)
+{
+    (void)state;
+    running(3);
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 1000);
+    lab_power_off(lab, 2);
+    lab_run(lab, 100);
+    lab_power_off(lab, 1);
+    lab_power_on(lab, 1);
+    lab->leader = 3;
+    lab->term++;
+    lab_until(lab, another_serves, 10000);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+}
+
+/* Somebody has put the files of a replica there. The one that has all is down (seed 3921744). */
+static void test_other_files_of_the_primary_make_no_standby_complete(void **state)
+{
+    struct lab_pg *pg;
+
+    (void)state;
+    running(3);
+    pg = &lab_node(lab, 1)->pg;
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_power_off(lab, 2);
+    lab_run(lab, 1000);
+    lab_power_off(lab, 1);
+    pg->facts.record.data_dir_id++;
+    pg->lsn = pg->facts.wal_end.lsn = pg->facts.control_end.lsn = lab_node(lab, 3)->pg.lsn;
+    lab_power_on(lab, 1);
+    lab_run(lab, 5 * TTL_MS);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+}
+
 /* It streams again after a start in place, although its daemon has not heard of it (seed 3700230).
  */
 static void test_a_standby_that_has_missed_an_epoch_shows_old_files(void **state)
@@ -3784,6 +3820,8 @@ int main(void)
         TEST(test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss),
         TEST(test_after_a_removal_a_primary_that_was_down_begins_a_timeline),
         TEST(test_a_last_primary_whose_files_were_rolled_back_gives_way),
+        TEST(test_a_standby_that_was_heard_before_the_power_cut_has_not_told),
+        TEST(test_other_files_of_the_primary_make_no_standby_complete),
         TEST(test_a_standby_that_has_missed_an_epoch_shows_old_files),
         TEST(test_it_gives_way_even_if_it_lacks_only_a_few_commits),
         TEST(test_when_postgres_dies_a_complete_standby_takes_over),
