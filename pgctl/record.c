@@ -133,6 +133,12 @@ void record_raise_high_water(
         &facts->record,
         (struct pg_position){.timeline = facts->position.timeline, .lsn = facts->whole_lsn});
 
+    /* Other files have confirmed nothing before they stream, and those of the mark may come back.
+     */
+    if (mark->data_dir_id != facts->record.data_dir_id && mark->lsn != 0 && !is_primary &&
+        !text_equal(facts->receiver_state, "streaming")) {
+        return;
+    }
     /* A node that has come to a later epoch has all that counts of the older ones. */
     if (mark->data_dir_id != facts->record.data_dir_id || mark->marker_epoch < epoch) {
         *mark =

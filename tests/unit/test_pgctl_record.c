@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "tests/lib/test.h"
 
 static const struct pg_record full = {
@@ -142,6 +143,9 @@ static void test_the_high_water_mark_falls_only_for_a_primary_or_other_files(voi
     record_raise_high_water(&mark, &facts, true);
     assert_int_equal(mark.lsn, 3000);
     facts = (struct pg_facts){.record = {.data_dir_id = 8}, .in_recovery = true, .whole_lsn = 100};
+    record_raise_high_water(&mark, &facts, true);
+    assert_int_equal(mark.data_dir_id, 7); /* Somebody may put those files back. */
+    text_copy_cut(facts.receiver_state, sizeof facts.receiver_state, "streaming");
     record_raise_high_water(&mark, &facts, true);
     assert_int_equal(mark.lsn, 100);
     facts.whole_lsn = 50;
