@@ -8,8 +8,7 @@
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
 
-#define EVERY_MS   1000
-#define STEP_BYTES 16384
+#define EVERY_MS 1000
 
 #define OUT_OF_REACH_LSN (UINT64_MAX / 2)
 
@@ -47,7 +46,7 @@ void high_water_watch(struct local *local)
         time_since(clock_boot_ms(), local->high_water.written_ms) < EVERY_MS ||
         (mark->lsn == 0 && written->lsn == 0) ||
         (mark->data_dir_id == written->data_dir_id && mark->marker_epoch == written->marker_epoch &&
-         mark->lsn >= written->lsn && mark->lsn - written->lsn < STEP_BYTES)) {
+         mark->lsn == written->lsn)) {
         return;
     }
     local->high_water.is_running = true;
