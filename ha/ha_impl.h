@@ -427,6 +427,10 @@ bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *
  * wrote has the timeline of the real primary, but other content. Only a rewind or a new copy
  * repairs that. */
 bool postgres_is_forked(const struct ha *ha);
+
+/* Somebody has restored a backup, and synchronous rules may name its id: a backup has that of the
+ * files from which it was made. It lacks what those have confirmed since (rule 33). */
+bool postgres_is_old_backup(const struct ha *ha);
 /* True if the high-water mark of this data directory lies beyond `end_lsn` (rule 33). */
 bool postgres_has_had_more(const struct ha *ha, uint64_t end_lsn);
 /* This node could not become writable under its grant, so the leader has to choose another node. */

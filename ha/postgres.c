@@ -410,6 +410,12 @@ bool postgres_has_had_more(const struct ha *ha, uint64_t end_lsn)
            end_lsn + WAL_HEADER_BYTES_MAX < mark->lsn;
 }
 
+bool postgres_is_old_backup(const struct ha *ha)
+{
+    /* In a pause people go back to a backup on purpose. */
+    return ha->facts.is_backup && ha->cluster.sync_count > 0 && !ha->dynamic.pause;
+}
+
 bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *grant)
 {
     /* A base backup has the record, and so the id, of the files from which it was made. A node that

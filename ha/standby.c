@@ -45,6 +45,7 @@ static void start_standby(struct ha *ha, const char *why)
             .epoch = ha->cluster.epoch,
             .observed = damage_note_start(ha),
             .recovers = ha->cluster.last.epoch == 0,
+            .renews_id = postgres_is_old_backup(ha),
         },
         why);
 }

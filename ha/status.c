@@ -288,7 +288,8 @@ static bool has_lost_wal(const struct ha *ha)
     const bool has_ended = ha->stopped.end_final && ha->stopped.epoch == ha->cluster.last.epoch;
     const uint64_t end_lsn = is_pledged ? ha->pledged_position.lsn : ha->stopped.end.lsn;
 
-    return (is_pledged || has_ended) && postgres_has_had_more(ha, end_lsn);
+    return (is_pledged || has_ended) &&
+           (postgres_has_had_more(ha, end_lsn) || postgres_is_old_backup(ha));
 }
 
 /* A new port counts when the server has it. Until the daemon has seen its server, nothing changes.

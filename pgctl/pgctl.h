@@ -128,6 +128,7 @@ struct pg_facts {
     /* From the control file, while STOPPED. */
     char control_fault[PG_TEXT_SIZE]; /* Why it could not be read; "" if it could. */
     bool shut_down_cleanly;           /* "shut down" or "shut down in recovery". */
+    bool is_backup; /* A base backup that was not started yet, and that this daemon has not made. */
     bool was_primary;               /* The control file has a primary's state; no standby.signal. */
     struct pg_position control_end; /* The WAL reaches at least this far (controldata_end()). */
     struct pg_position wal_end;     /* The end of valid WAL in the files; lsn 0: not known. */
@@ -340,10 +341,11 @@ struct pg_action {
      * subscribers may have read all of that; 0: it was this server. */
     uint64_t passed_lsn;
     enum pg_stop stop;
-    bool hurries;  /* CUT: from now on nothing delays replay. */
-    bool observed; /* START_STANDBY: see pg_facts. */
-    bool recovers; /* START_STANDBY: a restored backup is first recovered to its target. */
-    bool prepared; /* STOP: PREPARE_STOP came before, so do not run before_stop again. */
+    bool hurries;   /* CUT: from now on nothing delays replay. */
+    bool observed;  /* START_STANDBY: see pg_facts. */
+    bool recovers;  /* START_STANDBY: a restored backup is first recovered to its target. */
+    bool renews_id; /* START_STANDBY: the data directory first gets another data_dir_id. */
+    bool prepared;  /* STOP: PREPARE_STOP came before, so do not run before_stop again. */
     bool restarts; /* PREPARE_STOP: the same server starts again. REFUSED: its files forbid that. */
     bool basebackup_only; /* CLONE: use no other method of the settings. */
     /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`

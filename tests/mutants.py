@@ -134,6 +134,8 @@ MUTANTS = [
      "pgctl/record.c", ".lsn = facts->whole_lsn});", ".lsn = 0});"),
     ("unfit-for-ever", "new files that were unfit once never get the first grant",
      "ha/unfit.c", "(facts->run == PG_RUN_UP || ha->cluster.last.epoch == 0)", "facts->run == PG_RUN_UP"),
+    ("rule-33-backup", "a restored backup of the primary tells where its WAL ended",
+     "ha/status.c", " || postgres_is_old_backup(ha));", ");"),
     ("rule-34-old-marker", "a standby that has missed a start in place shows no loss of WAL",
      "ha/candidates.c",
      "cluster_marker_at(&ha->cluster, status->marker_epoch, NULL, status->position) ==",

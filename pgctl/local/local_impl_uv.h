@@ -475,6 +475,7 @@ struct local {
     bool has_record;
     enum files_signal signal;
     bool wants_recovery; /* See files_look. */
+    bool is_own_backup;  /* That backup was made by a clone or a rewind, or has got its own id. */
     bool is_backup; /* It is first started as a standby, even if the control file says otherwise. */
     /* The server was started or promoted, and standby.signal may still be missing. Before its end
      * is reported, the file has to be there, and we have to know that nobody else has started a
@@ -861,6 +862,8 @@ void watch_note_epoch(struct local *local, struct pg_position end);
 /* Notes in the record that these files have WAL which no other server has. While an action runs, it
  * does nothing. The caller will find the same again later. */
 void watch_mark_forked(struct local *local, const char *why);
+/* Gives the data directory another id there. */
+void watch_renew_id(struct local *local);
 /* Notes there that the cluster went on without this node, if it did. */
 void watch_mark_left_behind(struct local *local);
 

@@ -130,6 +130,10 @@ void local_finish(
     va_end(args);
     if (result == PG_RESULT_OK) {
         log_info("action=\"%s\" done", pg_action_name(local->action.kind));
+        if (local->action.kind == PG_ACTION_CLONE || local->action.kind == PG_ACTION_REWIND) {
+            local->is_own_backup = true;
+            local->facts.is_backup = false;
+        }
         if (local->action.kind == PG_ACTION_PROMOTE || local->action.kind == PG_ACTION_FOLLOW) {
             free(local->rest_command); /* Our own WAL goes on elsewhere now. */
             local->rest_command = NULL;

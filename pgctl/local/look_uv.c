@@ -104,6 +104,21 @@ void watch_mark_forked(struct local *local, const char *why)
     write_record(local, &record);
 }
 
+void watch_renew_id(struct local *local)
+{
+    struct pg_record record = local->record;
+
+    if (record.data_dir_id == 0) {
+        return;
+    }
+    record.data_dir_id = clock_random_u64();
+    log_info(
+        "the data directory is a backup, which may lack commits; it gets the new id %016llx",
+        (unsigned long long)record.data_dir_id);
+    local->is_own_backup = true;
+    write_record(local, &record);
+}
+
 void local_set_left_behind(struct local *local, bool is_left_behind)
 {
     local->is_left_behind = is_left_behind;
@@ -291,6 +306,8 @@ void watch_look_done(struct local *local, const struct files_look *look)
     local->has_record = look->has_record && look->record.data_dir_id != 0;
     local->signal = look->signal;
     local->is_backup = look->is_backup;
+    local->is_own_backup = local->is_own_backup && look->is_backup;
+    facts->is_backup = look->is_backup && !local->is_own_backup;
     local->wants_recovery = look->wants_recovery;
     local_set_version(local, look->version);
     if (look->data != PG_DATA_VALID && look->data != PG_DATA_PARTIAL) {

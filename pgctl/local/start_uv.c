@@ -416,6 +416,9 @@ void action_start_standby(struct local *local)
         action_cut(local); /* Somebody else has just started it, with the upstream that it had. */
         return;
     }
+    if (local->action.renews_id) {
+        watch_renew_id(local);
+    }
     check_again(local);
     /* Nobody waits for a standby as for a primary, and nothing of the old guard is needed here. */
     if (!local_renew_guard(local, begin_start)) {

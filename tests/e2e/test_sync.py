@@ -1,6 +1,7 @@
 """Synchronous replication: no acknowledged row is lost, whatever happens to the primary."""
 
 import contextlib
+import shutil
 import signal
 
 import psycopg2.extras
@@ -189,6 +190,28 @@ def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab
     assert lab.primary() is None
     lab.recover()
     assert lab.sql(lab.primary(), "SELECT count(*) FROM unreplayed") == [(5001,)]
+
+
+def test_a_restored_backup_does_not_pass_for_the_files_that_confirmed_commits(lab):
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    primary, (restored, behind) = lab.primary(), lab.replicas()
+    node = lab.node(restored)
+    backup = node.home / "backup"
+    lab.run_program(
+        restored, "pg_basebackup", f"--pgdata={backup}", "--username=replicator",
+        f"--host={node.address}", "--checkpoint=fast")
+    lab.net.cut_port(primary, behind, 5432)
+    lab.sql(primary, "CREATE TABLE confirmed ()")
+    lab.kill_node(restored)
+    lab.kill_node(primary)
+    shutil.rmtree(node.data)
+    backup.rename(node.data)
+    (node.raft / "high-water").unlink(missing_ok=True)  # As with a new raft.data_dir.
+    lab.start(restored)
+    lab.wait_for(lambda: lab.ctl("list").stdout.count("may lack commits") >= 2, "a word about it")
+    assert lab.primary() is None
+    lab.recover()
+    assert lab.sql(lab.primary(), "TABLE confirmed") == []
 
 
 def test_the_mode_is_changed_while_clients_write(lab):
