@@ -671,9 +671,21 @@ static void look_at_volumes(const struct files *files, struct files_look *look)
     }
 }
 
-/* It is always as long, so it can be written in place: that needs no room, and is one sector. */
-#define HIGH_WATER_FORMAT "%016" PRIx64 " %016" PRIx64 " %016" PRIx64 "\n"
+/* Blanks make it always as long, so it can be written in place: that needs no room, and is one
+ * sector. Older versions read no more than that. */
+#define HIGH_WATER_FORMAT "%016" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx32
 #define HIGH_WATER_SIZE   52
+
+static int print_high_water(struct pg_high_water high_water, char text[HIGH_WATER_SIZE])
+{
+    char numbers[2 * HIGH_WATER_SIZE];
+
+    (void)snprintf(
+        numbers, sizeof numbers, HIGH_WATER_FORMAT, high_water.data_dir_id, high_water.marker_epoch,
+        high_water.lsn, high_water.timeline);
+    return snprintf(
+        text, HIGH_WATER_SIZE, "%-*.*s\n", HIGH_WATER_SIZE - 2, HIGH_WATER_SIZE - 2, numbers);
+}
 
 static void read_high_water(const struct files *files, struct pg_high_water *high_water)
 {
@@ -685,6 +697,7 @@ static void read_high_water(const struct files *files, struct pg_high_water *hig
         high_water->data_dir_id = strtoull(rest, &rest, 16);
         high_water->marker_epoch = strtoull(rest, &rest, 16);
         high_water->lsn = strtoull(rest, &rest, 16);
+        high_water->timeline = (uint32_t)strtoul(rest, &rest, 16);
     }
 }
 
@@ -692,9 +705,7 @@ enum status files_write_high_water(
     const struct files *files, struct pg_high_water high_water, struct err *err)
 {
     char text[HIGH_WATER_SIZE];
-    const int length = snprintf(
-        text, sizeof text, HIGH_WATER_FORMAT, high_water.data_dir_id, high_water.marker_epoch,
-        high_water.lsn);
+    const int length = print_high_water(high_water, text);
     const int fd = open(files->high_water_path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     const bool is_written = fd != -1 && write(fd, text, (size_t)length) == length;
     const enum status status =

@@ -79,6 +79,7 @@ struct pg_high_water {
     uint64_t data_dir_id;
     uint64_t marker_epoch; /* The newest one in the WAL up to there. */
     uint64_t lsn;
+    uint32_t timeline; /* 0: not known. */
 };
 
 struct pg_replica {

@@ -139,14 +139,18 @@ void record_raise_high_water(
         !text_equal(facts->receiver_state, "streaming")) {
         return;
     }
-    /* A node that has come to a later epoch has all that counts of the older ones. */
-    if (mark->data_dir_id != facts->record.data_dir_id || mark->marker_epoch < epoch) {
+    /* A node that has come to a later epoch has all that counts of the older ones. But on the same
+     * timeline it streams on before it knows of that epoch, so the mark may lie in it. */
+    if (mark->data_dir_id != facts->record.data_dir_id ||
+        (mark->marker_epoch < epoch &&
+         (mark->timeline == 0 || mark->timeline != facts->record.follow_timeline))) {
         *mark =
             (struct pg_high_water){.data_dir_id = facts->record.data_dir_id, .marker_epoch = epoch};
     }
     if (facts->whole_lsn > mark->lsn || (facts->whole_lsn != 0 && is_primary)) {
         mark->lsn = facts->whole_lsn;
         mark->marker_epoch = epoch;
+        mark->timeline = facts->position.timeline;
     }
     if (!is_wanted && mark->lsn == facts->whole_lsn) {
         mark->lsn = 0;

@@ -136,6 +136,8 @@ MUTANTS = [
      "ha/unfit.c", "(facts->run == PG_RUN_UP || ha->cluster.last.epoch == 0)", "facts->run == PG_RUN_UP"),
     ("rule-33-backup", "a restored backup of the primary tells where its WAL ended",
      "ha/status.c", " || postgres_is_old_backup(ha));", ");"),
+    ("rule-33-mark-timeline", "the high-water mark is forgotten at a start in place",
+     "pgctl/record.c", "(mark->timeline == 0 ||", "(true ||"),
     ("rule-34-old-marker", "a standby that has missed a start in place shows no loss of WAL",
      "ha/candidates.c",
      "cluster_marker_at(&ha->cluster, status->marker_epoch, NULL, status->position) ==",
