@@ -138,6 +138,8 @@ MUTANTS = [
      "ha/status.c", " || postgres_is_old_backup(ha));", ");"),
     ("rule-33-mark-timeline", "the high-water mark is forgotten at a start in place",
      "pgctl/record.c", "(mark->timeline == 0 ||", "(true ||"),
+    ("rule-32-open-end", "a replica follows the other site before it knows where its WAL ends",
+     "ha/standby.c", "(!follows && may_hide_namesake(ha, upstream))", "false"),
     ("rule-34-old-marker", "a standby that has missed a start in place shows no loss of WAL",
      "ha/candidates.c",
      "cluster_marker_at(&ha->cluster, status->marker_epoch, NULL, status->position) ==",

@@ -414,6 +414,28 @@ static void test_a_replica_that_followed_before_it_knew_its_end_asks_again(void 
     assert_int_equal(pg->rewind_count, 1);
 }
 
+/* Both sites have written on a timeline of this number (seed 5073708). */
+static void test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end(void **state)
+{
+    const uint64_t other = lab_primary(lab) % 3 + 1;
+    struct lab_pg *pg = &lab_node(lab, other)->pg;
+
+    (void)state;
+    pg->unreplayed_bytes = 100;
+    pg->hides_end = pg->has_strayed = true;
+    lab_power_off(lab, other);
+    lab->outside.pg.lsn = pg->lsn + 1000000;
+    configure(true);
+    lab_until(lab, lab_all_follow_outside, 5000);
+    lab_power_on(lab, other);
+    lab_run(lab, 8000);
+    assert_true(pg->facts.in_recovery && !pg->facts.conninfo_set);
+    pg->unreplayed_bytes = 0;
+    pg->hides_end = false;
+    lab_until(lab, lab_all_follow_outside, 20000);
+    assert_false(pg->has_strayed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -440,6 +462,8 @@ int main(void)
             test_what_is_left_of_a_killed_standby_leader_is_ended, begin_as_standby),
         cmocka_unit_test_setup(test_a_daemon_that_leaves_lets_another_node_lead, begin_as_standby),
         cmocka_unit_test_setup(test_the_primary_stops_in_order_and_follows, begin_as_primary),
+        cmocka_unit_test_setup(
+            test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end, begin_as_primary),
         cmocka_unit_test_setup(
             test_the_primary_stays_while_the_other_site_does_not_answer, begin_as_primary),
         cmocka_unit_test_setup(
