@@ -77,7 +77,7 @@ struct pg_record {
  * this outside of the directory, so it shows when the directory has lost some WAL. */
 struct pg_high_water {
     uint64_t data_dir_id;
-    uint64_t marker_epoch; /* The newest one in the WAL up to there. */
+    uint64_t marker_epoch; /* Of the record at that time. */
     uint64_t lsn;
     uint32_t timeline; /* 0: not known. */
 };

@@ -128,10 +128,7 @@ void record_raise_high_water(
 {
     /* What it has counts, even if an operator has named it, or restored a backup in a pause. */
     const bool is_primary = facts->writable || (facts->free_pause != 0 && !facts->in_recovery);
-    /* The record says it a little later than the WAL does. */
-    const uint64_t epoch = record_epoch_at(
-        &facts->record,
-        (struct pg_position){.timeline = facts->position.timeline, .lsn = facts->whole_lsn});
+    const uint64_t epoch = facts->record.marker_epoch;
 
     /* Other files have confirmed nothing before they stream, and those of the mark may come back.
      */

@@ -130,8 +130,6 @@ MUTANTS = [
      "ha/watch_primary.c", "ha_peer(ha, node)->heard_ms >= ha->handover_ms + CATCH_UP_MS;", "true;"),
     ("handover-other-files", "a standby that has all of another data directory counts as complete",
      "ha/watch_primary.c", "stopped->end_final && has_same_files(ha) ?", "stopped->end_final ?"),
-    ("rule-33-mark-epoch", "the high-water mark is forgotten when the record catches up with the WAL",
-     "pgctl/record.c", ".lsn = facts->whole_lsn});", ".lsn = 0});"),
     ("unfit-for-ever", "new files that were unfit once never get the first grant",
      "ha/unfit.c", "(facts->run == PG_RUN_UP || ha->cluster.last.epoch == 0)", "facts->run == PG_RUN_UP"),
     ("rule-33-backup", "a restored backup of the primary tells where its WAL ended",

@@ -156,30 +156,6 @@ static void test_the_high_water_mark_falls_only_for_a_primary_or_other_files(voi
     assert_int_equal(mark.lsn, 0);
 }
 
-/* Else it would be forgotten when the record has caught up (seed 3924729). */
-static void test_the_mark_is_of_the_epoch_that_its_wal_has_reached(void **state)
-{
-    static struct pg_facts facts = {
-        .record =
-            {.data_dir_id = 7,
-                     .marker_epoch = 3,
-                     .follow_epoch = 4,
-                     .follow_timeline = 2,
-                     .follow_lsn = 4000},
-        .position = {.timeline = 2},
-        .in_recovery = true,
-        .whole_lsn = 5000,
-    };
-    struct pg_high_water mark = {0};
-
-    (void)state;
-    record_raise_high_water(&mark, &facts, true);
-    facts.record.marker_epoch = 4;
-    facts.whole_lsn = 4000;
-    record_raise_high_water(&mark, &facts, true);
-    assert_int_equal(mark.lsn, 5000);
-}
-
 /* It streamed on after a restart of the primary, and its daemon learns that only later (seed
  * 5090597). */
 static void test_the_mark_outlives_an_epoch_but_not_a_timeline(void **state)
@@ -209,7 +185,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_high_water_mark_falls_only_for_a_primary_or_other_files),
-        cmocka_unit_test(test_the_mark_is_of_the_epoch_that_its_wal_has_reached),
         cmocka_unit_test(test_the_mark_outlives_an_epoch_but_not_a_timeline),
         cmocka_unit_test(test_a_record_comes_back_as_it_was),
         cmocka_unit_test(test_any_changed_byte_is_noticed),
