@@ -264,6 +264,9 @@ static enum files compare_files(const struct ha *ha)
         old->marker_epoch < served->epoch) {
         return FILES_OLD;
     }
+    if (ha->cluster.sync_count > 0 && !has_same_files(ha)) {
+        return FILES_OLD; /* They need a proof, like those of any other node. */
+    }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const struct ha_status *status = ha_known_status(ha, ha->raft.members[i].id);
         const bool has_data = status != NULL && status->data == PG_DATA_VALID &&

@@ -138,6 +138,8 @@ MUTANTS = [
      "pgctl/record.c", "(mark->timeline == 0 ||", "(true ||"),
     ("rule-32-open-end", "a replica follows the other site before it knows where its WAL ends",
      "ha/standby.c", "(!follows && may_hide_namesake(ha, upstream))", "false"),
+    ("in-place-other-files", "the copy of a replica goes on in the place of a synchronous primary",
+     "ha/watch_primary.c", "if (ha->cluster.sync_count > 0 && !has_same_files(ha))", "if (false)"),
     ("rule-34-old-marker", "a standby that has missed a start in place shows no loss of WAL",
      "ha/candidates.c",
      "cluster_marker_at(&ha->cluster, status->marker_epoch, NULL, status->position) ==",

@@ -1047,6 +1047,30 @@ static void test_a_backup_of_the_primary_makes_no_standby_complete(void **state)
     assert_int_equal(lab_primary(lab), 0);
 }
 
+/* The replica that has all commits has not replayed them, so nothing else shows what is missing. */
+static void test_other_files_do_not_go_on_in_the_place_of_the_primary(void **state)
+{
+    struct lab_pg *primary;
+    struct lab_pg *standby;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, true);
+    primary = &lab_node(lab, 1)->pg;
+    standby = &lab_node(lab, 2)->pg;
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 2000);
+    lab_power_off(lab, 1);
+    primary->lsn = lab_node(lab, 3)->pg.lsn;
+    primary->facts.wal_end.lsn = primary->facts.control_end.lsn = primary->lsn;
+    primary->facts.record.data_dir_id++;
+    primary->facts.was_primary = false;
+    standby->unreplayed_bytes = standby->lsn - primary->lsn;
+    lab_run(lab, 300);
+    lab_power_on(lab, 1);
+    lab_run(lab, 5 * TTL_MS);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+}
+
 /* Its standbys lag, so no other node shows the loss. People have to decide. */
 static void test_a_primary_that_has_lost_wal_does_not_go_on_by_itself(void **state)
 {
@@ -1367,6 +1391,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
         cmocka_unit_test(test_standbys_prove_nothing_about_commits_that_did_not_wait),
         cmocka_unit_test(test_a_standby_that_has_lost_wal_proves_nothing),
+        cmocka_unit_test(test_other_files_do_not_go_on_in_the_place_of_the_primary),
         cmocka_unit_test(test_a_backup_of_the_primary_makes_no_standby_complete),
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
