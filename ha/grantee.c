@@ -66,6 +66,9 @@ static const char *why_refused(const struct ha *ha)
     if (grant->data_dir_id != 0 && facts->record.data_dir_id != grant->data_dir_id) {
         return "this is not the data directory that was granted";
     }
+    if (postgres_is_old_backup(ha)) {
+        return "somebody has restored a backup here";
+    }
     if (postgres_marker(ha) < grant->parent) {
         return "its WAL lacks the first commit of the epoch that the grant continues";
     }

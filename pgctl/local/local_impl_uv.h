@@ -862,8 +862,9 @@ void watch_note_epoch(struct local *local, struct pg_position end);
 /* Notes in the record that these files have WAL which no other server has. While an action runs, it
  * does nothing. The caller will find the same again later. */
 void watch_mark_forked(struct local *local, const char *why);
-/* Gives the data directory another id there. */
-void watch_renew_id(struct local *local);
+/* A step of an action: gives the data directory another id there. If that fails, so does the
+ * action. */
+void watch_renew_id(struct local *local, job_next *next);
 /* Notes there that the cluster went on without this node, if it did. */
 void watch_mark_left_behind(struct local *local);
 

@@ -104,19 +104,17 @@ void watch_mark_forked(struct local *local, const char *why)
     write_record(local, &record);
 }
 
-void watch_renew_id(struct local *local)
+void watch_renew_id(struct local *local, job_next *next)
 {
-    struct pg_record record = local->record;
+    struct job *job = job_new(local, work_write_record, next);
 
-    if (record.data_dir_id == 0) {
-        return;
-    }
-    record.data_dir_id = clock_random_u64();
+    job->record = local->record;
+    job->record.data_dir_id = clock_random_u64();
     log_info(
         "the data directory is a backup, which may lack commits; it gets the new id %016llx",
-        (unsigned long long)record.data_dir_id);
-    local->is_own_backup = true;
-    write_record(local, &record);
+        (unsigned long long)job->record.data_dir_id);
+    record_begin(job);
+    job_submit_action(job);
 }
 
 void local_set_left_behind(struct local *local, bool is_left_behind)

@@ -410,6 +410,22 @@ static void begin_start(struct local *local)
     }
 }
 
+static void begin_standby(struct local *local)
+{
+    check_again(local);
+    /* Nobody waits for a standby as for a primary, and nothing of the old guard is needed here. */
+    if (!local_renew_guard(local, begin_start)) {
+        begin_start(local);
+    }
+}
+
+static void after_renewal(struct local *local, struct job *job)
+{
+    (void)job;
+    local->is_own_backup = true;
+    begin_standby(local);
+}
+
 void action_start_standby(struct local *local)
 {
     if (local->facts.run == PG_RUN_UP && local->facts.sql_ok && local->facts.in_recovery) {
@@ -417,12 +433,9 @@ void action_start_standby(struct local *local)
         return;
     }
     if (local->action.renews_id) {
-        watch_renew_id(local);
-    }
-    check_again(local);
-    /* Nobody waits for a standby as for a primary, and nothing of the old guard is needed here. */
-    if (!local_renew_guard(local, begin_start)) {
-        begin_start(local);
+        watch_renew_id(local, after_renewal);
+    } else {
+        begin_standby(local);
     }
 }
 
