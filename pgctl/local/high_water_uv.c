@@ -58,9 +58,11 @@ void high_water_watch(struct local *local)
 
 void high_water_put_out_of_reach(struct local *local)
 {
-    /* First it has to be a mark of these files and of their epoch. */
-    record_raise_high_water(&local->facts.high_water, &local->facts, true);
-    local->facts.high_water.lsn = OUT_OF_REACH_LSN;
+    local->facts.high_water = (struct pg_high_water){
+        .data_dir_id = local->facts.record.data_dir_id,
+        .marker_epoch = local->facts.record.marker_epoch,
+        .lsn = OUT_OF_REACH_LSN,
+    };
     local->high_water.written_ms = 0;
     high_water_watch(local);
 }
