@@ -81,11 +81,10 @@ static void after_finish(struct local *local, struct job *job)
 
 /* Lists the daemon's own messages, and then all ends of transactions. Before version 15 pg_waldump
  * takes only one kind of record at a time. A message of a user may be very long. */
-static const char list_script[] =
-    "exec >\"$PGBATON_LIST\"; dump=$1; shift;"
-    " \"$dump\" --rmgr=LogicalMessage \"$@\" 2>/dev/null | cut -c -300 | grep -F '" LOST_OWN_MESSAGE
-    "';"
-    " exec \"$dump\" --rmgr=Transaction";
+static const char list_script[] = "exec >\"$PGBATON_LIST\"; dump=$1; shift;"
+                                  " timeout 15 \"$dump\" --rmgr=LogicalMessage \"$@\" 2>/dev/null "
+                                  "| cut -c -300 | grep -F '" LOST_OWN_MESSAGE "';"
+                                  " exec \"$dump\" --rmgr=Transaction";
 
 static void dump(struct local *local);
 
