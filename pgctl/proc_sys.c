@@ -87,6 +87,11 @@ bool proc_is_stopped(pid_t pid)
     return state == 'T' || state == 't';
 }
 
+bool proc_waits_for_disk(pid_t pid)
+{
+    return read_state(pid) == 'D';
+}
+
 bool proc_is_asleep(pid_t pid)
 {
     return read_state(pid) == 'S';

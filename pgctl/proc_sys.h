@@ -138,6 +138,9 @@ void proc_be_root(void);
 /* True if a signal or a debugger has stopped the process. */
 bool proc_is_stopped(pid_t pid);
 
+/* True if the process is in a wait that no signal ends, as it is for a disk. */
+bool proc_waits_for_disk(pid_t pid);
+
 /* True if the process waits for an event. One that waits for a disk does not count. */
 bool proc_is_asleep(pid_t pid);
 

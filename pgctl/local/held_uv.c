@@ -114,7 +114,8 @@ bool held_is_deaf(struct local *local, pid_t first)
 {
     struct held *held = &local->held;
 
-    if (first != held->told) {
+    /* One that waits for a disk is only slow, and no signal would make it faster. */
+    if (first != held->told || proc_waits_for_disk(first)) {
         held->told = first;
         held->told_ms = clock_boot_ms();
     }
