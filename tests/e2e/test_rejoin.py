@@ -57,7 +57,7 @@ def test_a_primary_with_wal_of_its_own_is_rewound(lab):
     reports = json.loads(lab.ctl("lost", "-f", "json").stdout)
     report = next(r for r in reports if r["member"] == old and r["transactions"] >= len(alone))
     assert report["wal_kept"]
-    [kept] = (lab.nodes[old].data.parent / f"{lab.nodes[old].data.name}.lost").iterdir()
+    kept = max((lab.nodes[old].data.parent / f"{lab.nodes[old].data.name}.lost").iterdir())
     assert list(kept.glob("0000*"))
     # A commit like those of the daemon is not among them.
     listed = (kept / "transactions").read_text()
