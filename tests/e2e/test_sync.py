@@ -201,7 +201,7 @@ def test_a_restored_backup_does_not_pass_for_the_files_that_confirmed_commits(la
         restored, "pg_basebackup", f"--pgdata={backup}", "--username=replicator",
         f"--host={node.address}", "--checkpoint=fast")
     lab.net.cut_port(primary, behind, 5432)
-    lab.sql(primary, "CREATE TABLE confirmed ()")
+    lab.sql(primary, "CREATE TABLE after_backup ()")
     lab.kill_node(restored)
     lab.kill_node(primary)
     shutil.rmtree(node.data)
@@ -211,7 +211,7 @@ def test_a_restored_backup_does_not_pass_for_the_files_that_confirmed_commits(la
     lab.wait_for(lambda: lab.ctl("list").stdout.count("may lack commits") >= 2, "a word about it")
     assert lab.primary() is None
     lab.recover()
-    assert lab.sql(lab.primary(), "TABLE confirmed") == []
+    assert lab.sql(lab.primary(), "TABLE after_backup") == []
 
 
 def test_the_mode_is_changed_while_clients_write(lab):
