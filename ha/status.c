@@ -212,15 +212,6 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             status->trouble, sizeof status->trouble, "its control file cannot be read: %.120s",
             facts->control_fault);
     }
-    if (status->trouble[0] == '\0' && facts->observed && facts->run == PG_RUN_UP) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            facts->in_recovery
-                ? "it has ended several times, so the daemon reads its log; when it has streamed "
-                  "for five seconds, it is restarted with its usual log"
-                : "it still logs into pgbaton.observed.log, because it has ended several times "
-                  "before; nothing limits that file: restart it");
-    }
     if (status->trouble[0] == '\0' && facts->slots_full && facts->run == PG_RUN_UP) {
         text_copy_cut(
             status->trouble, sizeof status->trouble,
@@ -250,6 +241,15 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             status->trouble, sizeof status->trouble,
             "the volume of its pg_wal is nearly full, and a primary needs room there: enlarge it; "
             "slots of members that are down keep WAL, see pg_replication_slots");
+    }
+    if (status->trouble[0] == '\0' && facts->observed && facts->run == PG_RUN_UP) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            facts->in_recovery
+                ? "it has ended several times, so the daemon reads its log; when it has streamed "
+                  "for five seconds, it is restarted with its usual log"
+                : "it still logs into pgbaton.observed.log, because it has ended several times "
+                  "before; nothing limits that file: restart it");
     }
     if (status->trouble[0] == '\0') {
         text_copy_cut(status->trouble, sizeof status->trouble, facts->locale_fault);
