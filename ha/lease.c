@@ -40,7 +40,8 @@ uint64_t lease_voter_wait_until(
 static void remember(
     struct lease_voter *voter, uint64_t node, uint64_t epoch, uint64_t ttl_ms, uint64_t now_ms)
 {
-    const uint64_t until_ms = time_add(now_ms, time_lengthen(ttl_ms));
+    /* The clock is rounded down, so the answer may be almost a millisecond later than it says. */
+    const uint64_t until_ms = time_add(now_ms, time_lengthen(ttl_ms) + 1);
     struct lease_answer *oldest = &voter->answers[0];
 
     ASSERT(node != 0 && ttl_ms > 0 && until_ms > now_ms);

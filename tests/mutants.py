@@ -47,7 +47,7 @@ MUTANTS = [
     ("rule-3-ttl", "a ttl that the log does not name is answered", "ha/lease.c",
      "if (ttl_ms == 0 || ttl_ms > log->ttl_max_ms) {", "if (ttl_ms == 0) {"),
     ("rule-3-short", "a voter waits for half of what it gave", "ha/lease.c",
-     "const uint64_t until_ms = time_add(now_ms, time_lengthen(ttl_ms));",
+     "const uint64_t until_ms = time_add(now_ms, time_lengthen(ttl_ms) + 1);",
      "const uint64_t until_ms = time_add(now_ms, time_lengthen(ttl_ms / 2));"),
     ("rule-3-at-once", "a shorter ttl is in force before the longer has passed", "ha/upkeep.c",
      "time_since(ha->now_ms, ha->ttl_seen_ms) >= wait_ms) {",

@@ -98,8 +98,8 @@ static void test_another_node_in_a_newer_epoch_waits_the_same_node_does_not(void
     assert_int_equal(judge(log, A, 1, 10000), LEASE_ANSWER);
     assert_int_equal(judge(log, B, 2, 10001), LEASE_REFUSE_WAIT);
     assert_int_equal(judge(log, A, 2, 10001), LEASE_ANSWER);
-    assert_int_equal(judge(log, B, 3, 10001 + 2019), LEASE_REFUSE_WAIT);
-    assert_int_equal(judge(log, B, 3, 10001 + 2020), LEASE_ANSWER);
+    assert_int_equal(judge(log, B, 3, 10001 + 2020), LEASE_REFUSE_WAIT);
+    assert_int_equal(judge(log, B, 3, 10001 + 2021), LEASE_ANSWER);
 }
 
 static void test_a_voter_waits_by_what_it_has_given(void **state)
@@ -114,8 +114,8 @@ static void test_a_voter_waits_by_what_it_has_given(void **state)
     assert_int_equal(judge(log, A, 1, 31000), LEASE_ANSWER); /* The longer one still runs. */
     assert_int_equal(judge(log, B, 2, 30000 + 20199), LEASE_REFUSE_WAIT);
     assert_int_equal(judge(log, A, 1, 60000), LEASE_ANSWER); /* And is forgotten when it is over. */
-    assert_int_equal(judge(log, B, 2, 60000 + 2019), LEASE_REFUSE_WAIT);
-    assert_int_equal(judge(log, B, 2, 60000 + 2020), LEASE_ANSWER);
+    assert_int_equal(judge(log, B, 2, 60000 + 2020), LEASE_REFUSE_WAIT);
+    assert_int_equal(judge(log, B, 2, 60000 + 2021), LEASE_ANSWER);
 }
 
 static void test_the_wait_left_is_that_of_a_node_that_was_never_answered(void **state)
@@ -125,7 +125,7 @@ static void test_the_wait_left_is_that_of_a_node_that_was_never_answered(void **
     assert_int_equal(lease_voter_wait_until(&voter, 0, 2, true, TTL_MS), 0);
     assert_int_equal(lease_voter_wait_until(&voter, 0, 2, false, TTL_MS), 500 + 2020);
     assert_int_equal(judge(plain_log(), A, 1, 10000), LEASE_ANSWER);
-    assert_int_equal(lease_voter_wait_until(&voter, 0, 2, false, TTL_MS), 10000 + 2020);
+    assert_int_equal(lease_voter_wait_until(&voter, 0, 2, false, TTL_MS), 10000 + 2021);
     assert_int_equal(lease_voter_wait_until(&voter, A, 2, true, TTL_MS), 0);
     assert_int_equal(lease_voter_wait_until(&voter, B, 1, true, TTL_MS), 0); /* Not older. */
 }
@@ -141,7 +141,7 @@ static void test_a_voter_that_forgets_somebody_keeps_the_promise(void **state)
         assert_int_equal(judge(log, node, node, 10000 + node), LEASE_ANSWER);
     }
     assert_int_equal(voter.count, CLUSTER_MEMBERS_MAX);
-    assert_int_equal(lease_voter_wait_until(&voter, 0, 1, true, TTL_MS), 10001 + 2020);
+    assert_int_equal(lease_voter_wait_until(&voter, 0, 1, true, TTL_MS), 10001 + 2021);
 }
 
 /* --- The holder. --- */
