@@ -178,13 +178,10 @@ static bool is_on_timeline(const state &s, const node &n, int epoch)
     return marker_of(n) == epoch || (is_in_place(s, epoch) && marker_of(n) == epoch - 1);
 }
 
-/* True if a node with PostgreSQL was removed while the timeline of this epoch was written. */
-static bool has_lost_member(const state &s, int epoch)
+/* True if a node with PostgreSQL was ever removed. It may stream on, also over a promotion. */
+static bool has_lost_member(const state &s)
 {
-    while (epoch > 1 && is_in_place(s, epoch)) {
-        epoch--;
-    }
-    for (int k = find_grant(s, epoch) + 1; k < s.decided; k++) {
+    for (int k = 0; k < s.decided; k++) {
         if ((run_postgres(config_at(s, k)) & ~run_postgres(config_at(s, k + 1))) != 0) {
             return true;
         }
@@ -205,7 +202,7 @@ static bool may_stay_in_place(const state &s, int i, int epoch)
             return false;
         }
     }
-    return !opt.removed_counts || !has_lost_member(s, epoch);
+    return !opt.removed_counts || !has_lost_member(s);
 }
 
 /* --- Acknowledgement --- */

@@ -1117,7 +1117,7 @@ static void test_after_a_removal_a_primary_that_was_down_begins_a_timeline(void 
         }
         lab_until(lab, lab_all_is_well, 20000);
         assert_int_equal(lab_primary(lab), 1);
-        assert_int_equal(lab_cluster(lab)->last.served_at.timeline, 2); /* Only the first time. */
+        assert_int_equal(lab_cluster(lab)->last.served_at.timeline, 1 + cuts); /* Seed 4100539. */
     }
 }
 
