@@ -45,7 +45,9 @@ void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char 
         return;
     }
     xid = (uint32_t)strtoul(&tx[strlen("tx: ")], NULL, 10);
-    if (text_starts_with(desc, LOST_OWN_MESSAGE) && xid != 0 && own->count < LOST_OWN_MAX) {
+    own->is_complete = own->is_complete || text_starts_with(line, "rmgr: Transaction");
+    if (!own->is_complete && text_starts_with(desc, LOST_OWN_MESSAGE) && xid != 0 &&
+        own->count < LOST_OWN_MAX) {
         own->xids[own->count++] = xid;
     }
     if (!text_starts_with(desc, "desc: COMMIT") || is_own(own, xid)) {

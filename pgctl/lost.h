@@ -21,12 +21,13 @@
 
 /* The daemon's own transactions. They hold only a message, so nobody misses them. */
 struct lost_own {
+    bool is_complete; /* The list of transactions has begun, where users can put any text. */
     uint32_t count;
     uint32_t xids[LOST_OWN_MAX];
 };
 
-/* Takes a line of pg_waldump. A message of the daemon is noted in `own`. A commit is counted,
- * unless `own` has its transaction. */
+/* Takes a line of pg_waldump. A message of the daemon is noted in `own`; all of them come first. A
+ * commit is counted, unless `own` has its transaction. */
 void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char *line);
 
 /* Writes everything but `name` and `wal_kept`, which the directory tells. */

@@ -38,9 +38,14 @@ static void test_a_commit_of_the_daemon_is_no_loss(void **state)
     lost_count_line(&lost, &own, "rmgr: LogicalMessage tx:        734, " LOST_OWN_MESSAGE);
     lost_count_line(&lost, &own, commit);
     assert_int_equal(lost.transactions, 1);
+    /* The name of a prepared transaction may have a line break, and then such a line. */
     lost_count_line(&lost, &own, "rmgr: LogicalMessage tx:        735, " LOST_OWN_MESSAGE);
     lost_count_line(&lost, &own, commit);
-    assert_int_equal(lost.transactions, 1);
+    assert_int_equal(lost.transactions, 2);
+    own = (struct lost_own){0};
+    lost_count_line(&lost, &own, "rmgr: LogicalMessage tx:        735, " LOST_OWN_MESSAGE);
+    lost_count_line(&lost, &own, commit);
+    assert_int_equal(lost.transactions, 2);
 }
 
 static void test_a_report_comes_back_as_it_was(void **state)
