@@ -404,9 +404,7 @@ static bool remove_member(struct cluster *cluster, const struct command *command
         }
         return false;
     }
-    if (!member->witness) {
-        cluster->removal_timeline = cluster->served.served_at.timeline;
-    }
+    cluster->has_removed_member = cluster->has_removed_member || !member->witness;
     memset(member, 0, sizeof *member);
     note_outcome(cluster, command->id, 200, "member removed");
     return true;

@@ -179,9 +179,7 @@ struct cluster {
     uint64_t era_epoch;   /* The next epoch is this one or a later one. */
     uint64_t over_epoch;  /* Leases older than this epoch are over; see cluster_older_is_over(). */
     uint64_t flushed_lsn; /* The highest LSN that its primary is known to have had on disk. */
-    /* The timeline on which the primary wrote when a member with PostgreSQL was last removed; 0:
-     * none ever was. */
-    uint32_t removal_timeline;
+    bool has_removed_member; /* One with PostgreSQL, which may stream on (rule 34). */
 
     uint64_t ttl_ms;       /* In force. */
     uint64_t ttl_other_ms; /* 0, or the value beside it while it changes. */

@@ -47,7 +47,7 @@ static const struct field cluster_fields[] = {
     FIELD_UINT("over", struct cluster, over_epoch),
     FIELD_UINT("era", struct cluster, era_epoch),
     FIELD_UINT("flushed", struct cluster, flushed_lsn),
-    FIELD_UINT("removal", struct cluster, removal_timeline),
+    FIELD_BOOL("removed", struct cluster, has_removed_member),
     FIELD_UINT("sync.version", struct cluster, sync_version),
 };
 static const struct field_table cluster_table = FIELD_TABLE("cluster state", cluster_fields);

@@ -286,7 +286,7 @@ static enum files compare_files(const struct ha *ha)
             return FILES_UNKNOWN;
         }
     }
-    if (!has_kept_watch(ha) && ha->cluster.removal_timeline != 0) {
+    if (!has_kept_watch(ha) && ha->cluster.has_removed_member) {
         return FILES_UNTOLD;
     }
     return told * 2 > voters ? FILES_NEWEST : FILES_UNKNOWN;

@@ -224,7 +224,7 @@ static void some_cluster(struct cluster *cluster)
     }
     cluster->over_epoch = some_u64();
     cluster->flushed_lsn = some_u64();
-    cluster->removal_timeline = (uint32_t)some_u64();
+    cluster->has_removed_member = true;
     cluster->ttl_ms = 1 + (some_u64() >> 1);
     cluster->ttl_other_ms = some_u64();
     cluster->ttl_index = some_u64();
@@ -352,7 +352,7 @@ static void some_message(struct ha_message *message)
  * found, either it has changed or a field is lost.
  */
 #define COMMAND_PADDING 26
-#define CLUSTER_PADDING 904
+#define CLUSTER_PADDING 907
 #define MESSAGE_PADDING 128
 
 static size_t count_lost(const void *in, const void *out, size_t size)
