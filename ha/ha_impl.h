@@ -209,8 +209,9 @@ struct ha {
     bool tries_again;         /* The last failure is no reason to prefer another node. */
     char why_failed[PG_TEXT_SIZE];
     struct ha_stopped stopped;
-    bool has_told_stop; /* Also while its log had no newer epoch, not only while it was applied
-                           anew. */
+    /* This daemon has reported a stop while its log had no newer epoch. A stop that it sees while
+     * it applies its log anew does not count. */
+    bool has_told_stop;
     uint64_t bootstrapped_epoch; /* BOOTSTRAP_SQL was done in this epoch. */
     uint64_t initdb_again_ms;    /* This node's initdb failed, and is not tried before this time. */
     bool was_primary;            /* Of the status; to start it as a standby does not change this. */
