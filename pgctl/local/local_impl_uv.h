@@ -155,6 +155,7 @@ struct stop {
     uint64_t pressed_ms;       /* When a harder mode was last used. */
     uint64_t moved_ms;         /* When `state` or `progress` last changed. */
     uint32_t progress;         /* A hash of the positions of the WAL senders and the archiver. */
+    uint64_t confirmed_lsn;    /* By the next primary, after the checkpoint; 0: not seen yet. */
 };
 
 /* Settings of another PostgreSQL may have many that this one does not know. */

@@ -92,6 +92,21 @@ def test_a_checkpoint_that_takes_long_is_no_outage(lab):
     assert "was not properly shut down" not in log() and "lease ended" not in log()
 
 
+def test_the_primary_does_not_stop_for_a_candidate_whose_receiver_hangs(lab):
+    old = lab.primary()
+    candidate = lab.replicas()[-1]
+    epoch = lab.epoch()
+    receiver = lab.sql(candidate, "SELECT pid FROM pg_stat_wal_receiver")[0][0]
+    os.kill(receiver, signal.SIGSTOP)
+    try:
+        lab.ask(old, "/switchover", {"leader": old, "candidate": candidate})
+        lab.wait_for(lambda: "confirms no WAL" in lab.nodes[old].log.read_text(), "the reason")
+        assert lab.epoch() == epoch and lab.status(old, "/primary") == 200
+    finally:
+        os.kill(receiver, signal.SIGCONT)
+    assert lab.wait_for_another_primary(old) == candidate
+
+
 def test_the_candidate_that_was_asked_for_becomes_primary(lab):
     old = lab.primary()
     candidate = lab.replicas()[-1]
