@@ -92,7 +92,8 @@ bool damage_may_start(const struct ha *ha)
         deaths <= DEATHS_BEFORE_OBSERVED ? 0 : deaths - DEATHS_BEFORE_OBSERVED;
     const uint64_t pause_ms = time_pause(PAUSE_FIRST_MS, observed, PAUSE_MOST_MS);
 
-    return !has_died(ha) || time_since(ha->now_ms, ha->facts.stopped_since_ms) >= pause_ms;
+    return !has_died(ha) || time_since(ha->now_ms, ha->facts.stopped_since_ms) >= pause_ms ||
+           (ha->restart_wanted && ha->facts.start_id == ha->restart_start_id);
 }
 
 bool damage_note_start(struct ha *ha)

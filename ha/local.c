@@ -28,6 +28,21 @@ static bool is_stopped_in_pause(const struct ha *ha)
            ha->facts.data == PG_DATA_VALID;
 }
 
+/* The daemon would start it again after a pause. Somebody may have repaired it, and is in a hurry.
+ */
+static bool is_failed_standby(const struct ha *ha)
+{
+    return ha->facts.run == PG_RUN_STOPPED && ha->facts.data == PG_DATA_VALID &&
+           ha->cluster.phase == CLUSTER_SERVING && !ha_is_granted(ha) &&
+           ha->action.kind == PG_ACTION_NONE &&
+           (ha->facts.crashed || ha->failed_kind == PG_ACTION_START_STANDBY);
+}
+
+static bool may_restart(const struct ha *ha)
+{
+    return ha->facts.run == PG_RUN_UP || is_stopped_in_pause(ha) || is_failed_standby(ha);
+}
+
 static const char *why_no_restart(const struct ha *ha, const struct ha_restart *restart)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -40,7 +55,7 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
     if (ha->reinit_wanted) {
         return "reinitialize already in progress";
     }
-    if (facts->run != PG_RUN_UP && !is_stopped_in_pause(ha)) {
+    if (!may_restart(ha)) {
         return "PostgreSQL is not running";
     }
     if (restart->role[0] != '\0' && !text_equal(restart->role, role)) {
@@ -57,7 +72,10 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
 
 static void begin_restart(struct ha *ha, const struct ha_restart *restart, uint64_t reply)
 {
-    ASSERT(!ha->restart_wanted && (ha->facts.run == PG_RUN_UP || is_stopped_in_pause(ha)));
+    ASSERT(!ha->restart_wanted && may_restart(ha));
+    if (is_failed_standby(ha)) {
+        ha->retry_ms = ha->now_ms;
+    }
     ha->restart_wanted = true;
     ha->restart_reply = reply;
     ha->restart_start_id = ha->facts.start_id;
@@ -243,6 +261,14 @@ static bool waits_in_vain(const struct ha *ha)
            time_since(ha->now_ms, ha->phase_since_ms) >= NOBODY_MS;
 }
 
+/* Its WAL has diverged, for example, or it waits to be cloned. */
+static bool stays_stopped(const struct ha *ha)
+{
+    return ha->facts.run == PG_RUN_STOPPED && ha->action.kind == PG_ACTION_NONE &&
+           ha->cluster.phase == CLUSTER_SERVING && !ha_is_granted(ha) &&
+           ha->why_failed[0] != '\0' && time_since(ha->now_ms, ha->restart_gone_ms) >= NOBODY_MS;
+}
+
 static void look_after_restart(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -267,6 +293,8 @@ static void look_after_restart(struct ha *ha)
         end_restart_broken(ha);
     } else if (waits_in_vain(ha)) {
         end_restart(ha, 503, "there is no primary to follow");
+    } else if (stays_stopped(ha)) {
+        local_restart_failed(ha, ha->why_failed);
     }
 }
 

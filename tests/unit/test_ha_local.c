@@ -210,6 +210,42 @@ static void test_a_restart_ends_if_the_files_cannot_be_used(void **state)
     assert_answer(STANDBY, 503, "its data directory cannot be used: it belongs to user 7");
 }
 
+static bool standby_has_failed_often(const struct lab *any)
+{
+    return any->nodes[STANDBY - 1].pg.start_deaths == 0;
+}
+
+static void fail_to_start(void)
+{
+    lab_node(lab, STANDBY)->pg.start_deaths = 6;
+    lab_postgres_dies(lab, STANDBY);
+    lab_until(lab, standby_has_failed_often, 120000);
+    lab_run(lab, 100);
+}
+
+static void test_a_replica_that_did_not_start_is_tried_at_once(void **state)
+{
+    (void)state;
+    fail_to_start();
+    ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
+    lab_run(lab, 1000);
+    assert_answer(STANDBY, 200, "restarted successfully");
+}
+
+static void test_a_restart_ends_if_the_replica_is_not_started_any_more(void **state)
+{
+    (void)state;
+    lab_node(lab, STANDBY)->ha->dynamic.clone_diverged = false;
+    lab_node(lab, STANDBY)->ha->dynamic.clone_without_wal = false;
+    fail_to_start();
+    lab_node(lab, STANDBY)->pg.facts.record.forked = true;
+    lab_node(lab, STANDBY)->pg.facts.record.fork_has_data = true;
+    lab_run(lab, 100);
+    ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
+    lab_until(lab, is_answered, 15000);
+    assert_non_null(strstr(lab_reply(lab, STANDBY, last_id)->text, "failed: its WAL diverged"));
+}
+
 static void test_a_restart_may_take_longer_than_is_configured(void **state)
 {
     const uint64_t configured_ms = 10000;
@@ -563,6 +599,8 @@ int main(void)
         TEST(test_a_replica_that_does_not_start_in_the_time_given_is_told_of),
         TEST(test_a_primary_that_does_not_start_in_the_time_given_gives_way),
         TEST(test_a_restart_ends_if_the_files_cannot_be_used),
+        TEST(test_a_replica_that_did_not_start_is_tried_at_once),
+        TEST(test_a_restart_ends_if_the_replica_is_not_started_any_more),
         TEST(test_a_replica_is_restarted_if_nothing_can_be_learned_of_its_next_start),
         TEST(test_a_restart_may_take_longer_than_is_configured),
         TEST(test_a_restart_is_made_when_its_time_comes),
