@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
@@ -77,6 +78,10 @@ static const char *why_keep(const struct ha *ha, uint64_t node)
 {
     if (node == ha->cluster.last.node) {
         return "the primary cannot be removed";
+    }
+    if (ha->cluster.phase == CLUSTER_REVOKED && ha->no_grant_reason[0] != '\0') {
+        return "a member is removed only while there is a primary: `" CTL_NAME
+               " list` says why there is none";
     }
     return hears_majority(ha, node) ? NULL
                                     : "too few of the other voters are connected: start them, or "

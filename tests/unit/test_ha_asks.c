@@ -224,6 +224,26 @@ static void test_a_member_stays_if_the_others_are_no_majority_without_it(void **
     assert_int_equal(lab_node(lab, 1)->update.remove_member, 3);
 }
 
+static void test_a_removal_does_not_wait_for_a_primary_that_nobody_can_be(void **state)
+{
+    const struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .node = 3, .id = 7};
+
+    (void)state;
+    lab_node(lab, 2)->settings.nofailover = lab_node(lab, 3)->settings.nofailover = true;
+    for (uint64_t id = 2; id <= 3; id++) {
+        lab_daemon_dies(lab, id);
+        lab_daemon_starts(lab, id);
+    }
+    lab_power_off(lab, 1);
+    lab_run(lab, 8000);
+    ask(2, remove);
+    lab_run(lab, 100);
+    assert_reply(
+        2, 7, 412,
+        "a member is removed only while there is a primary: `pgbatonctl list` says why there is "
+        "none");
+}
+
 /* It was taken in, and its machine was lost before it said its name. */
 static void test_a_member_without_a_name_can_be_removed(void **state)
 {
@@ -428,6 +448,7 @@ int main(void)
         TEST(test_a_member_is_first_taken_out_of_raft),
         TEST(test_a_member_without_a_name_can_be_removed),
         TEST(test_a_member_stays_if_the_others_are_no_majority_without_it),
+        TEST(test_a_removal_does_not_wait_for_a_primary_that_nobody_can_be),
         TEST(test_a_grantee_removes_nobody_before_it_serves),
         TEST(test_a_second_change_waits_until_the_first_membership_has_given_a_lease),
         TEST(test_while_ttl_changes_a_restarted_primary_removes_nobody),
