@@ -490,6 +490,20 @@ static void describe_rule(const struct ha *ha, const struct cluster_sync *rule, 
     }
 }
 
+/* Then nothing is lost, even if some commits have waited for nobody. */
+static bool has_all_of_last(const struct ha *ha, uint64_t node)
+{
+    const struct cluster_grant *served = cluster_last_served(&ha->cluster);
+    const struct ha_status *status = ha_known_status(ha, node);
+    struct end own;
+    struct end last;
+
+    return served != NULL && served->epoch == ha->cluster.last.epoch && status != NULL &&
+           find_end(ha, node, status->member.data_dir_id, &own) &&
+           find_end(ha, served->node, served->data_dir_id, &last) && has_all_of(own, last) &&
+           !was_rolled_back(ha, served->node, last);
+}
+
 void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, size_t size)
 {
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
@@ -504,7 +518,8 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
     }
     /* One that still serves has all that it acknowledged. */
     if ((status == NULL || !status->writable) &&
-        !(sync_covers_all(ha) && sync_has_everything(ha, grantee))) {
+        !((sync_covers_all(ha) || has_all_of_last(ha, grantee)) &&
+          sync_has_everything(ha, grantee))) {
         text_add(&text, "none, commits may be lost: ");
     } else if (some_commit_alone(ha)) {
         text_add(&text, "with a lower synchronous_commit, commits may be lost; other ");

@@ -335,7 +335,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         leader_revoke(ha, why);
     } else if (files == FILES_UNKNOWN && !has_kept_watch(ha)) {
         leader_revoke(
-            ha, "the last primary was down, and a node that may have more WAL is missing");
+            ha, "the last primary was down, and not every node has told where its WAL ends");
     } else if (files == FILES_UNTOLD) {
         leader_revoke(ha, "the last primary was down, and a removed node may have more WAL");
     } else if (leader_hopeless_in_place(ha, stopped)) {

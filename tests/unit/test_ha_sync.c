@@ -623,9 +623,8 @@ static void test_an_operator_may_name_one_that_may_lack_a_commit(void **state)
 }
 
 /* The standbys lack what was acknowledged before the mode was changed. */
-static void test_commits_from_before_the_synchronous_mode_have_no_proof(void **state)
+static void begin_the_mode_while_standbys_hang(void)
 {
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     lab->dynamic.sync_strict = true;
     lab->dynamic.sync_mode = HA_SYNC_QUORUM;
@@ -633,9 +632,27 @@ static void test_commits_from_before_the_synchronous_mode_have_no_proof(void **s
     configure();
     lab_run(lab, 500);
     assert_int_equal(lab_cluster(lab)->sync_count, 2);
+}
+
+static void test_commits_from_before_the_synchronous_mode_have_no_proof(void **state)
+{
+    (void)state;
+    begin_the_mode_while_standbys_hang();
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_proof("none, commits may be lost: commits of n1 waited for 1 of n2 n3");
+}
+
+static void test_the_last_primary_itself_proves_commits_from_before_the_mode(void **state)
+{
+    (void)state;
+    begin_the_mode_while_standbys_hang();
+    lab_power_off(lab, 1);
+    lab_power_off(lab, 3);
+    lab_run(lab, TTL_MS);
+    lab_power_on(lab, 1);
+    lab_until(lab, second_epoch_serves, 20000);
+    assert_proof("commits of n1 waited for 1 of n2 n3");
 }
 
 /* An operator may give commits up, and does not thereby make the old primary stop any sooner. */
@@ -1374,6 +1391,7 @@ int main(void)
         TEST(test_nobody_takes_over_who_may_lack_a_commit),
         TEST(test_an_operator_may_name_one_that_may_lack_a_commit),
         TEST(test_commits_from_before_the_synchronous_mode_have_no_proof),
+        TEST(test_the_last_primary_itself_proves_commits_from_before_the_mode),
         TEST(test_who_may_lack_a_commit_waits_for_the_lease),
         TEST(test_a_lag_does_not_matter_if_all_commits_were_synchronous),
         TEST(test_after_a_failover_one_rule_is_left),
