@@ -136,7 +136,7 @@ MUTANTS = [
      "ha/status.c", " || postgres_is_old_backup(ha));", ");"),
     ("rule-33-mark-timeline", "the high-water mark is forgotten at a start in place",
      "pgctl/record.c", "(mark->timeline == 0 ||", "(true ||"),
-    ("rule-32-open-end", "a replica follows the other site before it knows where its WAL ends",
+    ("rule-32-namesake", "a replica follows the other site before it knows where its WAL ends",
      "ha/standby.c", "(!follows && may_hide_namesake(ha, upstream))", "false"),
     ("in-place-other-files", "the copy of a replica goes on in the place of a synchronous primary",
      "ha/watch_primary.c", "if (ha->cluster.sync_count > 0 && !has_same_files(ha))", "if (false)"),
