@@ -397,5 +397,5 @@ $(OUT)/model $(OUT)/model-back: tests/model/lease.cpp $(wildcard tests/model/*.h
 	$(call say,CXX) $(CXX) -std=c++17 -O2 -Wall -Wextra -Wshadow -Werror -I. $(MODEL_FLAGS) -o $@ $<
 
 ifdef FLAGS
--include $(patsubst %.c,$(OUT)/%.d,$(SRC) $(TEST_LIB_SRC) $(SIM_SRC) $(UNIT_SRC) $(IO_SRC))
+-include $(patsubst %.c,$(OUT)/%.d,$(SRC) $(TEST_LIB_SRC) $(SIM_SRC) $(UNIT_SRC) $(IO_SRC) $(FUZZ_SRC))
 endif
