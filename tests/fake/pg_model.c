@@ -1103,6 +1103,10 @@ static bool may_follow(struct pg_model *model)
         fail(model, "the server that it is to follow does not answer");
         return false;
     }
+    if (from->system_identifier != model->system_identifier) {
+        end_action(model, PG_RESULT_REFUSED, (struct pg_position){0}, "it is of another cluster");
+        return false;
+    }
     fork = find_fork(model, from);
     if (fork < model->wal.count && pg_model_lsn(fork) < model->action.end.lsn) {
         end_action(model, PG_RESULT_DIVERGED, position_of(model, fork), "its WAL diverged");
