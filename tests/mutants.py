@@ -134,6 +134,8 @@ MUTANTS = [
      "ha/unfit.c", "(facts->run == PG_RUN_UP || ha->cluster.last.epoch == 0)", "facts->run == PG_RUN_UP"),
     ("rule-33-backup", "a restored backup of the primary tells where its WAL ended",
      "ha/status.c", " || postgres_is_old_backup(ha));", ");"),
+    ("rule-33-backup-grantee", "a backup in the place of the grantee is promoted",
+     "ha/grantee.c", "    if (postgres_is_old_backup(ha)) {", "    if (false) {"),
     ("rule-33-mark-timeline", "the high-water mark is forgotten at a start in place",
      "pgctl/record.c", "(mark->timeline == 0 ||", "(true ||"),
     ("rule-32-namesake", "a replica follows the other site before it knows where its WAL ends",

@@ -1146,7 +1146,22 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
-/* The same, and replay has still to show where its WAL ends. */
+/* It has the id of the files that were granted, and as much WAL as the grant asks for. */
+static void test_a_backup_in_the_place_of_the_grantee_is_not_promoted(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_QUORUM, true);
+    lab_power_off(lab, 1);
+    lab_until(lab, second_is_granted, 10 * TTL_MS);
+    lab_power_off(lab, 2);
+    lab_node(lab, 2)->pg.facts.is_backup = true;
+    lab_power_on(lab, 2);
+    lab_run(lab, TTL_MS);
+    assert_int_equal(lab_node(lab, 2)->noted[HA_NOTE_REFUSES_GRANT], 1);
+    assert_string_equal(lab_node(lab, 2)->ha->why_failed, "somebody has restored a backup here");
+}
+
+/* It has lost WAL, and replay has still to show where its WAL ends. */
 static void test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark(void **state)
 {
     (void)state;
@@ -1414,6 +1429,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
+        cmocka_unit_test(test_a_backup_in_the_place_of_the_grantee_is_not_promoted),
         cmocka_unit_test(test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark),
         cmocka_unit_test(test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place),
         cmocka_unit_test(test_standbys_take_over_from_a_primary_whose_disk_has_failed),
