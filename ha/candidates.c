@@ -214,7 +214,7 @@ static void add(
     candidate->strayed = is_of_another_era(cluster, status->marker_epoch);
     /* What the last primary had after the backup may be on a node that is not heard now. */
     candidate->unproven = input->moment == CHOOSE_REVOKED && !ha->dynamic.standby_cluster &&
-                          (status->restored || !sync_has_everything(ha, node));
+                          (status->restored || status->was_reset || !sync_has_everything(ha, node));
     candidate->marker_epoch = status->marker_epoch;
     candidate->position =
         input->moment == CHOOSE_REVOKED ? status->pledged_position : status->position;

@@ -362,6 +362,14 @@ void explain_member(
             "its data directory cannot be used: %s; if this cannot be repaired, and nobody needs "
             "these data, move them away, and it is cloned",
             or_its_log(status->trouble));
+    } else if (status->was_reset && ha->cluster.phase == CLUSTER_SERVING && !member->leader) {
+        text_add(
+            &text, "somebody has run pg_resetwal there, so it cannot follow the primary: `" CTL_NAME
+                   " reinit` rebuilds it");
+    } else if (status->was_reset) {
+        text_add(
+            &text, "somebody has run pg_resetwal there, so it may lack commits, and its data may "
+                   "not be consistent: name it in a failover only if no other node has the data");
     } else if (status->lost_wal) {
         text_add(
             &text, "has less WAL than it had before, so its disk has lost some, or has an old "

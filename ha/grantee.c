@@ -32,13 +32,17 @@ static bool replays_still(const struct pg_facts *facts)
            (facts->received_lsn == 0 || facts->received_lsn < facts->replayed_lsn);
 }
 
+static bool is_named(const struct ha *ha)
+{
+    const struct cluster_request *request = &ha->cluster.request;
+
+    return request->kind == CLUSTER_REQUEST_FAILOVER && request->to == ha->self;
+}
+
 /* Rule 33. It may have acknowledged commits after the leader chose it, and then lost power. */
 static bool has_lost_commits(const struct ha *ha, uint64_t end_lsn)
 {
-    const struct cluster_request *request = &ha->cluster.request;
-    const bool is_named = request->kind == CLUSTER_REQUEST_FAILOVER && request->to == ha->self;
-
-    return ha->cluster.sync_count > 0 && !is_named && postgres_has_had_more(ha, end_lsn);
+    return ha->cluster.sync_count > 0 && !is_named(ha) && postgres_has_had_more(ha, end_lsn);
 }
 
 /* A primary would write at once. As a standby under no grant it replays, and then tells. */
@@ -68,6 +72,9 @@ static const char *why_refused(const struct ha *ha)
     }
     if (postgres_is_old_backup(ha)) {
         return "somebody has restored a backup here";
+    }
+    if (postgres_was_reset(ha) && !is_named(ha)) {
+        return "somebody has run pg_resetwal here";
     }
     if (postgres_marker(ha) < grant->parent) {
         return "its WAL lacks the first commit of the epoch that the grant continues";

@@ -133,7 +133,8 @@ struct ha_status {
     /* The standby's half of the pledge: I receive nothing from an older primary any more. */
     uint64_t pledged_epoch;
     struct pg_position pledged_position;
-    bool lost_wal; /* That, or the end in `stopped`, is less than I had before. */
+    bool lost_wal;  /* That, or the end in `stopped`, is less than I had before. */
+    bool was_reset; /* By pg_resetwal. Then `lost_wal` is true as well. */
 
     /* The grantee's reports. */
     uint64_t ready_epoch;        /* PostgreSQL is writable under this epoch ... */

@@ -416,6 +416,12 @@ bool postgres_is_old_backup(const struct ha *ha)
     return ha->facts.is_backup && ha->cluster.sync_count > 0 && !ha->dynamic.pause;
 }
 
+bool postgres_was_reset(const struct ha *ha)
+{
+    return ha->facts.run == PG_RUN_STOPPED && ha->facts.is_minimal &&
+           cluster_last_served(&ha->cluster) != NULL;
+}
+
 bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *grant)
 {
     /* A base backup has the record, and so the id, of the files from which it was made. A node that
@@ -500,7 +506,7 @@ static void report_stopped(struct ha *ha)
     }
     ASSERT(stopped->epoch == last->epoch);
     ha->has_told_stop = ha->has_told_stop || ha_log_epoch(ha) == ha->cluster.epoch;
-    if (stopped->end_final) {
+    if (stopped->end_final || postgres_was_reset(ha)) {
         return;
     }
     if (facts->run == PG_RUN_STOPPED && facts->wal_end.lsn != 0) {

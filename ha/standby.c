@@ -60,6 +60,15 @@ static bool is_fresh(const struct ha *ha)
            facts->run == PG_RUN_STOPPED && facts->shut_down_cleanly && facts->was_primary;
 }
 
+/* After pg_resetwal, or with wal_level = minimal, PostgreSQL starts only as a primary. */
+static bool is_no_standby(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    return facts->run == PG_RUN_STOPPED && facts->is_minimal && facts->was_primary &&
+           postgres_is_measured(ha) && !postgres_is_forked(ha);
+}
+
 /*
  * With synchronous commits the receiver is stopped at once: what the old primary still writes it
  * cannot acknowledge without us. In asynchronous mode this waits until the old primary is gone or
@@ -125,7 +134,7 @@ static void pledge(struct ha *ha)
     if (facts->data != PG_DATA_VALID || facts->record.forked || !action_may_start(ha)) {
         return;
     }
-    if (is_fresh(ha)) {
+    if (is_fresh(ha) || is_no_standby(ha)) {
         pledge_with(ha, facts->wal_end.lsn != 0 ? facts->wal_end : facts->control_end);
         return;
     }
@@ -484,7 +493,8 @@ static void follow_stopped(struct ha *ha, const struct pg_upstream *upstream)
     if (rejoin == REJOIN_REWIND && facts->control_end.timeline == upstream->timeline) {
         rejoin = REJOIN_CLONE;
     }
-    if (postgres_is_forked(ha) && !(facts->record.forked && rejoin == REJOIN_REWIND)) {
+    if (postgres_was_reset(ha) ||
+        (postgres_is_forked(ha) && !(facts->record.forked && rejoin == REJOIN_REWIND))) {
         rejoin = REJOIN_CLONE;
     }
     if (rejoin != REJOIN_FOLLOW) {

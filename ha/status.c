@@ -319,7 +319,8 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .wait_left_ms = rounds_wait_left(ha),
         .pledged_epoch = ha->pledged_epoch,
         .pledged_position = ha->pledged_position,
-        .lost_wal = has_lost_wal(ha),
+        .lost_wal = has_lost_wal(ha) || postgres_was_reset(ha),
+        .was_reset = postgres_was_reset(ha),
         .ready_epoch = ha->ready_epoch,
         .ready_at = ha->ready_at,
         .refused_epoch = ha->refused_epoch,
@@ -531,7 +532,8 @@ static bool has_other_epochs(const struct ha_status *a, const struct ha_status *
 {
     return a->log_epoch != b->log_epoch || a->position_checked != b->position_checked ||
            a->suspects_epoch != b->suspects_epoch || a->pledged_epoch != b->pledged_epoch ||
-           a->lost_wal != b->lost_wal || a->wants_new_pause != b->wants_new_pause ||
+           a->lost_wal != b->lost_wal || a->was_reset != b->was_reset ||
+           a->wants_new_pause != b->wants_new_pause ||
            a->pledged_position.timeline != b->pledged_position.timeline ||
            a->pledged_position.lsn != b->pledged_position.lsn || a->ready_epoch != b->ready_epoch ||
            a->ready_at.timeline != b->ready_at.timeline || a->ready_at.lsn != b->ready_at.lsn ||

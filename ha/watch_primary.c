@@ -323,6 +323,8 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     } else if (complete != 0 && !is_outrun) {
         (void)snprintf(reason, sizeof reason, "%s; a standby has all WAL", why);
         hand_over(ha, complete, stopped, reason);
+    } else if (ha_known_status(ha, ha->cluster.last.node)->was_reset) {
+        leader_revoke(ha, "somebody has run pg_resetwal on the last primary");
     } else if (files == FILES_OLD) {
         leader_revoke(
             ha, has_lost_wal && !candidates_outrun(ha, ha->cluster.last.node, stopped->end)

@@ -103,6 +103,8 @@ static bool get_switches(const char *text, struct controldata *control)
         return false;
     }
     control->wal_log_hints = text_equal(value, "on");
+    control->is_minimal =
+        find_value(text, "wal_level setting", value) && text_equal(value, "minimal");
     if (!get_u32(text, "Data page checksum version", &checksum_version)) {
         return false;
     }

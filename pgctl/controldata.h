@@ -34,6 +34,7 @@ struct controldata {
     uint64_t backup_start_lsn; /* Of a restored backup that still needs WAL; 0: it is consistent. */
     uint32_t segment_bytes;
     uint32_t page_bytes; /* Of WAL. */
+    bool is_minimal; /* Its wal_level, as pg_resetwal leaves it. It cannot start as a standby. */
     bool wal_log_hints;
     bool data_checksums;
     /* A standby must not be started with lower values than these. */

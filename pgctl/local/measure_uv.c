@@ -272,8 +272,8 @@ static void find_end(struct local *local)
 
 bool measure_was_primary(const struct local *local)
 {
-    return local->signal != FILES_SIGNAL_STANDBY && !local->is_backup &&
-           controldata_is_primarys(&local->control);
+    return (local->signal != FILES_SIGNAL_STANDBY || local->control.is_minimal) &&
+           !local->is_backup && controldata_is_primarys(&local->control);
 }
 
 /*
@@ -301,6 +301,7 @@ static void publish_control(struct local *local)
     facts->control_fault[0] = '\0';
     facts->system_identifier = control->system_identifier;
     facts->shut_down_cleanly = controldata_is_clean(control);
+    facts->is_minimal = control->is_minimal;
     facts->was_primary = measure_was_primary(local);
     facts->control_end = controldata_end(control);
     if (local->watch_refused) { /* No session tells more. */

@@ -100,6 +100,24 @@ def test_a_writable_postgresql_that_the_system_starts_after_a_power_cut_gets_a_g
     assert node.guard() is not None
 
 
+def test_pg_resetwal_on_the_last_primary_costs_no_row(lab):
+    old = lab.primary()
+    lab.sql(old, "CREATE TABLE before_reset AS SELECT 1")
+    lab.wait_until_replicated()
+    lab.kill_node(old)
+    for name in lab.nodes.keys() - {old}:
+        lab.kill_node(name)
+    (lab.nodes[old].data / "postmaster.pid").unlink()
+    lab.run_program(old, "pg_resetwal", "--force", lab.nodes[old].data)
+    lab.start()
+    new = lab.wait_for_another_primary(old)
+    assert lab.sql(new, "TABLE before_reset") == [(1,)]
+    told = f"{old}: somebody has run pg_resetwal there, so it cannot follow"
+    lab.wait_for(lambda: told in lab.ctl("list").stdout, told)
+    lab.ctl("reinit", "demo", old, "--force", "--wait")
+    lab.wait_until_healthy()
+
+
 def test_a_replica_whose_postmaster_got_sigstop_can_be_restarted(lab):
     name = lab.replicas()[0]
     os.kill(lab.nodes[name].postmaster(), signal.SIGSTOP)

@@ -1146,6 +1146,70 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
+/* It moves the end of the WAL to the next segment. */
+static void reset_wal(uint64_t id)
+{
+    struct lab_pg *pg = &lab_node(lab, id)->pg;
+
+    pg->lsn += UINT64_C(16) << 20;
+    pg->facts.wal_end.lsn = pg->facts.control_end.lsn = pg->lsn;
+    pg->facts.is_minimal = pg->facts.was_primary = pg->facts.shut_down_cleanly = true;
+}
+
+static void test_a_replica_takes_over_from_a_primary_whose_wal_was_reset(void **state)
+{
+    (void)state;
+    for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
+        running(3, mode, false);
+        for (uint64_t id = 1; id <= 3; id++) {
+            lab_power_off(lab, id);
+        }
+        reset_wal(1);
+        for (uint64_t id = 1; id <= 3; id++) {
+            lab_power_on(lab, id);
+        }
+        lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
+        assert_int_not_equal(lab_primary(lab), 1);
+        assert_int_equal(lab_cluster(lab)->epoch, 2);
+        lab_until(lab, lab_all_is_well, 10 * TTL_MS);
+        assert_int_equal(lab_node(lab, 1)->pg.rewind_count, 0);
+    }
+}
+
+static void test_a_node_whose_wal_was_reset_serves_only_if_it_is_named(void **state)
+{
+    (void)state;
+    running(1, HA_SYNC_OFF, false);
+    lab_power_off(lab, 1);
+    reset_wal(1);
+    lab_power_on(lab, 1);
+    lab_run(lab, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 0);
+    assert_non_null(strstr(problem_of(1), "pg_resetwal"));
+    lab_ask(
+        lab, 1,
+        &(struct command){
+            .kind = COMMAND_REQUEST_SET,
+            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 1}
+    });
+    lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
+}
+
+static void test_a_grantee_whose_wal_was_reset_refuses(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    lab_power_off(lab, 1);
+    lab_until(lab, second_is_granted, 10 * TTL_MS);
+    lab_power_off(lab, 2);
+    reset_wal(2);
+    lab_node(lab, 2)->pg.facts.record.follow_epoch = 0; /* As after a start in place. */
+    lab_node(lab, 2)->pg.facts.record.marker_epoch = 0;
+    lab_power_on(lab, 2);
+    lab_run(lab, TTL_MS);
+    assert_string_equal(lab_node(lab, 2)->ha->why_failed, "somebody has run pg_resetwal here");
+}
+
 /* It has the id of the files that were granted, and as much WAL as the grant asks for. */
 static void test_a_backup_in_the_place_of_the_grantee_is_not_promoted(void **state)
 {
@@ -1430,6 +1494,9 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
         cmocka_unit_test(test_a_backup_in_the_place_of_the_grantee_is_not_promoted),
+        cmocka_unit_test(test_a_replica_takes_over_from_a_primary_whose_wal_was_reset),
+        cmocka_unit_test(test_a_node_whose_wal_was_reset_serves_only_if_it_is_named),
+        cmocka_unit_test(test_a_grantee_whose_wal_was_reset_refuses),
         cmocka_unit_test(test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark),
         cmocka_unit_test(test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place),
         cmocka_unit_test(test_standbys_take_over_from_a_primary_whose_disk_has_failed),
