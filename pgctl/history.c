@@ -43,7 +43,18 @@ static bool next_part(const char **text, struct part *part)
     return false;
 }
 
-/* The same, with the timeline itself as the last one. */
+uint64_t history_begin(const char *text)
+{
+    struct part part;
+    uint64_t lsn = 0;
+
+    while (next_part(&text, &part)) {
+        lsn = part.end_lsn;
+    }
+    return lsn;
+}
+
+/* The same as next_part(), with the timeline itself as the last one. */
 static bool next_or_own(const char **text, struct part own, bool *was_own, struct part *part)
 {
     if (next_part(text, part)) {

@@ -18,6 +18,9 @@
 #define HISTORY_NAME      "# pgbaton begins timeline "
 #define HISTORY_NAME_SIZE (sizeof HISTORY_NAME + 17)
 
+/* Where the timeline with this history begins; 0: the text does not say. */
+uint64_t history_begin(const char *text);
+
 /*
  * True if a server with `theirs`, the history of its timeline, continues WAL that ends at `end` and
  * has the history `ours`. Otherwise `fork_lsn` is where the WAL of both parts. The texts are

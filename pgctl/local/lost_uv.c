@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/lost.h"
 
@@ -162,13 +163,11 @@ static bool is_reported(const struct local *local, uint32_t timeline, uint64_t f
     return false;
 }
 
-void lost_keep(struct local *local, local_step *next)
+static void copy_wal(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
     struct job *job;
 
-    ASSERT(local->busy && local->lost_next == NULL);
-    local->lost_next = next;
     if (local->action.shared_lsn == 0 || !local->control_known ||
         facts->wal_end.lsn <= local->action.shared_lsn ||
         is_reported(local, facts->wal_end.timeline, local->action.shared_lsn)) {
@@ -191,6 +190,53 @@ void lost_keep(struct local *local, local_step *next)
                     .to_lsn = facts->wal_end.lsn,
                     },
     };
+    job_submit_action(job);
+}
+
+/* --- 0. A timeline of which no grant tells. --- */
+
+static enum status work_history(struct job *job, struct err *err)
+{
+    return files_read_history(&job->files, job->timelines.own, &job->text, err);
+}
+
+static void after_history(struct local *local, struct job *job)
+{
+    const uint64_t lsn = job->status == STATUS_OK ? history_begin(job->text) : 0;
+    uint64_t *shared_lsn = &local->action.shared_lsn;
+
+    if (lsn == 0) {
+        log_warning("it is not known where the timeline of this node begins");
+    } else if (*shared_lsn == 0 || lsn < *shared_lsn) {
+        *shared_lsn = lsn;
+    }
+    copy_wal(local);
+}
+
+/* Somebody has promoted this replica. Since then it may have been started as a standby again. */
+static bool was_promoted(const struct local *local)
+{
+    const bool wrote =
+        local->control_known && controldata_is_primarys(&local->control) && !local->is_backup;
+
+    return local->record.follow_epoch != 0 &&
+           local->facts.wal_end.timeline > local->record.follow_timeline &&
+           (wrote || (local->action.kind == PG_ACTION_REWIND && local->action.shared_lsn == 0));
+}
+
+void lost_keep(struct local *local, local_step *next)
+{
+    struct job *job;
+
+    ASSERT(local->busy && local->lost_next == NULL);
+    local->lost_next = next;
+    if (!was_promoted(local)) {
+        copy_wal(local);
+        return;
+    }
+    job = job_new(local, work_history, after_history);
+    job->may_fail = true;
+    job->timelines.own = local->facts.wal_end.timeline;
     job_submit_action(job);
 }
 

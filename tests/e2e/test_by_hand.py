@@ -118,6 +118,17 @@ def test_pg_resetwal_on_the_last_primary_costs_no_row(lab):
     lab.wait_until_healthy()
 
 
+def test_commits_of_a_replica_that_somebody_has_promoted_are_reported(lab):
+    name = lab.replicas()[0]
+    lab.kill_daemon(name)
+    (lab.nodes[name].data / "promote").unlink(missing_ok=True)
+    lab.sql(name, "SELECT pg_promote()")
+    lab.sql(name, "CREATE TABLE only_here ()")
+    lab.start(name)
+    lab.wait_for(lambda: f"| {name} " in lab.ctl("lost", check=False).stdout, "the report")
+    lab.wait_until_healthy()
+
+
 def test_a_replica_whose_postmaster_got_sigstop_can_be_restarted(lab):
     name = lab.replicas()[0]
     os.kill(lab.nodes[name].postmaster(), signal.SIGSTOP)
