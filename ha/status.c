@@ -254,6 +254,13 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     if (status->trouble[0] == '\0') {
         text_copy_cut(status->trouble, sizeof status->trouble, facts->locale_fault);
     }
+    if (status->trouble[0] == '\0' && facts->writable && facts->unreadable[0] != '\0') {
+        (void)snprintf(
+            status->trouble, sizeof status->trouble,
+            "PostgreSQL cannot read \"%.40s\" in its data directory, so clones and rewinds fail: "
+            "move it away, or change its owner",
+            facts->unreadable);
+    }
     if (status->trouble[0] == '\0' && facts->writable && facts->lone_slot[0] != '\0') {
         (void)snprintf(
             status->trouble, sizeof status->trouble,

@@ -1058,6 +1058,43 @@ bool files_open_wal_is_deleted(const struct files *files, pid_t pid)
     return is_deleted;
 }
 
+static bool is_unreadable(int dir, const char *name)
+{
+    struct stat stat;
+    int fd;
+
+    /* The programs skip links and sockets. */
+    if (text_equal(name, "..") || fstatat(dir, name, &stat, AT_SYMLINK_NOFOLLOW) == -1 ||
+        !(S_ISREG(stat.st_mode) || S_ISDIR(stat.st_mode))) {
+        return false;
+    }
+    fd = openat(dir, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+    if (fd == -1) {
+        return errno == EACCES;
+    }
+    (void)close(fd); /* Nothing was written. */
+    return false;
+}
+
+void files_find_unreadable(const struct files *files, char name[PG_NAME_SIZE])
+{
+    const struct dirent *entry;
+    DIR *dir;
+
+    name[0] = '\0';
+    files_act_begin(files);
+    dir = opendir(files->data_dir);
+    while (dir != NULL && name[0] == '\0' && (entry = readdir(dir)) != NULL) {
+        if (is_unreadable(dirfd(dir), entry->d_name)) {
+            text_copy_cut(name, PG_NAME_SIZE, entry->d_name);
+        }
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+    files_act_end(files);
+}
+
 void files_find_lost(const struct files *files, pid_t pid, char name[PG_NAME_SIZE])
 {
     static const char *const needed[] = {"base", "global/pg_control", "pg_xact"};

@@ -599,6 +599,10 @@ bool files_is_in_production(const struct files *files);
  */
 void files_find_lost(const struct files *files, pid_t pid, char name[PG_NAME_SIZE]);
 
+/* `name` becomes an entry of the data directory that PostgreSQL's user may not read, or "".
+ * pg_basebackup and pg_rewind fail at such a one. Deeper levels are not searched. */
+void files_find_unreadable(const struct files *files, char name[PG_NAME_SIZE]);
+
 /* True if the volume of pg_wal is known to have less room than this. */
 bool files_wal_lacks_room(const struct files *files, uint64_t wanted_bytes);
 

@@ -203,6 +203,7 @@ struct pg_facts {
     char address_fault[PG_TEXT_SIZE]; /* Why `vip` is not here; "" if it is, or need not be. */
     char archive_fault[PG_TEXT_SIZE]; /* Why WAL is not archived; "" if it is, or need not be. */
     char locale_fault[PG_TEXT_SIZE];  /* Which locale of a database is missing; "" if none is. */
+    char unreadable[PG_NAME_SIZE];    /* Of a primary; see files_find_unreadable(). */
     char overridden[80];              /* What ALTER SYSTEM has set and the cluster decides. */
     bool checkpoint_stuck;            /* A session keeps a page locked that it has to write. */
     bool wal_lacks_room;              /* Its volume was nearly full when a server last ran. */

@@ -259,6 +259,7 @@ static void look(struct local *local)
 
 static enum status work_sync(struct job *job, struct err *err)
 {
+    files_find_unreadable(&job->files, job->lost);
     return files_try_tablespaces(&job->files, err);
 }
 
@@ -268,6 +269,10 @@ static void after_sync(struct local *local, struct job *job)
     const bool is_same = local->facts.writable && job->pid == (pid_t)local->status.server_pid;
 
     probe->sync_running = false;
+    if (!text_equal(local->facts.unreadable, job->lost)) {
+        text_copy_cut(local->facts.unreadable, sizeof local->facts.unreadable, job->lost);
+        local_flush(local);
+    }
     text_copy_cut(
         probe->why_failed, sizeof probe->why_failed,
         is_same && job->status == STATUS_CORRUPT ? job->err.text : "");

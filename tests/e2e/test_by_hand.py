@@ -129,6 +129,17 @@ def test_commits_of_a_replica_that_somebody_has_promoted_are_reported(lab):
     lab.wait_until_healthy()
 
 
+def test_a_file_that_would_make_clones_fail_is_told(lab):
+    copy = lab.nodes[lab.primary()].data / "pg_hba.conf.bak"
+    copy.touch(mode=0o600)
+    try:
+        told = 'cannot read "pg_hba.conf.bak"'
+        lab.wait_for(lambda: told in lab.ctl("list").stdout, told)
+    finally:
+        copy.unlink()
+    lab.wait_for(lambda: told not in lab.ctl("list").stdout, "the end of that")
+
+
 def test_a_replica_whose_postmaster_got_sigstop_can_be_restarted(lab):
     name = lab.replicas()[0]
     os.kill(lab.nodes[name].postmaster(), signal.SIGSTOP)
