@@ -17,7 +17,7 @@ static void copy_time(const char *line, char time[PG_LOST_TIME_SIZE])
     size_t length;
 
     if (year != NULL) {
-        length = strcspn(year + 1, ";\r\n");
+        length = strspn(year + 1, "0123456789-:. UTC"); /* It may be in a name that a user chose. */
         length = length < PG_LOST_TIME_SIZE ? length : PG_LOST_TIME_SIZE - 1;
         memcpy(time, year + 1, length);
         time[length] = '\0';
@@ -36,9 +36,11 @@ static bool is_own(const struct lost_own *own, uint32_t xid)
 
 void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char *line)
 {
+    static const char commit_prepared[] = "desc: COMMIT_PREPARED ";
     /* Only the first counts: users choose the names of prepared transactions, which come later. */
     const char *desc = strstr(line, "desc: ");
     const char *tx = strstr(line, "tx: ");
+    bool is_prepare;
     uint32_t xid;
 
     if (desc == NULL || tx == NULL) {
@@ -50,8 +52,15 @@ void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char 
         own->count < LOST_OWN_MAX) {
         own->xids[own->count++] = xid;
     }
-    if (!text_starts_with(desc, "desc: COMMIT") || is_own(own, xid)) {
+    if (text_starts_with(desc, commit_prepared)) {
+        xid = (uint32_t)strtoul(&desc[strlen(commit_prepared)], NULL, 10);
+    }
+    is_prepare = text_starts_with(desc, "desc: PREPARE");
+    if (!(is_prepare || text_starts_with(desc, "desc: COMMIT")) || is_own(own, xid)) {
         return;
+    }
+    if (is_prepare && own->count < LOST_OWN_MAX) {
+        own->xids[own->count++] = xid; /* Its commit is not counted a second time. */
     }
     lost->transactions++;
     copy_time(desc, lost->last_commit);

@@ -19,7 +19,8 @@
 /* What pg_waldump prints of a message of the daemon, from version 14 on. */
 #define LOST_OWN_MESSAGE "desc: MESSAGE transactional, prefix \"pgbaton\";"
 
-/* The daemon's own transactions. They hold only a message, so nobody misses them. */
+/* Transactions whose commit is not counted. Those of the daemon hold only a message, so nobody
+ * misses them. Prepared ones have been counted already. */
 struct lost_own {
     bool is_complete; /* The list of transactions has begun, where users can put any text. */
     uint32_t count;
@@ -27,7 +28,7 @@ struct lost_own {
 };
 
 /* Takes a line of pg_waldump. A message of the daemon is noted in `own`; all of them come first. A
- * commit is counted, unless `own` has its transaction. */
+ * commit or a PREPARE TRANSACTION is counted, unless `own` has its transaction. */
 void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char *line);
 
 /* Writes everything but `name` and `wal_kept`, which the directory tells. */

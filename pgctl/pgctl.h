@@ -243,7 +243,7 @@ struct pg_lost_wal {
     uint32_t timeline;
     uint64_t from_lsn; /* The primary has the WAL before this. */
     uint64_t to_lsn;
-    uint64_t transactions;                /* That were committed. */
+    uint64_t transactions;                /* That were committed or prepared. */
     char first_commit[PG_LOST_TIME_SIZE]; /* As pg_waldump writes it. */
     char last_commit[PG_LOST_TIME_SIZE];
     bool wal_kept;

@@ -10,8 +10,6 @@ static void test_commits_are_counted_and_nothing_else(void **state)
     struct lost_own own = {0};
 
     (void)state;
-    lost_count_line(
-        &lost, &own, HEAD("0/0155D400") "desc: PREPARE gid desc: COMMIT 2026: 2026-12-23\n");
     lost_count_line(&lost, &own, HEAD("0/0155D4E8") "desc: ABORT 2026-12-23 21:58:07.000001 UTC\n");
     assert_int_equal(lost.transactions, 0);
     lost_count_line(
@@ -26,6 +24,21 @@ static void test_commits_are_counted_and_nothing_else(void **state)
     assert_int_equal(lost.transactions, 3);
     assert_string_equal(lost.first_commit, "2026-12-23 21:58:08.123456 UTC");
     assert_string_equal(lost.last_commit, "2026-12-23 21:58:10.000001 UTC");
+}
+
+/* Its client was told that it can be committed, whatever happens. */
+static void test_a_prepared_transaction_is_counted_once(void **state)
+{
+    struct pg_lost_wal lost = {0};
+    struct lost_own own = {0};
+
+    (void)state;
+    lost_count_line(
+        &lost, &own, HEAD("0/0155D400") "desc: PREPARE gid desc: COMMIT 20\033[2J: 2026-12-23\n");
+    assert_int_equal(lost.transactions, 1);
+    assert_string_equal(lost.first_commit, "20");
+    lost_count_line(&lost, &own, "tx: 0, desc: COMMIT_PREPARED 735: 2026-12-23 21:58:10.1 UTC\n");
+    assert_int_equal(lost.transactions, 1);
 }
 
 static void test_a_commit_of_the_daemon_is_no_loss(void **state)
@@ -79,6 +92,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commits_are_counted_and_nothing_else),
+        cmocka_unit_test(test_a_prepared_transaction_is_counted_once),
         cmocka_unit_test(test_a_commit_of_the_daemon_is_no_loss),
         cmocka_unit_test(test_a_report_comes_back_as_it_was),
     };
