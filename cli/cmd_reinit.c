@@ -11,6 +11,7 @@
 
 #define QUESTION_SIZE 2048
 #define POLL_SECONDS  2.0
+#define STOPPED_LOOKS 3
 
 /* "Are you sure you want to <action> members n1, n2?" */
 static int confirm(const char *action, const struct selection *selection, bool force)
@@ -134,12 +135,33 @@ static int reinit_member(struct ctl *ctl, const struct node *member, const struc
     return send_reinit(ctl, member, reinit, true, &busy);
 }
 
-/* Until the member creates its replica no more; a member that does not answer is asked again. */
+static int tell_failure(struct ctl *ctl, const char *name)
+{
+    struct node *cluster = NULL;
+    struct err err;
+    const struct node *member = ctl_get(ctl, "/cluster", &cluster, NULL, &err) == STATUS_OK
+                                    ? member_find(cluster, name)
+                                    : NULL;
+    const char *problem = member == NULL ? "" : member_field(member, "problem");
+
+    return ctl_error(
+        "member %s is not rebuilt, and its daemon tries it again: %s", name,
+        problem[0] != '\0' ? problem : "look at its log");
+}
+
+static bool is_under_way(const char *state)
+{
+    return text_equal(state, "creating replica") || text_equal(state, "starting");
+}
+
+/* Until the member runs as a replica; a member that does not answer is asked again. Between two
+ * steps it is stopped for a moment, and after a failure for longer and longer. */
 static int wait_for_replica(struct ctl *ctl, const struct node *member)
 {
+    const char *name = member_field(member, "name");
     const struct tree before = ctl->tree;
 
-    for (;;) {
+    for (uint32_t stopped = 0; stopped < STOPPED_LOOKS;) {
         struct node *status = NULL;
         struct err err;
 
@@ -147,12 +169,19 @@ static int wait_for_replica(struct ctl *ctl, const struct node *member)
             return CTL_FAILED;
         }
         ctl->tree = before;
-        if (ctl_get_from(ctl, member, "/patroni", &status, &err) == STATUS_OK &&
-            !text_equal(member_field(status, "state"), "creating replica")) {
-            (void)printf("Reinitialize is completed on: %s\n", member_field(member, "name"));
+        if (ctl_get_from(ctl, member, "/patroni", &status, &err) != STATUS_OK) {
+            continue;
+        }
+        if (member_is_leader(status) || text_equal(member_field(status, "role"), "primary")) {
+            return ctl_error("member %s is the leader now, and may not have been rebuilt", name);
+        }
+        if (text_equal(member_field(status, "state"), "running")) {
+            (void)printf("Reinitialize is completed on: %s\n", name);
             return CTL_OK;
         }
+        stopped = is_under_way(member_field(status, "state")) ? 0 : stopped + 1;
     }
+    return tell_failure(ctl, name);
 }
 
 static int select_replicas(

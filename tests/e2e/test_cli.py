@@ -838,6 +838,18 @@ def test_reinit_takes_replicas_only(cluster):
     assert cluster["n1"].calls() == []
 
 
+@pytest.mark.parametrize("status, words", [
+    ({"state": "stopped", "role": "uninitialized"}, "is not rebuilt"),
+    ({"state": "running", "role": "primary"}, "is the leader now"),
+], ids=["failed", "promoted"])
+def test_reinit_does_not_say_that_it_is_completed_if_it_is_not(cluster, status, words):
+    cluster["n3"].answers["POST /reinitialize"] = (200, "reinitialize started")
+    cluster["n3"].answers["GET /patroni"] = (200, status)
+    ended = cluster.ctl("reinit", "demo", "n3", "--force", "--wait")
+    refused(ended, words)
+    assert "is completed" not in ended.stdout
+
+
 def test_reinit_asks_before_it_cancels_what_is_going_on(cluster):
     cluster["n3"].answers["POST /reinitialize"] = [
         (503, "restart already in progress"), (200, "reinitialize started")]
