@@ -228,6 +228,10 @@ static void explain_standby(
     if (ha->cluster.phase == CLUSTER_REVOKED && status->pledged_epoch != ha->cluster.epoch &&
         status->why_failed[0] != '\0') {
         text_addf(out, "cannot tell where its WAL ends: %s", status->why_failed);
+    } else if (status->replay_paused && status->left_alone) {
+        text_add(
+            out, "its replay is paused: if it has a recovery target, stop it and remove that, "
+                 "because pg_wal_replay_resume() would promote it; otherwise run this function");
     } else if (status->replay_paused) {
         text_add(out, "its replay is paused: run SELECT pg_wal_replay_resume() there");
     } else if (

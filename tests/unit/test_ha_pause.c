@@ -331,6 +331,17 @@ static void test_a_primary_at_the_target_of_a_recovery_says_what_ends_it(void **
     assert_non_null(strstr(view.members[PRIMARY - 1].problem, "pg_wal_replay_resume()"));
 }
 
+static void test_nobody_is_told_to_promote_a_replica_at_its_recovery_target(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    postgres(OTHER)->facts.replay_paused = true;
+    lab_run(lab, 2000);
+    ha_view(lab_node(lab, PRIMARY)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[OTHER - 1].problem, "would promote it"));
+}
+
 /* A WAL sender waits for ever for a standby that is ahead of it. Nobody can log in meanwhile. */
 static void test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs(void **state)
 {
@@ -682,6 +693,7 @@ int main(void)
         TEST(test_replicas_give_up_their_files_for_an_old_copy_of_the_primary),
         TEST(test_a_primary_that_was_started_as_a_standby_comes_back),
         TEST(test_a_primary_at_the_target_of_a_recovery_says_what_ends_it),
+        TEST(test_nobody_is_told_to_promote_a_replica_at_its_recovery_target),
         TEST(test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs),
         TEST(test_it_is_restarted_as_a_primary_if_somebody_asks),
         TEST(test_a_restart_starts_what_users_have_stopped),
