@@ -88,8 +88,11 @@ int cmd_lost(struct ctl *ctl, int argc, char **argv)
     }
     if (form == ROWS_PRETTY && rows->first == NULL) {
         text_add(
-            &ctl->text, all ? "No member has lost a transaction.\n"
-                            : "No member that answers has lost a transaction.\n");
+            &ctl->text, all ? "No member has reported a lost transaction.\n"
+                            : "No member that answers has reported a lost transaction.\n");
+        text_add(
+            &ctl->text, "A member looks for them when it is rewound or rebuilt, in the WAL that it "
+                        "still has.\n");
         status = ctl_print(ctl);
         return all ? status : CTL_FAILED;
     }

@@ -220,7 +220,11 @@ static void on_settings(struct local *local, const struct sql_result *result)
         local->attempt = 0;
         look_for_receiver(local);
     } else if (time_since(clock_boot_ms(), local->step_ms) > CUT_LIMIT_MS) {
-        local_fail(local, "primary_conninfo is still set; is it given on the command line?");
+        local_fail(
+            local, "%s",
+            result->failure != SQL_FAILURE_NONE
+                ? result->text
+                : "primary_conninfo is still set; is it given on the command line?");
     } else {
         step_poll(local, LOCAL_POLL_MS / 2, ask_settings);
     }

@@ -232,7 +232,9 @@ static void after_keep_signals(struct local *local, struct job *job)
     if (job->cleaned) {
         log_warning(
             "ALTER SYSTEM has set parameters that only the daemon sets, and they are removed "
-            "from postgresql.auto.conf");
+            "from postgresql.auto.conf. Put recovery_min_apply_delay or restore_command into "
+            "postgresql.recovery_conf of the settings file; use synchronous_mode in place of "
+            "synchronous_standby_names");
         sync_suspect(local);
         local_signal_reload(local);
     }
