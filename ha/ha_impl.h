@@ -235,10 +235,12 @@ struct ha {
     char why_unfit[PG_TEXT_SIZE]; /* Why it could not, or cannot now; "" if all is well. */
 
     /* Requests that concern only this node. */
-    uint64_t prepared_epoch; /* PREPARE_STOP was done in this epoch ... */
-    uint64_t prepared_ms;    /* ... at this time. */
-    uint64_t stopping_epoch; /* A planned stop of the primary of this epoch has begun ... */
-    uint64_t stopping_ms;    /* ... at this time. */
+    uint64_t replayed_start_id; /* This start of a standby has replayed its WAL ... */
+    uint64_t replayed_end_lsn;  /* ... which ended here. */
+    uint64_t prepared_epoch;    /* PREPARE_STOP was done in this epoch ... */
+    uint64_t prepared_ms;       /* ... at this time. */
+    uint64_t stopping_epoch;    /* A planned stop of the primary of this epoch has begun ... */
+    uint64_t stopping_ms;       /* ... at this time. */
     bool restart_wanted;
     uint64_t restart_reply;      /* The id of the request; 0: no caller waits. */
     uint64_t restart_start_id;   /* The server that will be replaced. */

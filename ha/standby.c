@@ -372,6 +372,51 @@ static void rebuild(
     action_start(ha, action, reason);
 }
 
+/* The last that wrote WAL into these files was their own server. */
+static bool wrote_last(const struct ha *ha)
+{
+    const struct pg_record *record = &ha->facts.record;
+    const struct cluster_grant *writer = cluster_grant_of(&ha->cluster, record->marker_epoch);
+
+    return record->follow_epoch == 0 &&
+           (writer == NULL || writer->data_dir_id == 0 || postgres_was_granted_here(ha, writer));
+}
+
+/*
+ * Rule 35: the tables of a primary may have changes of all WAL that it ever had. If some of this
+ * WAL is lost, pg_rewind does not find those changes, and the WAL of the next primary does not undo
+ * them. The tables of a standby are safe, because its control file says how far they have come.
+ */
+static bool may_be_torn(const struct ha *ha)
+{
+    return wrote_last(ha) && postgres_has_had_more(ha, 0) && !ha->facts.is_backup &&
+           ha->rewound_epoch != ha->cluster.epoch;
+}
+
+/* 0: neither the files nor a replay have told it. */
+static uint64_t find_own_end(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    if (facts->run == PG_RUN_STOPPED && facts->wal_end.lsn != 0) {
+        return facts->wal_end.lsn;
+    }
+    if (facts->run != PG_RUN_STOPPED && ha->started_end_is_exact && ha->started_end.lsn != 0) {
+        return ha->started_end.lsn;
+    }
+    return ha->replayed_start_id == facts->start_id ? ha->replayed_end_lsn : 0;
+}
+
+static bool is_torn(const struct ha *ha)
+{
+    return may_be_torn(ha) && find_own_end(ha) != 0 && postgres_has_had_more(ha, find_own_end(ha));
+}
+
+static bool is_tear_open(const struct ha *ha)
+{
+    return may_be_torn(ha) && find_own_end(ha) == 0;
+}
+
 /* Twice for this primary. */
 static bool has_rewind_failed(const struct ha *ha)
 {
@@ -397,7 +442,9 @@ static void stay_diverged(struct ha *ha, enum rejoin rejoin)
                            : "`pgbatonctl reinit` would rebuild the node";
     char why[PG_TEXT_SIZE];
 
-    if (has_rewind_failed(ha)) {
+    if (is_torn(ha)) {
+        reason = "it has lost WAL, and its tables may have changes from that";
+    } else if (has_rewind_failed(ha)) {
         reason = ha->why_no_rewind;
     } else if (ha->dynamic.use_pg_rewind) {
         ASSERT(rejoin == REJOIN_CLONE);
@@ -439,9 +486,9 @@ static bool was_led_astray(const struct ha *ha)
 static void mend(struct ha *ha, enum rejoin rejoin, const struct pg_upstream *upstream)
 {
     const bool has_only_copies = has_empty_fork(ha, rejoin) || was_led_astray(ha);
-    const bool may_clone = ha->dynamic.clone_diverged ||
-                           (ha->dynamic.clone_without_wal && has_only_copies) ||
-                           (ha->dynamic.clone_after_failed_rewind && has_rewind_failed(ha));
+    const bool may_clone =
+        ha->dynamic.clone_diverged || (ha->dynamic.clone_without_wal && has_only_copies) ||
+        (ha->dynamic.clone_after_failed_rewind && (has_rewind_failed(ha) || is_torn(ha)));
     const bool can_rewind = rejoin == REJOIN_REWIND && ha->dynamic.use_pg_rewind &&
                             (may_clone ? !has_rewind_failed(ha) : is_rewind_due(ha));
 
@@ -493,7 +540,10 @@ static void follow_stopped(struct ha *ha, const struct pg_upstream *upstream)
     if (rejoin == REJOIN_REWIND && facts->control_end.timeline == upstream->timeline) {
         rejoin = REJOIN_CLONE;
     }
-    if (postgres_was_reset(ha) ||
+    if (is_tear_open(ha) && rejoin == REJOIN_REWIND && !postgres_is_forked(ha)) {
+        rejoin = REJOIN_FOLLOW; /* Its replay tells first where its WAL ends. */
+    }
+    if (postgres_was_reset(ha) || is_torn(ha) ||
         (postgres_is_forked(ha) && !(facts->record.forked && rejoin == REJOIN_REWIND))) {
         rejoin = REJOIN_CLONE;
     }
@@ -567,16 +617,6 @@ static bool is_on_line_anyway(const struct ha *ha, const struct pg_upstream *ups
     return ha->rewound_epoch == ha->cluster.epoch ||
            rejoin_decide(&ha->cluster, upstream->timeline, &ha->facts.record, any_end) ==
                REJOIN_FOLLOW;
-}
-
-/* The last that wrote WAL into these files was their own server. */
-static bool wrote_last(const struct ha *ha)
-{
-    const struct pg_record *record = &ha->facts.record;
-    const struct cluster_grant *writer = cluster_grant_of(&ha->cluster, record->marker_epoch);
-
-    return record->follow_epoch == 0 &&
-           (writer == NULL || writer->data_dir_id == 0 || postgres_was_granted_here(ha, writer));
 }
 
 /* A node that wrote last is not trusted: if its WAL is damaged, what it wrote may go on behind the
@@ -653,7 +693,11 @@ static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
     if (follows && streams && !facts->record.forked) {
         return;
     }
-    if (!follows && may_hide_namesake(ha, upstream)) {
+    if (replay_is_told(facts)) {
+        ha->replayed_start_id = facts->start_id;
+        ha->replayed_end_lsn = postgres_position(ha).lsn;
+    }
+    if (is_tear_open(ha) || (!follows && may_hide_namesake(ha, upstream))) {
         return;
     }
     /* Also of one that follows and gets nothing: what the upstream before still sent while this was
@@ -666,7 +710,7 @@ static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
             rejoin_decide(&ha->cluster, upstream->timeline, &facts->record, postgres_position(ha));
     }
     rejoin = judge_strayed(ha, rejoin);
-    if (facts->record.forked && rejoin == REJOIN_FOLLOW) {
+    if (is_torn(ha) || (facts->record.forked && rejoin == REJOIN_FOLLOW)) {
         rejoin = REJOIN_CLONE;
     }
     if (rejoin != REJOIN_FOLLOW) {
@@ -696,8 +740,11 @@ static bool was_started_on_line(const struct ha *ha, const struct pg_upstream *u
 static void follow_starting(struct ha *ha, const struct pg_upstream *upstream)
 {
     const struct pg_upstream source = find_source(ha, upstream);
-    const enum rejoin rejoin = judge_strayed(ha, REJOIN_FOLLOW);
+    const enum rejoin rejoin = is_torn(ha) ? REJOIN_CLONE : judge_strayed(ha, REJOIN_FOLLOW);
 
+    if (is_tear_open(ha) && ha->facts.run == PG_RUN_STARTING) {
+        return; /* The WAL of a primary is all that it needs to become consistent. */
+    }
     if (rejoin != REJOIN_FOLLOW) {
         mend(ha, rejoin, upstream);
     } else if (follows_already(ha, &source)) {

@@ -561,6 +561,7 @@ static void become_writable(struct pg_model *model, uint32_t timeline)
         model, "PostgreSQL is writable under epoch %llu, timeline %u, %llu records",
         (unsigned long long)model->guard.armed_epoch, timeline,
         (unsigned long long)model->wal.count);
+    model->torn = false; /* Now these tables are those of the cluster. */
     model->ops->writable(model->owner, model->guard.armed_epoch);
     model->poll_ms = model->now_ms;
 }
@@ -702,6 +703,9 @@ static void connect_receiver(struct pg_model *model, const struct pg_model *from
     }
     if (common_count(&model->wal, &from->wal) < model->wal.count) {
         model->ops->diverged(model->owner, model->upstream.node);
+    }
+    if (model->torn) {
+        model->ops->torn(model->owner);
     }
     model->receiver = model->streaming = true;
     model->sender = from->owner;
@@ -1286,6 +1290,7 @@ static void copy_from(struct pg_model *model, const struct pg_model *from)
         u64_min(from->checkpoint, u64_min(from->replayed, from->wal.count));
     model->known_timeline = from->known_timeline;
     model->split = from->split;
+    model->torn = false;
     model->standby_signal = model->was_recovery = true;
     model->clean = false;
     model->record = from->record;
@@ -1364,6 +1369,9 @@ static void step_rewind(struct pg_model *model)
         /* pg_rewind would see nothing to do, so the daemon does not even begin the recovery. */
         end_action(model, PG_RESULT_REFUSED, (struct pg_position){0}, "files of one timeline");
     } else if (model->step == 0) {
+        if (model->torn) {
+            model->ops->torn(model->owner);
+        }
         recover_alone(model);
         model->record.partial = true;
         next_step(model, span(model, model->weather->copy_ms));
@@ -1947,6 +1955,9 @@ void pg_model_lose_wal(struct pg_model *model, uint64_t count, uint64_t least_ls
     }
     model->replayed = u64_min(model->replayed, model->wal.count);
     model->checkpoint = u64_min(model->checkpoint, model->wal.count);
+    model->torn = !model->was_recovery && model->record.follow_epoch == 0 &&
+                  model->high_water.data_dir_id == model->record.data_dir_id &&
+                  pg_model_lsn(model->wal.count) < model->high_water.lsn;
 }
 
 void pg_model_wipe(struct pg_model *model)

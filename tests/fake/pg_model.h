@@ -92,6 +92,8 @@ struct pg_model_ops {
     void (*writable)(void *owner, uint64_t epoch);
     void (*fenced)(void *owner, uint64_t epoch);
     void (*diverged)(void *owner, uint64_t upstream);
+    /* It streams, or is rewound, although it is `torn`. */
+    void (*torn)(void *owner);
     PRINTF(2, 3) void (*trace)(void *owner, const char *format, ...);
 };
 
@@ -115,6 +117,7 @@ struct pg_model {
     bool was_recovery;               /* The control file says "in recovery". */
     struct pg_high_water high_water; /* The daemon's note. */
     bool notes_high_water;           /* The settings have a synchronous_mode. */
+    bool torn;  /* It has lost WAL of its own, as its mark shows. Its tables have those changes. */
     bool split; /* Somebody made a standby writable on the timeline of its primary. */
     bool conninfo;
     struct pg_upstream upstream; /* With `conninfo`. */

@@ -514,6 +514,13 @@ static bool is_up_to_date(const struct sim_node *node)
     return ha_cluster(node->ha)->epoch == newest;
 }
 
+static void on_torn(void *owner)
+{
+    struct sim_node *node = owner;
+
+    sim_fail(node->world, node, "rule 35: it goes on with tables that are ahead of its WAL");
+}
+
 static void on_diverged(void *owner, uint64_t upstream)
 {
     struct sim_node *node = owner;
@@ -553,6 +560,7 @@ static const struct pg_model_ops pg_ops = {
     .writable = on_writable,
     .fenced = on_fenced,
     .diverged = on_diverged,
+    .torn = on_torn,
     .trace = on_trace,
 };
 

@@ -1146,6 +1146,42 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
+static bool first_waits_for_a_person(const struct lab *any)
+{
+    return strstr(any->nodes[0].ha->why_failed, "it has lost WAL") != NULL;
+}
+
+/* What is left of its WAL is on the line of the next primary, or goes past it. */
+static void test_a_primary_that_has_lost_wal_neither_follows_nor_is_rewound(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 4; i++) {
+        const bool goes_past = i % 2 == 1;
+        const bool hides_end = i / 2 == 1;
+        struct lab_pg *old;
+
+        running(3, HA_SYNC_QUORUM, true);
+        old = &lab_node(lab, 1)->pg;
+        lab->write_bytes = 0;
+        lab_run(lab, 100);
+        old->lsn += goes_past ? 5000 : 0;
+        old->hides_end = hides_end;
+        lab_power_off(lab, 1);
+        old->facts.high_water = (struct pg_high_water){
+            .data_dir_id = old->facts.record.data_dir_id, .lsn = old->lsn + 1000};
+        lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+        lab->dynamic.clone_diverged = lab->dynamic.clone_after_failed_rewind = false;
+        configure();
+        lab_run(lab, 100);
+        lab_power_on(lab, 1);
+        lab_until(lab, first_waits_for_a_person, 5 * TTL_MS);
+        assert_false(old->facts.conninfo_set);
+        assert_int_equal(old->rewind_count, 0);
+        lab_local(lab, 1, HA_LOCAL_REINIT, 7);
+        lab_until(lab, lab_all_is_well, 10 * TTL_MS);
+    }
+}
+
 /* It moves the end of the WAL to the next segment. */
 static void reset_wal(uint64_t id)
 {
@@ -1497,6 +1533,7 @@ int main(void)
         cmocka_unit_test(test_a_replica_takes_over_from_a_primary_whose_wal_was_reset),
         cmocka_unit_test(test_a_node_whose_wal_was_reset_serves_only_if_it_is_named),
         cmocka_unit_test(test_a_grantee_whose_wal_was_reset_refuses),
+        cmocka_unit_test(test_a_primary_that_has_lost_wal_neither_follows_nor_is_rewound),
         cmocka_unit_test(test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark),
         cmocka_unit_test(test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place),
         cmocka_unit_test(test_standbys_take_over_from_a_primary_whose_disk_has_failed),
