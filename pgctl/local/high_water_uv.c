@@ -5,6 +5,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
 
@@ -67,14 +68,41 @@ void high_water_put_out_of_reach(struct local *local)
     high_water_watch(local);
 }
 
-/* The mode is not known yet after a start. But only a synchronous one leaves a mark. */
-void high_water_doubt_promotion(struct local *local)
+static enum status work_history(struct job *job, struct err *err)
 {
-    const uint64_t mark_lsn = local->facts.high_water.lsn;
+    const enum status status = files_find_wal(&job->files, &job->control, &job->wal, err);
 
-    if (local->record.promised_lsn > local->kept_lsn && controldata_is_primarys(&local->control) &&
-        mark_lsn != 0 && mark_lsn != OUT_OF_REACH_LSN) {
+    return status == STATUS_OK ? files_read_history(&job->files, job->wal.timeline, &job->text, err)
+                               : status;
+}
+
+/* The new timeline begins where replay has ended. */
+static void after_history(struct local *local, struct job *job)
+{
+    if (job->status == STATUS_OK && job->wal.timeline > local->record.follow_timeline) {
+        local->kept_lsn = history_begin(job->text);
+    }
+    if (local->record.promised_lsn > local->kept_lsn) {
         log_warning("PostgreSQL has ended during its promotion, and may not have replayed all WAL");
         high_water_put_out_of_reach(local);
     }
+    local->high_water.judged(local);
+}
+
+/* The mode is not known yet after a start. But only a synchronous one leaves a mark. */
+void high_water_judge_promotion(struct local *local, local_step *next)
+{
+    const uint64_t mark_lsn = local->facts.high_water.lsn;
+    struct job *job;
+
+    if (local->record.promised_lsn <= local->kept_lsn ||
+        !controldata_is_primarys(&local->control) || mark_lsn == 0 ||
+        mark_lsn == OUT_OF_REACH_LSN) {
+        next(local);
+        return;
+    }
+    local->high_water.judged = next;
+    job = job_new(local, work_history, after_history);
+    job->control = local->control;
+    job_submit(job);
 }

@@ -462,6 +462,7 @@ struct local {
         bool is_running;              /* The file is being written. */
         bool has_failed;
         uint64_t written_ms;
+        local_step *judged; /* See high_water_judge_promotion(). */
     } high_water;
     struct {
         uint64_t start_wall_ms;
@@ -873,9 +874,9 @@ void watch_mark_left_behind(struct local *local);
 void high_water_watch(struct local *local);
 /* These files are known to have lost WAL. No end of WAL reaches the mark any more in this epoch. */
 void high_water_put_out_of_reach(struct local *local);
-/* Does so if the stopped server was promoted, and nobody saw whether it had replayed all its WAL.
- */
-void high_water_doubt_promotion(struct local *local);
+/* Does so if the stopped server was promoted before it had replayed all its WAL. If nobody has seen
+ * whether it had, its files tell. Then this calls `next`. */
+void high_water_judge_promotion(struct local *local, local_step *next);
 
 /* Keeps facts.old_copy_wall_ms. It is called after each status query. */
 void old_copy_watch(struct local *local);

@@ -334,8 +334,7 @@ static void on_control(void *owner, const struct run_result *result)
             if (was_made_writable(local)) {
                 watch_mark_forked(local, "somebody started it as a primary while it was a replica");
             }
-            high_water_doubt_promotion(local);
-            find_end(local);
+            high_water_judge_promotion(local, find_end);
         } else {
             pause_control_is_read(local);
             finish(local);

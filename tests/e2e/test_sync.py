@@ -1,6 +1,8 @@
 """Synchronous replication: no acknowledged row is lost, whatever happens to the primary."""
 
 import contextlib
+import os
+import re
 import shutil
 import signal
 
@@ -190,6 +192,26 @@ def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab
     assert lab.primary() is None
     lab.recover()
     assert lab.sql(lab.primary(), "SELECT count(*) FROM unreplayed") == [(5001,)]
+
+
+def test_a_promotion_that_nobody_saw_to_its_end_is_not_taken_for_a_loss_of_wal(lab):
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    primary, (slow, behind) = lab.primary(), lab.replicas()
+    hold_next_promotion(lab, slow)
+    [(startup,)] = lab.sql(slow, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
+    record = lab.node(slow).data / "pgbaton.record"
+    lab.net.cut_port(primary, behind, 5432)
+    os.kill(startup, signal.SIGSTOP)
+    try:
+        lab.sql(primary, "CREATE TABLE replayed_late AS SELECT generate_series(1, 5000)")
+        lab.kill_node(primary)
+        lab.wait_for(lambda: re.search(r"promised_lsn: (?!0/0\n)", record.read_text()), "a promise")
+    finally:
+        os.kill(startup, signal.SIGCONT)
+    daemon_comes_back_after_the_fence(lab, slow)
+    new = lab.wait_for_another_primary(primary)
+    assert lab.sql(new, "SELECT count(*) FROM replayed_late") == [(5000,)]
+    lab.recover()
 
 
 def test_a_restored_backup_does_not_pass_for_the_files_that_confirmed_commits(lab):
