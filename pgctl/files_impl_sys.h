@@ -35,6 +35,9 @@ typedef enum status files_visitor(
 MUST_CHECK enum status files_each(
     const char *dir_path, files_visitor *visit, const void *context, struct err *err);
 
+/* Makes `target`, which must not exist, and syncs it. */
+MUST_CHECK enum status files_copy(const char *source, const char *target, struct err *err);
+
 /* A new file system has this directory, and only root can remove it. */
 bool files_is_lost_and_found(const char *name);
 

@@ -120,21 +120,12 @@ static enum status copy_bytes(int from, int to, const char *path, struct err *er
     }
 }
 
-static enum status copy_segment(
-    const char *wal_dir, const char *name, const char *dir, struct err *err)
+enum status files_copy(const char *source, const char *target, struct err *err)
 {
-    char source[FILES_PATH_SIZE];
-    char target[FILES_PATH_SIZE];
-    enum status status = files_path(source, wal_dir, name, err);
+    enum status status;
     int from;
     int to;
 
-    if (status == STATUS_OK) {
-        status = files_path(target, dir, name, err);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
     from = open(source, O_RDONLY | O_CLOEXEC);
     to = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     status = from == -1 ? files_sys_err(err, "open", source)
@@ -147,6 +138,19 @@ static enum status copy_segment(
         (void)close(to);
     }
     return status;
+}
+
+static enum status copy_segment(
+    const char *wal_dir, const char *name, const char *dir, struct err *err)
+{
+    char source[FILES_PATH_SIZE];
+    char target[FILES_PATH_SIZE];
+    enum status status = files_path(source, wal_dir, name, err);
+
+    if (status == STATUS_OK) {
+        status = files_path(target, dir, name, err);
+    }
+    return status == STATUS_OK ? files_copy(source, target, err) : status;
 }
 
 /* The timeline may have begun behind `from_lsn`, and its first segment repeats what was before. */

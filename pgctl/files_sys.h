@@ -519,6 +519,22 @@ MUST_CHECK enum status files_finish_lost(
 uint32_t files_list_lost(const struct files *files, struct pg_lost_wal reports[PG_LOST_MAX]);
 
 /*
+ * Fills segments that are too short with zeroes. A power cut may leave such a one. A WAL receiver
+ * would write into it and confirm commits, and replay could not read them. No server may run. What
+ * fails is logged, because the server may never come to that segment.
+ */
+void files_pad_wal(const struct files *files, struct wal_shape shape);
+
+/*
+ * With an archive, a promotion renames the last segment of the timeline before it to
+ * "<name>.partial". If that timeline also began in this segment, a WAL sender needs the segment for
+ * a standby that is still on an earlier timeline. So it is copied back, and marked as archived.
+ * `own` is the timeline of the primary.
+ */
+MUST_CHECK enum status files_restore_partial(
+    const struct files *files, uint32_t own, struct wal_shape shape, struct err *err);
+
+/*
  * Renames segments that have nothing of their own timeline to "<name>.partial". Such a segment is
  * left if a WAL receiver is killed shortly after a change of the primary. PostgreSQL prefers the
  * segment of the newest timeline, so it would read this one, then need older WAL from the primary,

@@ -1,16 +1,21 @@
 /*
  * Pieces of WAL: read from the segments of a primary that has died, and written into those of a
  * standby that runs. And the end of the last whole record, if the segments end inside the next one.
+ * And segments that PostgreSQL could not use as they are.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/log.h"
 #include "pgctl/files_impl_sys.h"
+#include "pgctl/history.h"
 
 /* PostgreSQL removes files with such a name when it starts after a crash. */
 #define NEW_SEGMENT "pg_wal/xlogtemp.pgbaton"
@@ -118,6 +123,93 @@ enum status files_write_piece(
         status = transfer(path, piece, wal, TRANSFER_WRITE, err);
     }
     files_act_end(files);
+    return status;
+}
+
+static enum status pad(const char *path, const char *name, const void *context, struct err *err)
+{
+    const struct wal_shape *shape = context;
+    enum status status = STATUS_OK;
+    uint32_t timeline = 0;
+    struct stat about;
+    int fd;
+
+    if (!wal_segment_timeline(name, &timeline) || stat(path, &about) == -1 ||
+        about.st_size >= (off_t)shape->segment_bytes) {
+        return STATUS_OK;
+    }
+    log_warning("\"%s\" is too short for a WAL segment, and is filled with zeroes", path);
+    fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd == -1) {
+        return files_sys_err(err, "open", path);
+    }
+    errno = posix_fallocate(fd, 0, shape->segment_bytes);
+    if (errno != 0 || fsync(fd) == -1) {
+        status = files_sys_err(err, "fill", path);
+    }
+    (void)close(fd); /* It is synced, or has failed already. */
+    return status;
+}
+
+void files_pad_wal(const struct files *files, struct wal_shape shape)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    files_act_begin(files);
+    if (files_path(path, files->data_dir, "pg_wal", &err) != STATUS_OK ||
+        files_each(path, pad, &shape, &err) != STATUS_OK) {
+        log_warning("%s", err.text);
+    }
+    files_act_end(files);
+}
+
+/* The mark comes first: the archive must never get a part under the name of the whole. */
+static enum status copy_partial(
+    const struct files *files, const struct files_piece *piece, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char other[FILES_PATH_SIZE + 32];
+    char made[FILES_PATH_SIZE];
+    enum status status = find_segment(files, piece, path, err);
+
+    (void)snprintf(other, sizeof other, "%s.partial", path);
+    if (status != STATUS_OK || file_exists(path) || !file_exists(other)) {
+        return status;
+    }
+    status = files_path(made, files->data_dir, NEW_SEGMENT, err);
+    if (status == STATUS_OK) {
+        status = file_remove(made, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_copy(other, made, err);
+    }
+    (void)snprintf(
+        other, sizeof other, "%s/pg_wal/archive_status%s.done", files->data_dir,
+        strrchr(path, '/'));
+    if (status == STATUS_OK) {
+        status = file_replace(other, "", 0, 0600, err);
+    }
+    if (status == STATUS_OK) {
+        status = file_rename(made, path, err);
+    }
+    (void)unlink(made); /* A part must not fill the disk. If it stays, the next time removes it. */
+    return status;
+}
+
+enum status files_restore_partial(
+    const struct files *files, uint32_t own, struct wal_shape shape, struct err *err)
+{
+    struct files_piece piece = {.shape = shape};
+    char *history = NULL;
+    enum status status = files_read_history(files, own, &history, err);
+
+    if (status == STATUS_OK && history_ends_briefly(history, shape.segment_bytes, &piece.at)) {
+        files_act_begin(files);
+        status = copy_partial(files, &piece, err);
+        files_act_end(files);
+    }
+    free(history);
     return status;
 }
 

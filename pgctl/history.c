@@ -54,6 +54,19 @@ uint64_t history_begin(const char *text)
     return lsn;
 }
 
+bool history_ends_briefly(const char *text, uint32_t segment_bytes, struct pg_position *end)
+{
+    struct part part;
+    uint64_t begin_lsn = 0;
+
+    *end = (struct pg_position){.lsn = 0};
+    while (next_part(&text, &part)) {
+        begin_lsn = end->lsn;
+        *end = (struct pg_position){.timeline = part.timeline, .lsn = part.end_lsn};
+    }
+    return begin_lsn != 0 && begin_lsn / segment_bytes == end->lsn / segment_bytes;
+}
+
 /* The same as next_part(), with the timeline itself as the last one. */
 static bool next_or_own(const char **text, struct part own, bool *was_own, struct part *part)
 {

@@ -21,6 +21,11 @@
 /* Where the timeline with this history begins; 0: the text does not say. */
 uint64_t history_begin(const char *text);
 
+/* True if the last timeline of this history began and ended in one segment. `end` is where it
+ * ended. */
+MUST_CHECK bool history_ends_briefly(
+    const char *text, uint32_t segment_bytes, struct pg_position *end);
+
 /*
  * True if a server with `theirs`, the history of its timeline, continues WAL that ends at `end` and
  * has the history `ours`. Otherwise `fork_lsn` is where the WAL of both parts. The texts are

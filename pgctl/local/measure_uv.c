@@ -221,6 +221,9 @@ static void scan(struct local *local)
 
 static enum status work_find_timeline(struct job *job, struct err *err)
 {
+    if (job->pid == 0) { /* pg_waldump would not say where such WAL ends. */
+        files_pad_wal(&job->files, job->shape);
+    }
     return files_find_wal(&job->files, &job->control, &job->wal, err);
 }
 
@@ -265,6 +268,8 @@ static void find_end(struct local *local)
     }
     job = job_new(local, work_find_timeline, after_timeline);
     job->control = *control;
+    job->shape = measure->shape;
+    job->pid = (pid_t)local->status.server_pid;
     job_submit(job);
 }
 

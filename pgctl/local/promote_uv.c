@@ -88,6 +88,7 @@ static void on_position(struct local *local, const struct sql_result *result)
         checkpoint_begin(local);
     }
     local->slots_ms = local->logical.ended_ms = 0; /* The others' slots, at once. */
+    local->skipped_ms = 0;
     local->logical.promoted_ms = clock_boot_ms();
     local_finish(local, PG_RESULT_OK, position, "%s", "");
 }
@@ -271,6 +272,10 @@ void action_write_marker(struct local *local)
 
 static enum status work_archive(struct job *job, struct err *err)
 {
+    if (job->shape.segment_bytes != 0 &&
+        files_restore_partial(&job->files, job->timelines.own, job->shape, err) != STATUS_OK) {
+        log_warning("a replica that was away may have to be cloned: %s", err->text);
+    }
     return files_archive_skipped(&job->files, job->timelines.own, &job->is_refused, err);
 }
 
@@ -297,7 +302,9 @@ void promote_archive_skipped(struct local *local)
     local->skipped_ms = now_ms;
     job = job_new(local, work_archive, after_archive);
     job->timelines.own = local->facts.position.timeline;
-    job_submit(job);
+    job->shape = (struct wal_shape){
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    job_submit_aside(job);
 }
 
 /* --- 5. Waiting for the end of recovery. --- */

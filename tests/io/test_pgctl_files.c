@@ -1776,6 +1776,37 @@ static void test_a_piece_of_wal_is_written_into_a_whole_segment(void **state)
     assert_int_not_equal(files_read_piece(&world->files, &piece, read, &world->err), STATUS_OK);
 }
 
+static void test_a_segment_that_is_too_short_is_filled(void **state)
+{
+    const struct wal_shape shape = {.segment_bytes = 0x100000, .page_bytes = 8192};
+    struct world *world = *state;
+
+    make_dir(world, "pg_wal");
+    put(world, "pg_wal/000000010000000000000003", "");
+    put(world, "pg_wal/00000002.history", "1\t0/300000\tno segment\n");
+    files_pad_wal(&world->files, shape);
+    assert_int_equal(look_at(world, "pg_wal/000000010000000000000003").st_size, 0x100000);
+    assert_text(world, "pg_wal/00000002.history", "1\t0/300000\tno segment\n");
+}
+
+static void test_the_segment_in_which_a_timeline_began_and_ended_keeps_its_name(void **state)
+{
+    const struct wal_shape shape = {.segment_bytes = 0x100000, .page_bytes = 8192};
+    struct world *world = *state;
+
+    make_dir(world, "pg_wal");
+    make_dir(world, "pg_wal/archive_status");
+    put(world, "pg_wal/000000020000000000000004.partial", "WAL");
+    put(world, "pg_wal/00000003.history", "1\t0/300100\tearlier\n2\t0/400200\tnow\n");
+    test_ok(files_restore_partial(&world->files, 3, shape, &world->err), &world->err);
+    assert_false(has(world, "pg_wal/000000020000000000000004"));
+    put(world, "pg_wal/00000003.history", "1\t0/400100\tjust before\n2\t0/400200\tnow\n");
+    test_ok(files_restore_partial(&world->files, 3, shape, &world->err), &world->err);
+    assert_text(world, "pg_wal/000000020000000000000004", "WAL");
+    assert_true(has(world, "pg_wal/000000020000000000000004.partial"));
+    assert_true(has(world, "pg_wal/archive_status/000000020000000000000004.done"));
+}
+
 static void test_a_missing_segment_behind_the_checkpoint_is_noticed(void **state)
 {
     struct world *world = *state;
@@ -1863,6 +1894,8 @@ int main(void)
         TEST(test_a_skipped_timeline_is_never_the_newest_of_a_standby),
         TEST(test_a_timeline_without_wal_is_forgotten),
         TEST(test_a_piece_of_wal_is_written_into_a_whole_segment),
+        TEST(test_a_segment_that_is_too_short_is_filled),
+        TEST(test_the_segment_in_which_a_timeline_began_and_ended_keeps_its_name),
         TEST(test_a_missing_segment_behind_the_checkpoint_is_noticed),
     };
 
