@@ -40,6 +40,7 @@ static void on_checkpoint(void *owner, const struct sql_result *result)
     struct local *local = owner;
 
     if (result->failure == SQL_FAILURE_NONE) {
+        local->has_checkpointed = true;
         log_info(
             "checkpoint done after %llu ms",
             (unsigned long long)time_since(clock_boot_ms(), local->checkpoint_ms));

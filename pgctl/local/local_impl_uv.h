@@ -155,7 +155,6 @@ struct stop {
     uint64_t pressed_ms;       /* When a harder mode was last used. */
     uint64_t moved_ms;         /* When `state` or `progress` last changed. */
     uint32_t progress;         /* A hash of the positions of the WAL senders and the archiver. */
-    uint64_t confirmed_lsn;    /* By the next primary, after the checkpoint; 0: not seen yet. */
 };
 
 /* Settings of another PostgreSQL may have many that this one does not know. */
@@ -570,6 +569,8 @@ struct local {
     struct files_plan plan; /* Of the data directory that is being made. */
     uint32_t remote_turn;   /* Which host of the primary outside the next action asks. */
     uint32_t remote_timeline;
+    uint64_t remote_lsn;   /* Where the WAL of that server ended when it was first asked. */
+    bool has_checkpointed; /* The checkpoint before a stop has succeeded. */
     void (*remote_next)(struct local *local);
     uint32_t next_method;  /* Of the methods to clone. 0 again when the node streams. */
     int32_t streaming_pid; /* The receiver that says that it streams; 0: none does. */
@@ -704,6 +705,9 @@ void remote_ask(struct local *local, local_step *next);
 /* Goes on if the action has no upstream, or if that lets this node log in for replication and is of
  * this cluster. Otherwise the action has failed. */
 void remote_try(struct local *local, local_step *next);
+/* Goes on when the member that remote_try() has asked has got more WAL, or if it cannot be asked.
+ * If it gets none for some seconds, the action has failed. */
+void remote_await_wal(struct local *local, local_step *next);
 
 /* --- connect_uv.c --- */
 

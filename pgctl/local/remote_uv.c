@@ -14,9 +14,13 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/clock_sys.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
+
+#define WAL_MS 3000 /* A standby on a busy disk has written some WAL by then. */
 
 /* Item `number` of a list with commas, without blanks. The last one stands for all that are
  * missing.
@@ -178,9 +182,21 @@ void remote_ask(struct local *local, local_step *next)
 
 /* --- Before a primary stops to follow it. --- */
 
+/* 0: it has not told. */
+static uint64_t read_end(const struct sql_result *result)
+{
+    const char *text = result->failure == SQL_FAILURE_NONE && result->row_count == 1
+                           ? sql_cell(result, 0, 2)
+                           : NULL;
+    uint64_t lsn = 0;
+
+    return text != NULL && pg_lsn_parse(text, &lsn) ? lsn : 0;
+}
+
 static void on_first_answer(struct local *local, const struct sql_result *result)
 {
     if (is_same_cluster(local, result)) {
+        local->remote_lsn = read_end(result);
         local->remote_next(local);
     }
 }
@@ -205,4 +221,38 @@ void remote_try(struct local *local, local_step *next)
     }
     local->remote_next = next;
     step_connect_there(local, &local->pg.replication, ask_first);
+}
+
+/* --- A receiver that hangs still counts as streaming, and the stop would wait for it in vain. ---
+ */
+
+static void ask_end(struct local *local);
+
+static void on_end(struct local *local, const struct sql_result *result)
+{
+    if (read_end(result) != local->remote_lsn) {
+        local->remote_next(local);
+    } else if (time_since(clock_boot_ms(), local->step_ms) >= WAL_MS) {
+        local_fail(
+            local, "\"%.40s\" gets no WAL: look at its disk and its WAL receiver",
+            local->action.upstream.name);
+    } else {
+        step_poll(local, LOCAL_POLL_MS, ask_end);
+    }
+}
+
+static void ask_end(struct local *local)
+{
+    step_sql(local, local->work, "IDENTIFY_SYSTEM", LOCAL_QUERY_MS, on_end);
+}
+
+void remote_await_wal(struct local *local, local_step *next)
+{
+    if (local->work == NULL || local->action.upstream.remote || local->remote_lsn == 0) {
+        next(local);
+        return;
+    }
+    local->remote_next = next;
+    local->step_ms = clock_boot_ms();
+    ask_end(local);
 }

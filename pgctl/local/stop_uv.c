@@ -28,8 +28,6 @@
 /* The answer normally takes some milliseconds. */
 #define STATUS_PATIENCE_MS 1000
 
-#define CONFIRM_MS 3000 /* A standby on a busy disk has confirmed some WAL by then. */
-
 #define STUCK_MS 1000 /* A stop that has not moved for this long will not. */
 /* One file may take the archive that long; what is cut off is archived by the next start at best,
  * and after a failover by nobody. */
@@ -361,58 +359,13 @@ static void refuse_restart(struct local *local, const char *why)
         why);
 }
 
-/* NULL: it streams from another replica, or is not known to stream at all. */
-static const struct pg_replica *find_next(const struct local *local)
-{
-    for (uint32_t i = 0; i < local->facts.replica_count; i++) {
-        if (text_equal(local->facts.replicas[i].application_name, local->action.upstream.name)) {
-            return &local->facts.replicas[i];
-        }
-    }
-    return NULL;
-}
-
-/* True unless the newest status shows that the next primary has confirmed nothing new. */
-static bool next_goes_on(struct local *local)
-{
-    const struct pg_replica *next = find_next(local);
-    const uint64_t before_lsn = local->stop.confirmed_lsn;
-
-    if (next == NULL || next->flushed_lsn >= local->facts.position.lsn) {
-        return true;
-    }
-    local->stop.confirmed_lsn = next->flushed_lsn;
-    return before_lsn != 0 && next->flushed_lsn > before_lsn;
-}
-
-/* A receiver that hangs still counts as streaming, and the stop would wait for it in vain. The
- * checkpoint has written some WAL, which shows whether it does. */
-static void wait_for_next(struct local *local)
-{
-    const bool is_late = time_since(clock_boot_ms(), local->step_ms) >= CONFIRM_MS;
-
-    if (!watch_is_up(local) ||
-        (local->query_ms >= local->step_ms ? next_goes_on(local) : is_late)) {
-        run_script(local);
-    } else if (is_late) {
-        local_fail(
-            local, "\"%.40s\" confirms no WAL: look at its disk and its WAL receiver",
-            local->action.upstream.name);
-    } else {
-        watch_soon(local);
-        step_poll(local, LOCAL_POLL_MS, wait_for_next);
-    }
-}
-
 /* Without a checkpoint the stop only takes longer. */
 static void after_checkpoint(struct local *local)
 {
     if (local->action.restarts && local->why_not[0] != '\0') {
         refuse_restart(local, local->why_not);
-    } else if (local->facts.run == PG_RUN_UP && local->action.upstream.node != 0) {
-        local->stop.confirmed_lsn = 0;
-        local->step_ms = clock_boot_ms() + 1;
-        wait_for_next(local);
+    } else if (local->facts.run == PG_RUN_UP && local->has_checkpointed) {
+        remote_await_wal(local, run_script);
     } else if (local->facts.run == PG_RUN_UP) {
         run_script(local);
     } else {
@@ -424,6 +377,7 @@ static void begin_checkpoint(struct local *local)
 {
     checkpoint_cancel(local); /* That of a promotion knows nothing of what was written since. */
     local->why_not[0] = '\0';
+    local->has_checkpointed = false;
     local->checkpointed = after_checkpoint;
     checkpoint_begin(local);
 }

@@ -100,7 +100,7 @@ def test_the_primary_does_not_stop_for_a_candidate_whose_receiver_hangs(lab):
     os.kill(receiver, signal.SIGSTOP)
     try:
         lab.ask(old, "/switchover", {"leader": old, "candidate": candidate})
-        lab.wait_for(lambda: "confirms no WAL" in lab.nodes[old].log.read_text(), "the reason")
+        lab.wait_for(lambda: "gets no WAL" in lab.nodes[old].log.read_text(), "the reason")
         assert lab.epoch() == epoch and lab.status(old, "/primary") == 200
     finally:
         os.kill(receiver, signal.SIGCONT)
