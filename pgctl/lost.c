@@ -24,23 +24,37 @@ static void copy_time(const char *line, char time[PG_LOST_TIME_SIZE])
     }
 }
 
-static bool is_own(const struct lost_own *own, uint32_t xid)
+static void add(struct lost_xids *list, uint32_t xid)
 {
-    for (uint32_t i = 0; i < own->count; i++) {
-        if (own->xids[i] == xid) {
+    if (xid != 0 && list->count < LOST_OWN_MAX) {
+        list->xids[list->count++] = xid;
+    }
+}
+
+/* False if the list does not have it. */
+static bool take(struct lost_xids *list, uint32_t xid)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (list->xids[i] == xid) {
+            list->xids[i] = list->xids[--list->count];
             return true;
         }
     }
     return false;
 }
 
+/* True for "<words> 742: ..." if that transaction was counted when it was prepared. */
+static bool ends_prepared(struct lost_own *own, const char *desc, const char *words)
+{
+    return text_starts_with(desc, words) &&
+           take(&own->prepared, (uint32_t)strtoul(&desc[strlen(words)], NULL, 10));
+}
+
 void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char *line)
 {
-    static const char commit_prepared[] = "desc: COMMIT_PREPARED ";
     /* Only the first counts: users choose the names of prepared transactions, which come later. */
     const char *desc = strstr(line, "desc: ");
     const char *tx = strstr(line, "tx: ");
-    bool is_prepare;
     uint32_t xid;
 
     if (desc == NULL || tx == NULL) {
@@ -48,19 +62,18 @@ void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char 
     }
     xid = (uint32_t)strtoul(&tx[strlen("tx: ")], NULL, 10);
     own->is_complete = own->is_complete || text_starts_with(line, "rmgr: Transaction");
-    if (!own->is_complete && text_starts_with(desc, LOST_OWN_MESSAGE) && xid != 0 &&
-        own->count < LOST_OWN_MAX) {
-        own->xids[own->count++] = xid;
+    if (!own->is_complete && text_starts_with(desc, LOST_OWN_MESSAGE)) {
+        add(&own->daemon, xid);
     }
-    if (text_starts_with(desc, commit_prepared)) {
-        xid = (uint32_t)strtoul(&desc[strlen(commit_prepared)], NULL, 10);
+    if (ends_prepared(own, desc, "desc: ABORT_PREPARED ")) {
+        lost->transactions--;
     }
-    is_prepare = text_starts_with(desc, "desc: PREPARE");
-    if (!(is_prepare || text_starts_with(desc, "desc: COMMIT")) || is_own(own, xid)) {
+    if (text_starts_with(desc, "desc: PREPARE")) {
+        add(&own->prepared, xid);
+    } else if (
+        !text_starts_with(desc, "desc: COMMIT") || take(&own->daemon, xid) ||
+        ends_prepared(own, desc, "desc: COMMIT_PREPARED ")) {
         return;
-    }
-    if (is_prepare && own->count < LOST_OWN_MAX) {
-        own->xids[own->count++] = xid; /* Its commit is not counted a second time. */
     }
     lost->transactions++;
     copy_time(desc, lost->last_commit);

@@ -19,12 +19,17 @@
 /* What pg_waldump prints of a message of the daemon, from version 14 on. */
 #define LOST_OWN_MESSAGE "desc: MESSAGE transactional, prefix \"pgbaton\";"
 
+struct lost_xids {
+    uint32_t count;
+    uint32_t xids[LOST_OWN_MAX];
+};
+
 /* Transactions whose commit is not counted. Those of the daemon hold only a message, so nobody
  * misses them. Prepared ones have been counted already. */
 struct lost_own {
     bool is_complete; /* The list of transactions has begun, where users can put any text. */
-    uint32_t count;
-    uint32_t xids[LOST_OWN_MAX];
+    struct lost_xids daemon;
+    struct lost_xids prepared;
 };
 
 /* Takes a line of pg_waldump. A message of the daemon is noted in `own`; all of them come first. A

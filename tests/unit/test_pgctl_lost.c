@@ -39,6 +39,10 @@ static void test_a_prepared_transaction_is_counted_once(void **state)
     assert_string_equal(lost.first_commit, "20");
     lost_count_line(&lost, &own, "tx: 0, desc: COMMIT_PREPARED 735: 2026-12-23 21:58:10.1 UTC\n");
     assert_int_equal(lost.transactions, 1);
+    lost_count_line(&lost, &own, "tx: 736, desc: PREPARE gid x: 2026-12-23 21:58:11.1 UTC\n");
+    lost_count_line(&lost, &own, "tx: 0, desc: ABORT_PREPARED 736: 2026-12-23 21:58:12.1 UTC\n");
+    lost_count_line(&lost, &own, "tx: 0, desc: ABORT_PREPARED 700: 2026-12-23 21:58:13.1 UTC\n");
+    assert_int_equal(lost.transactions, 1);
 }
 
 static void test_a_commit_of_the_daemon_is_no_loss(void **state)
