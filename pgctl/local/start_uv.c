@@ -300,8 +300,10 @@ static enum status work_prepare(struct job *job, struct err *err)
         (files_running_postmaster(&job->files, &job->pid) && !job->protects)) {
         return status;
     }
-    files_pad_wal(&job->files, job->shape);
     status = files_clean_up(&job->files, err);
+    if (status == STATUS_OK) {
+        files_pad_wal(&job->files, job->shape);
+    }
     for (uint32_t i = 0; i < job->copy_count && status == STATUS_OK; i++) {
         status = files_copy_slot(&job->files, job->copies[i].name, &job->copies[i].state, err);
     }
