@@ -431,8 +431,8 @@ bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *
  * repairs that. */
 bool postgres_is_forked(const struct ha *ha);
 
-/* Rule 33: somebody has run pg_resetwal on these files. Their WAL now ends in a later segment than
- * that of any other node, and has none of the last commits. */
+/* Rule 33: somebody has run pg_resetwal on these files. Their WAL has none of the last commits, and
+ * its end says nothing about them. */
 bool postgres_was_reset(const struct ha *ha);
 
 /* Somebody has restored a backup, and synchronous rules may name its id: a backup has that of the

@@ -394,6 +394,10 @@ uint64_t postgres_marker(const struct ha *ha)
         ha->pledged_epoch == ha->cluster.epoch && ha->cluster.phase != CLUSTER_SERVING;
     struct pg_position end = facts->run == PG_RUN_STOPPED ? facts->wal_end : postgres_position(ha);
 
+    /* Its WAL has no marker any more, so no other node is on its line. */
+    if (postgres_was_reset(ha)) {
+        return 0;
+    }
     if (end.lsn == 0 && is_pledged) {
         end = ha->pledged_position; /* A server that starts does not tell it yet. */
     }
@@ -416,10 +420,24 @@ bool postgres_is_old_backup(const struct ha *ha)
     return ha->facts.is_backup && ha->cluster.sync_count > 0 && !ha->dynamic.pause;
 }
 
+static bool has_replicas(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        const struct ha_peer *peer = &ha->peers[i];
+
+        if (peer->id != ha->self && peer->status.data == PG_DATA_VALID &&
+            peer->status.system_identifier == ha->facts.system_identifier) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A single server that comes to pgbaton may simply have had wal_level = minimal. */
 bool postgres_was_reset(const struct ha *ha)
 {
     return ha->facts.run == PG_RUN_STOPPED && ha->facts.is_minimal &&
-           cluster_last_served(&ha->cluster) != NULL;
+           (cluster_last_served(&ha->cluster) != NULL || has_replicas(ha));
 }
 
 bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *grant)

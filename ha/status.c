@@ -137,7 +137,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->commits_alone = facts->commits_alone;
     status->bypassed_lsn = facts->bypassed_lsn;
     status->old_copy_wall_ms = facts->old_copy_wall_ms;
-    status->was_primary = ha->was_primary && ha->cluster.last.epoch == 0;
+    status->was_primary = ha->was_primary && ha->cluster.last.epoch == 0 && !postgres_was_reset(ha);
     status->marker_epoch = postgres_marker(ha);
     status->follows_epoch = facts->conninfo_set ? facts->record.follow_epoch : 0;
     status->upstream = facts->conninfo_set && ha->followed_epoch != 0 ? ha->followed.node : 0;

@@ -277,8 +277,12 @@ static void find_end(struct local *local)
 
 bool measure_was_primary(const struct local *local)
 {
-    return (local->signal != FILES_SIGNAL_STANDBY || local->control.is_minimal) &&
-           !local->is_backup && controldata_is_primarys(&local->control);
+    /* PostgreSQL starts it in no other way, even if a start as a standby has been tried. */
+    if (local->control.is_minimal && watch_is_managed(local)) {
+        return true;
+    }
+    return local->signal != FILES_SIGNAL_STANDBY && !local->is_backup &&
+           controldata_is_primarys(&local->control);
 }
 
 /*

@@ -3375,6 +3375,20 @@ static void test_existing_data_waits_for_a_node_that_may_have_been_the_primary(v
     }
 }
 
+static void test_existing_data_with_wal_level_minimal_are_chosen_only_without_replicas(void **state)
+{
+    (void)state;
+    for (uint64_t with_data = 1; with_data <= 2; with_data++) {
+        lab = lab_new(3);
+        for (uint64_t id = 1; id <= with_data; id++) {
+            has_data(id, 1, id == 1 ? PAGES(9) : PAGES(5), id == 1);
+        }
+        lab_node(lab, 1)->pg.facts.is_minimal = true;
+        settle();
+        assert_int_equal(lab_primary(lab), with_data);
+    }
+}
+
 /* The stores of all nodes are lost, and the only database left may not be what people want. */
 static void test_no_new_cluster_is_made_beside_forked_data(void **state)
 {
@@ -3922,6 +3936,7 @@ int main(void)
         TEST(test_a_node_with_the_name_or_address_of_a_member_is_refused),
         TEST(test_a_restored_backup_is_recovered_only_before_the_first_epoch),
         TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary),
+        TEST(test_existing_data_with_wal_level_minimal_are_chosen_only_without_replicas),
         TEST(test_no_new_cluster_is_made_beside_forked_data),
         TEST(test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over),
         TEST(test_an_operator_may_go_on_with_forked_data),

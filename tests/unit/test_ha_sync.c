@@ -1231,6 +1231,36 @@ static void test_a_node_whose_wal_was_reset_serves_only_if_it_is_named(void **st
     lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
 }
 
+/* Somebody had emptied pg_wal, so the reset has moved the end back. */
+static void test_no_replica_follows_a_primary_whose_wal_was_reset(void **state)
+{
+    struct lab_pg *primary;
+
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    primary = &lab_node(lab, 1)->pg;
+    lab_power_off(lab, 3);
+    lab_power_off(lab, 1);
+    lab_node(lab, 2)->settings.nofailover = true;
+    lab_daemon_dies(lab, 2);
+    primary->lsn -= 1000 + (UINT64_C(16) << 20);
+    reset_wal(1);
+    lab_power_on(lab, 1);
+    lab_daemon_starts(lab, 2);
+    lab_run(lab, 5 * TTL_MS);
+    lab_ask(
+        lab, lab->leader,
+        &(struct command){
+            .kind = COMMAND_REQUEST_SET,
+            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 1}
+    });
+    lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
+    lab_run(lab, TTL_MS); /* It has written past the end of the third node. */
+    lab_power_on(lab, 3);
+    lab_until(lab, lab_all_is_well, 10 * TTL_MS);
+    assert_int_equal(lab_node(lab, 3)->pg.clone_count, 2); /* The first one had made it. */
+}
+
 static void test_a_grantee_whose_wal_was_reset_refuses(void **state)
 {
     (void)state;
@@ -1532,6 +1562,7 @@ int main(void)
         cmocka_unit_test(test_a_backup_in_the_place_of_the_grantee_is_not_promoted),
         cmocka_unit_test(test_a_replica_takes_over_from_a_primary_whose_wal_was_reset),
         cmocka_unit_test(test_a_node_whose_wal_was_reset_serves_only_if_it_is_named),
+        cmocka_unit_test(test_no_replica_follows_a_primary_whose_wal_was_reset),
         cmocka_unit_test(test_a_grantee_whose_wal_was_reset_refuses),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_neither_follows_nor_is_rewound),
         cmocka_unit_test(test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark),
