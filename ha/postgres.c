@@ -433,10 +433,10 @@ static bool has_replicas(const struct ha *ha)
     return false;
 }
 
-/* A single server that comes to pgbaton may simply have had wal_level = minimal. */
+/* What was done to a single server before it came to pgbaton is its owner's business. */
 bool postgres_was_reset(const struct ha *ha)
 {
-    return ha->facts.run == PG_RUN_STOPPED && ha->facts.is_minimal &&
+    return ha->facts.run == PG_RUN_STOPPED && ha->facts.was_reset &&
            (cluster_last_served(&ha->cluster) != NULL || has_replicas(ha));
 }
 

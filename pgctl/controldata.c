@@ -187,6 +187,11 @@ bool controldata_is_primarys(const struct controldata *control)
            control->state == CONTROL_STATE_IN_CRASH_RECOVERY;
 }
 
+bool controldata_was_reset(const struct controldata *control)
+{
+    return control->is_minimal && control->max_wal_senders > 0;
+}
+
 struct pg_position controldata_end(const struct controldata *control)
 {
     if (control->min_recovery.lsn > control->redo_lsn) {

@@ -34,7 +34,7 @@ struct controldata {
     uint64_t backup_start_lsn; /* Of a restored backup that still needs WAL; 0: it is consistent. */
     uint32_t segment_bytes;
     uint32_t page_bytes; /* Of WAL. */
-    bool is_minimal; /* Its wal_level, as pg_resetwal leaves it. It cannot start as a standby. */
+    bool is_minimal;     /* That is its wal_level, so it cannot start as a standby. */
     bool wal_log_hints;
     bool data_checksums;
     /* A standby must not be started with lower values than these. */
@@ -58,6 +58,10 @@ bool controldata_is_clean(const struct controldata *control);
  * such a state as well, so standby.signal decides first.
  */
 bool controldata_is_primarys(const struct controldata *control);
+
+/* pg_resetwal writes wal_level = minimal beside a max_wal_senders with which no server would start.
+ */
+bool controldata_was_reset(const struct controldata *control);
 
 /* The control file alone proves that the WAL reaches at least this position. It is the redo
  * position or the minimum recovery point. */

@@ -131,6 +131,7 @@ struct pg_facts {
     bool shut_down_cleanly;           /* "shut down" or "shut down in recovery". */
     bool is_backup; /* A base backup that was not started yet, and that this daemon has not made. */
     bool is_minimal;                /* See struct controldata. */
+    bool was_reset;                 /* See controldata_was_reset(). */
     bool was_primary;               /* The control file has a primary's state; no standby.signal. */
     struct pg_position control_end; /* The WAL reaches at least this far (controldata_end()). */
     struct pg_position wal_end;     /* The end of valid WAL in the files; lsn 0: not known. */

@@ -313,7 +313,8 @@ void watch_look_done(struct local *local, const struct files_look *look)
     if (look->data != PG_DATA_VALID && look->data != PG_DATA_PARTIAL) {
         facts->system_identifier = 0;
         facts->control_end = facts->wal_end = (struct pg_position){0};
-        facts->shut_down_cleanly = facts->was_primary = facts->is_minimal = false;
+        facts->shut_down_cleanly = facts->was_primary = facts->is_minimal = facts->was_reset =
+            false;
         local->control_known = false;
         local->control_mtime_ns = 0;
     } else if (look->control_mtime_ns != local->control_mtime_ns && !local->busy) {

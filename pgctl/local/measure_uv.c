@@ -311,6 +311,7 @@ static void publish_control(struct local *local)
     facts->system_identifier = control->system_identifier;
     facts->shut_down_cleanly = controldata_is_clean(control);
     facts->is_minimal = control->is_minimal;
+    facts->was_reset = controldata_was_reset(control);
     facts->was_primary = measure_was_primary(local);
     facts->control_end = controldata_end(control);
     if (local->watch_refused) { /* No session tells more. */

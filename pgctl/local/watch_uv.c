@@ -699,7 +699,7 @@ static void forget_server(struct local *local)
     local->checkpoint_waits = 0;
     facts->checkpoint_stuck = false;
     /* What the control file says of a server that runs is what it was before the start. */
-    facts->shut_down_cleanly = facts->was_primary = facts->is_minimal = false;
+    facts->shut_down_cleanly = facts->was_primary = facts->is_minimal = facts->was_reset = false;
     facts->control_end = facts->wal_end = (struct pg_position){0};
     facts->redo_bytes = 0;
     local->control_mtime_ns = 0;

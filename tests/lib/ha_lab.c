@@ -120,7 +120,7 @@ static void set_stopped(struct lab *lab, struct lab_pg *pg, bool cleanly, bool a
     facts->run = PG_RUN_STOPPED;
     facts->unfit = PG_FIT;
     facts->was_primary = primary;
-    facts->is_minimal = false;
+    facts->is_minimal = facts->was_reset = false;
     facts->crashed = !asked;
     facts->ended_from_outside = !asked && cleanly;
     facts->shut_down_cleanly = cleanly;
@@ -168,7 +168,7 @@ static void fill(struct lab_node *node, struct pg_position end)
     pg->facts.lost = PG_LOST_NOTHING;
     pg->facts.record.data_dir_id = node->id * 1000 + ++pg->start_count;
     pg->facts.shut_down_cleanly = true;
-    pg->facts.was_primary = pg->facts.is_minimal = false;
+    pg->facts.was_primary = pg->facts.is_minimal = pg->facts.was_reset = false;
     pg->facts.wal_end = pg->facts.control_end = end;
 }
 

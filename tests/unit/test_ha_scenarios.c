@@ -3375,7 +3375,7 @@ static void test_existing_data_waits_for_a_node_that_may_have_been_the_primary(v
     }
 }
 
-static void test_existing_data_with_wal_level_minimal_are_chosen_only_without_replicas(void **state)
+static void test_existing_data_that_were_reset_are_chosen_only_without_replicas(void **state)
 {
     (void)state;
     for (uint64_t with_data = 1; with_data <= 2; with_data++) {
@@ -3383,7 +3383,7 @@ static void test_existing_data_with_wal_level_minimal_are_chosen_only_without_re
         for (uint64_t id = 1; id <= with_data; id++) {
             has_data(id, 1, id == 1 ? PAGES(9) : PAGES(5), id == 1);
         }
-        lab_node(lab, 1)->pg.facts.is_minimal = true;
+        lab_node(lab, 1)->pg.facts.is_minimal = lab_node(lab, 1)->pg.facts.was_reset = true;
         settle();
         assert_int_equal(lab_primary(lab), with_data);
     }
@@ -3936,7 +3936,7 @@ int main(void)
         TEST(test_a_node_with_the_name_or_address_of_a_member_is_refused),
         TEST(test_a_restored_backup_is_recovered_only_before_the_first_epoch),
         TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary),
-        TEST(test_existing_data_with_wal_level_minimal_are_chosen_only_without_replicas),
+        TEST(test_existing_data_that_were_reset_are_chosen_only_without_replicas),
         TEST(test_no_new_cluster_is_made_beside_forked_data),
         TEST(test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over),
         TEST(test_an_operator_may_go_on_with_forked_data),

@@ -1189,6 +1189,7 @@ static void reset_wal(uint64_t id)
 
     pg->lsn += UINT64_C(16) << 20;
     pg->facts.wal_end.lsn = pg->facts.control_end.lsn = pg->lsn;
+    pg->facts.was_reset = true;
     pg->facts.is_minimal = pg->facts.was_primary = pg->facts.shut_down_cleanly = true;
 }
 

@@ -60,7 +60,12 @@ static void test_every_field_is_read(void **state)
     assert_int_equal(control.segment_bytes, 16777216);
     assert_int_equal(control.page_bytes, 8192);
     assert_true(control.wal_log_hints);
-    assert_false(control.is_minimal);
+    assert_false(control.is_minimal || controldata_was_reset(&control));
+    control.is_minimal = true;
+    assert_true(controldata_was_reset(&control));
+    control.max_wal_senders = 0; /* Then a server has run with it. */
+    assert_false(controldata_was_reset(&control));
+    control.max_wal_senders = 10;
     assert_true(control.data_checksums);
     assert_int_equal(control.max_connections, 100);
     assert_int_equal(control.max_worker_processes, 8);
