@@ -69,6 +69,30 @@ static bool is_no_standby(const struct ha *ha)
            postgres_is_measured(ha) && !postgres_is_forked(ha);
 }
 
+/* A single server comes to pgbaton. A start as a standby would empty its unlogged tables, and there
+ * is no replica that a new timeline would protect. */
+static bool is_the_only_one(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    if (ha->cluster.last.epoch != 0 || ha->dynamic.standby_cluster ||
+        facts->run != PG_RUN_STOPPED || !facts->shut_down_cleanly || !facts->was_primary ||
+        facts->wal_end.lsn == 0 || facts->record.marker_epoch != 0 ||
+        facts->record.follow_epoch != 0) {
+        return false;
+    }
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const uint64_t node = ha->raft.members[i].id;
+        const struct ha_status *status = ha_fresh_status(ha, node);
+
+        if (node != ha->self &&
+            (status == NULL || !(status->member.witness || status->data == PG_DATA_EMPTY))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /*
  * With synchronous commits the receiver is stopped at once: what the old primary still writes it
  * cannot acknowledge without us. In asynchronous mode this waits until the old primary is gone or
@@ -134,7 +158,7 @@ static void pledge(struct ha *ha)
     if (facts->data != PG_DATA_VALID || facts->record.forked || !action_may_start(ha)) {
         return;
     }
-    if (is_fresh(ha) || is_no_standby(ha)) {
+    if (is_fresh(ha) || is_no_standby(ha) || is_the_only_one(ha)) {
         pledge_with(ha, facts->wal_end.lsn != 0 ? facts->wal_end : facts->control_end);
         return;
     }

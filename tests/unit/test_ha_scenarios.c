@@ -3389,6 +3389,21 @@ static void test_existing_data_that_were_reset_are_chosen_only_without_replicas(
     }
 }
 
+/* A promotion would empty its unlogged tables. But a node that is not heard may be its replica. */
+static void test_a_single_server_that_was_shut_down_goes_on_as_it_is(void **state)
+{
+    (void)state;
+    for (uint32_t missing = 0; missing <= 1; missing++) {
+        lab = lab_new(3);
+        has_data(1, 1, PAGES(9), true);
+        if (missing == 1) {
+            lab_power_off(lab, 3);
+        }
+        lab_until(lab, lab_somebody_serves, 20000);
+        assert_int_equal(lab_cluster(lab)->last.served_at.timeline, 1 + missing);
+    }
+}
+
 /* The stores of all nodes are lost, and the only database left may not be what people want. */
 static void test_no_new_cluster_is_made_beside_forked_data(void **state)
 {
@@ -3937,6 +3952,7 @@ int main(void)
         TEST(test_a_restored_backup_is_recovered_only_before_the_first_epoch),
         TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary),
         TEST(test_existing_data_that_were_reset_are_chosen_only_without_replicas),
+        TEST(test_a_single_server_that_was_shut_down_goes_on_as_it_is),
         TEST(test_no_new_cluster_is_made_beside_forked_data),
         TEST(test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over),
         TEST(test_an_operator_may_go_on_with_forked_data),
