@@ -2,6 +2,7 @@
  * Actions of this node's PostgreSQL: one in flight, its result, and what the facts mean for
  * the reports to the leader. What should be done next is decided in grantee.c and standby.c.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -71,6 +72,9 @@ static void note_refused_rewind(struct ha *ha, const struct pg_action_done *done
     ha->no_rewind_count++;
     ha->no_rewind_ms = ha->now_ms;
     text_copy_cut(ha->why_no_rewind, sizeof ha->why_no_rewind, done->text);
+    (void)snprintf(
+        ha->why_failed, sizeof ha->why_failed, "%.115s; `pgbatonctl reinit` would rebuild the node",
+        done->text);
 }
 
 static void fail(struct ha *ha, const struct pg_action_done *done)
