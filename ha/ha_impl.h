@@ -235,6 +235,7 @@ struct ha {
     char why_unfit[PG_TEXT_SIZE]; /* Why it could not, or cannot now; "" if all is well. */
 
     /* Requests that concern only this node. */
+    uint64_t made_system_id;    /* Of our initdb, until it has become writable; 0: there is none. */
     uint64_t replayed_start_id; /* This start of a standby has replayed its WAL ... */
     uint64_t replayed_end_lsn;  /* ... which ended here. */
     uint64_t prepared_epoch;    /* PREPARE_STOP was done in this epoch ... */
@@ -434,6 +435,9 @@ bool postgres_is_forked(const struct ha *ha);
 /* Rule 33: somebody has run pg_resetwal on these files. Their WAL has none of the last commits, and
  * its end says nothing about them. */
 bool postgres_was_reset(const struct ha *ha);
+
+/* This daemon has made these files for a new cluster, but a node with data came in time. */
+bool postgres_was_made_in_vain(const struct ha *ha);
 
 /* Somebody has restored a backup, and synchronous rules may name its id: a backup has that of the
  * files from which it was made. It lacks what those have confirmed since (rule 33). */

@@ -182,6 +182,7 @@ static void became_writable(struct ha *ha, const struct pg_action_done *done)
 {
     ASSERT(ha->action.epoch != 0 && ha->stopped.epoch != ha->action.epoch); /* Rule 14. */
     ha->ready_at = done->position;
+    ha->made_system_id = 0;
     if (postgres_needs_bootstrap(ha)) {
         return; /* Roles and users first; see grantee_plan(). */
     }
@@ -226,6 +227,7 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         return;
     case PG_ACTION_INITDB:
         ha->initdb_again_ms = 0;
+        ha->made_system_id = ha->facts.system_identifier;
         return;
     case PG_ACTION_NONE:
     case PG_ACTION_START_STANDBY:
@@ -574,13 +576,20 @@ void postgres_applied(struct ha *ha)
     }
 }
 
+bool postgres_was_made_in_vain(const struct ha *ha)
+{
+    return ha->made_system_id != 0 && ha->made_system_id == ha->facts.system_identifier &&
+           ha->cluster.system_identifier != 0 &&
+           ha->cluster.system_identifier != ha->facts.system_identifier;
+}
+
 static void check_system(struct ha *ha)
 {
     const uint64_t ours = ha->cluster.system_identifier;
     const uint64_t theirs = ha->facts.system_identifier;
 
     if (!ha->fatal && ours != 0 && theirs != 0 && ha->facts.data == PG_DATA_VALID &&
-        ours != theirs) {
+        ours != theirs && ha->action.kind != PG_ACTION_INITDB && !postgres_was_made_in_vain(ha)) {
         ha_note(
             ha, HA_NOTE_WRONG_SYSTEM, 0, ha->self,
             "data directory has system identifier %llu, the cluster has %llu; nothing was touched",

@@ -355,7 +355,7 @@ static uint64_t find_shared(const struct ha *ha)
     uint64_t shared_lsn;
 
     if (facts->data != PG_DATA_VALID || facts->record.data_dir_id == 0 ||
-        ha->cluster.last.epoch == 0) {
+        ha->cluster.last.epoch == 0 || postgres_was_made_in_vain(ha)) {
         return 0;
     }
     if (has_strayed(ha)) {
@@ -806,6 +806,9 @@ static const char *why_clone(const struct ha *ha)
     }
     if (ha->facts.data == PG_DATA_EMPTY || ha->facts.data == PG_DATA_PARTIAL) {
         return "no data yet";
+    }
+    if (postgres_was_made_in_vain(ha)) {
+        return "the cluster began with the data of another node";
     }
     return supply_needs_copy(ha) ? wal_is_removed : NULL;
 }

@@ -3404,6 +3404,19 @@ static void test_a_single_server_that_was_shut_down_goes_on_as_it_is(void **stat
     }
 }
 
+static void test_a_new_database_gives_way_to_data_that_come_in_time(void **state)
+{
+    (void)state;
+    lab = lab_new(3);
+    lab_daemon_dies(lab, 3);
+    lab_until(lab, somebody_initialises, 20000);
+    has_data(3, 1, PAGES(9000), true);
+    lab_daemon_starts(lab, 3);
+    lab_until(lab, lab_all_is_well, 20000);
+    assert_int_equal(lab_primary(lab), 3);
+    assert_false(lab_node(lab, 1)->fatal || lab_node(lab, 2)->fatal);
+}
+
 /* The stores of all nodes are lost, and the only database left may not be what people want. */
 static void test_no_new_cluster_is_made_beside_forked_data(void **state)
 {
@@ -3812,6 +3825,7 @@ int main(void)
         TEST(test_a_late_status_of_an_earlier_start_is_not_believed),
         TEST(test_a_daemon_whose_clock_was_set_back_is_heard_when_its_last_start_is_silent),
         TEST(test_data_of_another_cluster_is_left_alone),
+        TEST(test_a_new_database_gives_way_to_data_that_come_in_time),
         TEST(test_nobody_is_granted_while_a_primary_without_a_daemon_is_streamed_from),
         TEST(test_nobody_is_granted_before_each_server_has_told_what_it_is),
         TEST(test_what_is_left_of_a_server_does_not_hold_up_the_first_epoch),
