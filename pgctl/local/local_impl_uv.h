@@ -569,7 +569,7 @@ struct local {
     struct files_plan plan; /* Of the data directory that is being made. */
     uint32_t remote_turn;   /* Which host of the primary outside the next action asks. */
     uint32_t remote_timeline;
-    uint64_t remote_lsn;   /* Where the WAL of that server ended when it was first asked. */
+    uint64_t remote_lsn; /* Where its WAL ended when it was first asked, or where it leaves ours. */
     bool has_checkpointed; /* The checkpoint before a stop has succeeded. */
     void (*remote_next)(struct local *local);
     uint32_t next_method;  /* Of the methods to clone. 0 again when the node streams. */

@@ -85,22 +85,48 @@ static enum status work_compare(struct job *job, struct err *err)
     return status;
 }
 
-static void after_compare(struct local *local, struct job *job)
+static void tell_diverged(struct local *local)
 {
-    const struct pg_upstream *upstream = &local->action.upstream;
+    const struct pg_position end = local->action.end;
     char ours[PG_LSN_TEXT_SIZE];
     char fork[PG_LSN_TEXT_SIZE];
 
+    pg_lsn_print(end.lsn, ours);
+    pg_lsn_print(local->remote_lsn, fork);
+    local_finish(
+        local, PG_RESULT_DIVERGED,
+        (struct pg_position){.timeline = end.timeline, .lsn = local->remote_lsn},
+        "its WAL ends at %s of timeline %" PRIu32 ", and \"%.40s\" has other WAL behind %s", ours,
+        end.timeline, local->action.upstream.name, fork);
+}
+
+static void on_read_only(struct local *local, const struct sql_result *result)
+{
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
+        local_fail(local, "could not ask the server that it is to follow: %s", result->text);
+    } else if (text_equal(sql_cell(result, 0, 0), "on")) {
+        local_fail(
+            local, "%.60s is a standby and has other WAL, so the next host is asked",
+            local->action.upstream.host);
+    } else {
+        tell_diverged(local);
+    }
+}
+
+/* Of several hosts PostgreSQL follows the one that can write. A standby among them may not have
+ * come to the newest timeline yet, so only the word of the primary counts. */
+static void after_compare(struct local *local, struct job *job)
+{
+    local->remote_lsn = job->record_at.lsn;
     if (!job->is_refused) {
         local->remote_next(local);
-        return;
+    } else if (
+        local->action.upstream.remote && remote_has_server(local) &&
+        count_items(local->dynamic.standby_cluster.host) > 1) {
+        step_sql(local, local->work, "SHOW transaction_read_only", LOCAL_QUERY_MS, on_read_only);
+    } else {
+        tell_diverged(local);
     }
-    pg_lsn_print(local->action.end.lsn, ours);
-    pg_lsn_print(job->record_at.lsn, fork);
-    local_finish(
-        local, PG_RESULT_DIVERGED, job->record_at,
-        "its WAL ends at %s of timeline %" PRIu32 ", and \"%.40s\" has other WAL behind %s", ours,
-        local->action.end.timeline, upstream->name, fork);
 }
 
 /* `text` is borrowed. */

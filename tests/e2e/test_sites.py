@@ -1,5 +1,7 @@
 """Two sites, and a cluster on each: the second one follows the first, takes over, and gives back."""
 
+import re
+
 import pytest
 
 from lab import Lab, POSTGRES_PORT
@@ -93,6 +95,27 @@ def test_a_site_takes_over_and_gives_back(sites):
     go_to_other_site(lab)
     lab.wait_for(lambda: is_standby(lab), "site B behind site A")
     lab.wait_for(lambda: count(lab) == 2 * [[(121,)]], "the rows of site A on site B")
+
+
+def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
+    with Lab(names=("a1", "a2", "a3"), outsiders=("b1",)) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        old, (new, lagging) = lab.primary(), lab.replicas()
+        hosts = follow(lab, (lagging, old, new))
+        join(lab, ("b1",), {"bootstrap": {"dcs": {"standby_cluster": hosts}}})
+        lab.start("b1")
+        log = lab.node("b1").log
+        lab.wait_for(lambda: "started streaming" in log.read_text(), "the stream of site B")
+        lab.kill_daemon(lagging)  # Its PostgreSQL stays on the old timeline.
+        for name in (old, new):
+            lab.net.cut_port(name, lagging, POSTGRES_PORT)
+        lab.ctl("switchover", "--leader", old, "--candidate", new, "--force")
+        lab.wait_for(lambda: re.search("next host is asked|diverged", log.read_text()), "a verdict")
+        lab.sql(new, "CREATE TABLE rows (id int)")
+        go_to_other_site(lab)
+        lab.wait_for(lambda: count(lab) == [[(0,)]], "the table on site B")
+        assert "diverged" not in log.read_text()
 
 
 @pytest.fixture
