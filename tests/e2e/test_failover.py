@@ -1,6 +1,7 @@
 """A primary that fails is replaced, soon, once, and at the cost of its last moments at most."""
 
 import contextlib
+import contextlib
 import os
 import signal
 
@@ -61,12 +62,35 @@ def test_a_standby_whose_replay_stands_still_for_a_moment_does_not_give_up_the_l
     lab.wait_for(lambda: says('action="fetch" done'), "the end of the fetch")
 
 
+@contextlib.contextmanager
+def settings_changed(lab, name, key, value):
+    def change(to):
+        node = lab.node(name)
+        logged = len(node.log.read_text())
+        node.change_settings({"postgresql": {key: to}})
+        lab.signal_daemon(name, signal.SIGHUP)
+        lab.wait_for(lambda: 'action="reload" done' in node.log.read_text()[logged:], "the reload")
+
+    change(value)
+    try:
+        yield
+    finally:
+        change(None)
+
+
 def test_the_candidate_of_a_switchover_fetches_what_the_stopped_primary_has_not_sent(lab):
     old, candidate = lab.primary(), lab.replicas()[0]
     lab.sql(old, "CREATE TABLE kept_back (n int)")
-    lab.net.cut_port(old, candidate, 5432)
-    lab.sql(old, "INSERT INTO kept_back VALUES (1)")
-    lab.ctl("switchover", "--leader", old, "--candidate", candidate, "--force")
+    # The stream breaks when the primary has already seen that it works.
+    held = lab.node(old).home / "held"
+    wait = f"touch {held}; for _ in $(seq 3000); do [ -e {held} ] && sleep 0.02; done; true"
+    with settings_changed(lab, old, "before_stop", wait):
+        lab.ask(old, "/switchover", {"leader": old, "candidate": candidate})
+        lab.wait_for(held.exists, "the script before the stop")
+        lab.net.cut_port(old, candidate, 5432)
+        lab.sql(old, "INSERT INTO kept_back VALUES (1)")
+        held.unlink()
+        assert lab.wait_for_another_primary(old) == candidate
     assert lab.sql(candidate, "SELECT n FROM kept_back") == [(1,)]
 
 
