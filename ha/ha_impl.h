@@ -183,8 +183,11 @@ struct ha {
     /* Reports. They go into the status. */
     /* Where the WAL of a standby ended when it was started; lsn 0: it has got more since. */
     struct pg_position started_end;
-    bool started_end_is_exact;   /* Otherwise the control file told it, and there may be more. */
-    uint64_t followed_epoch;     /* This daemon has set the upstream for this epoch ... */
+    bool started_end_is_exact;  /* Otherwise the control file told it, and there may be more. */
+    uint64_t made_system_id;    /* Of our initdb, until it has become writable; 0: there is none. */
+    uint64_t replayed_start_id; /* This start of a standby has replayed its WAL ... */
+    uint64_t replayed_end_lsn;  /* ... which ended here. */
+    uint64_t followed_epoch;    /* This daemon has set the upstream for this epoch ... */
     struct pg_upstream followed; /* ... and this is it. */
     uint64_t forked_dir_id;      /* This data directory has WAL that the primary has dropped. */
     uint64_t rewound_epoch;      /* pg_rewind was successful in this epoch. */
@@ -235,13 +238,10 @@ struct ha {
     char why_unfit[PG_TEXT_SIZE]; /* Why it could not, or cannot now; "" if all is well. */
 
     /* Requests that concern only this node. */
-    uint64_t made_system_id;    /* Of our initdb, until it has become writable; 0: there is none. */
-    uint64_t replayed_start_id; /* This start of a standby has replayed its WAL ... */
-    uint64_t replayed_end_lsn;  /* ... which ended here. */
-    uint64_t prepared_epoch;    /* PREPARE_STOP was done in this epoch ... */
-    uint64_t prepared_ms;       /* ... at this time. */
-    uint64_t stopping_epoch;    /* A planned stop of the primary of this epoch has begun ... */
-    uint64_t stopping_ms;       /* ... at this time. */
+    uint64_t prepared_epoch; /* PREPARE_STOP was done in this epoch ... */
+    uint64_t prepared_ms;    /* ... at this time. */
+    uint64_t stopping_epoch; /* A planned stop of the primary of this epoch has begun ... */
+    uint64_t stopping_ms;    /* ... at this time. */
     bool restart_wanted;
     uint64_t restart_reply;      /* The id of the request; 0: no caller waits. */
     uint64_t restart_start_id;   /* The server that will be replaced. */
