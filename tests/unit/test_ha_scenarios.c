@@ -1664,6 +1664,11 @@ static void come_back_diverged(bool clone_after_failed_rewind, bool clone_diverg
     lab_power_on(lab, 1);
 }
 
+static bool first_has_failed(const struct lab *any)
+{
+    return any->nodes[0].ha->why_failed[0] != '\0';
+}
+
 static void test_a_node_that_cannot_be_rewound_is_cloned_if_that_is_allowed(void **state)
 {
     static const struct {
@@ -1686,6 +1691,8 @@ static void test_a_node_that_cannot_be_rewound_is_cloned_if_that_is_allowed(void
             lab_until(lab, lab_all_is_well, 20000);
             continue;
         }
+        lab_until(lab, first_has_failed, 20000);
+        assert_non_null(strstr(node->ha->why_failed, "pgbatonctl reinit")); /* At once. */
         lab_run(lab, 60000);
         assert_int_equal(node->pg.facts.run, PG_RUN_STOPPED);
         assert_int_equal(node->pg.facts.data, PG_DATA_VALID);
