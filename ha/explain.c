@@ -257,6 +257,13 @@ static bool claims_another_name(const struct ha *ha, const struct ha_member_view
     return rival != NULL && rival->id != member->id;
 }
 
+static bool has_other_system(const struct ha *ha, const struct ha_status *status)
+{
+    return status->data == PG_DATA_VALID && !status->leaving && status->system_identifier != 0 &&
+           ha->cluster.system_identifier != 0 &&
+           status->system_identifier != ha->cluster.system_identifier;
+}
+
 /* If not, commits are not less safe, but wait. The primary says so if that lasts. */
 static bool enough_stream(const struct ha *ha, const struct cluster_sync *rule)
 {
@@ -331,6 +338,10 @@ void explain_member(
             &text, member->fresh ? "is about to join; if this lasts, its log says why"
                                  : "has joined and never said its name: start its daemon, or "
                                    "remove it by this address");
+    } else if (!member->fresh && member->known && has_other_system(ha, status)) {
+        text_add(
+            &text, "its daemon has ended, because its data directory belongs to another cluster: "
+                   "if nobody needs these data, move them away, and start the daemon");
     } else if (!member->fresh) {
         text_add(
             &text, member->known && status->leaving

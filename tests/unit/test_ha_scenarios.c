@@ -373,6 +373,7 @@ static void test_a_daemon_whose_clock_was_set_back_is_heard_when_its_last_start_
 
 static void test_data_of_another_cluster_is_left_alone(void **state)
 {
+    static struct ha_view view;
     struct lab_pg *pg;
 
     (void)state;
@@ -387,6 +388,10 @@ static void test_data_of_another_cluster_is_left_alone(void **state)
     assert_true(lab_node(lab, 3)->fatal);
     assert_int_equal(lab_node(lab, 3)->noted[HA_NOTE_WRONG_SYSTEM], 1);
     assert_int_equal(lab_node(lab, 3)->noted[HA_NOTE_ACTION], 0);
+    lab_daemon_dies(lab, 3);
+    lab_run(lab, 5000);
+    ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[2].problem, "belongs to another cluster"));
 }
 
 /* A server that was there before its daemon. What it is nobody told yet. */
