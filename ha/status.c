@@ -285,6 +285,21 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
             "synchronous_mode in its file has no effect, because bootstrap.dcs is only for a new "
             "cluster: set it with pgbatonctl edit-config");
     }
+    if (status->trouble[0] == '\0' && facts->vain_restore[0] != '\0') {
+        (void)snprintf(
+            status->trouble, sizeof status->trouble,
+            "%.40s: restore_command has no effect there: move it to postgresql.recovery_conf of "
+            "the settings",
+            facts->vain_restore);
+    }
+    if (status->trouble[0] == '\0' && facts->cannot_rewind && facts->writable &&
+        ha->dynamic.use_pg_rewind && !ha->dynamic.clone_after_failed_rewind &&
+        !ha->dynamic.clone_diverged) {
+        text_copy_cut(
+            status->trouble, sizeof status->trouble,
+            "after a failover it cannot be rewound: turn on full_page_writes and wal_log_hints, or "
+            "remove_data_directory_on_rewind_failure");
+    }
 }
 
 /* Rule 33: the end that this node tells is before its high-water mark. */

@@ -146,7 +146,17 @@ static const char settings_tail[] =
     " EXISTS (SELECT FROM pg_catalog.pg_show_all_file_settings() f"
     " WHERE pg_catalog.lower(f.name) OPERATOR(pg_catalog.=) 'default_transaction_read_only'"
     " AND f.setting OPERATOR(pg_catalog.~*) '^(on|t|y|1)'"
-    " AND f.sourcefile OPERATOR(pg_catalog.~) 'postgresql[.]auto[.]conf$') FROM changed";
+    " AND f.sourcefile OPERATOR(pg_catalog.~) 'postgresql[.]auto[.]conf$'),"
+    " pg_catalog.current_setting('full_page_writes')::pg_catalog.bool"
+    " AND (pg_catalog.current_setting('data_checksums')::pg_catalog.bool"
+    " OR pg_catalog.current_setting('wal_log_hints')::pg_catalog.bool"
+    " OR EXISTS (SELECT FROM changed WHERE name OPERATOR(pg_catalog.=) 'wal_log_hints')),"
+    " (SELECT pg_catalog.concat(pg_catalog.substring(f.sourcefile, '[^/]*$'), ':', f.sourceline)"
+    " FROM pg_catalog.pg_show_all_file_settings() f"
+    " WHERE pg_catalog.lower(f.name) OPERATOR(pg_catalog.=) 'restore_command'"
+    " AND f.setting OPERATOR(pg_catalog.<>) '' AND NOT f.applied"
+    " AND f.sourcefile OPERATOR(pg_catalog.<>) pg_catalog.current_setting('config_file')"
+    " LIMIT 1) FROM changed";
 
 enum column {
     COLUMN_IN_RECOVERY,
@@ -186,6 +196,8 @@ enum settings_column {
     SETTINGS_COLUMN_COMMITS_ALONE,
     SETTINGS_COLUMN_FSYNC,
     SETTINGS_COLUMN_READ_ONLY,
+    SETTINGS_COLUMN_CAN_REWIND,
+    SETTINGS_COLUMN_VAIN_RESTORE,
     SETTINGS_COLUMN_COUNT,
 };
 
@@ -424,16 +436,20 @@ void facts_pq_settings_query(const char *wanted, struct text *text)
     ASSERT(!text_overflowed(text));
 }
 
+/* "" stands for null. */
+static const char *setting(const struct sql_result *result, enum settings_column column)
+{
+    const char *text = sql_cell(result, 0, column);
+
+    return text == NULL ? "" : text;
+}
+
 enum status facts_pq_read_settings(
     struct facts_pq *memory, const struct sql_result *result, struct pg_facts *facts,
     struct err *err)
 {
     struct reader reader = {.result = result};
-    const char *overridden;
     const char *reason;
-    const char *alone;
-    const char *fsync;
-    const char *read_only;
     int64_t load_ms;
 
     ASSERT(result->failure == SQL_FAILURE_NONE);
@@ -447,16 +463,17 @@ enum status facts_pq_read_settings(
         return ERR(err, INVALID, "the time of the last reload makes no sense");
     }
     memory->settings_wall_ms = load_ms;
-    alone = sql_cell(result, 0, SETTINGS_COLUMN_COMMITS_ALONE);
-    memory->file_commits_alone = alone != NULL && text_equal(alone, "t");
+    memory->file_commits_alone = text_equal(setting(result, SETTINGS_COLUMN_COMMITS_ALONE), "t");
     facts->files_commit_alone = memory->file_commits_alone;
     facts->commits_alone = memory->role_commits_alone || memory->file_commits_alone;
-    fsync = sql_cell(result, 0, SETTINGS_COLUMN_FSYNC);
-    facts->fsync_off = fsync != NULL && text_equal(fsync, "off");
-    read_only = sql_cell(result, 0, SETTINGS_COLUMN_READ_ONLY);
-    facts->set_read_only = read_only != NULL && text_equal(read_only, "t");
-    overridden = sql_cell(result, 0, SETTINGS_COLUMN_OVERRIDDEN);
-    text_copy_cut(facts->overridden, sizeof facts->overridden, overridden ? overridden : "");
+    facts->fsync_off = text_equal(setting(result, SETTINGS_COLUMN_FSYNC), "off");
+    facts->set_read_only = text_equal(setting(result, SETTINGS_COLUMN_READ_ONLY), "t");
+    facts->cannot_rewind = text_equal(setting(result, SETTINGS_COLUMN_CAN_REWIND), "f");
+    text_copy_cut(
+        facts->overridden, sizeof facts->overridden, setting(result, SETTINGS_COLUMN_OVERRIDDEN));
+    text_copy_cut(
+        facts->vain_restore, sizeof facts->vain_restore,
+        setting(result, SETTINGS_COLUMN_VAIN_RESTORE));
     reason = sql_cell(result, 0, SETTINGS_COLUMN_REASON);
     facts->pending_restart = reason != NULL;
     /* Half a JSON object is worse than none. */

@@ -206,6 +206,8 @@ struct pg_facts {
     char locale_fault[PG_TEXT_SIZE];  /* Which locale of a database is missing; "" if none is. */
     char unreadable[PG_NAME_SIZE];    /* Of a primary; see files_find_unreadable(). */
     char overridden[80];              /* What ALTER SYSTEM has set and the cluster decides. */
+    char vain_restore[PG_NAME_SIZE];  /* "file:line" of a restore_command that ours overrides. */
+    bool cannot_rewind;               /* Its settings lack what pg_rewind needs. */
     bool checkpoint_stuck;            /* A session keeps a page locked that it has to write. */
     bool wal_lacks_room;              /* Its volume was nearly full when a server last ran. */
     bool files_commit_alone;          /* synchronous_commit of the files waits for no standby. */

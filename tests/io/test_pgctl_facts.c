@@ -588,6 +588,51 @@ static void test_what_alter_system_sets_in_vain_needs_no_restart(void **state)
     end_watch(&watcher);
 }
 
+static bool has_vain_restore(const struct pg_facts *facts)
+{
+    return facts->vain_restore[0] != '\0';
+}
+
+static bool can_rewind(const struct pg_facts *facts)
+{
+    return !facts->cannot_rewind;
+}
+
+static bool cannot_rewind(const struct pg_facts *facts)
+{
+    return facts->cannot_rewind;
+}
+
+static void test_settings_that_harm_only_a_later_standby_are_told(void **state)
+{
+    char command[TEST_PATH_SIZE + 80];
+    struct watcher watcher;
+
+    (void)state;
+    watch(&watcher, &primary);
+    look_until(&watcher, cannot_rewind); /* It has neither checksums nor wal_log_hints. */
+    assert_false(has_vain_restore(&watcher.facts));
+    (void)snprintf(
+        command, sizeof command, "COPY (SELECT 'restore_command = ''true''') TO '%s/own.conf'",
+        primary.data);
+    postgres_sql(&primary, command);
+    postgres_configure(&primary, "include 'own.conf'");
+    postgres_configure(&primary, "restore_command = ''");
+    postgres_sql(&primary, "ALTER SYSTEM SET full_page_writes = on");
+    postgres_sql(&primary, "ALTER SYSTEM SET wal_log_hints = on"); /* A restart is asked for. */
+    postgres_sql(&primary, "SELECT pg_reload_conf()");
+    look_until(&watcher, can_rewind);
+    look_until(&watcher, has_vain_restore);
+    assert_string_equal(watcher.facts.vain_restore, "own.conf:1");
+    postgres_sql(&primary, "ALTER SYSTEM SET full_page_writes = off");
+    postgres_sql(&primary, "SELECT pg_reload_conf()");
+    look_until(&watcher, cannot_rewind);
+    postgres_sql(&primary, "ALTER SYSTEM RESET ALL");
+    postgres_sql(&primary, "SELECT pg_reload_conf()");
+    look_until(&watcher, needs_no_restart);
+    end_watch(&watcher);
+}
+
 /* --- On rows made up here, in the order of the query's columns --- */
 
 #define COLUMNS 26
@@ -807,8 +852,8 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
 static void test_a_reason_that_is_too_long_is_left_out_whole(void **state)
 {
     char reason[1024];
-    const char *cells[6] = {"1700000000.5", reason, NULL, NULL, "on", "f"};
-    const struct sql_result result = {.row_count = 1, .column_count = 6, .cells = cells};
+    const char *cells[8] = {"1700000000.5", reason, NULL, NULL, "on", "f", "t", NULL};
+    const struct sql_result result = {.row_count = 1, .column_count = 8, .cells = cells};
     struct facts_pq memory = {0};
     struct pg_facts facts = {0};
     struct err err;
@@ -866,6 +911,7 @@ int main(void)
         cmocka_unit_test(test_a_standby_that_lost_its_upstream_tells_the_timeline_of_its_wal),
         cmocka_unit_test(test_a_change_that_needs_a_restart_is_told_with_old_and_new_value),
         cmocka_unit_test(test_what_alter_system_sets_in_vain_needs_no_restart),
+        cmocka_unit_test(test_settings_that_harm_only_a_later_standby_are_told),
         cmocka_unit_test(test_what_is_replayed_counts_when_less_is_received),
         cmocka_unit_test(test_wal_that_is_not_on_disk_is_seen),
         cmocka_unit_test(test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record),

@@ -515,6 +515,25 @@ static void test_a_disk_that_is_not_mounted_is_named_by_every_node(void **state)
     assert_string_equal(view.members[1].problem, ""); /* It is being repaired. */
 }
 
+static void test_settings_that_fail_only_after_a_failover_are_told_before(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    lab_node(lab, 1)->pg.facts.cannot_rewind = lab_node(lab, 2)->pg.facts.cannot_rewind = true;
+    text_copy_cut(lab_node(lab, 3)->pg.facts.vain_restore, PG_NAME_SIZE, "own.conf:7");
+    lab_run(lab, 1500);
+    ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
+    assert_string_equal(view.members[0].problem, ""); /* It would be cloned. */
+    lab_node(lab, 1)->ha->dynamic.clone_diverged = false;
+    lab_node(lab, 2)->ha->dynamic.clone_diverged = false;
+    lab_run(lab, 1500);
+    ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[0].problem, "after a failover it cannot be rewound"));
+    assert_string_equal(view.members[1].problem, ""); /* It is said once, for the primary. */
+    assert_non_null(strstr(view.members[2].problem, "own.conf:7: restore_command has no effect"));
+}
+
 static void test_settings_that_were_not_reloaded_are_told(void **state)
 {
     static const char fault[] = "its settings were not reloaded: /etc/a.yaml:9: there is a tab";
@@ -656,6 +675,7 @@ int main(void)
         TEST(test_while_the_primary_changes_the_sentence_says_how_far_it_is),
         TEST(test_a_member_that_does_not_run_as_it_should_has_one_sentence),
         TEST(test_a_disk_that_is_not_mounted_is_named_by_every_node),
+        TEST(test_settings_that_fail_only_after_a_failover_are_told_before),
         TEST(test_settings_that_were_not_reloaded_are_told),
         TEST(test_a_failure_that_is_over_is_not_told_any_more),
         TEST(test_why_a_primary_cannot_serve_is_told_at_once),
