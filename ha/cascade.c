@@ -8,8 +8,6 @@
  *
  * Tags can name each other in a circle. Then every node in it streams from the primary.
  */
-#include <stdio.h>
-
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
@@ -45,33 +43,28 @@ static bool is_in_circle(const struct ha *ha, const struct cluster_member *above
     return false;
 }
 
-/* Why a tag of this node has no effect, until somebody changes it; "": it has. */
-void cascade_explain(const struct ha *ha, char *why, size_t size)
+/* Why a tag of this node has no effect, until somebody changes it; nothing if it has. */
+void cascade_explain(const struct ha *ha, struct text *out)
 {
     const char *name = ha->settings.replicatefrom;
     const struct cluster_member *above = tagged_by(ha, name);
 
-    why[0] = '\0';
     if (ha->cluster.phase != CLUSTER_SERVING || ha_is_granted(ha)) {
         return;
     }
-    if (ha->settings.nostream && !ha->facts.restores_wal &&
-        text_equal(ha->facts.receiver_state, "streaming")) {
-        text_copy_cut(
-            why, size, "it streams in spite of its tag nostream: there is no restore_command");
-    }
-    if (name[0] == '\0') {
-        return;
-    }
-    if (above == NULL || above->witness) {
-        (void)snprintf(
-            why, size, "it streams from the primary: its tag replicatefrom names \"%.40s\", %s",
-            name, above == NULL ? "which is no member" : "which is a witness");
-    } else if (is_in_circle(ha, above)) {
-        (void)snprintf(
-            why, size,
+    if (name[0] != '\0' && (above == NULL || above->witness)) {
+        text_addf(
+            out, "it streams from the primary: its tag replicatefrom names \"%.40s\", %s", name,
+            above == NULL ? "which is no member" : "which is a witness");
+    } else if (name[0] != '\0' && is_in_circle(ha, above)) {
+        text_addf(
+            out,
             "it streams from the primary: its tag replicatefrom leads by \"%.40s\" back to itself",
             name);
+    } else if (
+        ha->settings.nostream && !ha->facts.restores_wal &&
+        text_equal(ha->facts.receiver_state, "streaming")) {
+        text_add(out, "it streams in spite of its tag nostream: there is no restore_command");
     }
 }
 

@@ -326,6 +326,106 @@ static void add_sync(const struct ha *ha, const struct ha_status *status, struct
     }
 }
 
+static void explain_absent(
+    const struct ha *ha, const struct ha_member_view *member, struct text *out)
+{
+    const struct ha_status *status = &member->status;
+
+    if (member->known && has_other_system(ha, status)) {
+        text_add(
+            out, "its daemon has ended, because its data directory belongs to another cluster: "
+                 "if nobody needs these data, move them away, and start the daemon");
+        return;
+    }
+    text_add(
+        out, member->known && status->leaving
+                 ? "its daemon was stopped: start it again"
+                 : "its daemon is not reachable: start it, or repair the network");
+    /* A daemon that leaves lets them go on, and one that starts does too. */
+    if (member->known && status->held != 0 && !status->leaving) {
+        text_add(
+            out, "; the clients of its PgBouncer wait until then, or until somebody runs on "
+                 "that node: psql -p 6432 -U pgbouncer pgbouncer -c RESUME");
+    }
+}
+
+static void explain_data(const struct ha *ha, const struct ha_member_view *member, struct text *out)
+{
+    const struct ha_status *status = &member->status;
+
+    if (status->data == PG_DATA_BROKEN && status->wants_clone) {
+        text_addf(
+            out, "its data directory cannot be used: %s; it waits to be cloned",
+            or_its_log(status->trouble));
+    } else if (status->data == PG_DATA_BROKEN) {
+        text_addf(
+            out,
+            "its data directory cannot be used: %s; if this cannot be repaired, and nobody needs "
+            "these data, move them away, and it is cloned",
+            or_its_log(status->trouble));
+    } else if (status->was_reset && ha->cluster.phase == CLUSTER_SERVING && !member->leader) {
+        text_add(
+            out, "somebody has run pg_resetwal there, so it cannot follow the primary: `" CTL_NAME
+                 " reinit` rebuilds it");
+    } else if (status->was_reset) {
+        text_add(
+            out, "somebody has run pg_resetwal there, so it may lack commits, and its data may "
+                 "not be consistent: name it in a failover only if no other node has the data");
+    } else if (status->lost_wal) {
+        text_add(
+            out, "has less WAL than it had before, so its disk has lost some, or has an old "
+                 "copy: start the nodes that may have this WAL");
+    }
+}
+
+static void explain_server(
+    const struct ha *ha, const struct ha_member_view *member, struct text *out)
+{
+    const struct ha_status *status = &member->status;
+
+    if (status->watchdog_failed) {
+        text_add(
+            out, "its watchdog is required and does not work: repair it, or set watchdog.mode: "
+                 "automatic");
+    } else if (status->run == PG_RUN_UP && status->why_unfit[0] != '\0') {
+        text_addf(
+            out, "its PostgreSQL cannot serve: %s; repair it, or %s", status->why_unfit,
+            status->left_alone ? "end the pause" : "start a node that can take over");
+    } else if (status->run == PG_RUN_UP && status->progress[0] != '\0') {
+        text_add(
+            out, status->progress); /* Of a server that is up: why the daemon has no session. */
+    } else if (status->left_alone && status->replay_paused && member->leader) {
+        text_add(
+            out, "it is the primary, and its recovery is paused, perhaps at its target: if the "
+                 "data are right, run SELECT pg_wal_replay_resume() there");
+    } else if (
+        status->left_alone && status->run == PG_RUN_UP && status->in_recovery && member->leader) {
+        text_add(
+            out, "it is the primary, but somebody has started its PostgreSQL as a standby, which "
+                 "only reads: restart it");
+    } else if (
+        status->left_alone && status->run == PG_RUN_UP && member->leader &&
+        status->why_failed[0] != '\0') {
+        text_addf(
+            out, "the pause does not %s there: %s", ha->dynamic.pause ? "begin" : "end",
+            status->why_failed);
+    } else if (member->leader && status->guard_refuses_pause) {
+        text_add(
+            out, "the pause does not begin there, because its guard is of an older version: "
+                 "resume, run restart --switchover, and pause again");
+    } else if (status->run == PG_RUN_UP && status->in_recovery) {
+        explain_standby(ha, member, out);
+    } else if (member->leader && ha_is_changing_kind(ha) && status->why_failed[0] != '\0') {
+        text_addf(
+            out,
+            "stays the primary, because it cannot follow the other site: %s; correct "
+            "this, or run `" CTL_NAME " promote-cluster`",
+            status->why_failed);
+    } else {
+        explain_stopped(status, out);
+    }
+}
+
 void explain_member(
     const struct ha *ha, const struct ha_member_view *member, char *sentence, size_t size)
 {
@@ -338,21 +438,8 @@ void explain_member(
             &text, member->fresh ? "is about to join; if this lasts, its log says why"
                                  : "has joined and never said its name: start its daemon, or "
                                    "remove it by this address");
-    } else if (!member->fresh && member->known && has_other_system(ha, status)) {
-        text_add(
-            &text, "its daemon has ended, because its data directory belongs to another cluster: "
-                   "if nobody needs these data, move them away, and start the daemon");
     } else if (!member->fresh) {
-        text_add(
-            &text, member->known && status->leaving
-                       ? "its daemon was stopped: start it again"
-                       : "its daemon is not reachable: start it, or repair the network");
-        /* A daemon that leaves lets them go on, and one that starts does too. */
-        if (member->known && status->held != 0 && !status->leaving) {
-            text_add(
-                &text, "; the clients of its PgBouncer wait until then, or until somebody runs on "
-                       "that node: psql -p 6432 -U pgbouncer pgbouncer -c RESUME");
-        }
+        explain_absent(ha, member, &text);
     } else if (claims_another_name(ha, member)) {
         text_addf(
             &text,
@@ -367,68 +454,10 @@ void explain_member(
         member->member.witness ||
         (status->data == PG_DATA_BROKEN && status->state == HA_STATE_CREATING_REPLICA)) {
         return; /* A witness has no data, and a copy repairs them. */
-    } else if (status->data == PG_DATA_BROKEN && status->wants_clone) {
-        text_addf(
-            &text, "its data directory cannot be used: %s; it waits to be cloned",
-            or_its_log(status->trouble));
-    } else if (status->data == PG_DATA_BROKEN) {
-        text_addf(
-            &text,
-            "its data directory cannot be used: %s; if this cannot be repaired, and nobody needs "
-            "these data, move them away, and it is cloned",
-            or_its_log(status->trouble));
-    } else if (status->was_reset && ha->cluster.phase == CLUSTER_SERVING && !member->leader) {
-        text_add(
-            &text, "somebody has run pg_resetwal there, so it cannot follow the primary: `" CTL_NAME
-                   " reinit` rebuilds it");
-    } else if (status->was_reset) {
-        text_add(
-            &text, "somebody has run pg_resetwal there, so it may lack commits, and its data may "
-                   "not be consistent: name it in a failover only if no other node has the data");
-    } else if (status->lost_wal) {
-        text_add(
-            &text, "has less WAL than it had before, so its disk has lost some, or has an old "
-                   "copy: start the nodes that may have this WAL");
-    } else if (status->watchdog_failed) {
-        text_add(
-            &text, "its watchdog is required and does not work: repair it, or set watchdog.mode: "
-                   "automatic");
-    } else if (status->run == PG_RUN_UP && status->why_unfit[0] != '\0') {
-        text_addf(
-            &text, "its PostgreSQL cannot serve: %s; repair it, or %s", status->why_unfit,
-            status->left_alone ? "end the pause" : "start a node that can take over");
-    } else if (status->run == PG_RUN_UP && status->progress[0] != '\0') {
-        text_add(
-            &text, status->progress); /* Of a server that is up: why the daemon has no session. */
-    } else if (status->left_alone && status->replay_paused && member->leader) {
-        text_add(
-            &text, "it is the primary, and its recovery is paused, perhaps at its target: if the "
-                   "data are right, run SELECT pg_wal_replay_resume() there");
-    } else if (
-        status->left_alone && status->run == PG_RUN_UP && status->in_recovery && member->leader) {
-        text_add(
-            &text, "it is the primary, but somebody has started its PostgreSQL as a standby, which "
-                   "only reads: restart it");
-    } else if (
-        status->left_alone && status->run == PG_RUN_UP && member->leader &&
-        status->why_failed[0] != '\0') {
-        text_addf(
-            &text, "the pause does not %s there: %s", ha->dynamic.pause ? "begin" : "end",
-            status->why_failed);
-    } else if (member->leader && status->guard_refuses_pause) {
-        text_add(
-            &text, "the pause does not begin there, because its guard is of an older version: "
-                   "resume, run restart --switchover, and pause again");
-    } else if (status->run == PG_RUN_UP && status->in_recovery) {
-        explain_standby(ha, member, &text);
-    } else if (member->leader && ha_is_changing_kind(ha) && status->why_failed[0] != '\0') {
-        text_addf(
-            &text,
-            "stays the primary, because it cannot follow the other site: %s; correct "
-            "this, or run `" CTL_NAME " promote-cluster`",
-            status->why_failed);
+    } else if (status->data == PG_DATA_BROKEN || status->was_reset || status->lost_wal) {
+        explain_data(ha, member, &text);
     } else {
-        explain_stopped(status, &text);
+        explain_server(ha, member, &text);
     }
     if (text.length == 0) {
         text_add(&text, status->trouble);

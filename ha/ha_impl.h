@@ -4,6 +4,7 @@
 #ifndef PGBATON_HA_HA_IMPL_H
 #define PGBATON_HA_HA_IMPL_H
 
+#include "base/text.h"
 #include "ha/choose.h"
 #include "ha/ha.h"
 #include "ha/lease.h"
@@ -408,6 +409,8 @@ const char *standstill_why_stop(const struct ha *ha);
 
 /* status.c */
 enum ha_member_role member_role_now(const struct ha *ha);
+/* True if its data have WAL that no other node has, and so are good only for pg_rewind. */
+bool status_has_useless_fork(const struct ha *ha);
 void status_fill(const struct ha *ha, struct ha_status *status);
 void status_receive(struct ha *ha, const struct ha_message *message);
 void status_tick(struct ha *ha);
@@ -606,7 +609,7 @@ void cascade_tick(struct ha *ha);
 uint64_t cascade_choose(const struct ha *ha);
 /* True if other replicas may be copied from this one, or stream from it. */
 bool cascade_is_source(const struct ha *ha, uint64_t node);
-void cascade_explain(const struct ha *ha, char *why, size_t size);
+void cascade_explain(const struct ha *ha, struct text *out);
 
 /* --- copies.c --- */
 
@@ -692,6 +695,10 @@ uint64_t first_epoch_find_primary(const struct ha *ha);
 bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size);
 void next_primary_tick(struct ha *ha);
 void watch_primary_tick(struct ha *ha);
+
+/* trouble.c: the sentences in the status of this node. "": all is well. */
+void trouble_with_settings(const struct ha *ha, char *sentence, size_t size);
+void trouble_tell(const struct ha *ha, char *sentence, size_t size);
 
 /* explain.c: sentences for people. */
 /* Why no node is granted, and what helps; "" if one is, or will be in a moment. */

@@ -1,8 +1,6 @@
 /*
  * What this node tells the others about itself, and what it remembers of them.
  */
-#include <stdio.h>
-
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/name.h"
@@ -12,8 +10,7 @@
 #include "ha/ha_impl.h"
 
 #define STATUS_EVERY_MS 1000
-#define STATUS_GAP_MS   5    /* Two changes within it travel in one status. */
-#define GUARD_MS        3000 /* A guard that was started answers by then. */
+#define STATUS_GAP_MS   5 /* Two changes within it travel in one status. */
 
 static enum ha_member_state member_state(const struct ha *ha)
 {
@@ -101,7 +98,7 @@ enum ha_member_role member_role_now(const struct ha *ha)
 
 /* A fork is good for nothing but pg_rewind: nobody shall choose or copy it. But no new cluster is
  * made where there are data. */
-static bool has_useless_fork(const struct ha *ha)
+bool status_has_useless_fork(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const bool is_stopped = facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED;
@@ -114,7 +111,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    status->data = has_useless_fork(ha) ? PG_DATA_PARTIAL : facts->data;
+    status->data = status_has_useless_fork(ha) ? PG_DATA_PARTIAL : facts->data;
     status->run = facts->run;
     status->system_identifier = facts->system_identifier;
     status->writable =
@@ -160,146 +157,14 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         status->pending_restart_reason, sizeof status->pending_restart_reason,
         facts->pending_restart_reason);
     text_copy_cut(
-        status->settings_refused, sizeof status->settings_refused,
-        facts->edit_fault[0] != '\0'         ? facts->edit_fault
-        : facts->settings_refused[0] != '\0' ? facts->settings_refused
-        : facts->auto_refused[0] != '\0'     ? facts->auto_refused
-                                             : facts->program_fault);
-    if (status->settings_refused[0] == '\0' && ha->settings.waiting[0] != '\0') {
-        (void)snprintf(
-            status->settings_refused, sizeof status->settings_refused,
-            "%s has changed in its settings file: restart its daemon", ha->settings.waiting);
-    }
-    text_copy_cut(
         status->permanent_slots, sizeof status->permanent_slots,
         facts->writable ? facts->permanent_slots : "");
-    text_copy_cut(
-        status->trouble, sizeof status->trouble,
-        facts->data == PG_DATA_BROKEN     ? facts->why_broken
-        : facts->login_fault[0] != '\0'   ? facts->login_fault
-        : facts->address_fault[0] != '\0' ? facts->address_fault
-        : facts->archive_fault[0] != '\0' ? facts->archive_fault
-                                          : facts->slots_fault);
     status->replay_stands = stall_holds_replay(ha);
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
     status->stream_refused = facts->stream_refused;
-    if (status->trouble[0] == '\0' && facts->run == PG_RUN_UNKNOWN && !facts->guard_ok &&
-        !ha->settings.witness && time_since(ha->now_ms, ha->start_ms) >= GUARD_MS) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "its guard does not answer, so its PostgreSQL cannot be started: its log says why");
-    }
-    if (status->trouble[0] == '\0' && ha->cluster.phase == CLUSTER_REVOKED &&
-        has_useless_fork(ha)) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "it has WAL that no other node has, so it cannot take over; if all others are lost, "
-            "delete its pgbaton.record");
-    }
-    if (status->trouble[0] == '\0') {
-        cascade_explain(ha, status->trouble, sizeof status->trouble);
-    }
-    if (status->trouble[0] == '\0') {
-        text_copy_cut(status->trouble, sizeof status->trouble, ha->settings.fault);
-    }
-    if (status->trouble[0] == '\0') {
-        text_copy_cut(status->trouble, sizeof status->trouble, stall_explain_replay(ha));
-    }
-    if (status->trouble[0] == '\0' && facts->control_fault[0] != '\0' &&
-        facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED) {
-        (void)snprintf(
-            status->trouble, sizeof status->trouble, "its control file cannot be read: %.120s",
-            facts->control_fault);
-    }
-    if (status->trouble[0] == '\0' && facts->slots_full && facts->run == PG_RUN_UP) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "it lacks replication slots, because all are in use: raise max_replication_slots and "
-            "restart, or drop some");
-    }
-    if (status->trouble[0] == '\0' && facts->fsync_off) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "fsync is off: a power cut destroys its data, and commits that it has acknowledged");
-    }
-    if (status->trouble[0] == '\0' && facts->set_read_only && facts->run == PG_RUN_UP) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "clients cannot write while this node is the primary: run ALTER SYSTEM RESET "
-            "default_transaction_read_only there, and reload");
-    }
-    if (status->trouble[0] == '\0' && facts->writable && facts->files_commit_alone &&
-        ha->dynamic.sync_mode != HA_SYNC_OFF) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "with its synchronous_commit, commits wait for no replica, and a failover may lose "
-            "them in spite of synchronous_mode: set it to on");
-    }
-    if (status->trouble[0] == '\0' && facts->wal_lacks_room && facts->run == PG_RUN_UP) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "the volume of its pg_wal is nearly full, and a primary needs room there: enlarge it; "
-            "slots of members that are down keep WAL, see pg_replication_slots");
-    }
-    if (status->trouble[0] == '\0' && facts->observed && facts->run == PG_RUN_UP) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            facts->in_recovery
-                ? "it has ended several times, so the daemon reads its log; when it has streamed "
-                  "for five seconds, it is restarted with its usual log"
-                : "it still logs into pgbaton.observed.log, because it has ended several times "
-                  "before; nothing limits that file: restart it");
-    }
-    if (status->trouble[0] == '\0') {
-        text_copy_cut(status->trouble, sizeof status->trouble, facts->locale_fault);
-    }
-    if (status->trouble[0] == '\0' && facts->writable && facts->unreadable[0] != '\0') {
-        (void)snprintf(
-            status->trouble, sizeof status->trouble,
-            "PostgreSQL cannot read \"%.40s\" in its data directory, so clones and rewinds fail: "
-            "move it away, or change its owner",
-            facts->unreadable);
-    }
-    if (status->trouble[0] == '\0' && facts->writable && facts->lone_slot[0] != '\0') {
-        (void)snprintf(
-            status->trouble, sizeof status->trouble,
-            "a failover loses the logical slot \"%s\": add it to `slots`, or to ignore_slots",
-            facts->lone_slot);
-    }
-    if (status->trouble[0] == '\0' && facts->overridden[0] != '\0') {
-        (void)snprintf(
-            status->trouble, sizeof status->trouble,
-            "ALTER SYSTEM has no effect on %s: use pgbatonctl edit-config", facts->overridden);
-    }
-    if (status->trouble[0] == '\0' && facts->checkpoint_stuck) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "a session keeps a page locked, so no checkpoint ends, WAL piles up, and no replica "
-            "can be rewound or cloned: restart it, or switch over");
-    }
-    if (status->trouble[0] == '\0' && ha->dynamic.sync_only_in_file &&
-        ha->cluster.config_version != 0) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "synchronous_mode in its file has no effect, because bootstrap.dcs is only for a new "
-            "cluster: set it with pgbatonctl edit-config");
-    }
-    if (status->trouble[0] == '\0' && facts->vain_restore[0] != '\0') {
-        (void)snprintf(
-            status->trouble, sizeof status->trouble,
-            "%.40s: restore_command has no effect there: move it to postgresql.recovery_conf of "
-            "the settings",
-            facts->vain_restore);
-    }
-    if (status->trouble[0] == '\0' && facts->cannot_rewind && facts->writable &&
-        ha->dynamic.use_pg_rewind && !ha->dynamic.clone_after_failed_rewind &&
-        !ha->dynamic.clone_diverged) {
-        text_copy_cut(
-            status->trouble, sizeof status->trouble,
-            "after a failover it cannot be rewound: turn on full_page_writes and wal_log_hints, or "
-            "remove_data_directory_on_rewind_failure");
-    }
+    trouble_with_settings(ha, status->settings_refused, sizeof status->settings_refused);
+    trouble_tell(ha, status->trouble, sizeof status->trouble);
 }
 
 /* Rule 33: the end that this node tells is before its high-water mark. */

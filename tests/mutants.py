@@ -531,7 +531,7 @@ MUTANTS = [
     ("rule-29-forked", "a standby that somebody made writable follows with what it wrote",
      "ha/postgres.c", "    if (!is_stopped && !unguarded_runs(ha)) {", "    if (true) {"),
     ("rule-29-chosen", "a standby with WAL of its own is chosen", "ha/status.c",
-     "has_useless_fork(ha) ? PG_DATA_PARTIAL", "false ? PG_DATA_PARTIAL"),
+     "status_has_useless_fork(ha) ? PG_DATA_PARTIAL", "false ? PG_DATA_PARTIAL"),
     ("rule-29-stopped", "a replica that was started as a primary passes for a candidate",
      "ha/status.c", "is_stopped ? postgres_is_forked(ha)", "false ? postgres_is_forked(ha)"),
     ("rule-29-streams", "a standby with WAL of its own streams on", "ha/standby.c",

@@ -138,10 +138,10 @@ static void test_a_replica_that_streams_for_want_of_an_archive_says_so(void **st
     ha->settings.nostream = true;
     assert_string_equal(ha->facts.receiver_state, "streaming");
     ha->facts.restores_wal = false;
-    cascade_explain(ha, why, sizeof why);
+    trouble_tell(ha, why, sizeof why);
     assert_non_null(strstr(why, "there is no restore_command"));
     ha->facts.restores_wal = true; /* It has one since a moment ago, and stops to stream soon. */
-    cascade_explain(ha, why, sizeof why);
+    trouble_tell(ha, why, sizeof why);
     assert_string_equal(why, "");
 }
 
