@@ -201,7 +201,9 @@ bool cluster_may_be_foreign(
     if (cluster_era(epoch) != cluster_era(grant->epoch)) {
         return true;
     }
-    if (followed != NULL && followed->node == grant->node) {
+    /* A server that has got new files since may have got them from outside. */
+    if (followed != NULL && followed->node == grant->node &&
+        (followed->standby || followed->data_dir_id == grant->data_dir_id)) {
         return false;
     }
     for (uint32_t i = 0; i < cluster->history_count; i++) {

@@ -347,7 +347,7 @@ uint64_t cluster_marker_at(
  * Rule 9: true if WAL with the marker of `epoch` may go on with WAL from outside, on a timeline
  * with the number of this grant's: a standby cluster follows a primary that numbers its timelines
  * itself, and so did lost nodes of an older era. It is not foreign if the files are the grantee's,
- * or if they followed its server.
+ * or if they followed its server when it had these files already.
  */
 bool cluster_may_be_foreign(
     const struct cluster *cluster, const struct cluster_grant *grant, uint64_t epoch,

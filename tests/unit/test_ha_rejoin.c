@@ -178,6 +178,20 @@ static void test_a_standby_whose_upstream_follows_the_next_primary_is_on_the_lin
     assert_int_equal(decide_behind_another(2, 504), REJOIN_CLONE);
 }
 
+/* A led a standby cluster in between, and its files are a copy from outside now (seed 4230045). C
+ * was cut off, and has streamed on from that server. */
+static void test_a_standby_whose_upstream_got_files_from_outside_is_cloned(void **state)
+{
+    (void)state;
+    grant(1, A, 0, 100, 1);
+    grant(2, A, 1, 400, 0);
+    cluster.history[1].standby = true;
+    grant(3, A, 2, 500, 2);
+    assert_int_equal(decide_behind_another(2, 504), REJOIN_FOLLOW);
+    cluster.last.data_dir_id = ++cluster.history[2].data_dir_id;
+    assert_int_equal(decide_behind_another(2, 504), REJOIN_CLONE);
+}
+
 /* Rule 9: B was promoted and died before anybody streamed; C took the same timeline. pg_rewind
  * goes by timelines and would see nothing amiss. */
 static void test_an_isolated_promotion_on_the_same_timeline_is_cloned(void **state)
@@ -497,6 +511,7 @@ int main(void)
         TEST(test_a_restart_in_place_that_never_served_leaves_no_line),
         TEST(test_a_restart_on_another_directory_or_timeline_is_a_switch),
         TEST(test_a_standby_whose_upstream_follows_the_next_primary_is_on_the_line),
+        TEST(test_a_standby_whose_upstream_got_files_from_outside_is_cloned),
         TEST(test_an_isolated_promotion_on_the_same_timeline_is_cloned),
         TEST(test_a_lost_node_of_an_older_era_is_cloned),
         TEST(test_data_of_another_node_that_went_on_alone_are_cloned),
