@@ -658,6 +658,8 @@ void standby_lead(struct ha *ha);
 #define HA_REMOTE_NAME "the primary of standby_cluster"
 /* True if another node has all that is in the files of this standby. */
 bool standby_has_nothing_of_its_own(const struct ha *ha);
+/* True if its server runs, tells this position, and may have WAL behind it that nobody has read. */
+bool standby_may_have_more(const struct ha *ha, uint64_t lsn);
 
 /* leader.c: how the Raft leader changes the primary, and what the three phases of this share. */
 void leader_tick(struct ha *ha);

@@ -119,6 +119,16 @@ static bool replay_is_told(const struct pg_facts *facts)
            (facts->received_lsn != 0 && facts->received_lsn >= facts->replayed_lsn);
 }
 
+bool standby_may_have_more(const struct ha *ha, uint64_t lsn)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool replays =
+        facts->run == PG_RUN_STARTING || (facts->run == PG_RUN_UP && facts->in_recovery);
+
+    return replays && !replay_is_told(facts) &&
+           !(ha->started_end_is_exact && lsn >= ha->started_end.lsn);
+}
+
 /* A user has paused replay, and only replay finds the end of what came from an archive. The cut
  * resumes it. */
 static bool replay_keeps_end(const struct pg_facts *facts)

@@ -122,6 +122,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     if (status->position.lsn == 0) { /* Until the server tells it. */
         status->position = facts->run == PG_RUN_STOPPED ? facts->wal_end : ha->started_end;
     }
+    status->may_have_more = standby_may_have_more(ha, status->position.lsn);
     status->received_lsn = facts->received_lsn;
     status->replayed_lsn = facts->replayed_lsn;
     status->replayed_wall_ms = facts->replayed_wall_ms;
@@ -405,8 +406,8 @@ static bool has_other_postgres(const struct ha_status *a, const struct ha_status
            a->replay_paused != b->replay_paused || a->restores_wal != b->restores_wal ||
            a->commits_alone != b->commits_alone || a->marker_epoch != b->marker_epoch ||
            a->old_copy_wall_ms != b->old_copy_wall_ms || a->bypassed_lsn != b->bypassed_lsn ||
-           a->follows_epoch != b->follows_epoch || a->upstream != b->upstream ||
-           a->shut_out != b->shut_out || a->restored != b->restored ||
+           a->may_have_more != b->may_have_more || a->follows_epoch != b->follows_epoch ||
+           a->upstream != b->upstream || a->shut_out != b->shut_out || a->restored != b->restored ||
            a->watchdog_failed != b->watchdog_failed || a->guard_rings != b->guard_rings ||
            a->server_version != b->server_version || a->state != b->state || a->role != b->role ||
            a->pending_restart != b->pending_restart ||

@@ -353,7 +353,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 26
 #define CLUSTER_PADDING 907
-#define MESSAGE_PADDING 127
+#define MESSAGE_PADDING 126
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

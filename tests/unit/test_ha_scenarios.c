@@ -1184,6 +1184,37 @@ static void test_a_standby_that_was_heard_before_the_power_cut_has_not_told(void
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
 }
 
+/* The primary has lost WAL, and the standbys have not yet replayed that far (seed 4233780). */
+static void test_a_standby_that_still_replays_has_not_told(void **state)
+{
+    struct lab_pg *pg;
+    uint64_t end_lsn;
+
+    (void)state;
+    running(3);
+    settle();
+    pg = &lab_node(lab, 1)->pg;
+    end_lsn = lab_node(lab, 2)->pg.lsn;
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    pg->lsn = pg->facts.wal_end.lsn = pg->facts.control_end.lsn = end_lsn - 8;
+    for (uint64_t id = 2; id <= 3; id++) {
+        lab_node(lab, id)->pg.hides_end = true;
+        lab_node(lab, id)->pg.unreplayed_bytes = 16;
+        lab_node(lab, id)->pg.facts.wal_end.lsn = 0;
+        lab_node(lab, id)->pg.facts.control_end.lsn = end_lsn - 16;
+    }
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_on(lab, id);
+    }
+    lab_run(lab, 6000);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+    lab_node(lab, 2)->pg.unreplayed_bytes = lab_node(lab, 3)->pg.unreplayed_bytes = 0;
+    lab_until(lab, lab_all_is_well, 20000);
+    assert_true(lab_cluster(lab)->last.served_at.timeline > 1);
+}
+
 /* Somebody has put the files of a replica there. The one that has all is down (seed 3921744). */
 static void test_other_files_of_the_primary_make_no_standby_complete(void **state)
 {
@@ -3876,6 +3907,7 @@ int main(void)
         TEST(test_after_a_removal_a_primary_that_was_down_begins_a_timeline),
         TEST(test_a_last_primary_whose_files_were_rolled_back_gives_way),
         TEST(test_a_standby_that_was_heard_before_the_power_cut_has_not_told),
+        TEST(test_a_standby_that_still_replays_has_not_told),
         TEST(test_other_files_of_the_primary_make_no_standby_complete),
         TEST(test_a_standby_that_has_missed_an_epoch_shows_old_files),
         TEST(test_it_gives_way_even_if_it_lacks_only_a_few_commits),
