@@ -22,7 +22,7 @@ static bool is_well(const struct node *entry)
 
     return text_equal(state, "streaming") || text_equal(state, "in archive recovery") ||
            (text_equal(state, "running") && member_is_leader(entry)) ||
-           (text_equal(member_field(entry, "role"), "witness") && !text_equal(state, "unknown"));
+           (member_is_witness(entry) && !text_equal(state, "unknown"));
 }
 
 static void check_entry(struct check *check, const struct check_member *member, const char *scope)

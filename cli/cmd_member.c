@@ -249,7 +249,7 @@ static int replace_member(struct ctl *ctl, const char *text, bool force)
         check_address(cluster, &node, &err) != STATUS_OK || invite_check(ctl, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    node.witness = text_equal(member_field(member, "role"), "witness");
+    node.witness = member_is_witness(member);
     node.tags = tree_child(member, "tags");
     node.joins = true;
     /* With the same address the new machine takes the place and the vote of the old one. */

@@ -31,6 +31,11 @@ bool member_is_leader(const struct node *member)
     return text_equal(role, "leader") || text_equal(role, "standby_leader");
 }
 
+bool member_is_witness(const struct node *member)
+{
+    return text_equal(member_field(member, "role"), "witness");
+}
+
 const struct node *member_find_leader(const struct node *cluster)
 {
     const struct node *members = tree_child(cluster, "members");

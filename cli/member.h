@@ -20,6 +20,8 @@ bool member_flag(const struct node *member, const char *key);
 /* True if the member has the role of a node that holds the lease. */
 bool member_is_leader(const struct node *member);
 
+bool member_is_witness(const struct node *member);
+
 /* The member that holds the lease, or NULL if there is none. */
 const struct node *member_find_leader(const struct node *cluster);
 

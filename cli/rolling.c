@@ -13,13 +13,15 @@
 #define STREAM_MS    300000 /* It may have much WAL to replay first. */
 #define NAMES_SIZE   2048
 
-/* The replicas in their order, and then the leader. */
+/* The replicas in their order, and then the leader. A witness has nothing to restart, and says so
+ * only if it alone is asked. */
 static void order(const struct selection *selection, struct selection *ordered)
 {
     ordered->count = 0;
     for (int leaders = 0; leaders <= 1; leaders++) {
         for (uint32_t i = 0; i < selection->count; i++) {
-            if (member_is_leader(selection->members[i]) == (leaders == 1)) {
+            if (member_is_leader(selection->members[i]) == (leaders == 1) &&
+                (selection->count == 1 || !member_is_witness(selection->members[i]))) {
                 ordered->members[ordered->count++] = selection->members[i];
             }
         }

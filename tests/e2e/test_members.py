@@ -58,6 +58,10 @@ def test_a_witness_votes_and_has_no_postgresql():
         assert lab.status("n3", "/replica") == 503
         assert lab.status("n3", "/liveness") == 200
 
+        lab.wait_for(lambda: "streaming" in lab.ctl("list").stdout, "the stream")
+        lab.ctl("restart", "demo", "--switchover", "--force")  # It leaves the witness out.
+        lab.wait_for(is_whole, "a primary and a replica")
+
         old = lab.primary()
         with lab.probe(nodes=nodes) as probe:
             safe = lab.wait_until_replicated(standbys=1)
