@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -80,6 +81,12 @@ static void outlive(struct sigaction before[ARRAY_SIZE(interrupts)])
     }
 }
 
+/* If the command is killed, pg_upgrade must not go on behind the back of the next one. */
+static void end_with_parent(void)
+{
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* It fails only for a signal that does not exist. */
+}
+
 int run_as_owner(const char *path, int (*work)(void *argument), void *argument)
 {
     struct sigaction before[ARRAY_SIZE(interrupts)];
@@ -93,6 +100,7 @@ int run_as_owner(const char *path, int (*work)(void *argument), void *argument)
         int status;
 
         here_become_owner(path);
+        end_with_parent(); /* A change of the user would undo it. */
         status = work(argument);
         (void)fflush(NULL);
         _exit(status);
@@ -116,6 +124,7 @@ int run_program(const char *const arguments[], char *output, size_t size)
     }
     pid = fork();
     if (pid == 0) {
+        end_with_parent();
         (void)dup2(ends[1], STDOUT_FILENO);
         (void)dup2(ends[1], STDERR_FILENO);
         (void)close(ends[0]);

@@ -578,7 +578,7 @@ static void find_lost(const struct files *files, struct files_look *look)
         what = "PG_VERSION is missing or empty";
     } else if (is_control_lost(files)) {
         what = has_file(files, "global/pg_control.old")
-                   ? "pg_upgrade has taken the control file away, and has stopped half way; "
+                   ? "pg_upgrade has taken the control file away; if it has stopped half way, "
                      "`" CTL_NAME " upgrade --to VERSION --back` puts it back"
                    : "the control file is missing or cut short";
     } else if (!look->server_runs && files_wal_is_unmounted(files)) {
