@@ -19,17 +19,21 @@
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/prompt_sys.h"
+#include "cli/reuse_sys.h"
+#include "cli/rolling.h"
 #include "cli/upgrade_node.h"
 
 #define POLL_SECONDS 0.2
 #define DISMISS_MS   5000
 #define PRESENT_MS   60000 /* Each node asks twice a second whether it is time. */
 #define START_MS     600000
+#define STATUS_MS    5000 /* A daemon asks its PostgreSQL once a second. */
 #define WHAT_SIZE    96
 
 /* What the others are told when they meet for the second time. */
 #define WAIT  "wait"
 #define STAY  "stay"
+#define KEEP  "keep" /* It copies, and its old data are the way back. */
 #define COPY  "copy"
 #define REUSE "reuse"
 
@@ -69,8 +73,9 @@ static int resume_cluster(struct ctl *ctl)
     return run_command(ctl, cmd_resume, words, 1);
 }
 
-/* Waits until the daemon of a member answers, or until it says that it is the primary. */
-static int await_daemon(struct ctl *ctl, const struct node *member, bool is_primary)
+/* Waits until the daemon of a member answers. With `serves`: until its PostgreSQL is the primary or
+ * a replica of it. */
+static int await_daemon(struct ctl *ctl, const struct node *member, bool serves)
 {
     const uint64_t end_ms = clock_boot_ms() + START_MS;
     char base[NODES_URL_SIZE];
@@ -78,11 +83,14 @@ static int await_daemon(struct ctl *ctl, const struct node *member, bool is_prim
     if (!nodes_base(member_field(member, "api_url"), "http", "8008", base)) {
         return ctl_error("%s has no address", member_field(member, "name"));
     }
-    for (long code = 0; is_primary ? code != 200 : code == 0;) {
+    for (long code = 0; serves ? code != 200 : code == 0;) {
         if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
             return CTL_FAILED;
         }
-        code = ctl_health(ctl, base, is_primary ? "/primary" : "/health");
+        code = ctl_health(ctl, base, serves ? "/primary" : "/health");
+        if (serves && code != 200 && rolling_streams(ctl, member)) {
+            return CTL_OK; /* Another node had whole old data too. */
+        }
     }
     return CTL_OK;
 }
@@ -97,6 +105,7 @@ struct job {
     struct meet meet;
     char command[64];
     char what[WHAT_SIZE]; /* Which upgrade, and which node leads. The others compare it. */
+    const char *keeper;   /* The replica whose old data are the way back; "" if there is none. */
     bool is_again;        /* The node has gone back already, when the command was interrupted. */
 };
 
@@ -115,19 +124,62 @@ static void tell_all(struct meet *meet, const char *text)
     }
 }
 
-/* One replica copies everything, so that its old data stay as they are: they are the way back. */
-static void tell_how(struct job *job, bool can_reuse)
+static bool has_received_more(struct ctl *ctl, const struct node *member, uint64_t lsn)
 {
-    bool has_copy = job->request->all_reuse;
+    const struct tree before = ctl->tree;
+    struct node *status = NULL;
+    struct err err;
+    const bool has_more = ctl_get_from(ctl, member, "/patroni", &status, &err) == STATUS_OK &&
+                          member_number(tree_child(status, "xlog"), "received_location") > lsn;
+
+    ctl->tree = before;
+    return has_more;
+}
+
+/* The first replica that has all WAL of the old version, with this tag or without it. */
+static const char *find_complete(struct job *job, bool nofailover)
+{
+    const uint64_t checkpoint_lsn = reuse_old_checkpoint(&job->node.upgrade);
 
     for (uint32_t i = 0; i < job->meet.count; i++) {
-        struct handout_item *item = &job->meet.items[i];
-        const struct node *member = member_find(job->cluster, item->name);
-        const bool copies =
-            !can_reuse || (!has_copy && !text_equal(member_field(member, "role"), "witness"));
+        const struct node *member = member_find(job->cluster, job->meet.items[i].name);
 
-        item->text = copies ? COPY : REUSE;
-        has_copy = has_copy || copies;
+        if (member_flag(tree_child(member, "tags"), "nofailover") == nofailover &&
+            !member_is_witness(member) && has_received_more(job->ctl, member, checkpoint_lsn)) {
+            return member_field(member, "name");
+        }
+    }
+    return "";
+}
+
+/* One replica copies everything, so that its old data stay as they are: they are the way back.
+ * False if there are replicas, and each of them lacks commits. */
+static bool choose_keeper(struct job *job)
+{
+    const uint64_t end_ms = clock_boot_ms() + STATUS_MS;
+    bool is_wanted = false;
+
+    for (uint32_t i = 0; i < job->meet.count && !job->request->all_reuse; i++) {
+        is_wanted |= !member_is_witness(member_find(job->cluster, job->meet.items[i].name));
+    }
+    if (!is_wanted) {
+        return true;
+    }
+    do {
+        job->keeper = find_complete(job, false);
+    } while (job->keeper[0] == '\0' && clock_boot_ms() < end_ms && prompt_pause(POLL_SECONDS));
+    if (job->keeper[0] == '\0') {
+        job->keeper = find_complete(job, true);
+    }
+    return job->keeper[0] != '\0';
+}
+
+static void tell_how(struct job *job, bool can_reuse)
+{
+    for (uint32_t i = 0; i < job->meet.count; i++) {
+        struct handout_item *item = &job->meet.items[i];
+
+        item->text = text_equal(item->name, job->keeper) ? KEEP : can_reuse ? REUSE : COPY;
     }
 }
 
@@ -176,12 +228,22 @@ static int gather(struct job *job)
     (void)snprintf(
         job->what, sizeof job->what, "%s %s", direction(job->request), job->node.file.conf.name);
     job->meet = (struct meet){.command = job->command, .patience_ms = INVITE_MS};
-    if (ctl_get(job->ctl, "/config", &job->config, NULL, &err) != STATUS_OK ||
-        meet_prepare(job->cluster, job->node.file.conf.name, &job->meet, &err) != STATUS_OK) {
+    if (meet_prepare(job->cluster, job->node.file.conf.name, &job->meet, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     tell_all(&job->meet, job->what);
     return meet_lead(&job->meet, true);
+}
+
+/* Only now is the configuration read, because somebody may have changed it while we waited. */
+static int hold_still(struct job *job)
+{
+    struct err err;
+
+    if (ctl_get(job->ctl, "/config", &job->config, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return pause_cluster(job->ctl, job->cluster);
 }
 
 static int leave(struct job *job, bool is_first, bool reuses)
@@ -282,8 +344,7 @@ static int upgrade(struct job *job)
         return ctl_error("nothing was changed");
     }
     if ((!request->force && !prompt_confirm("Nobody can write for a short time. Go on?")) ||
-        are_all_present(job) != CTL_OK || !still_leads(job) ||
-        pause_cluster(job->ctl, job->cluster) != CTL_OK) {
+        are_all_present(job) != CTL_OK || !still_leads(job) || hold_still(job) != CTL_OK) {
         (void)upgrade_node_remove(&job->node);
         return call_off(job);
     }
@@ -291,6 +352,15 @@ static int upgrade(struct job *job)
     say_what_helps(request);
     (void)printf("Stopping PostgreSQL and running pg_upgrade --link\n");
     if (upgrade_node_run(&job->node, &can_reuse) != CTL_OK) {
+        (void)resume_cluster(job->ctl);
+        return call_off(job);
+    }
+    if (!choose_keeper(job)) {
+        (void)ctl_error("no replica has got the last commits, so there would be no way back. "
+                        "Repair a replica and try it again, or add --no-way-back");
+        if (upgrade_node_undo(&job->node) == CTL_OK) {
+            (void)upgrade_node_remove(&job->node);
+        }
         (void)resume_cluster(job->ctl);
         return call_off(job);
     }
@@ -340,6 +410,7 @@ static int follow(struct job *job)
     const char *from = job->request->from;
     const struct node *first;
     bool reuses;
+    bool keeps;
     char code[64];
     struct err err;
 
@@ -365,6 +436,7 @@ static int follow(struct job *job)
         return ctl_error("this was called off, and nothing was changed");
     }
     reuses = text_equal(job->what, REUSE) && !job->node.witness;
+    keeps = text_equal(job->what, KEEP);
     say_what_helps(job->request);
     if (leave(job, false, reuses) != CTL_OK) {
         return CTL_FAILED;
@@ -382,9 +454,9 @@ static int follow(struct job *job)
     }
     (void)printf(
         "This node follows%s\n", reuses ? ", and keeps its tables"
-                                 : job->request->back || job->node.witness
-                                     ? ""
-                                     : ". It copies everything, so its old data are the way back");
+                                 : keeps
+                                     ? ". It copies everything, so its old data are the way back"
+                                     : "");
     return CTL_OK;
 }
 
@@ -504,6 +576,14 @@ static int go_back(struct job *job)
     if (upgrade_node_read(job->ctl, &job->node) != CTL_OK) {
         return CTL_FAILED;
     }
+    if (!has_left && !job->node.witness &&
+        upgrade_read_version(job->node.upgrade.old_data) >= strtoul(request->to, NULL, 10)) {
+        return ctl_error(
+            "this node has no data of an older version. If it has joined since the upgrade, run "
+            "`" CTL_NAME
+            " member remove %s`, go back with the others, and add it again with empty directories",
+            job->node.file.conf.name);
+    }
     job->is_again = !has_left && (request->from != NULL || !upgrade_node_has_run(&job->node));
     if (!job->is_again &&
         upgrade_node_find(job->ctl, request->to, request->bin_dir, request->data_dir, &job->node) !=
@@ -536,7 +616,7 @@ static int go_back(struct job *job)
     }
     if ((!job->request->force &&
          !prompt_confirm("What was written since the upgrade will be lost. Go back?")) ||
-        are_all_present(job) != CTL_OK || pause_cluster(job->ctl, job->cluster) != CTL_OK) {
+        are_all_present(job) != CTL_OK || hold_still(job) != CTL_OK) {
         return call_off(job);
     }
     if (change_over(job, false) != CTL_OK) {
@@ -578,7 +658,7 @@ int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "upgrade --to VERSION [OPTION]... [CLUSTER]";
     struct request request = {.to = NULL};
-    struct job job = {.ctl = ctl, .request = &request};
+    struct job job = {.ctl = ctl, .request = &request, .keeper = ""};
     const struct options_spec specs[] = {
         OPTION_VALUE("to", 0, &request.to, "VERSION", "the major version, for example 18"),
         OPTION_FLAG("check", 0, &request.only_check, "only ask whether it is possible"),

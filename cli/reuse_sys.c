@@ -80,6 +80,20 @@ enum status reuse_begin(const struct upgrade *upgrade, struct err *err)
                : status;
 }
 
+uint64_t reuse_old_checkpoint(const struct upgrade *upgrade)
+{
+    char path[PATH_SIZE];
+    char text[CONTROL_BYTES];
+    struct controldata control;
+    struct err err;
+
+    rest_path(upgrade->new_data, OLD_CONTROL, path);
+    return file_read(path, text, sizeof text, NULL, &err) == STATUS_OK &&
+                   controldata_parse(text, &control, &err) == STATUS_OK
+               ? control.checkpoint_lsn
+               : 0;
+}
+
 bool reuse_has_begun(const struct upgrade *upgrade)
 {
     char dir[PATH_SIZE];

@@ -42,6 +42,13 @@ static bool streams(struct ctl *ctl, const struct node *member, bool *pending)
     return streaming;
 }
 
+bool rolling_streams(struct ctl *ctl, const struct node *member)
+{
+    bool pending;
+
+    return streams(ctl, member, &pending);
+}
+
 static int wait_until_it_streams(struct ctl *ctl, const struct node *member, bool *pending)
 {
     const uint64_t deadline_ms = time_add(clock_boot_ms(), STREAM_MS);

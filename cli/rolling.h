@@ -32,4 +32,7 @@ MUST_CHECK int rolling_switch_over(
     struct ctl *ctl, const struct node *cluster, const struct selection *selection,
     const struct each_call *call);
 
+/* True if the member says that it streams from the primary. */
+bool rolling_streams(struct ctl *ctl, const struct node *member);
+
 #endif

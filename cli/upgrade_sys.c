@@ -146,8 +146,7 @@ static enum status check_programs(const struct upgrade *upgrade, struct err *err
     return status;
 }
 
-/* 0 if there is none. */
-static uint32_t read_version(const char *data)
+uint32_t upgrade_read_version(const char *data)
 {
     char path[OPTION_SIZE];
     char version[32];
@@ -164,7 +163,7 @@ enum status upgrade_find_again(
     struct upgrade *upgrade, struct err *err)
 {
     *upgrade = (struct upgrade){
-        .from = read_version(conf->data_dir),
+        .from = upgrade_read_version(conf->data_dir),
         .to = to,
         .user = conf->superuser.username,
         .password = conf->superuser.password};
@@ -363,6 +362,43 @@ static enum status check_names(const struct upgrade *upgrade, struct err *err)
         output);
 }
 
+/* The daemon would make a new slot of that name, and the subscriber would not notice the gap. */
+static enum status check_slots(const struct upgrade *upgrade, struct err *err)
+{
+    static const char sql[] = "SELECT slot_name FROM pg_catalog.pg_replication_slots"
+                              " WHERE plugin IS NOT NULL AND NOT temporary LIMIT 1";
+    char output[OUTPUT_SIZE] = "";
+    const enum status status =
+        pg_upgrades_slots(upgrade->from) ? STATUS_OK : ask(upgrade, "template1", sql, output, err);
+
+    if (status != STATUS_OK || output[0] == '\0') {
+        return status;
+    }
+    return ERR(
+        err, INVALID,
+        "pg_upgrade loses the logical slot \"%.*s\", and its subscriber would miss changes: stop "
+        "the writers, let it catch up, take it out of `slots` and drop it; make it again "
+        "afterwards",
+        (int)strcspn(output, "\n"), output);
+}
+
+/* They are not copied, because a parameter that the new version lacks would keep it down. */
+static enum status tell_altered(const struct upgrade *upgrade, struct err *err)
+{
+    static const char sql[] =
+        "SELECT pg_catalog.string_agg(name, ', ') FROM pg_catalog.pg_file_settings"
+        " WHERE sourcefile OPERATOR(pg_catalog.~) 'postgresql[.]auto[.]conf$'";
+    char output[OUTPUT_SIZE] = "";
+    const enum status status = ask(upgrade, "template1", sql, output, err);
+
+    if (status == STATUS_OK && strcspn(output, "\n") > 0) {
+        (void)printf(
+            "What ALTER SYSTEM has set is left behind. Put it into postgresql.parameters first: %s",
+            output);
+    }
+    return status;
+}
+
 enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
 {
     enum status status;
@@ -375,6 +411,8 @@ enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
     status = enter_parent(upgrade, err);
     status = status != STATUS_OK ? status : find_server(upgrade, err);
     status = status != STATUS_OK ? status : check_names(upgrade, err);
+    status = status != STATUS_OK ? status : check_slots(upgrade, err);
+    status = status != STATUS_OK ? status : tell_altered(upgrade, err);
     status = status != STATUS_OK ? status : run_initdb(upgrade, err);
     return status != STATUS_OK ? status : run_pg_upgrade(upgrade, "--check", err);
 }
@@ -506,7 +544,7 @@ bool upgrade_is_in_use(const struct upgrade *upgrade)
     char path[OPTION_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/pgbaton.record", upgrade->new_data);
-    return read_version(upgrade->new_data) == upgrade->to && file_exists(path);
+    return upgrade_read_version(upgrade->new_data) == upgrade->to && file_exists(path);
 }
 
 /* pg_upgrade renames the control file before it links the others. */

@@ -43,6 +43,9 @@ MUST_CHECK enum status upgrade_find_again(
     const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
     struct upgrade *upgrade, struct err *err);
 
+/* The major version of a data directory; 0 if there is none. */
+uint32_t upgrade_read_version(const char *data);
+
 /* Makes the new directory, which must not exist, and asks pg_upgrade whether it can take over the
  * data. PostgreSQL runs meanwhile. */
 MUST_CHECK enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err);

@@ -33,7 +33,7 @@ class Command:
     """`pgbatonctl upgrade` as root on a node without systemd: it tells when to stop the daemon."""
 
     def __init__(self, lab, name, *options, code=None):
-        self.lab, self.name, self.said = lab, name, ""
+        self.lab, self.name, self.options, self.code, self.said = lab, name, options, code, ""
         folder = lab.dir / "bin"
         folder.mkdir(exist_ok=True)
         (folder / "systemctl").write_text("#!/bin/sh\nexit 127\n")
@@ -63,6 +63,13 @@ class Command:
                 self.lab.start(self.name)
         return None
 
+    def call(self, others):
+        """The same command on other nodes, with the code that this one shows."""
+        self.code = self.code or self.read_until("this code: ([a-z0-9-]{19})$")
+        assert self.code, self.said
+        options = [*self.options, "--from", self.lab.net.addresses[self.name]]
+        return [Command(self.lab, name, *options, code=self.code) for name in others]
+
     def finish(self):
         """Its exit status and what it said."""
         self.read_until("(?!)")
@@ -74,12 +81,8 @@ def upgrade(lab, name, programs, *options):
 
 
 def begin(lab, first, others, *options):
-    """The command on one node, and on the others with the code that it shows."""
     command = Command(lab, first, *options)
-    code = command.read_until("this code: ([a-z0-9-]{19})$")
-    assert code, command.said
-    options = [*options, "--from", lab.net.addresses[first]]
-    return [command, *(Command(lab, name, *options, code=code) for name in others)]
+    return [command, *command.call(others)]
 
 
 def finish(commands):
@@ -109,8 +112,12 @@ def test_the_question_changes_nothing(lab, programs):
         status, output = upgrade(lab, primary, programs, "--check")
         assert status == 1 and 'rename or drop "a*name"' in output
         lab.sql(primary, 'DROP DATABASE "a\nname"')
+        lab.sql(primary, "ALTER SYSTEM SET work_mem = '33MB'")
+        lab.sql(primary, "SELECT pg_reload_conf()")
+        lab.wait_for(lambda: lab.sql(primary, "SHOW work_mem") == [("33MB",)], "the reload")
         status, output = upgrade(lab, primary, programs, "--check")
         assert (status, output.splitlines()[-1]) == (0, "It can")
+        assert "postgresql.parameters first: work_mem\n" in output
     assert not new_data(lab.nodes[primary]).exists()
 
 
@@ -138,6 +145,19 @@ def test_an_upgrade_that_is_interrupted_costs_no_row(lab, programs):
     shutil.rmtree(new_data(node))  # It has the logs of pg_upgrade.
 
 
+def test_without_a_replica_that_has_all_commits_the_upgrade_is_taken_back(lab, programs):
+    """Its old data would be the way back."""
+    primary, others = lab.primary(), lab.replicas()
+    lab.ctl("pause", "--wait")
+    for name in others:
+        lab.pg_ctl(name, "stop")
+    [first, *_] = finish(begin(lab, primary, others, "--bin-dir", programs))
+    assert first[0] == 1 and "there would be no way back" in first[1], first[1]
+    assert not new_data(lab.nodes[primary]).exists()
+    lab.wait_until_healthy()
+    assert major(lab, lab.primary()) != NEWEST
+
+
 # In clusters from before version 15 everybody may create functions in `public`. This one fits better
 # than PostgreSQL's own, so a session of the superuser must not look there.
 TRAP = """CREATE FUNCTION public.pg_read_binary_file(text, integer, integer) RETURNS bytea
@@ -146,7 +166,6 @@ TRAP = """CREATE FUNCTION public.pg_read_binary_file(text, integer, integer) RET
 
 def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
     primary, others = lab.primary(), lab.replicas()
-    lab.patch_config({"maximum_lag_on_failover": 2000000})
     lab.sql(primary, "CREATE TABLE kept AS SELECT generate_series(1, 10000) AS n")
     lab.sql(primary, "CREATE UNLOGGED TABLE unlogged AS SELECT 1 AS n")
     lab.sql(primary, "CREATE ROLE tenant")
@@ -156,7 +175,9 @@ def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
     for node in lab.nodes.values():
         own_by_postgres(node.settings_file)  # As the package has it.
     with lab.probe() as probe:
-        succeed(begin(lab, primary, others, "--bin-dir", programs))
+        commands = begin(lab, primary, [], "--bin-dir", programs)
+        lab.patch_config({"maximum_lag_on_failover": 2000000})  # While it waits for the others.
+        succeed([*commands, *commands[0].call(others)])
         for node in lab.nodes.values():
             node.data = new_data(node)
         done = now()
