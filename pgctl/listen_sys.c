@@ -6,17 +6,44 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-bool listen_has_others(const char *hosts, const char *host)
+#include "base/assert.h"
+#include "base/text.h"
+
+static bool is_word(const char *at, size_t length, const char *word)
 {
+    return length == strlen(word) && strncmp(at, word, length) == 0;
+}
+
+static bool is_loopback(const char *at, size_t length)
+{
+    return text_starts_with(at, "127.") || is_word(at, length, "::1") ||
+           is_word(at, length, "localhost");
+}
+
+char *listen_find_needed(const char *hosts, const char *host)
+{
+    const char *outer = NULL;
+    uint32_t outer_count = 0;
     bool is_listed = false;
+    char *needed;
 
     for (const char *at = hosts; *at != '\0'; at += strspn(at, ", ")) {
         const size_t length = strcspn(at, ", ");
 
-        is_listed = is_listed || (length == strlen(host) && strncmp(at, host, length) == 0);
+        is_listed = is_listed || is_word(at, length, host);
+        if (!is_loopback(at, length)) {
+            outer = at;
+            outer_count++;
+        }
         at += length;
     }
-    return is_listed && strchr(hosts, ',') != NULL;
+    if (strchr(hosts, ',') == NULL ||
+        (!is_listed && (outer_count != 1 || *outer == '*' || is_loopback(host, strlen(host))))) {
+        return NULL;
+    }
+    needed = is_listed ? strdup(host) : strndup(outer, strcspn(outer, ", "));
+    ASSERT(needed != NULL);
+    return needed;
 }
 
 /* Of any other failure PostgreSQL will tell. */

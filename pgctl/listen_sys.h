@@ -4,13 +4,15 @@
 #ifndef PGBATON_PGCTL_LISTEN_SYS_H
 #define PGBATON_PGCTL_LISTEN_SYS_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 #include "base/status.h"
 
-/* True if `hosts`, a list with commas, has `host` and at least one more. */
-bool listen_has_others(const char *hosts, const char *host);
+/*
+ * Of `hosts`, a list with commas, the one by which others reach `host`. If it is not listed itself,
+ * this is the only one that is no loopback address. The caller frees the result. NULL: it is not
+ * known, or the list has no other one with which PostgreSQL would start.
+ */
+char *listen_find_needed(const char *hosts, const char *host);
 
 /* The status is NOT_FOUND if this machine does not have this name or address. It may wait for a
  * name server, so call it on a worker thread. */

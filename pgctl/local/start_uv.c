@@ -366,10 +366,7 @@ static void write_files(struct local *local)
     job->may_fail = true;
     /* PostgreSQL starts if it gets any of its addresses. It would stream and seem healthy, and
      * nobody could reach it. */
-    if (listen_has_others(local->pg.listen.host, local->pg.connect_address.host)) {
-        job->text = strdup(local->pg.connect_address.host);
-        ASSERT(job->text != NULL);
-    }
+    job->text = listen_find_needed(local->pg.listen.host, local->pg.connect_address.host);
     job->protects = watch_is_managed(local);
     job->timelines.own =
         (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);

@@ -1,17 +1,30 @@
 #include "pgctl/listen_sys.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/lib/test.h"
 
+static void assert_needed(const char *hosts, const char *host, const char *expected)
+{
+    char *needed = listen_find_needed(hosts, host);
+
+    assert_string_equal(needed == NULL ? "" : needed, expected);
+    free(needed);
+}
+
 static void test_only_one_address_among_several_can_be_missed(void **state)
 {
     (void)state;
-    assert_true(listen_has_others("127.0.0.1,10.0.0.1", "10.0.0.1"));
-    assert_true(listen_has_others("db1, localhost", "db1"));
-    assert_false(listen_has_others("10.0.0.1", "10.0.0.1")); /* PostgreSQL itself does not start. */
-    assert_false(listen_has_others("127.0.0.1,10.0.0.11", "10.0.0.1"));
-    assert_false(listen_has_others("0.0.0.0,::", "10.0.0.1"));
+    assert_needed("127.0.0.1,10.0.0.1", "10.0.0.1", "10.0.0.1");
+    assert_needed("db1, 10.0.0.9, localhost", "db1", "db1");
+    assert_needed("10.0.0.1", "10.0.0.1", ""); /* PostgreSQL itself does not start. */
+    assert_needed("10.0.0.9,10.0.0.11", "10.0.0.1", "");
+    assert_needed("0.0.0.0,::", "10.0.0.1", "");
+    /* The others know it by another name. */
+    assert_needed("127.0.0.1, db1,::1", "10.0.0.1", "db1");
+    assert_needed("localhost,*", "10.0.0.1", "");
+    assert_needed("localhost,db1", "127.0.0.1", "");
 }
 
 static void test_an_address_that_this_machine_lacks_is_named(void **state)
