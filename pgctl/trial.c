@@ -182,6 +182,8 @@ void trial_explain_listen(const char *output, uint16_t port, char why[PG_TEXT_SI
         print_why(bind, why, "change postgresql.listen");
     } else if (lock != NULL && strstr(lock, "No space left on device") != NULL) {
         print_why(lock, why, "make room");
+    } else if (lock != NULL && strstr(lock, "No such file or directory") != NULL) {
+        print_why(lock, why, "make this directory for the user of PostgreSQL");
     } else if (lock != NULL) {
         print_why(lock, why, "end that server, or change unix_socket_directories");
     } else if (socket != NULL) {

@@ -152,6 +152,12 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
             local, err->text, is_locked_out ? "authentication.superuser" : "postgresql.database");
         return;
     }
+    if (strstr(err->text, "could not fork") != NULL) {
+        set_fault(
+            local, NO_CLIENTS ": PostgreSQL may start no more processes; raise TasksMax of the "
+                              "service, or end sessions");
+        return;
+    }
     job = job_new(local, work_take, after_take);
     text_copy_cut(job->why, sizeof job->why, watch_words_of_server(err->text));
     job_submit(job);

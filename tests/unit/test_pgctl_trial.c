@@ -105,6 +105,9 @@ static void test_why_a_server_cannot_listen_is_told_with_what_helps(void **state
         {"FATAL:  could not access file \"nope\": No such file or directory\n",                       ""                               },
         {"FATAL:  could not write lock file \"/s.lock\": No space left on device\n",
          "lock file \"/s.lock\": No space left on device; make room"                                                                   },
+        {"FATAL:  could not create lock file \"/run/pg/s.lock\": No such file or directory\n",
+         "lock file \"/run/pg/s.lock\": No such file or directory; make this directory for the "
+         "user of PostgreSQL"                                                                                                          },
  /* One of two addresses is enough. */
         {"LOG:  could not bind IPv6 address \"::1\": Cannot assign requested address\n" PASSED,       ""                               },
     };
