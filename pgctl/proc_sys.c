@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -457,6 +458,46 @@ pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared)
         if (client != NULL && (strncmp(client, spared, length) != 0 || client[length] != ' ')) {
             (void)proc_signal(pid, SIGTERM);     /* It may have ended by itself. */
             oldest = oldest == 0 ? pid : oldest; /* The kernel's list is in this order. */
+        }
+    }
+    free(list);
+    return oldest;
+}
+
+/* PostgreSQL waits with epoll, and the kernel lists for what: "tfd: 9 events: 1c data: ...". */
+static bool waits_to_write(pid_t pid, const char *link, const void *unused)
+{
+    static const char word[] = " events:";
+    char path[64];
+    char *info = NULL;
+    struct err err;
+    bool waits = false;
+
+    (void)snprintf(path, sizeof path, "/proc/%ld/fdinfo%s", (long)pid, strchr(link, '/'));
+    (void)unused;
+    if (leads_to(pid, link, "anon_inode:[eventpoll]") &&
+        file_read_alloc(path, STAT_LIMIT_BYTES, &info, NULL, &err) == STATUS_OK) {
+        for (const char *at = info; !waits && (at = strstr(at, word)) != NULL; at++) {
+            waits = (strtoul(&at[strlen(word)], NULL, 16) & EPOLLOUT) != 0;
+        }
+    }
+    free(info);
+    return waits;
+}
+
+pid_t proc_end_unread(pid_t parent, const char *cluster)
+{
+    char *list = read_children(parent);
+    char *rest = list;
+    char title[PROC_TITLE_SIZE];
+    pid_t oldest = 0;
+    pid_t pid;
+
+    while (list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
+        if (read_title(pid, title) && find_client(title, cluster) != NULL && proc_is_asleep(pid) &&
+            has_open(pid, waits_to_write, NULL)) {
+            (void)proc_signal(pid, SIGTERM); /* It may have ended by itself. */
+            oldest = oldest == 0 ? pid : oldest;
         }
     }
     free(list);

@@ -37,6 +37,9 @@ pid_t proc_find_child(pid_t parent, const char *kind, char title[PROC_TITLE_SIZE
  */
 pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared);
 
+/* The same for the sessions that wait until their client reads what they have sent. */
+pid_t proc_end_unread(pid_t parent, const char *cluster);
+
 /* Sends SIGTERM to the clients of this postmaster that are at this step of their log-in, as their
  * titles say: "authentication", or "startup waiting". No view of PostgreSQL shows them. Returns
  * their number. */

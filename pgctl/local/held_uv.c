@@ -17,6 +17,10 @@
  * PostgreSQL looks between two steps of a query whether the session is to end. Some functions take
  * hours for one step, such as the distance of two long paths. So does a long error message that the
  * client does not read. Only SIGKILL ends such a session, and PostgreSQL ends all others with it.
+ *
+ * While such a session waits for its client, it may keep any of PostgreSQL's inner locks. Then a
+ * standby is not promoted, or answers nobody, and no view shows who has the lock. So the kernel
+ * tells us which sessions wait for their clients.
  */
 #include <signal.h>
 #include <stdlib.h>
@@ -30,6 +34,10 @@
 #define BORNE_MS 2000 /* An administrator's VACUUM FULL may wait for somebody, too. */
 #define AGAIN_MS 60000
 #define DEAF_MS  3000 /* On a busy machine a session may take a while to end. */
+
+#define LOOK_MS      250
+#define PROMOTION_MS 2000 /* A promotion sleeps for so long only if somebody is in its way. */
+#define SILENT_MS    5000 /* The same for a standby that answers no status query. */
 
 /*
  * The sessions that wait for a lock on a table of the catalogue (their ids are below 16384) or on a
@@ -110,21 +118,18 @@ static void signal_all(const struct sql_result *result, int signal_number)
     }
 }
 
-bool held_is_deaf(struct local *local, pid_t first)
+bool held_is_deaf(struct told *told, pid_t first)
 {
-    struct held *held = &local->held;
-
     /* One that waits for a disk is only slow, and no signal would make it faster. */
-    if (first != held->told || proc_waits_for_disk(first)) {
-        held->told = first;
-        held->told_ms = clock_boot_ms();
+    if (first != told->pid || proc_waits_for_disk(first)) {
+        *told = (struct told){.pid = first, .since_ms = clock_boot_ms()};
     }
-    return first != 0 && time_since(clock_boot_ms(), held->told_ms) >= DEAF_MS;
+    return first != 0 && time_since(clock_boot_ms(), told->since_ms) >= DEAF_MS;
 }
 
-static void kill_if_deaf(struct local *local, pid_t first)
+static void kill_if_deaf(struct told *told, pid_t first)
 {
-    if (held_is_deaf(local, first)) {
+    if (held_is_deaf(told, first)) {
         log_error(
             "a session does not end, so it is killed, and PostgreSQL ends with it: pid=%ld",
             (long)first);
@@ -136,13 +141,51 @@ void held_end(struct local *local, const struct sql_result *result, const char *
 {
     const pid_t first = result->row_count == 0 ? 0 : read_pid(result, 0);
 
-    if (first != 0 && first != local->held.told) {
+    if (first != 0 && first != local->held.told.pid) {
         log_warning(
             "sessions of users are ended, because %s: %u, pid=%ld", why, result->row_count,
             (long)first);
     }
     signal_all(result, SIGTERM);
-    kill_if_deaf(local, first);
+    kill_if_deaf(&local->held.told, first);
+}
+
+/* --- Clients that read nothing. --- */
+
+static bool stands_still(const struct local *local)
+{
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (local->facts.run != PG_RUN_UP || !local->facts.in_recovery) {
+        return false;
+    }
+    if (local->busy && local->action.kind == PG_ACTION_PROMOTE && local->run == NULL &&
+        time_since(now_ms, local->step_ms) >= PROMOTION_MS) {
+        return proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
+    }
+    return !local->watch_refused && local->query_ms != 0 &&
+           time_since(now_ms, local->query_ms) >= SILENT_MS;
+}
+
+void held_watch_standby(struct local *local)
+{
+    struct held *held = &local->held;
+    pid_t first;
+
+    if (time_since(clock_boot_ms(), held->unread_ms) < LOOK_MS) {
+        return;
+    }
+    held->unread_ms = clock_boot_ms();
+    first = stands_still(local)
+                ? proc_end_unread((pid_t)local->status.server_pid, local->conf->scope)
+                : 0;
+    if (first != 0 && first != held->unread.pid) {
+        log_warning(
+            "sessions whose clients read nothing are ended, because PostgreSQL stands still: "
+            "pid=%ld",
+            (long)first);
+    }
+    kill_if_deaf(&held->unread, first);
 }
 
 /* --- Locks on the catalogue. --- */
@@ -203,7 +246,7 @@ static void on_holders(void *owner, const struct sql_result *result)
             "prepared transactions have them: raise max_locks_per_transaction, restart PostgreSQL, "
             "and roll them back");
         kill_if_deaf(
-            local,
+            &local->held.told,
             proc_end_clients(
                 (pid_t)local->status.server_pid, local->conf->scope, local_superuser(local)));
         return;

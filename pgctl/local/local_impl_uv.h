@@ -224,12 +224,19 @@ struct probe {
     uint64_t stalled_ms; /* Since when it does not move; 0: nothing waits. */
 };
 
+/* The first of the sessions that were told to end, and since when it is told so. */
+struct told {
+    pid_t pid;
+    uint64_t since_ms;
+};
+
 /* Sessions that keep others from logging in; see held_uv.c. */
 struct held {
     uint64_t since_ms;     /* One waits for the catalogue since then; 0: none, as far as we know. */
     uint64_t signalled_ms; /* When we ended the last one, or its statement; 0: never. */
-    pid_t told;            /* The first of the sessions that were told to end, ... */
-    uint64_t told_ms;      /* ... and since when it is told so. */
+    struct told told;
+    struct told unread; /* See held_watch_standby(). */
+    uint64_t unread_ms; /* When it last looked for them. */
 };
 
 /* Sessions that hold up the replay of a standby; see replay_uv.c. */
@@ -921,6 +928,9 @@ void probe_forget(struct local *local);
  * query. */
 void held_watch(struct local *local);
 
+/* At each tick: if a standby stands still, the sessions whose clients read nothing are ended. */
+void held_watch_standby(struct local *local);
+
 /* Call this if one of our queries found no room for another lock. It ends the sessions that have
  * most of the locks. */
 void held_make_room(struct local *local);
@@ -931,7 +941,7 @@ void held_free_disk(struct local *local);
 
 /* Some sessions got SIGTERM, and `first` is the first of them; 0: there are none. True if it has
  * been the same one for seconds: then only SIGKILL ends it. */
-bool held_is_deaf(struct local *local, pid_t first);
+bool held_is_deaf(struct told *told, pid_t first);
 
 /* Ends the sessions whose pids are in the first column. If the first one does not end, it is
  * killed, and PostgreSQL ends with it. */

@@ -142,7 +142,7 @@ static bool waits_for_session(struct local *local)
             ? 0
             : proc_end_clients((pid_t)local->status.server_pid, local->conf->scope, "");
 
-    return held_is_deaf(local, first);
+    return held_is_deaf(&local->held.told, first);
 }
 
 static bool is_stuck(const struct local *local)
@@ -180,7 +180,7 @@ static bool wants_pressing(struct local *local)
     } else if (stop->mode == GUARD_STOP_FAST && waits_for_session(local)) {
         log_warning(
             "a session does not end, so PostgreSQL is ended without it: pid=%ld",
-            (long)local->held.told);
+            (long)local->held.told.pid);
         stop->mode = GUARD_STOP_IMMEDIATE;
     } else if (
         stop->mode == GUARD_STOP_IMMEDIATE &&

@@ -501,6 +501,7 @@ static void tend_server(struct local *local)
         watch_look(local); /* People may have repaired it, and no action would look again. */
     }
     replay_end_logins(local);
+    held_watch_standby(local);
     if (local->is_locked && !local->busy) {
         watch_leave_locked(local);
         mute_watch(local);

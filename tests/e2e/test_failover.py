@@ -1,13 +1,13 @@
 """A primary that fails is replaced, soon, once, and at the cost of its last moments at most."""
 
 import contextlib
-import contextlib
 import os
 import signal
 
+import psycopg2.extras
 import pytest
 
-from lab import TTL, now
+from lab import TTL, dsn, now
 
 
 def test_a_killed_postmaster_costs_a_moment_and_no_row(lab):
@@ -19,6 +19,25 @@ def test_a_killed_postmaster_costs_a_moment_and_no_row(lab):
         killed = now()
         lab.wait_for(lambda: probe.wrote_since(killed), "writes again")
     lab.assert_nothing_lost(probe)
+
+
+def test_a_client_that_reads_nothing_does_not_hold_up_a_promotion_for_long(lab):
+    """PostgreSQL sends this error while it has a lock that the promotion needs."""
+    name = lab.replicas()[0]
+    with lab.net.inside("client"):
+        client = psycopg2.connect(dsn(lab.nodes[name].address), async_=True)
+        psycopg2.extras.wait_select(client)
+    with contextlib.closing(client):
+        cursor = client.cursor()
+        cursor.execute(
+            "DO $$BEGIN EXECUTE 'SELECT pg_last_committed_xact() /*' || repeat('x', 30000000)"
+            " || '*/'; END$$"
+        )
+        waits = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'ClientWrite'"
+        lab.wait_for(lambda: lab.sql(name, waits), "the session that waits for its client")
+        lab.ctl("switchover", "--candidate", name, "--force", check=False)
+        lab.wait_for(lambda: "a session does not end" in lab.nodes[name].log.read_text(), "its end")
+        lab.wait_until_healthy()
 
 
 def stop_senders(lab, primary):
