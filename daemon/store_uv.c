@@ -104,14 +104,24 @@ static enum status open_db(
     return status;
 }
 
+/* A new store must not begin below a mount point. */
+static enum status check_volume(const struct conf *conf, struct err *err)
+{
+    const enum status status = files_check_listed_volume(FILES_FSTAB, conf->raft.data_dir, err);
+
+    if (status != STATUS_OK) {
+        err_add_context(err, "raft.data_dir");
+    }
+    return status != STATUS_OK || conf->witness
+               ? status
+               : files_check_store_volume(conf->postgresql.data_dir, conf->raft.data_dir, err);
+}
+
 enum status store_open(struct daemon *daemon, struct store_image **image, struct err *err)
 {
     const char *dir = daemon->conf.conf.raft.data_dir;
     struct store_lmdb *db = NULL;
-    enum status status =
-        daemon->conf.conf.witness || store_lmdb_exists(dir)
-            ? STATUS_OK
-            : files_check_store_volume(daemon->conf.conf.postgresql.data_dir, dir, err);
+    enum status status = store_lmdb_exists(dir) ? STATUS_OK : check_volume(&daemon->conf.conf, err);
 
     if (status != STATUS_OK) {
         return status;

@@ -57,6 +57,9 @@ MUST_CHECK enum status files_forget_volumes(const struct files *files, struct er
 MUST_CHECK enum status files_check_volumes(
     const struct files *files, const char *place, struct err *err);
 
+/* Names the mount of the data directory, or of the place where it would be; 0: nobody can tell. */
+uint64_t files_find_mount(const struct files *files);
+
 /* True if the WAL had a volume of its own, and pg_wal leads below its mount point now. PostgreSQL
  * makes its next segment there, so the directory need not be empty. */
 bool files_wal_is_unmounted(const struct files *files);

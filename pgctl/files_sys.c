@@ -664,7 +664,8 @@ static void look_at_volumes(const struct files *files, struct files_look *look)
     struct err err;
 
     if ((look->data == PG_DATA_EMPTY || look->data == PG_DATA_PARTIAL) &&
-        files_check_volumes(files, NULL, &err) != STATUS_OK) {
+        (files_check_volumes(files, NULL, &err) != STATUS_OK ||
+         files_check_listed_volume(FILES_FSTAB, files->data_dir, &err) != STATUS_OK)) {
         look->data = PG_DATA_BROKEN;
         look->lost = PG_LOST_DISK;
         text_copy_cut(look->broken, sizeof look->broken, err.text);
@@ -726,6 +727,7 @@ void files_look_at(const struct files *files, struct files_look *look)
     files_act_begin(files);
     read_record(files, look);
     look->control_mtime_ns = mtime_ns(files, "global/pg_control");
+    look->mount_id = files_find_mount(files);
     look->version = read_version(files);
     look->signal = files_read_signal(files);
     look->is_backup = has_file(files, "backup_label");

@@ -102,6 +102,7 @@ struct files_look {
     int64_t control_mtime_ns; /* Of the control file; 0 if there is none. */
     struct pg_record record;
     struct pg_high_water high_water;
+    uint64_t mount_id;         /* See files_check_mount(). */
     uint32_t version;          /* 15, of PG_VERSION; 0 unknown */
     char broken[PG_TEXT_SIZE]; /* Why data is BROKEN. */
 };
@@ -115,6 +116,30 @@ bool files_is_left_behind(const char *data_dir);
  * mounted now. */
 MUST_CHECK enum status files_check_store_volume(
     const char *data_dir, const char *store_dir, struct err *err);
+
+#define FILES_FSTAB "/etc/fstab"
+
+/* The status is INVALID if the table `fstab` names a volume at or above `dir` that is not mounted.
+ * `dir` need not exist. */
+MUST_CHECK enum status files_check_listed_volume(
+    const char *fstab, const char *dir, struct err *err);
+
+/* The status is INVALID if somebody has mounted or unmounted the volume of the data directory since
+ * the look that found `mount_id`. What that look has seen is not there any more. 0 always passes.
+ */
+MUST_CHECK enum status files_check_mount(
+    const struct files *files, uint64_t mount_id, struct err *err);
+
+/* True if the data directory has another database now than the one in which this server runs. */
+bool files_are_covered(const struct files *files, pid_t server);
+
+/*
+ * For such a server: ends all its processes. PostgreSQL writes its control file by the whole path.
+ * If it has done so since its start, the database that has appeared would skip WAL. Then this one
+ * is marked as forked, and `is_spoilt` becomes true.
+ */
+MUST_CHECK enum status files_end_covered(
+    const struct files *files, uint64_t start_wall_ms, bool *is_spoilt, struct err *err);
 
 /* Writes a small file into the data directory and into pg_wal, syncs it, and removes it again. A
  * disk that is only full counts as one that works. */

@@ -8,15 +8,22 @@
  * The volume of the store may be missing too. The node would begin with an empty store, and if all
  * nodes do, they make a new cluster of which the old stores know nothing. So a file in the data
  * directory says where that volume was mounted.
+ *
+ * If both are on the missing volume, only /etc/fstab tells of it. Without a line there the node
+ * begins anew below the mount point, and the real files may appear at any moment.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/text.h"
@@ -79,15 +86,21 @@ enum status files_keep_volumes(
     return file_replace_if_changed(files->volume_path, note, strlen(note), 0600, NULL, err);
 }
 
+static bool is_below(const char *path, const char *dir)
+{
+    const size_t length = strlen(dir);
+
+    return text_starts_with(path, dir) && (path[length] == '\0' || path[length] == '/');
+}
+
+/* Wherever its links lead. */
 static bool lies_below(const char *place, const char *dir)
 {
     char *real = realpath(place, NULL);
-    const size_t length = strlen(dir);
-    const bool is_below = real != NULL && text_starts_with(real, dir) &&
-                          (real[length] == '\0' || real[length] == '/');
+    const bool lies = real != NULL && is_below(real, dir);
 
     free(real);
-    return is_below;
+    return lies;
 }
 
 enum status files_check_volumes(const struct files *files, const char *place, struct err *err)
@@ -128,6 +141,127 @@ bool files_wal_is_unmounted(const struct files *files)
 enum status files_forget_volumes(const struct files *files, struct err *err)
 {
     return file_exists(files->volume_path) ? file_remove(files->volume_path, err) : STATUS_OK;
+}
+
+/* --- Volumes that come late. --- */
+
+/* Cuts `dir` down to the part of it that exists. */
+static void find_existing(char dir[FILES_PATH_SIZE])
+{
+    char *slash;
+
+    while (!file_exists(dir) && (slash = strrchr(dir, '/')) != NULL && slash != dir) {
+        *slash = '\0';
+    }
+}
+
+/* 0: it cannot be told. Before Linux 5.8 the device has to do. */
+static uint64_t find_mount(const char *path)
+{
+    struct statx info;
+
+    if (statx(AT_FDCWD, path, 0, STATX_MNT_ID, &info) == -1) {
+        return 0;
+    }
+    return (info.stx_mask & STATX_MNT_ID) != 0 ? info.stx_mnt_id + 1
+                                               : makedev(info.stx_dev_major, info.stx_dev_minor);
+}
+
+/* A line of the table may be a bind mount. */
+static bool is_mounted(const char *dir)
+{
+    char parent[FILES_PATH_SIZE + 3];
+
+    (void)snprintf(parent, sizeof parent, "%s/..", dir);
+    return is_mount_point(dir) || find_mount(dir) != find_mount(parent);
+}
+
+enum status files_check_listed_volume(const char *fstab, const char *dir, struct err *err)
+{
+    FILE *table = setmntent(fstab, "re");
+    enum status status = STATUS_OK;
+    char existing[FILES_PATH_SIZE];
+    char line[2 * FILES_PATH_SIZE];
+    struct mntent entry;
+
+    text_copy_cut(existing, sizeof existing, dir);
+    find_existing(existing);
+    while (table != NULL && status == STATUS_OK &&
+           getmntent_r(table, &entry, line, sizeof line) != NULL) {
+        while (text_ends_with(entry.mnt_dir, "/")) {
+            entry.mnt_dir[strlen(entry.mnt_dir) - 1] = '\0';
+        }
+        /* Other mount points are not touched: one of a server that is down would hang. */
+        if (entry.mnt_dir[0] == '/' &&
+            (is_below(dir, entry.mnt_dir) || lies_below(existing, entry.mnt_dir)) &&
+            !is_mounted(entry.mnt_dir)) {
+            status =
+                ERR(err, INVALID,
+                    "no volume is mounted at \"%.60s\": mount it, or remove its line from %.20s",
+                    entry.mnt_dir, fstab);
+        }
+    }
+    if (table != NULL) {
+        (void)endmntent(table); /* Was only read. */
+    }
+    return status;
+}
+
+uint64_t files_find_mount(const struct files *files)
+{
+    char dir[FILES_PATH_SIZE];
+
+    text_copy_cut(dir, sizeof dir, files->data_dir);
+    find_existing(dir);
+    return find_mount(dir);
+}
+
+enum status files_check_mount(const struct files *files, uint64_t mount_id, struct err *err)
+{
+    return mount_id == 0 || files_find_mount(files) == mount_id
+               ? STATUS_OK
+               : ERR(err, INVALID,
+                     "the data directory is on another volume now, and nothing there was touched");
+}
+
+static bool stat_control(const struct files *files, struct stat *info)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    return files_path(path, files->data_dir, "global/pg_control", &err) == STATUS_OK &&
+           stat(path, info) == 0;
+}
+
+bool files_are_covered(const struct files *files, pid_t server)
+{
+    struct stat named;
+    struct stat used;
+    bool is_covered;
+
+    files_act_begin(files);
+    is_covered = stat(files->data_dir, &named) == 0 && proc_stat_link(server, "cwd", &used) &&
+                 (named.st_dev != used.st_dev || named.st_ino != used.st_ino) &&
+                 proc_is_postmaster(server, files->data_dir, files->program) &&
+                 stat_control(files, &named);
+    files_act_end(files);
+    return is_covered;
+}
+
+enum status files_end_covered(
+    const struct files *files, uint64_t start_wall_ms, bool *is_spoilt, struct err *err)
+{
+    const enum status status = files_clean_up(files, err);
+    struct files_look look;
+
+    files_look_at(files, &look);
+    *is_spoilt = start_wall_ms != 0 && look.control_mtime_ns / 1000000 >= (int64_t)start_wall_ms;
+    if (status != STATUS_OK || !*is_spoilt) {
+        return status;
+    }
+    look.record.data_dir_id = clock_random_u64();
+    look.record.forked = look.record.fork_has_data = true;
+    return files_write_record(files, &look.record, err);
 }
 
 /* --- The volume of the Raft store. --- */

@@ -98,8 +98,11 @@ static bool is_of_another_life(const struct job *job, const struct pg_record *ar
 static enum status work_finish(struct job *job, struct err *err)
 {
     const struct pg_record archive = job->record;
-    enum status status = files_settle(&job->files, err);
+    enum status status = files_check_mount(&job->files, job->mount_id, err);
 
+    if (status == STATUS_OK) {
+        status = files_settle(&job->files, err);
+    }
     if (status == STATUS_OK) {
         status = files_sync(&job->files, err);
     }
@@ -198,6 +201,7 @@ static enum status work_settle(struct job *job, struct err *err)
 
 static void look_at_backup(struct local *local, struct job *done)
 {
+    local->mount_id = done->look.mount_id; /* A method may mount a snapshot. */
     local_set_version(local, done->look.version);
     forget_files(local);
     if (has_source(local)) {
@@ -494,8 +498,11 @@ static enum status keep_data(const struct files *files, struct err *err)
 static enum status work_prepare(struct job *job, struct err *err)
 {
     struct files_settings *settings = &job->settings;
-    enum status status = files_make_dir(&job->files, err);
+    enum status status = files_check_mount(&job->files, job->mount_id, err);
 
+    if (status == STATUS_OK) {
+        status = files_make_dir(&job->files, err);
+    }
     if (status == STATUS_OK) {
         status =
             job->keeps_data ? keep_data(&job->files, err) : files_wipe(&job->files, job->plan, err);

@@ -404,9 +404,12 @@ static void run_initdb(struct local *local, struct job *job)
 
 static enum status work_prepare(struct job *job, struct err *err)
 {
-    enum status status = files_make_dir(&job->files, err);
+    enum status status = files_check_mount(&job->files, job->mount_id, err);
     char path[FILES_PATH_SIZE];
 
+    if (status == STATUS_OK) {
+        status = files_make_dir(&job->files, err);
+    }
     if (status == STATUS_OK) {
         status = files_wipe(&job->files, job->plan, err); /* Of a broken-off initdb. */
     }

@@ -69,6 +69,8 @@ struct job {
     job_work *work;
     job_next *next;
     struct files files;
+    uint64_t mount_id;      /* Of the last look; see files_check_mount(). */
+    uint64_t start_wall_ms; /* Of the server. */
     struct files_settings settings;
     struct pg_record record;
     struct files_look look;
@@ -480,6 +482,7 @@ struct local {
     uint64_t skipped_ms; /* When skipped timelines were last looked at; 0: not yet. */
     uint64_t paused_ms;  /* Replay is paused, and we looked for the cause then; 0: it runs. */
     int64_t control_mtime_ns;
+    uint64_t mount_id; /* Of the last look; see files_check_mount(). */
     bool has_record;
     enum files_signal signal;
     bool wants_recovery; /* See files_look. */
@@ -853,6 +856,8 @@ void watch_guard_status(struct local *local, const struct guard_status *status);
 void watch_adopt(struct local *local); /* For a server that the guard does not know. */
 void watch_adoption_answered(struct local *local, const struct guard_refused *refused);
 void watch_look(struct local *local);
+/* Kills a server for which files_are_covered() is true. */
+void watch_end_covered(struct local *local);
 void watch_look_done(struct local *local, const struct files_look *look);
 void watch_note_places(
     struct local *local, const struct job *job); /* Logs why they are not kept. */

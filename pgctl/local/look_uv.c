@@ -2,6 +2,7 @@
  * Facts from the data directory: its state, and the daemon's own record in it.
  */
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -265,6 +266,43 @@ void watch_keep_signals(struct local *local)
     job_submit(job);
 }
 
+/* --- A volume that is mounted over the directory of a server that runs. --- */
+
+static enum status work_end_covered(struct job *job, struct err *err)
+{
+    return files_end_covered(&job->files, job->start_wall_ms, &job->is_foreign, err);
+}
+
+static void after_end_covered(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+    }
+    if (job->is_foreign) {
+        log_error("PostgreSQL has overwritten global/pg_control of the database that has appeared, "
+                  "so this one must not be started: `pgbatonctl reinit` replaces it");
+    }
+    local->control_known = false;
+    local->control_mtime_ns = 0;
+    watch_look(local);
+}
+
+void watch_end_covered(struct local *local)
+{
+    struct job *job;
+
+    if (!proc_signal((pid_t)local->status.server_pid, SIGKILL)) {
+        return;
+    }
+    log_error(
+        "another database has appeared at \"%s\", perhaps with a volume that was mounted late; "
+        "PostgreSQL would write into it, and is killed",
+        local->files.data_dir);
+    job = job_new(local, work_end_covered, after_end_covered);
+    job->start_wall_ms = local->socket.since_wall_ms;
+    job_submit(job);
+}
+
 /* --- A look at the directory. --- */
 
 static enum status work_look(struct job *job, struct err *err)
@@ -290,6 +328,7 @@ void watch_look_done(struct local *local, const struct files_look *look)
     if (look->data == PG_DATA_BROKEN && facts->data != PG_DATA_BROKEN) {
         log_error("data directory \"%s\": %s", local->files.data_dir, look->broken);
     }
+    local->mount_id = look->mount_id;
     facts->data = look->data;
     facts->lost = look->lost;
     text_copy_cut(facts->why_broken, sizeof facts->why_broken, look->broken);

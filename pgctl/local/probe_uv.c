@@ -212,6 +212,10 @@ static enum status work_look(struct job *job, struct err *err)
 {
     struct files_socket socket;
 
+    job->is_foreign = files_are_covered(&job->files, job->pid);
+    if (job->is_foreign) {
+        return STATUS_OK;
+    }
     renew_deleted_wal(job);
     job->lacks_room =
         files_wal_lacks_room(&job->files, (uint64_t)job->shape.segment_bytes * ROOM_SEGMENTS);
@@ -236,6 +240,10 @@ static void after_look(struct local *local, struct job *job)
     struct probe *probe = &local->probe;
 
     probe->look_running = false;
+    if (job->is_foreign && job->pid == (pid_t)local->status.server_pid) {
+        watch_end_covered(local);
+        return;
+    }
     watch_note_places(local, job);
     note_room(local, job->lacks_room);
     if (local->facts.run == PG_RUN_UP && job->pid == (pid_t)local->status.server_pid) {

@@ -33,6 +33,7 @@ struct job *job_new(struct local *local, job_work *work, job_next *next)
     job->work = work;
     job->next = next;
     job->files = local->files;
+    job->mount_id = local->mount_id;
     job->settings.keep_signal = true;
     return job;
 }

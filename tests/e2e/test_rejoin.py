@@ -88,6 +88,26 @@ def test_lost_transactions_are_reported_although_their_directory_takes_nothing(l
         net.run("umount", str(folder))
 
 
+def test_a_server_is_killed_if_other_files_are_mounted_over_its_own(lab):
+    """It would write its control file into them, and then they would skip WAL."""
+    name = lab.replicas()[0]
+    node = lab.nodes[name]
+    late = node.dir / "late"
+    (late / "global").mkdir(parents=True)
+    (late / "global/pg_control").write_text("of the real database")
+    os.utime(late / "global/pg_control", (1, 1))
+    own_by_postgres(late)
+    postmaster = node.postmaster()
+    net.run("mount", "--bind", str(late), str(node.data))
+    try:
+        lab.wait_for(lambda: not os.path.exists(f"/proc/{postmaster}"), "the end of the server")
+        assert "another database has appeared" in node.log.read_text()
+    finally:
+        net.run("umount", "--lazy", str(node.data))
+    assert (late / "global/pg_control").read_text() == "of the real database"
+    lab.wait_until_healthy()
+
+
 def test_a_rewound_node_can_become_primary_again(lab):
     old, new, _, _ = diverge(lab)
     lab.net.heal()

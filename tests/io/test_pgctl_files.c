@@ -17,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "pgctl/record.h"
@@ -845,6 +846,71 @@ static void test_a_volume_that_is_not_mounted_is_no_empty_directory(void **state
     test_ok(files_wipe(&world->files, &world->plan, &world->err), &world->err);
     files_look_at(&world->files, &look);
     assert_int_equal(look.data, PG_DATA_EMPTY);
+}
+
+/* Nothing else tells of it, if the Raft store is on the same volume. */
+static void test_a_volume_of_fstab_has_to_be_mounted(void **state)
+{
+    struct world *world = *state;
+    char fstab[TEST_PATH_SIZE];
+    char store[TEST_PATH_SIZE];
+    char text[2 * FILES_PATH_SIZE];
+    const char *dir = world->files.data_dir;
+    enum status status;
+
+    test_path(fstab, world->dir, "fstab");
+    test_path(store, dir, "not/there");
+    test_ok(files_check_listed_volume(fstab, store, &world->err), &world->err);
+    (void)snprintf(
+        text, sizeof text, "a / ext4 rw 0 1\nb none swap sw\nc %s/ ext4 nofail\nd %s/dat xfs rw\n",
+        dir, world->dir);
+    test_ok(file_replace(fstab, text, strlen(text), 0600, &world->err), &world->err);
+    test_ok(files_check_listed_volume(fstab, world->dir, &world->err), &world->err);
+    assert_int_equal(files_check_listed_volume(fstab, store, &world->err), STATUS_INVALID);
+    assert_non_null(strstr(world->err.text, "mount it"));
+    if (mount("none", dir, "tmpfs", 0, "mode=700") == -1) {
+        skip(); /* Only root may. */
+    }
+    status = files_check_listed_volume(fstab, store, &world->err);
+    assert_int_equal(umount(dir), 0);
+    test_ok(status, &world->err);
+}
+
+static void test_a_volume_that_was_mounted_since_the_last_look_is_noticed(void **state)
+{
+    struct world *world = *state;
+    struct files_look look;
+    enum status status;
+
+    assert_int_equal(rmdir(world->files.data_dir), 0);
+    files_look_at(&world->files, &look);
+    test_ok(files_make_dir(&world->files, &world->err), &world->err);
+    test_ok(files_check_mount(&world->files, look.mount_id, &world->err), &world->err);
+    if (mount("none", world->files.data_dir, "tmpfs", 0, "mode=700") == -1) {
+        skip(); /* Only root may. */
+    }
+    status = files_check_mount(&world->files, look.mount_id, &world->err);
+    assert_int_equal(umount(world->files.data_dir), 0);
+    assert_int_equal(status, STATUS_INVALID);
+}
+
+/* The server that ran below the mount point has written its own control file there. */
+static void test_a_database_with_a_control_file_of_another_is_marked(void **state)
+{
+    struct world *world = *state;
+    struct files_look look;
+    bool is_spoilt;
+
+    fill(world);
+    for (int since = 0; since <= 1; since++) {
+        const uint64_t start_wall_ms = since ? clock_wall_ms() - 60000 : clock_wall_ms() + 60000;
+
+        test_ok(
+            files_end_covered(&world->files, start_wall_ms, &is_spoilt, &world->err), &world->err);
+        files_look_at(&world->files, &look);
+        assert_int_equal(is_spoilt, since);
+        assert_int_equal(look.record.forked, since);
+    }
 }
 
 static void fill_with_wal_on_a_volume(struct world *world, char volume[TEST_PATH_SIZE])
@@ -1859,6 +1925,9 @@ int main(void)
         TEST(test_a_shared_tablespace_folder_loses_only_what_is_of_this_server),
         TEST(test_a_tablespace_that_is_not_mounted_is_missed),
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
+        TEST(test_a_volume_of_fstab_has_to_be_mounted),
+        TEST(test_a_database_with_a_control_file_of_another_is_marked),
+        TEST(test_a_volume_that_was_mounted_since_the_last_look_is_noticed),
         TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal),
         TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace),
         TEST(test_the_data_directory_knows_that_the_volume_of_its_store_is_missing),
