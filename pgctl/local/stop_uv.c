@@ -35,6 +35,8 @@
 
 #define FROZEN_MS 3000 /* A debugger may let it go on by then. */
 
+#define GUARD_PATIENCE_MS 50 /* It has real-time priority. */
+
 /* --- 4. The end of WAL. --- */
 
 static void report(struct local *local)
@@ -253,6 +255,20 @@ static enum guard_stop_mode guard_mode(enum pg_stop stop)
     UNREACHABLE();
 }
 
+/* A guard that is stopped is ended by its timer. But after a pause of the whole machine that timer
+ * is late, and another node is the primary already. */
+static void end_without_guard(struct local *local)
+{
+    if (local->guard_request == 0) {
+        return;
+    }
+    if (time_since(clock_boot_ms(), local->stop.asked_ms) < GUARD_PATIENCE_MS) {
+        step_poll(local, LOCAL_POLL_MS, end_without_guard);
+    } else if (proc_signal((pid_t)local->status.server_pid, SIGQUIT)) {
+        log_warning("the guard does not answer, so the daemon ends PostgreSQL itself");
+    }
+}
+
 static void ask_guard(struct local *local)
 {
     local->stop_asked = true;
@@ -263,6 +279,9 @@ static void ask_guard(struct local *local)
     };
     local->facts.run = PG_RUN_STOPPING;
     local_flush(local);
+    if (local->stop.mode == GUARD_STOP_KILL && local->facts.writable_start) {
+        step_poll(local, GUARD_PATIENCE_MS, end_without_guard);
+    }
     step_guard(local, guard_client_stop(&local->guard, local->stop.mode), on_stopping);
 }
 

@@ -1453,6 +1453,11 @@ static void step_take_back(struct pg_model *model)
 static void step_action(struct pg_model *model)
 {
     if (model->guard_paused_ms != 0) {
+        if (model->action.kind == PG_ACTION_STOP && model->action.stop == PG_STOP_KILL &&
+            model->facts.writable_start && !model->unfound) {
+            model->stop_asked = true;
+            stop_server(model, GUARD_STOP_IMMEDIATE); /* The daemon does it itself. */
+        }
         again(model, POLL_START_MS); /* Most of them ask the guard for something. */
         return;
     }

@@ -3831,7 +3831,6 @@ static void test_a_segment_that_was_received_in_part_does_not_end_a_standby(void
     }
 }
 
-/* Else two servers could begin the same timeline, and pg_rewind would see no difference. */
 /* A client of this standby reads nothing, and a database is dropped. Replay waits until the session
  * has closed its files, which it does between two steps of its query. */
 static pid_t start_silent_client(void)
@@ -3874,6 +3873,26 @@ static void test_replay_does_not_wait_for_ever_for_a_client_that_reads_nothing(v
     do_stop(a, PG_STOP_FAST);
 }
 
+/* A machine that was paused writes beside its successor until this is done (seed 4238751). */
+static void kill_while_the_guard_is_stopped(void)
+{
+    const pid_t guard = (pid_t)guard_pid(b);
+    const pid_t server = postmaster(b);
+    struct pg_action stop = new_action(PG_ACTION_STOP);
+    char dir[PATH_MAX];
+
+    assert_true(b->facts.writable);
+    assert_int_equal(kill(guard, SIGSTOP), 0);
+    stop.stop = PG_STOP_KILL;
+    local_start(b->local, &stop);
+    WAIT_FOR(b, !proc_read_link(server, "cwd", dir));
+    assert_true(proc_is_stopped(guard)); /* Its timer has not ended it. */
+    assert_int_equal(kill(guard, SIGCONT), 0);
+    WAIT_FOR(b, b->done.id == stop.id);
+    assert_int_equal(b->done.result, PG_RESULT_OK);
+}
+
+/* Else two servers could begin the same timeline, and pg_rewind would see no difference. */
 static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **state)
 {
     const uint32_t served = b->facts.position.timeline;
@@ -3891,7 +3910,7 @@ static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **s
     client = start_silent_client();
     do_simple(a, PG_ACTION_CUT, 0);
     sql(b, "INSERT INTO t SELECT generate_series(1, 1000)", NULL, 0);
-    do_stop(b, PG_STOP_KILL);
+    kill_while_the_guard_is_stopped();
     promote = new_action(PG_ACTION_PROMOTE);
     promote.epoch = 23;
     promote.timeline = served + 3;

@@ -52,8 +52,7 @@ static void check_beside(struct sim_node *node, const struct sim_node *other)
     const uint64_t ttl_us = cluster_ttl_max(ha_cluster(node->ha)) * 1000;
     /* Without its Raft store it belongs to nobody, and takes nobody's word. */
     const bool hears = sim_is_awake(node) && sim_is_awake(other) && !node->damaged &&
-                       node->pg.guard_paused_ms == 0 && node->disturbed_us <= node->woke_us &&
-                       other->disturbed_us < node->woke_us &&
+                       node->disturbed_us <= node->woke_us && other->disturbed_us < node->woke_us &&
                        is_quiet_link(world, node->number, other->number, node->woke_us) &&
                        world->swarm.loss == 0 && world->storm_us < node->woke_us;
 
