@@ -124,28 +124,31 @@ static void tell_all(struct meet *meet, const char *text)
     }
 }
 
-static bool has_received_more(struct ctl *ctl, const struct node *member, uint64_t lsn)
+static bool has_received(struct ctl *ctl, const struct node *member, struct pg_position checkpoint)
 {
     const struct tree before = ctl->tree;
     struct node *status = NULL;
     struct err err;
-    const bool has_more = ctl_get_from(ctl, member, "/patroni", &status, &err) == STATUS_OK &&
-                          member_number(tree_child(status, "xlog"), "received_location") > lsn;
+    const bool has_it =
+        ctl_get_from(ctl, member, "/patroni", &status, &err) == STATUS_OK &&
+        member_number(status, "timeline") == checkpoint.timeline &&
+        member_number(tree_child(status, "xlog"), "received_location") > checkpoint.lsn;
 
     ctl->tree = before;
-    return has_more;
+    return has_it;
 }
 
-/* The first replica that has all WAL of the old version, with this tag or without it. */
-static const char *find_complete(struct job *job, bool nofailover)
+/* The first replica that has all WAL of the old version. One that may not take over would follow
+ * another one, with less. */
+static const char *find_complete(struct job *job)
 {
-    const uint64_t checkpoint_lsn = reuse_old_checkpoint(&job->node.upgrade);
+    const struct pg_position checkpoint = reuse_old_checkpoint(&job->node.upgrade);
 
-    for (uint32_t i = 0; i < job->meet.count; i++) {
+    for (uint32_t i = 0; i < job->meet.count && checkpoint.lsn != 0; i++) {
         const struct node *member = member_find(job->cluster, job->meet.items[i].name);
 
-        if (member_flag(tree_child(member, "tags"), "nofailover") == nofailover &&
-            !member_is_witness(member) && has_received_more(job->ctl, member, checkpoint_lsn)) {
+        if (!member_flag(tree_child(member, "tags"), "nofailover") && !member_is_witness(member) &&
+            has_received(job->ctl, member, checkpoint)) {
             return member_field(member, "name");
         }
     }
@@ -166,11 +169,8 @@ static bool choose_keeper(struct job *job)
         return true;
     }
     do {
-        job->keeper = find_complete(job, false);
+        job->keeper = find_complete(job);
     } while (job->keeper[0] == '\0' && clock_boot_ms() < end_ms && prompt_pause(POLL_SECONDS));
-    if (job->keeper[0] == '\0') {
-        job->keeper = find_complete(job, true);
-    }
     return job->keeper[0] != '\0';
 }
 
@@ -356,7 +356,8 @@ static int upgrade(struct job *job)
         return call_off(job);
     }
     if (!choose_keeper(job)) {
-        (void)ctl_error("no replica has got the last commits, so there would be no way back. "
+        (void)ctl_error("no replica that may take over has got the last commits, so there would be "
+                        "no way back. "
                         "Repair a replica and try it again, or add --no-way-back");
         if (upgrade_node_undo(&job->node) == CTL_OK) {
             (void)upgrade_node_remove(&job->node);

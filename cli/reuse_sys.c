@@ -80,7 +80,7 @@ enum status reuse_begin(const struct upgrade *upgrade, struct err *err)
                : status;
 }
 
-uint64_t reuse_old_checkpoint(const struct upgrade *upgrade)
+struct pg_position reuse_old_checkpoint(const struct upgrade *upgrade)
 {
     char path[PATH_SIZE];
     char text[CONTROL_BYTES];
@@ -90,8 +90,8 @@ uint64_t reuse_old_checkpoint(const struct upgrade *upgrade)
     rest_path(upgrade->new_data, OLD_CONTROL, path);
     return file_read(path, text, sizeof text, NULL, &err) == STATUS_OK &&
                    controldata_parse(text, &control, &err) == STATUS_OK
-               ? control.checkpoint_lsn
-               : 0;
+               ? (struct pg_position){.timeline = control.timeline, .lsn = control.checkpoint_lsn}
+               : (struct pg_position){.lsn = 0};
 }
 
 bool reuse_has_begun(const struct upgrade *upgrade)

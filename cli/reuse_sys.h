@@ -17,13 +17,15 @@
 #include "base/status.h"
 #include "cli/query_pq.h"
 #include "cli/upgrade_sys.h"
+#include "pgctl/position.h"
 
 /* Notes where the old primary has ended. Call it between its end and pg_upgrade. */
 MUST_CHECK enum status reuse_begin(const struct upgrade *upgrade, struct err *err);
 
-/* Where the last checkpoint of the old primary begins, as reuse_begin() has noted it; 0: unknown.
+/* Where the last checkpoint of the old primary begins, as reuse_begin() has noted it; LSN 0:
+ * unknown.
  */
-uint64_t reuse_old_checkpoint(const struct upgrade *upgrade);
+struct pg_position reuse_old_checkpoint(const struct upgrade *upgrade);
 
 /* Keeps the rest, when pg_upgrade is done. */
 MUST_CHECK enum status reuse_keep(const struct upgrade *upgrade, struct err *err);

@@ -368,15 +368,14 @@ static enum status check_slots(const struct upgrade *upgrade, struct err *err)
     static const char sql[] = "SELECT slot_name FROM pg_catalog.pg_replication_slots"
                               " WHERE plugin IS NOT NULL AND NOT temporary LIMIT 1";
     char output[OUTPUT_SIZE] = "";
-    const enum status status =
-        pg_upgrades_slots(upgrade->from) ? STATUS_OK : ask(upgrade, "template1", sql, output, err);
+    const enum status status = ask(upgrade, "template1", sql, output, err);
 
     if (status != STATUS_OK || output[0] == '\0') {
         return status;
     }
     return ERR(
         err, INVALID,
-        "pg_upgrade loses the logical slot \"%.*s\", and its subscriber would miss changes: stop "
+        "an upgrade loses the logical slot \"%.*s\", and its subscriber would miss changes: stop "
         "the writers, let it catch up, take it out of `slots` and drop it; make it again "
         "afterwards",
         (int)strcspn(output, "\n"), output);

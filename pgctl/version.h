@@ -18,12 +18,6 @@
 /* The same in the form of server_version_num. */
 #define PG_SERVER_VERSION_MIN (PG_MAJOR_MIN * INT64_C(10000))
 
-/* 17: pg_upgrade takes the logical slots of this version along. */
-static inline bool pg_upgrades_slots(uint32_t major)
-{
-    return major >= 17;
-}
-
 /* 14: a reload changes restore_command. In older versions only a start does. */
 static inline bool pg_reloads_restore_command(uint32_t major)
 {

@@ -148,10 +148,11 @@ def test_an_upgrade_that_is_interrupted_costs_no_row(lab, programs):
 def test_without_a_replica_that_has_all_commits_the_upgrade_is_taken_back(lab, programs):
     """Its old data would be the way back."""
     primary, others = lab.primary(), lab.replicas()
-    lab.ctl("pause", "--wait")
     for name in others:
-        lab.pg_ctl(name, "stop")
+        lab.net.cut_port(primary, name, 5432)
+    lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
     [first, *_] = finish(begin(lab, primary, others, "--bin-dir", programs))
+    lab.net.heal()
     assert first[0] == 1 and "there would be no way back" in first[1], first[1]
     assert not new_data(lab.nodes[primary]).exists()
     lab.wait_until_healthy()
