@@ -122,10 +122,9 @@ static bool replay_is_told(const struct pg_facts *facts)
 bool standby_may_have_more(const struct ha *ha, uint64_t lsn)
 {
     const struct pg_facts *facts = &ha->facts;
-    const bool replays =
-        facts->run == PG_RUN_STARTING || (facts->run == PG_RUN_UP && facts->in_recovery);
+    const bool writes = facts->writable_start || (facts->sql_ok && !facts->in_recovery);
 
-    return replays && !replay_is_told(facts) &&
+    return facts->run != PG_RUN_STOPPED && !writes && !replay_is_told(facts) &&
            !(ha->started_end_is_exact && lsn >= ha->started_end.lsn);
 }
 

@@ -687,6 +687,7 @@ static void forget_server(struct local *local)
     facts->in_recovery = facts->writable = facts->receiver_running = false;
     facts->in_production = false;
     facts->pending_restart = facts->replay_paused = facts->replay_blocked = false;
+    facts->replay_idle = false;
     facts->former_port = 0;
     local->paused_ms = 0;
     local->held.since_ms = 0;
