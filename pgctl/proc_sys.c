@@ -485,6 +485,18 @@ static bool waits_to_write(pid_t pid, const char *link, const void *unused)
     return waits;
 }
 
+/* The list of its events stays until it reads again. By then it may wait for an inner lock. */
+static bool waits_for_lock(pid_t pid)
+{
+    char path[64];
+    char where[128];
+    struct err err;
+
+    (void)snprintf(path, sizeof path, "/proc/%ld/wchan", (long)pid);
+    return file_read(path, where, sizeof where, NULL, &err) == STATUS_OK &&
+           strstr(where, "futex") != NULL;
+}
+
 pid_t proc_end_unread(pid_t parent, const char *cluster)
 {
     char *list = read_children(parent);
@@ -495,7 +507,7 @@ pid_t proc_end_unread(pid_t parent, const char *cluster)
 
     while (list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
         if (read_title(pid, title) && find_client(title, cluster) != NULL && proc_is_asleep(pid) &&
-            has_open(pid, waits_to_write, NULL)) {
+            !waits_for_lock(pid) && has_open(pid, waits_to_write, NULL)) {
             (void)proc_signal(pid, SIGTERM); /* It may have ended by itself. */
             oldest = oldest == 0 ? pid : oldest;
         }

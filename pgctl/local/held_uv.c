@@ -24,7 +24,9 @@
  */
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
@@ -163,29 +165,49 @@ static bool stands_still(const struct local *local)
         time_since(now_ms, local->step_ms) >= PROMOTION_MS) {
         return proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
     }
-    return !local->watch_refused && local->query_ms != 0 &&
+    return !local->facts.sql_ok && !local->watch_refused && local->query_ms != 0 &&
            time_since(now_ms, local->query_ms) >= SILENT_MS;
+}
+
+static enum status work_end_unread(struct job *job, struct err *err)
+{
+    (void)err;
+    job->pid = proc_end_unread(job->pid, job->text);
+    return STATUS_OK;
+}
+
+static void after_end_unread(struct local *local, struct job *job)
+{
+    struct held *held = &local->held;
+
+    held->unread_ms = clock_boot_ms();
+    if (job->pid != 0 && job->pid != held->unread.pid) {
+        log_warning(
+            "sessions whose clients read nothing are ended, because PostgreSQL stands still: "
+            "pid=%ld",
+            (long)job->pid);
+    }
+    kill_if_deaf(&held->unread, job->pid);
 }
 
 void held_watch_standby(struct local *local)
 {
     struct held *held = &local->held;
-    pid_t first;
+    struct job *job;
 
-    if (time_since(clock_boot_ms(), held->unread_ms) < LOOK_MS) {
+    if (held->unread_ms == TIME_NEVER || time_since(clock_boot_ms(), held->unread_ms) < LOOK_MS) {
         return;
     }
-    held->unread_ms = clock_boot_ms();
-    first = stands_still(local)
-                ? proc_end_unread((pid_t)local->status.server_pid, local->conf->scope)
-                : 0;
-    if (first != 0 && first != held->unread.pid) {
-        log_warning(
-            "sessions whose clients read nothing are ended, because PostgreSQL stands still: "
-            "pid=%ld",
-            (long)first);
+    if (!stands_still(local)) {
+        held->unread = (struct told){.pid = 0};
+        return;
     }
-    kill_if_deaf(&held->unread, first);
+    held->unread_ms = TIME_NEVER;
+    job = job_new(local, work_end_unread, after_end_unread);
+    job->pid = (pid_t)local->status.server_pid;
+    job->text = strdup(local->conf->scope);
+    ASSERT(job->text != NULL);
+    job_submit_aside(job);
 }
 
 /* --- Locks on the catalogue. --- */

@@ -238,7 +238,7 @@ struct held {
     uint64_t signalled_ms; /* When we ended the last one, or its statement; 0: never. */
     struct told told;
     struct told unread; /* See held_watch_standby(). */
-    uint64_t unread_ms; /* When it last looked for them. */
+    uint64_t unread_ms; /* When it last looked for them; TIME_NEVER: it looks now. */
 };
 
 /* Sessions that hold up the replay of a standby; see replay_uv.c. */
