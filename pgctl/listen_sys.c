@@ -20,6 +20,13 @@ static bool is_loopback(const char *at, size_t length)
            is_word(at, length, "localhost");
 }
 
+static bool is_name(const char *at)
+{
+    const size_t length = strcspn(at, ", ");
+
+    return strspn(at, "0123456789.*") < length && strcspn(at, ":") >= length;
+}
+
 char *listen_find_needed(const char *hosts, const char *host)
 {
     const char *outer = NULL;
@@ -38,7 +45,7 @@ char *listen_find_needed(const char *hosts, const char *host)
         at += length;
     }
     if (strchr(hosts, ',') == NULL ||
-        (!is_listed && (outer_count != 1 || *outer == '*' || is_loopback(host, strlen(host))))) {
+        (!is_listed && (outer_count != 1 || !is_name(outer) || is_loopback(host, strlen(host))))) {
         return NULL;
     }
     needed = is_listed ? strdup(host) : strndup(outer, strcspn(outer, ", "));

@@ -9,8 +9,9 @@
 
 /*
  * Of `hosts`, a list with commas, the one by which others reach `host`. If it is not listed itself,
- * this is the only one that is no loopback address. The caller frees the result. NULL: it is not
- * known, or the list has no other one with which PostgreSQL would start.
+ * this is the only one that is no loopback address, provided that it is a name. The caller frees
+ * the result. NULL: it is not known, or the list has no other one with which PostgreSQL would
+ * start.
  */
 char *listen_find_needed(const char *hosts, const char *host);
 

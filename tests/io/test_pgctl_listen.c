@@ -24,6 +24,7 @@ static void test_only_one_address_among_several_can_be_missed(void **state)
     /* The others know it by another name. */
     assert_needed("127.0.0.1, db1,::1", "10.0.0.1", "db1");
     assert_needed("localhost,*", "10.0.0.1", "");
+    assert_needed("127.0.0.1,172.17.0.1", "10.0.0.1", ""); /* A proxy brings the others here. */
     assert_needed("localhost,db1", "127.0.0.1", "");
 }
 
