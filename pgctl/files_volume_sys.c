@@ -167,15 +167,6 @@ static uint64_t find_mount(const char *path)
                                                : makedev(info.stx_dev_major, info.stx_dev_minor);
 }
 
-/* A line of the table may be a bind mount. */
-static bool is_mounted(const char *dir)
-{
-    char parent[FILES_PATH_SIZE + 3];
-
-    (void)snprintf(parent, sizeof parent, "%s/..", dir);
-    return is_mount_point(dir) || find_mount(dir) != find_mount(parent);
-}
-
 enum status files_check_listed_volume(const char *fstab, const char *dir, struct err *err)
 {
     FILE *table = setmntent(fstab, "re");
@@ -192,9 +183,9 @@ enum status files_check_listed_volume(const char *fstab, const char *dir, struct
             entry.mnt_dir[strlen(entry.mnt_dir) - 1] = '\0';
         }
         /* Other mount points are not touched: one of a server that is down would hang. */
-        if (entry.mnt_dir[0] == '/' &&
+        if (entry.mnt_dir[0] == '/' && strstr(entry.mnt_opts, "bind") == NULL &&
             (is_below(dir, entry.mnt_dir) || lies_below(existing, entry.mnt_dir)) &&
-            !is_mounted(entry.mnt_dir)) {
+            !is_mount_point(entry.mnt_dir)) {
             status =
                 ERR(err, INVALID,
                     "no volume is mounted at \"%.60s\": mount it, or remove its line from %.20s",
@@ -235,6 +226,8 @@ static bool stat_control(const struct files *files, struct stat *info)
 
 bool files_are_covered(const struct files *files, pid_t server)
 {
+    char real[PATH_MAX];
+    char link[PATH_MAX];
     struct stat named;
     struct stat used;
     bool is_covered;
@@ -242,8 +235,8 @@ bool files_are_covered(const struct files *files, pid_t server)
     files_act_begin(files);
     is_covered = stat(files->data_dir, &named) == 0 && proc_stat_link(server, "cwd", &used) &&
                  (named.st_dev != used.st_dev || named.st_ino != used.st_ino) &&
-                 proc_is_postmaster(server, files->data_dir, files->program) &&
-                 stat_control(files, &named);
+                 realpath(files->data_dir, real) != NULL && proc_read_link(server, "cwd", link) &&
+                 text_equal(link, real) && stat_control(files, &named);
     files_act_end(files);
     return is_covered;
 }
@@ -255,8 +248,8 @@ enum status files_end_covered(
     struct files_look look;
 
     files_look_at(files, &look);
-    *is_spoilt = start_wall_ms != 0 && look.control_mtime_ns / 1000000 >= (int64_t)start_wall_ms;
-    if (status != STATUS_OK || !*is_spoilt) {
+    *is_spoilt = look.control_mtime_ns / 1000000 >= (int64_t)start_wall_ms;
+    if (!*is_spoilt) {
         return status;
     }
     look.record.data_dir_id = clock_random_u64();

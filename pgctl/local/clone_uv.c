@@ -156,6 +156,7 @@ static void finish_clone(struct local *local)
     ASSERT(job->text != NULL);
     job->is_foreign = local->action.upstream.remote;
     if (local->next_method != 0) { /* It was made by a method that may bring a backup. */
+        job->mount_id = 0;         /* It may have mounted a snapshot. */
         job->record_at =
             local->facts.wal_end.lsn != 0 ? local->facts.wal_end : local->facts.control_end;
         job->record.restored = !has_source(local);
@@ -201,7 +202,6 @@ static enum status work_settle(struct job *job, struct err *err)
 
 static void look_at_backup(struct local *local, struct job *done)
 {
-    local->mount_id = done->look.mount_id; /* A method may mount a snapshot. */
     local_set_version(local, done->look.version);
     forget_files(local);
     if (has_source(local)) {

@@ -299,7 +299,7 @@ void watch_end_covered(struct local *local)
         "PostgreSQL would write into it, and is killed",
         local->files.data_dir);
     job = job_new(local, work_end_covered, after_end_covered);
-    job->start_wall_ms = local->socket.since_wall_ms;
+    job->start_wall_ms = local->facts.postmaster_start_wall_ms; /* 0 counts as spoilt. */
     job_submit(job);
 }
 
