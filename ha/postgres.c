@@ -221,8 +221,8 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
     case PG_ACTION_CLONE:
         ha->strayed_epoch = 0;
         ha->was_stopped = true; /* It is for us to start it. */
-        ha->reinit_wanted = false;
         supply_note_copy(ha);
+        ha->reinit_wanted = false;
         damage_note_copy(ha);
         return;
     case PG_ACTION_INITDB:

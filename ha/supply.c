@@ -176,9 +176,10 @@ void supply_clone_ended(struct ha *ha, bool succeeded)
     }
 }
 
+/* The pauses are for copies that the daemon makes by itself. An operator begins anew. */
 void supply_note_copy(struct ha *ha)
 {
-    ha->supply.copy_count++;
+    ha->supply.copy_count = ha->reinit_wanted ? 1 : ha->supply.copy_count + 1;
     ha->supply.copied_epoch = ha->action.epoch;
     ha->supply.copied_ms = ha->now_ms;
 }

@@ -1869,6 +1869,19 @@ static void test_a_node_is_not_copied_for_ever(void **state)
     assert_int_equal(lab_node(lab, 1)->pg.clone_count, count + 1);
 }
 
+/* Seed 4255076: after three of these, the next copy that was needed waited for four minutes. */
+static void test_a_copy_that_an_operator_asks_for_makes_no_pause_longer(void **state)
+{
+    (void)state;
+    come_back_diverged(false, true);
+    lab_node(lab, 1)->pg.brings_branch = true;
+    lab_run(lab, 30000);
+    assert_int_equal(lab_node(lab, 1)->pg.clone_count, 2);
+    lab_local(lab, 1, HA_LOCAL_REINIT, 7);
+    lab_run(lab, 30000);
+    assert_int_equal(lab_node(lab, 1)->pg.clone_count, 4);
+}
+
 /* --- Replicas that get no WAL. --- */
 
 static bool is_healthy_replica(uint64_t id)
@@ -3941,6 +3954,7 @@ int main(void)
         TEST(test_a_backup_with_epochs_that_have_not_been_is_cloned),
         TEST(test_a_copy_that_the_archive_leads_astray_is_cloned),
         TEST(test_a_node_is_not_copied_for_ever),
+        TEST(test_a_copy_that_an_operator_asks_for_makes_no_pause_longer),
         TEST(test_replicas_whose_wal_is_removed_are_cloned_one_after_the_other),
         TEST(test_a_replica_without_wal_is_not_cloned_in_a_circle),
         TEST(test_a_replica_without_wal_is_left_alone_if_the_settings_say_so),
