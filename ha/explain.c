@@ -404,7 +404,7 @@ static void explain_server(
             out, "it is the primary, but somebody has started its PostgreSQL as a standby, which "
                  "only reads: restart it");
     } else if (
-        status->left_alone && status->run == PG_RUN_UP && member->leader &&
+        status->left_alone && (status->run == PG_RUN_UP || !ha->dynamic.pause) && member->leader &&
         status->why_failed[0] != '\0') {
         text_addf(
             out, "the pause does not %s there: %s", ha->dynamic.pause ? "begin" : "end",

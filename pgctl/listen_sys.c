@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/in.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -53,17 +55,57 @@ char *listen_find_needed(const char *hosts, const char *host)
     return needed;
 }
 
-/* Of any other failure PostgreSQL will tell. */
-static bool is_missing(const struct addrinfo *address)
+/* Binds as PostgreSQL does. Of any other failure than this one it will tell itself. */
+static bool fails_with(const struct addrinfo *address, int failure)
 {
+    const int on = 1;
     const int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    const bool missing =
-        fd != -1 && bind(fd, address->ai_addr, address->ai_addrlen) == -1 && errno == EADDRNOTAVAIL;
+    bool fails;
 
-    if (fd != -1) {
-        (void)close(fd); /* Nothing was sent. */
+    if (fd == -1) {
+        return false;
     }
-    return missing;
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on); /* IPv4 has no such option. */
+    fails = bind(fd, address->ai_addr, address->ai_addrlen) == -1 && errno == failure;
+    (void)close(fd); /* Nothing was sent. */
+    return fails;
+}
+
+static bool is_in_use(const char *host, uint16_t port)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
+    struct addrinfo *found = NULL;
+    char service[8];
+    bool in_use = false;
+
+    (void)snprintf(service, sizeof service, "%u", (unsigned)port);
+    if (getaddrinfo(text_equal(host, "*") ? NULL : host, service, &hints, &found) == 0) {
+        for (const struct addrinfo *at = found; at != NULL && !in_use; at = at->ai_next) {
+            in_use = fails_with(at, EADDRINUSE);
+        }
+        freeaddrinfo(found);
+    }
+    return in_use;
+}
+
+enum status listen_check_free(const char *hosts, uint16_t port, struct err *err)
+{
+    for (const char *at = hosts; *at != '\0'; at += strspn(at, ", ")) {
+        const size_t length = strcspn(at, ", ");
+        char host[NI_MAXHOST];
+
+        (void)snprintf(host, sizeof host, "%.*s", (int)length, at);
+        if (is_in_use(host, port)) {
+            return ERR(
+                err, REFUSED,
+                "a program that does not run in postgresql.data_dir has port %u, and may be a "
+                "primary: stop it",
+                (unsigned)port);
+        }
+        at += length;
+    }
+    return STATUS_OK;
 }
 
 enum status listen_check(const char *host, struct err *err)
@@ -74,7 +116,7 @@ enum status listen_check(const char *host, struct err *err)
 
     if (getaddrinfo(host, NULL, &hints, &found) == 0) {
         for (const struct addrinfo *at = found; at != NULL && !is_here; at = at->ai_next) {
-            is_here = !is_missing(at);
+            is_here = !fails_with(at, EADDRNOTAVAIL);
         }
         freeaddrinfo(found);
     }

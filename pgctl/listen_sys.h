@@ -4,6 +4,8 @@
 #ifndef PGBATON_PGCTL_LISTEN_SYS_H
 #define PGBATON_PGCTL_LISTEN_SYS_H
 
+#include <stdint.h>
+
 #include "base/attr.h"
 #include "base/status.h"
 
@@ -18,5 +20,9 @@ char *listen_find_needed(const char *hosts, const char *host);
 /* The status is NOT_FOUND if this machine does not have this name or address. It may wait for a
  * name server, so call it on a worker thread. */
 MUST_CHECK enum status listen_check(const char *host, struct err *err);
+
+/* The status is REFUSED if a program listens at this port of one of the `hosts`. It may wait for a
+ * name server, too. */
+MUST_CHECK enum status listen_check_free(const char *hosts, uint16_t port, struct err *err);
 
 #endif

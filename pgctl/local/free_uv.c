@@ -4,9 +4,12 @@
  * While it is left to them, the guard has no deadline for it, and the data directory has no
  * standby.signal. So whoever stops PostgreSQL and starts it again has a primary again.
  */
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "pgctl/listen_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 
 #define FOUND_POLL_MS 20
@@ -131,6 +134,28 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
     end_free(local);
 }
 
+/* Users may have started it from a copy of its directory. No guard would end that one. */
+static enum status work_check_port(struct job *job, struct err *err)
+{
+    return listen_check_free(job->text, job->port, err);
+}
+
+static void after_check_port(struct local *local, struct job *job)
+{
+    (void)job;
+    end_free(local);
+}
+
+static void check_port(struct local *local)
+{
+    struct job *job = job_new(local, work_check_port, after_check_port);
+
+    job->text = strdup(local->pg.listen.host);
+    ASSERT(job->text != NULL);
+    job->port = local->pg.listen.port;
+    job_submit_action(job);
+}
+
 /* Somebody may have started it before the file was there. */
 static void find_and_arm(struct local *local)
 {
@@ -138,7 +163,7 @@ static void find_and_arm(struct local *local)
         .fence_ms = local->action.fence_at_ms, .end_ms = local->action.deadline_ms};
 
     if (watch_is_gone(local)) {
-        end_free(local);
+        check_port(local);
     } else if (!local->adopt_tried || local->unprotected) {
         step_poll(local, FOUND_POLL_MS, find_and_arm);
     } else if (deadline.end_ms == 0) {

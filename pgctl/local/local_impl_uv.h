@@ -78,6 +78,7 @@ struct job {
     struct files_wal wal;
     pid_t pid;
     pid_t receiver_pid;
+    uint16_t port;
     struct wal_shape shape;
     struct pg_position record_at;
     uint32_t record_bytes;

@@ -1,7 +1,10 @@
 #include "pgctl/listen_sys.h"
 
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "tests/lib/test.h"
 
@@ -39,11 +42,32 @@ static void test_an_address_that_this_machine_lacks_is_named(void **state)
     assert_non_null(strstr(err.text, "does not have the address 192.0.2.1"));
 }
 
+static void test_a_port_that_another_program_has_is_named(void **state)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof address;
+    const int fd = socket(AF_INET, SOCK_STREAM, 0);
+    struct err err;
+    uint16_t port;
+
+    (void)state;
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(listen(fd, 1), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &size), 0);
+    port = ntohs(address.sin_port);
+    assert_int_equal(listen_check_free("192.0.2.1, 127.0.0.1", port, &err), STATUS_REFUSED);
+    assert_int_equal(listen_check_free("*", port, &err), STATUS_REFUSED);
+    test_ok(listen_check_free("127.0.0.2", port, &err), &err);
+    assert_int_equal(close(fd), 0);
+    test_ok(listen_check_free("127.0.0.1", port, &err), &err);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_one_address_among_several_can_be_missed),
         cmocka_unit_test(test_an_address_that_this_machine_lacks_is_named),
+        cmocka_unit_test(test_a_port_that_another_program_has_is_named),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

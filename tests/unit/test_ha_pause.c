@@ -581,6 +581,19 @@ static void test_the_primary_is_left_to_users_again_if_a_switchover_fails(void *
     assert_int_equal(lab_cluster(lab)->epoch, 1);
 }
 
+static void test_people_read_why_a_pause_does_not_end_at_a_stopped_primary(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    lab_postgres_dies(lab, PRIMARY);
+    postgres(PRIMARY)->fails_to_record = true;
+    set_pause(false);
+    lab_run(lab, LONG_MS);
+    ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
+    assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause does not end"));
+}
+
 static void test_people_read_that_the_guard_keeps_its_deadline_in_a_pause(void **state)
 {
     static struct ha_view view;
@@ -708,6 +721,7 @@ int main(void)
         TEST(test_a_pause_without_its_primary_does_not_end_and_says_so),
         TEST(test_replicas_start_when_the_pause_is_to_end_without_its_primary),
         TEST(test_people_read_why_a_pause_does_not_begin),
+        TEST(test_people_read_why_a_pause_does_not_end_at_a_stopped_primary),
         TEST(test_the_primary_is_left_to_users_again_if_a_switchover_fails),
         TEST(test_people_read_that_the_guard_keeps_its_deadline_in_a_pause),
         TEST(test_a_backup_that_was_restored_in_a_pause_is_what_all_go_on_with),
