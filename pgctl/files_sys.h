@@ -134,12 +134,13 @@ MUST_CHECK enum status files_check_mount(
 bool files_are_covered(const struct files *files, pid_t server);
 
 /*
- * For such a server: ends all its processes. PostgreSQL writes its control file by the whole path.
- * If it has done so since its start, the database that has appeared would skip WAL. Then this one
- * is marked as forked, and `is_spoilt` becomes true.
+ * For such a server, which works in `used_dir`: ends all its processes. PostgreSQL writes its
+ * control file by the whole path. If it has done so since its start, the database that has appeared
+ * would skip WAL. Then this one is marked as forked, and `is_spoilt` becomes true.
  */
 MUST_CHECK enum status files_end_covered(
-    const struct files *files, uint64_t start_wall_ms, bool *is_spoilt, struct err *err);
+    const struct files *files, const char *used_dir, uint64_t start_wall_ms, bool *is_spoilt,
+    struct err *err);
 
 /* Writes a small file into the data directory and into pg_wal, syncs it, and removes it again. A
  * disk that is only full counts as one that works. */

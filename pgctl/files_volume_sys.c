@@ -30,6 +30,7 @@
 #include "pgctl/files_impl_sys.h"
 
 #define NOTE_SIZE ((size_t)8 * FILES_PATH_SIZE)
+#define END_MS    5000
 
 /* Bind mounts do not count: the sandbox of a service is made of them. */
 static bool is_mount_point(const char *dir)
@@ -215,19 +216,23 @@ enum status files_check_mount(const struct files *files, uint64_t mount_id, stru
                      "the data directory is on another volume now, and nothing there was touched");
 }
 
-static bool stat_control(const struct files *files, struct stat *info)
+/* A copy may have only begun. */
+static bool has_database(const struct files *files)
 {
+    static const char *const names[] = {"PG_VERSION", "base", "global"};
     char path[FILES_PATH_SIZE];
     struct err err;
 
-    return files_path(path, files->data_dir, "global/pg_control", &err) == STATUS_OK &&
-           stat(path, info) == 0;
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (files_path(path, files->data_dir, names[i], &err) == STATUS_OK && file_exists(path)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool files_are_covered(const struct files *files, pid_t server)
 {
-    char real[PATH_MAX];
-    char link[PATH_MAX];
     struct stat named;
     struct stat used;
     bool is_covered;
@@ -235,20 +240,21 @@ bool files_are_covered(const struct files *files, pid_t server)
     files_act_begin(files);
     is_covered = stat(files->data_dir, &named) == 0 && proc_stat_link(server, "cwd", &used) &&
                  (named.st_dev != used.st_dev || named.st_ino != used.st_ino) &&
-                 realpath(files->data_dir, real) != NULL && proc_read_link(server, "cwd", link) &&
-                 text_equal(link, real) && stat_control(files, &named);
+                 has_database(files);
     files_act_end(files);
     return is_covered;
 }
 
 enum status files_end_covered(
-    const struct files *files, uint64_t start_wall_ms, bool *is_spoilt, struct err *err)
+    const struct files *files, const char *used_dir, uint64_t start_wall_ms, bool *is_spoilt,
+    struct err *err)
 {
-    const enum status status = files_clean_up(files, err);
+    const enum status status = proc_end_all(used_dir, files->program, END_MS, err);
     struct files_look look;
 
     files_look_at(files, &look);
-    *is_spoilt = look.control_mtime_ns / 1000000 >= (int64_t)start_wall_ms;
+    /* If a server runs there, the settings name the directory of another one. */
+    *is_spoilt = !look.server_runs && look.control_mtime_ns / 1000000 >= (int64_t)start_wall_ms;
     if (!*is_spoilt) {
         return status;
     }

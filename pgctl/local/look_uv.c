@@ -266,11 +266,11 @@ void watch_keep_signals(struct local *local)
     job_submit(job);
 }
 
-/* --- A volume that is mounted over the directory of a server that runs. --- */
+/* --- Other files in the place of those of a server that runs. --- */
 
 static enum status work_end_covered(struct job *job, struct err *err)
 {
-    return files_end_covered(&job->files, job->start_wall_ms, &job->is_foreign, err);
+    return files_end_covered(&job->files, job->text, job->start_wall_ms, &job->is_foreign, err);
 }
 
 static void after_end_covered(struct local *local, struct job *job)
@@ -279,8 +279,9 @@ static void after_end_covered(struct local *local, struct job *job)
         log_error("%s", job->err.text);
     }
     if (job->is_foreign) {
-        log_error("PostgreSQL has overwritten global/pg_control of the database that has appeared, "
-                  "so this one must not be started: `pgbatonctl reinit` replaces it");
+        log_error(
+            "global/pg_control of the database that has appeared is from the server that ran, "
+            "so this one must not be started: `pgbatonctl reinit` replaces it");
     }
     local->control_known = false;
     local->control_mtime_ns = 0;
@@ -289,16 +290,20 @@ static void after_end_covered(struct local *local, struct job *job)
 
 void watch_end_covered(struct local *local)
 {
+    const pid_t server = (pid_t)local->status.server_pid;
+    char used_dir[PATH_MAX];
     struct job *job;
 
-    if (!proc_signal((pid_t)local->status.server_pid, SIGKILL)) {
+    if (!proc_read_link(server, "cwd", used_dir) || !proc_signal(server, SIGKILL)) {
         return;
     }
     log_error(
-        "another database has appeared at \"%s\", perhaps with a volume that was mounted late; "
+        "another database has appeared at \"%s\", by a mount or a copy; "
         "PostgreSQL would write into it, and is killed",
         local->files.data_dir);
     job = job_new(local, work_end_covered, after_end_covered);
+    job->text = strdup(used_dir);
+    ASSERT(job->text != NULL);
     job->start_wall_ms = local->facts.postmaster_start_wall_ms; /* 0 counts as spoilt. */
     job_submit(job);
 }

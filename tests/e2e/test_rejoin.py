@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import subprocess
 
 import pytest
 
@@ -102,9 +103,22 @@ def test_a_server_is_killed_if_other_files_are_mounted_over_its_own(lab):
     try:
         lab.wait_for(lambda: not os.path.exists(f"/proc/{postmaster}"), "the end of the server")
         assert "another database has appeared" in node.log.read_text()
+        lab.wait_for(lambda: "cannot be used" in lab.ctl("list").stdout, "a look at the new files")
     finally:
         net.run("umount", "--lazy", str(node.data))
     assert (late / "global/pg_control").read_text() == "of the real database"
+    lab.wait_until_healthy()
+
+
+def test_a_copy_that_is_put_in_the_place_of_a_running_replica_is_not_started_as_it_is(lab):
+    name = lab.replicas()[0]
+    node = lab.nodes[name]
+    copy, old = node.data.with_name("copy"), node.data.with_name("old")
+    subprocess.run(["cp", "-a", node.data, copy], check=False)  # Some files may vanish meanwhile.
+    node.data.rename(old)
+    copy.rename(node.data)
+    lab.wait_for(lambda: "must not be started" in node.log.read_text(), "a word about the copy")
+    lab.ctl("reinit", "demo", name, "--force", "--wait")
     lab.wait_until_healthy()
 
 

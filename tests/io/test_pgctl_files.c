@@ -906,7 +906,8 @@ static void test_a_database_with_a_control_file_of_another_is_marked(void **stat
         const uint64_t start_wall_ms = since ? clock_wall_ms() - 60000 : clock_wall_ms() + 60000;
 
         test_ok(
-            files_end_covered(&world->files, start_wall_ms, &is_spoilt, &world->err), &world->err);
+            files_end_covered(&world->files, world->dir, start_wall_ms, &is_spoilt, &world->err),
+            &world->err);
         files_look_at(&world->files, &look);
         assert_int_equal(is_spoilt, since);
         assert_int_equal(look.record.forked, since);
