@@ -183,7 +183,9 @@ static bool close_files(struct ha *ha)
 
     if (is_open && (ha_settled(ha) || ha->raft.retired) && action_may_start(ha)) {
         begin(
-            ha, (struct pg_action){.kind = PG_ACTION_TAKE_BACK, .epoch = ha->cluster.epoch},
+            ha,
+            (struct pg_action){
+                .kind = PG_ACTION_TAKE_BACK, .epoch = ha->cluster.epoch, .is_replaced = true},
             "another node is the primary");
     }
     return is_open;

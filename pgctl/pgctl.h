@@ -353,6 +353,7 @@ struct pg_action {
     bool renews_id; /* START_STANDBY: the data directory first gets another data_dir_id. */
     bool prepared;  /* STOP: PREPARE_STOP came before, so do not run before_stop again. */
     bool restarts; /* PREPARE_STOP: the same server starts again. REFUSED: its files forbid that. */
+    bool is_replaced;     /* TAKE_BACK: another node is the primary already. */
     bool basebackup_only; /* CLONE: use no other method of the settings. */
     /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`
      * does. */

@@ -162,7 +162,9 @@ static void find_and_arm(struct local *local)
     const struct guard_deadline deadline = {
         .fence_ms = local->action.fence_at_ms, .end_ms = local->action.deadline_ms};
 
-    if (watch_is_gone(local)) {
+    if (watch_is_gone(local) && local->action.is_replaced) {
+        end_free(local); /* The addresses of the primary must go, whatever runs here. */
+    } else if (watch_is_gone(local)) {
         check_port(local);
     } else if (!local->adopt_tried || local->unprotected) {
         step_poll(local, FOUND_POLL_MS, find_and_arm);

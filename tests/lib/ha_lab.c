@@ -335,6 +335,9 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
         }
         return PG_RESULT_OK;
     case PG_ACTION_TAKE_BACK:
+        if (pg->port_is_taken && facts->run == PG_RUN_STOPPED && !action->is_replaced) {
+            return PG_RESULT_FAILED;
+        }
         pg->is_free = false;
         pg->armed_epoch = facts->run == PG_RUN_STOPPED ? 0 : action->epoch;
         pg->fence_at_ms = action->fence_at_ms;

@@ -74,6 +74,7 @@ struct lab_pg {
     bool fails_to_cut;
     bool fails_to_initialise;
     bool fails_to_record;  /* Its disk is full: it is neither left to users nor taken back. */
+    bool port_is_taken;    /* A server runs from a copy of its directory. */
     bool has_old_guard;    /* It does not know what a pause is. */
     uint32_t start_deaths; /* It dies this often while it starts. */
     bool refuses_rewind;

@@ -586,12 +586,15 @@ static void test_people_read_why_a_pause_does_not_end_at_a_stopped_primary(void 
     static struct ha_view view;
 
     (void)state;
-    lab_postgres_dies(lab, PRIMARY);
-    postgres(PRIMARY)->fails_to_record = true;
+    lab_shut_down_by_hand(lab, PRIMARY);
+    postgres(PRIMARY)->port_is_taken = true;
     set_pause(false);
     lab_run(lab, LONG_MS);
     ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
     assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause does not end"));
+    assert_int_equal(lab_cluster(lab)->epoch, 1);
+    postgres(PRIMARY)->port_is_taken = false;
+    lab_until(lab, lab_all_is_well, 3 * LONG_MS);
 }
 
 static void test_people_read_that_the_guard_keeps_its_deadline_in_a_pause(void **state)
