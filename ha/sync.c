@@ -415,12 +415,20 @@ static bool lacks_bypassed(const struct ha *ha, struct end end)
 {
     const struct cluster_grant *served = cluster_last_served(&ha->cluster);
     const struct ha_peer *primary = served == NULL ? NULL : ha_peer(ha, served->node);
+    const struct cluster_grant *grant;
+    struct end bypassed;
 
-    return primary != NULL && primary->bypassed_epoch != 0 &&
-           is_behind(
-               end,
-               (struct end){
-                   .marker_epoch = primary->bypassed_epoch, .at = {.lsn = primary->bypassed_lsn}});
+    if (primary == NULL || primary->bypassed_epoch == 0) {
+        return false;
+    }
+    /* A primary that is granted again writes on under its old epoch until it has taken the new one.
+     * At a standby this WAL counts for the new epoch, so it must do so here too. */
+    grant = cluster_grant_of(&ha->cluster, primary->bypassed_epoch);
+    bypassed.at = (struct pg_position){
+        .timeline = grant == NULL ? 0 : grant->served_at.timeline, .lsn = primary->bypassed_lsn};
+    bypassed.marker_epoch =
+        cluster_marker_at(&ha->cluster, primary->bypassed_epoch, NULL, bypassed.at);
+    return is_behind(end, bypassed);
 }
 
 static bool is_proven(const struct ha *ha, const struct cluster_sync *rule, struct end end)

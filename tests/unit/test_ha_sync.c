@@ -1017,6 +1017,31 @@ static void test_standbys_prove_nothing_about_commits_that_did_not_wait(void **s
     }
 }
 
+/* It told of these commits under its old epoch, when it had the new grant already (seed 4264936).
+ */
+static void test_commits_that_did_not_wait_count_after_a_grant_to_the_same_primary(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_QUORUM, true);
+    lab_local(lab, 1, HA_LOCAL_RESTART, 7);
+    lab_run(lab, 5 * TTL_MS);
+    assert_int_equal(lab_cluster(lab)->last.epoch, 2);
+    assert_int_equal(lab_primary(lab), 1);
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 200);
+    for (uint64_t id = 2; id <= 3; id++) {
+        struct ha *ha = lab_node(lab, id)->ha;
+        struct ha_peer *primary = &ha->peers[ha_peer(ha, 1) - ha->peers];
+
+        primary->bypassed_epoch = 1;
+        primary->bypassed_lsn = lab_node(lab, 1)->pg.lsn;
+    }
+    lab_power_off(lab, 1);
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = false;
+    lab_run(lab, 5 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 0);
+}
+
 /* A block of its WAL is damaged, and replay ends there after the power cut. */
 static void test_a_standby_that_has_lost_wal_proves_nothing(void **state)
 {
@@ -1554,6 +1579,7 @@ int main(void)
         TEST(test_a_node_joins_when_the_old_lease_is_over),
         cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
         cmocka_unit_test(test_standbys_prove_nothing_about_commits_that_did_not_wait),
+        cmocka_unit_test(test_commits_that_did_not_wait_count_after_a_grant_to_the_same_primary),
         cmocka_unit_test(test_a_standby_that_has_lost_wal_proves_nothing),
         cmocka_unit_test(test_other_files_do_not_go_on_in_the_place_of_the_primary),
         cmocka_unit_test(test_a_backup_of_the_primary_makes_no_standby_complete),
