@@ -386,7 +386,8 @@ static void after_look(struct local *local, struct job *job)
         return; /* It looks by itself when it is done. */
     }
     watch_look_done(local, &job->look);
-    if (job->look.server_runs && watch_is_gone(local) && !local->busy) {
+    /* A look that began beside our own server may have seen that one. */
+    if (job->look.server_runs && job->pid == 0 && watch_is_gone(local) && !local->busy) {
         watch_adopt(local);
     }
     if (job->look.data == PG_DATA_VALID && !local->has_record && !local->busy) {
@@ -397,9 +398,13 @@ static void after_look(struct local *local, struct job *job)
 
 void watch_look(struct local *local)
 {
+    struct job *job;
+
     if (local->look_running || local->closing) {
         return;
     }
     local->look_running = true;
-    job_submit(job_new(local, work_look, after_look));
+    job = job_new(local, work_look, after_look);
+    job->pid = (pid_t)local->status.server_pid;
+    job_submit(job);
 }
