@@ -443,9 +443,12 @@ void proc_be_root(void)
     change_ids(0, 0, ARRAY_SIZE(groups), groups);
 }
 
-pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared)
+/* `client` is what find_client() has found. */
+typedef bool client_test(pid_t pid, const char *client, const char *word);
+
+static pid_t end_clients(
+    pid_t parent, const char *cluster, client_test *is_wanted, const char *word)
 {
-    const size_t length = strlen(spared);
     char *list = read_children(parent);
     char *rest = list;
     char title[PROC_TITLE_SIZE];
@@ -455,13 +458,24 @@ pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared)
     while (list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
         const char *client = read_title(pid, title) ? find_client(title, cluster) : NULL;
 
-        if (client != NULL && (strncmp(client, spared, length) != 0 || client[length] != ' ')) {
+        if (client != NULL && is_wanted(pid, client, word)) {
             (void)proc_signal(pid, SIGTERM);     /* It may have ended by itself. */
             oldest = oldest == 0 ? pid : oldest; /* The kernel's list is in this order. */
         }
     }
     free(list);
     return oldest;
+}
+
+static bool has_other_role(pid_t pid, const char *client, const char *role)
+{
+    (void)pid;
+    return !text_starts_with(client, role) || client[strlen(role)] != ' ';
+}
+
+pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared)
+{
+    return end_clients(parent, cluster, has_other_role, spared);
 }
 
 /* PostgreSQL waits with epoll, and the kernel lists for what: "tfd: 9 events: 1c data: ...". */
@@ -497,23 +511,16 @@ static bool waits_for_lock(pid_t pid)
            strstr(where, "futex") != NULL;
 }
 
+static bool is_unread(pid_t pid, const char *client, const char *unused)
+{
+    (void)client;
+    (void)unused;
+    return proc_is_asleep(pid) && !waits_for_lock(pid) && has_open(pid, waits_to_write, NULL);
+}
+
 pid_t proc_end_unread(pid_t parent, const char *cluster)
 {
-    char *list = read_children(parent);
-    char *rest = list;
-    char title[PROC_TITLE_SIZE];
-    pid_t oldest = 0;
-    pid_t pid;
-
-    while (list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
-        if (read_title(pid, title) && find_client(title, cluster) != NULL && proc_is_asleep(pid) &&
-            !waits_for_lock(pid) && has_open(pid, waits_to_write, NULL)) {
-            (void)proc_signal(pid, SIGTERM); /* It may have ended by itself. */
-            oldest = oldest == 0 ? pid : oldest;
-        }
-    }
-    free(list);
-    return oldest;
+    return end_clients(parent, cluster, is_unread, NULL);
 }
 
 uint32_t proc_end_logins(pid_t parent, const char *step)
