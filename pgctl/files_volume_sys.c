@@ -251,6 +251,7 @@ enum status files_end_covered(
 {
     const enum status status = proc_end_all(used_dir, files->program, END_MS, err);
     struct files_look look;
+    struct err unmarked;
 
     files_look_at(files, &look);
     /* If a server runs there, the settings name the directory of another one. */
@@ -260,7 +261,11 @@ enum status files_end_covered(
     }
     look.record.data_dir_id = clock_random_u64();
     look.record.forked = look.record.fork_has_data = true;
-    return files_write_record(files, &look.record, err);
+    if (files_write_record(files, &look.record, &unmarked) != STATUS_OK) {
+        *err = unmarked; /* This is the worse one. */
+        return err->status;
+    }
+    return status;
 }
 
 /* --- The volume of the Raft store. --- */
