@@ -94,6 +94,8 @@ struct job {
     bool writes_conf;        /* local_conf_job() sets it. */
     bool fresh;              /* A new data_dir_id is to be drawn. */
     bool is_foreign;         /* The source of a copy is of another cluster. */
+    bool is_covered;         /* See files_are_covered(). */
+    bool is_spoilt;          /* See files_end_covered(). */
     bool keeps_data;         /* The next method makes use of what is in the data directory. */
     bool protects;           /* Make sure that nobody else can write in the directory. */
     bool leaves_open;        /* PostgreSQL is left to its users. */

@@ -270,7 +270,7 @@ void watch_keep_signals(struct local *local)
 
 static enum status work_end_covered(struct job *job, struct err *err)
 {
-    return files_end_covered(&job->files, job->text, job->start_wall_ms, &job->is_foreign, err);
+    return files_end_covered(&job->files, job->text, job->start_wall_ms, &job->is_spoilt, err);
 }
 
 static void after_end_covered(struct local *local, struct job *job)
@@ -278,7 +278,7 @@ static void after_end_covered(struct local *local, struct job *job)
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
     }
-    if (job->is_foreign) {
+    if (job->is_spoilt) {
         log_error(
             "global/pg_control of the database that has appeared is from the server that ran, "
             "so this one must not be started: `pgbatonctl reinit` replaces it");

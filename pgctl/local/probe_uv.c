@@ -212,8 +212,8 @@ static enum status work_look(struct job *job, struct err *err)
 {
     struct files_socket socket;
 
-    job->is_foreign = files_are_covered(&job->files, job->pid);
-    if (job->is_foreign) {
+    job->is_covered = files_are_covered(&job->files, job->pid);
+    if (job->is_covered) {
         return STATUS_OK;
     }
     renew_deleted_wal(job);
@@ -240,7 +240,7 @@ static void after_look(struct local *local, struct job *job)
     struct probe *probe = &local->probe;
 
     probe->look_running = false;
-    if (job->is_foreign && job->pid == (pid_t)local->status.server_pid) {
+    if (job->is_covered && job->pid == (pid_t)local->status.server_pid) {
         watch_end_covered(local);
         return;
     }
