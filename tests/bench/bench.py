@@ -103,7 +103,7 @@ def run_system(name, options, results):
     print(f"{title}:", flush=True)
     chosen = [s for s in scenarios.SCENARIOS if not options.only or s.name in options.only]
     if name == "pgbaton-quorum":
-        runs = min(options.runs, 3)
+        runs = options.runs if options.only else min(options.runs, 3)
         budget = options.budget or QUORUM_BUDGET_PER_RUN * runs
         chosen = [s for s in chosen if options.only or s.load or s.lease]
     elif ours:

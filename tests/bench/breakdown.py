@@ -18,6 +18,8 @@ STEPS = [
     ("PostgreSQL is told to stop", r"received (fast|immediate) shutdown request", False),
     ("PostgreSQL has stopped", r"database system is shut down", False),
     ("PostgreSQL fenced", r"pgbaton-guard: phase=idle was=(killing|fencing)", False),
+    ("end of its WAL known", r'action="stop" done', False),
+    ("last WAL fetched", r'action="fetch" done', False),
     ("revoking", r"revoking the grant:", True),
     ("first pledge", r"pledged:", True),
     ("chosen", r"chose the next primary:|handing over:", True),
@@ -28,6 +30,9 @@ STEPS = [
     ("PostgreSQL recovers", r"received promote request|automatic recovery in progress", False),
     ("PostgreSQL accepts writes", r"archive recovery complete|ready to accept connections", False),
     ("promotion seen", r'action="(promote|start as primary)" done', False),
+    ("a standby follows", r'action="follow" done', False),
+    ("it is connected", r"fetching timeline history file", False),
+    ("it asks for the new timeline", r"restarted WAL streaming", False),
     ("serving", r"primary is serving:", True),
 ]
 
