@@ -6,14 +6,12 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <netinet/in.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -29,8 +27,6 @@
 #define CHILDREN_LIMIT_BYTES    ((size_t)256 * 1024)
 #define CONNECTIONS_LIMIT_BYTES ((size_t)4 * 1024 * 1024)
 #define ENVIRONMENT_LIMIT_BYTES ((size_t)4 * 1024 * 1024)
-
-#define HURRIED_NICE (-10) /* As the loop of the daemon, which must not wait for it. */
 
 /* The titles of all processes of PostgreSQL begin with this, except that of the postmaster. */
 #define TITLE_PREFIX "postgres: "
@@ -193,6 +189,33 @@ void proc_each_child(pid_t parent, const char *kind, proc_visit *visit, void *co
         visit(context, pid, title);
     }
     free(list);
+}
+
+void proc_each_newest(pid_t parent, uint32_t count, proc_visit_pid *visit, void *context)
+{
+    char *list = read_children(parent);
+    size_t at = list == NULL ? 0 : strlen(list);
+
+    /* The kernel lists them in the order of their birth. */
+    while (at > 0 && count > 0) {
+        at--;
+        if (list[at] != ' ' && (at == 0 || list[at - 1] == ' ')) {
+            visit(context, (pid_t)strtol(&list[at], NULL, 10));
+            count--;
+        }
+    }
+    free(list);
+}
+
+bool proc_is_stream(pid_t pid, const char *user)
+{
+    char title[PROC_TITLE_SIZE];
+    char sender[PROC_TITLE_SIZE];
+
+    (void)snprintf(sender, sizeof sender, ": walsender %s ", user == NULL ? "" : user);
+    return read_title(pid, title) &&
+           (is_kind(title, "walreceiver") ||
+            (is_kind(title, "walsender") && strstr(title, sender) != NULL));
 }
 
 void proc_add_unsent(char *list, uint16_t port, uint32_t *hash)
@@ -543,26 +566,6 @@ uint32_t proc_end_logins(pid_t parent, const char *step)
     }
     free(list);
     return count;
-}
-
-void proc_hurry(pid_t pid)
-{
-    const struct sched_param none = {0};
-    char path[64];
-    int fd;
-
-    if (pid <= 0 || sched_setscheduler(pid, SCHED_OTHER | SCHED_RESET_ON_FORK, &none) == -1 ||
-        setpriority(PRIO_PROCESS, (id_t)pid, HURRIED_NICE) == -1) {
-        return;
-    }
-    /* Outside of a cgroup the kernel shares the processors among sessions first, and each process
-     * of PostgreSQL is a session. */
-    (void)snprintf(path, sizeof path, "/proc/%ld/autogroup", (long)pid);
-    fd = getsid(pid) == pid ? open(path, O_WRONLY | O_CLOEXEC) : -1;
-    if (fd != -1) {
-        (void)dprintf(fd, "%d", HURRIED_NICE);
-        (void)close(fd);
-    }
 }
 
 bool proc_has_children(pid_t pid)

@@ -46,9 +46,13 @@ pid_t proc_end_unread(pid_t parent, const char *cluster);
  * their number. */
 uint32_t proc_end_logins(pid_t parent, const char *step);
 
-/* Lets this process have the processor before ordinary ones, until its end. Its children do not
- * inherit that. Without CAP_SYS_NICE, or if `pid` is 0, nothing happens. */
-void proc_hurry(pid_t pid);
+/* Calls `visit` for the `count` children that were born last, the newest first. */
+typedef void proc_visit_pid(void *context, pid_t pid);
+void proc_each_newest(pid_t parent, uint32_t count, proc_visit_pid *visit, void *context);
+
+/* True for a WAL receiver, and for a WAL sender whose client calls itself `user`. That client may
+ * not have shown a password yet. */
+bool proc_is_stream(pid_t pid, const char *user);
 
 /* Calls `visit` for every child of this kind. */
 typedef void proc_visit(void *context, pid_t pid, const char *title);

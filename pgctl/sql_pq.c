@@ -434,6 +434,11 @@ int sql_pq_socket(const struct sql_pq *pq)
     return PQsocket(pq->conn);
 }
 
+int sql_pq_backend_pid(const struct sql_pq *pq)
+{
+    return PQbackendPID(pq->conn);
+}
+
 void sql_pq_send(struct sql_pq *pq, const char *text)
 {
     ASSERT(pq->state == SQL_PQ_IDLE);

@@ -104,7 +104,8 @@ enum sql_pq_state sql_pq_step(struct sql_pq *pq);
 
 enum sql_pq_state sql_pq_state(const struct sql_pq *pq);
 enum sql_pq_wait sql_pq_wait(const struct sql_pq *pq);
-int sql_pq_socket(const struct sql_pq *pq); /* -1: none */
+int sql_pq_socket(const struct sql_pq *pq);      /* -1: none */
+int sql_pq_backend_pid(const struct sql_pq *pq); /* 0: none */
 
 /*
  * Sends a query and copies its text. The state must be IDLE, and becomes BUSY or FAILED. A command

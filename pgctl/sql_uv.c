@@ -693,6 +693,11 @@ bool sql_is_by_socket(const struct sql *sql)
     return host != NULL && host[0] == '/';
 }
 
+pid_t sql_backend_pid(const struct sql *sql)
+{
+    return sql->state == STATE_UP ? sql_pq_backend_pid(sql->pq) : 0;
+}
+
 bool sql_add_password(
     struct sql *sql, struct text *text, const char *user, const char *password, bool is_md5)
 {

@@ -62,7 +62,6 @@ static void follow(struct local *local);
 
 void action_follow(struct local *local)
 {
-
     if (local->status.server_pid == 0) {
         local_fail(local, "PostgreSQL is %s", pg_run_name(local->facts.run));
         return;
@@ -96,6 +95,9 @@ static void follow(struct local *local)
     if (!local->following || !same_server(&local->upstream, upstream)) {
         local->stale_receiver = local->memory.receiver_pid;
         missing_forget(local);
+    }
+    if (local->sync.wanted.holds) {
+        local_raise_priority(local); /* Commits may wait for this standby. */
     }
     local->upstream = *upstream;
     job = job_new(local, work_record, write_follow_files);
@@ -265,6 +267,7 @@ void action_cut(struct local *local)
         local_ok(local); /* There is nothing that could stream. */
         return;
     }
+    local_raise_priority(local);
     job = local_conf_job(local, after_cut_files, &err);
     step_files(local, job, &err);
 }

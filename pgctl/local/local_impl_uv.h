@@ -620,6 +620,12 @@ struct local {
         uint64_t forged_lsn; /* The most that somebody has confirmed in the name of a standby. */
     } sync;                  /* sync_uv.c */
 
+    struct {
+        uv_timer_t timer; /* It runs until all processes have their usual priority again. */
+        uint64_t since_ms;
+        uint32_t streams; /* WAL senders and receivers that were raised since then. */
+    } priority;           /* priority_uv.c */
+
     /* Callbacks and slots. */
     struct callback_run *callback;
     struct callback_run *callback_reload;
@@ -1212,6 +1218,15 @@ void action_leave_sync(struct run_spec *spec);
 
 /* Sends SIGHUP to the postmaster. */
 void local_signal_reload(const struct local *local);
+
+/* --- priority_uv.c --- */
+
+/* The processes that a change of primary needs go first: for a second, and during a promotion. */
+void local_raise_priority(struct local *local);
+/* Ends that now. False: the kernel has put off a part of it. */
+bool local_restore_priority(struct local *local);
+/* Ends what a daemon before this one may have left of that. */
+void local_tidy_priority(struct local *local);
 
 /* --- checkpoint_uv.c --- */
 

@@ -413,6 +413,7 @@ enum status local_open(
     init_timer(local, &local->flush);
     init_timer(local, &local->tick);
     init_timer(local, &local->poll);
+    init_timer(local, &local->priority.timer);
     watch_open(local);
     lost_read(local);
     local->check.is_due = true; /* Most likely local_configure() follows, and asks for it. */
@@ -433,10 +434,12 @@ void local_close(struct local *local)
     if (local->checks != NULL && local->checks->run != NULL) {
         run_kill(local->checks->run);
     }
+    (void)local_restore_priority(local); /* The next daemon does the rest. */
     watch_close(local);
     local_guard_close(local);
     uv_close((uv_handle_t *)&local->flush, on_timer_closed);
     uv_close((uv_handle_t *)&local->tick, on_timer_closed);
     uv_close((uv_handle_t *)&local->poll, on_timer_closed);
+    uv_close((uv_handle_t *)&local->priority.timer, on_timer_closed);
     local_unhold(local);
 }

@@ -82,6 +82,7 @@ static void on_position(struct local *local, const struct sql_result *result)
     local->facts.start_epoch = local->action.epoch;
     local->facts.marker_lsn = position.lsn;
     local->facts.position = position;
+    local_raise_priority(local); /* The standbys come now. */
     write_role_files(local);
     if (local->checkpoint_due) {
         local->checkpoint_due = false;
@@ -632,9 +633,7 @@ static void promote_mute(struct local *local)
 
 void action_promote(struct local *local)
 {
-    /* All clients wait for this process, and take its processor while they try to connect. It ends
-     * with the promotion. */
-    proc_hurry(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
+    local_raise_priority(local);
     local->promised_lsn = local->promised_for_lsn = local->kept_lsn = 0;
     local->was_mute = local->facts.mute;
     if (local->was_mute) {

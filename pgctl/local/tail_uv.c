@@ -226,6 +226,7 @@ static void await_replay(struct local *local)
 void action_fetch(struct local *local)
 {
     local->tail = (struct tail){.next_lsn = 0};
+    local_raise_priority(local);
     await_replay(local);
 }
 

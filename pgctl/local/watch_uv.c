@@ -137,6 +137,7 @@ static void on_connected(void *owner)
     local->facts.in_production = false; /* It will tell. */
     watch_guard_status(local, &local->status);
     rights_check(local);
+    local_tidy_priority(local);
     watch_soon(local);
 }
 

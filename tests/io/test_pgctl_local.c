@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -24,6 +25,7 @@
 #include "conf/load_sys.h"
 #include "pgctl/files_sys.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/priority_sys.h"
 #include "pgctl/proc_sys.h"
 #include "pgctl/record.h"
 #include "pgctl/run_uv.h"
@@ -2392,6 +2394,39 @@ static void test_a_new_daemon_leaves_the_stream_alone(void **state)
     assert_int_equal(child(a, "walreceiver"), receiver);
 }
 
+static bool goes_first(pid_t pid)
+{
+    return getpriority(PRIO_PROCESS, (id_t)pid) < 0;
+}
+
+static void test_a_server_goes_first_only_for_a_moment_even_if_its_daemon_ends(void **state)
+{
+    const pid_t pids[] = {postmaster(a), child(a, "startup"), child(a, "walreceiver")};
+    const int own = getpriority(PRIO_PROCESS, 0);
+
+    (void)state;
+    priority_raise_own();
+    for (int ends = 0; ends <= 1; ends++) {
+        for (size_t i = 0; i < ARRAY_SIZE(pids); i++) { /* The tests may run under nice. */
+            assert_int_equal(setpriority(PRIO_PROCESS, (id_t)pids[i], 0), 0);
+        }
+        local_raise_priority(a->local);
+        WAIT_FOR(a, goes_first(pids[0]) && goes_first(pids[1]) && goes_first(pids[2]));
+        assert_false(goes_first(child(a, "checkpointer")));
+        if (ends) {
+            close_node(a);
+            assert_false(goes_first(pids[0]));
+            assert_true(priority_raise(pids[0])); /* As if the daemon had been killed. */
+            open_node(a);
+        }
+        WAIT_FOR(a, !goes_first(pids[0]) && !goes_first(pids[1]) && !goes_first(pids[2]));
+    }
+    assert_true(priority_restore(getpid()));
+    assert_int_equal(setpriority(PRIO_PROCESS, 0, own), 0);
+    WAIT_FOR(a, a->has_facts && a->facts.sql_ok);
+    do_towards(a, PG_ACTION_FOLLOW, b);
+}
+
 /* It was granted an epoch before. So it gets no upstream any more, and is about to be promoted. */
 static void test_a_new_daemon_tells_a_grantee_for_whom_commits_wait(void **state)
 {
@@ -4429,6 +4464,7 @@ int main(void)
         cmocka_unit_test(test_a_new_daemon_keeps_the_settings_of_the_servers_role),
         cmocka_unit_test(test_the_password_of_a_key_is_only_in_the_password_file),
         cmocka_unit_test(test_a_new_daemon_leaves_the_stream_alone),
+        cmocka_unit_test(test_a_server_goes_first_only_for_a_moment_even_if_its_daemon_ends),
         cmocka_unit_test(test_a_new_daemon_tells_a_grantee_for_whom_commits_wait),
         cmocka_unit_test(test_bootstrap_finds_a_way_past_new_access_lines),
         cmocka_unit_test(test_a_new_daemon_that_is_refused_lets_itself_in),

@@ -16,7 +16,6 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/pidfd.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -205,17 +204,30 @@ static void test_every_process_of_a_server_is_ended_whatever_became_of_its_progr
     }
 }
 
-static void test_a_process_that_is_hurried_goes_first_and_its_children_do_not(void **state)
+static void note_pid(void *context, pid_t pid)
+{
+    *(pid_t *)context = pid;
+}
+
+static void test_the_newest_children_are_found_and_streams_among_them(void **state)
 {
     struct world *world = *state;
-    const int own = getpriority(PRIO_PROCESS, 0);
+    const char *program = copy_program(world, "postgres");
+    pid_t receiver;
+    pid_t last = 0;
 
-    proc_hurry(0); /* To the kernel that is we. */
-    assert_int_equal(getpriority(PRIO_PROCESS, 0), own);
-    start(world, copy_program(world, "postgres"), "postgres: startup", world->data_dir);
-    proc_hurry(world->pid);
-    assert_true(getpriority(PRIO_PROCESS, (id_t)world->pid) < 0);
-    assert_int_equal(sched_getscheduler(world->pid), SCHED_OTHER | SCHED_RESET_ON_FORK);
+    start(world, program, "postgres: demo: walreceiver ", world->data_dir);
+    receiver = world->pid;
+    start(world, program, "postgres: walsender repl ::1(4711) authentication", world->data_dir);
+    proc_each_newest(getpid(), 1, note_pid, &last);
+    assert_int_equal(last, world->pid);
+    proc_each_newest(getpid(), UINT32_MAX, note_pid, &last);
+    assert_int_equal(last, receiver);
+    assert_true(proc_is_stream(receiver, "repl"));
+    assert_true(proc_is_stream(world->pid, "repl"));
+    assert_false(proc_is_stream(world->pid, "rep"));
+    end_child(world);
+    world->pid = receiver;
 }
 
 static void test_others_are_left_alone(void **state)
@@ -604,7 +616,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_every_process_of_a_server_is_ended_whatever_became_of_its_program),
-        TEST(test_a_process_that_is_hurried_goes_first_and_its_children_do_not),
+        TEST(test_the_newest_children_are_found_and_streams_among_them),
         TEST(test_others_are_left_alone),
         TEST(test_a_process_is_known_by_what_it_has_inherited),
         TEST(test_a_directory_is_known_by_itself_and_not_by_its_path),
