@@ -341,6 +341,15 @@ static bool ends_too_early(struct local *local, const char *replayed_text)
     return true;
 }
 
+/* If the request comes while replay has just asked for another WAL receiver, replay first sleeps
+ * for wal_retrieve_retry_interval. */
+static void wake_replay(const struct local *local)
+{
+    const pid_t startup = proc_find_child((pid_t)local->status.server_pid, "startup", NULL);
+
+    (void)proc_signal(startup, SIGHUP); /* It may be done. */
+}
+
 static void on_recovery(struct local *local, const struct sql_result *result)
 {
     if (lacks_locks(local, result)) {
@@ -365,6 +374,7 @@ static void on_recovery(struct local *local, const struct sql_result *result)
         }
         return;
     }
+    wake_replay(local);
     if (time_since(clock_boot_ms(), local->replay.freed_ms) >= STANDSTILL_MS) {
         replay_free(local, ask_recovery); /* There may have been more to replay. */
         return;

@@ -4084,9 +4084,35 @@ static void test_a_standby_that_lets_nobody_in_is_promoted_all_the_same(void **s
     do_towards(b, PG_ACTION_FOLLOW, a);
     WAIT_FOR(b, b->facts.record.marker_epoch == 26);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
+}
+
+/* The postmaster stands still, so that the receiver which replay asks for does not come. */
+static void test_a_promotion_does_not_sleep_because_a_stream_has_failed_lately(void **state)
+{
+    const pid_t startup = child(b, "startup");
+    struct pg_action promote = new_action(PG_ACTION_PROMOTE);
+    uint64_t looked_ms;
+
+    (void)state;
+    sql(b, "ALTER SYSTEM SET wal_retrieve_retry_interval = '1h'", NULL, 0);
+    sql(b, "SELECT pg_reload_conf()", NULL, 0);
     do_stop(a, PG_STOP_FAST);
-    do_simple(b, PG_ACTION_CUT, 0);
-    do_simple(b, PG_ACTION_PROMOTE, 27);
+    WAIT_SQL(
+        b, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'",
+        "RecoveryRetrieveRetryInterval");
+    assert_int_equal(kill(postmaster(b), SIGSTOP), 0);
+    assert_int_equal(kill(startup, SIGHUP), 0);
+    looked_ms = b->local->query_ms;
+    WAIT_FOR(b, b->local->query_ms != looked_ms && proc_is_asleep(startup));
+    promote.epoch = 27;
+    local_start(b->local, &promote);
+    WAIT_FOR(b, b->local->checkpoint_due);
+    assert_int_equal(kill(startup, SIGUSR2), 0); /* As the postmaster would. */
+    WAIT_FOR(b, !b->facts.in_recovery);
+    assert_int_equal(kill(postmaster(b), SIGCONT), 0);
+    WAIT_FOR(b, b->done.id == promote.id);
+    assert_int_equal(b->done.result, PG_RESULT_OK);
+    sql(b, "ALTER SYSTEM RESET wal_retrieve_retry_interval", NULL, 0);
 }
 
 static void test_a_restore_command_that_ends_a_standby_is_left_out(void **state)
@@ -4528,6 +4554,7 @@ int main(void)
         cmocka_unit_test(test_a_restart_ends_the_search_for_a_lost_timeline),
         cmocka_unit_test(test_a_promotion_skips_wal_that_subscribers_may_have_read),
         cmocka_unit_test(test_a_standby_that_lets_nobody_in_is_promoted_all_the_same),
+        cmocka_unit_test(test_a_promotion_does_not_sleep_because_a_stream_has_failed_lately),
         cmocka_unit_test(test_an_observed_standby_says_why_it_ends),
         cmocka_unit_test(test_a_restore_command_that_ends_a_standby_is_left_out),
 
