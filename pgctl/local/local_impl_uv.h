@@ -426,6 +426,7 @@ struct local {
     /* Watch. */
     uv_timer_t tick;
     bool closely;
+    uint64_t eager_ms;          /* See watch_eagerly(). */
     struct files_socket socket; /* Of the server. */
     uint64_t opened_wall_ms;    /* When this daemon was started. */
     bool by_tcp;                /* The server refuses us at its socket. */
@@ -857,6 +858,8 @@ void local_spec_login(
 void watch_open(struct local *local);
 void watch_close(struct local *local);
 void watch_soon(struct local *local);
+/* The same, and again every few milliseconds for a moment: all clients wait for what it shows. */
+void watch_eagerly(struct local *local);
 /* A query or a log-in has failed. This may set is_locked. */
 void watch_note_failure(struct local *local, enum sql_failure failure);
 /* If is_locked is set, it closes the session. No step of an action may wait for an answer. */

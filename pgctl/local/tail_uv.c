@@ -22,7 +22,7 @@
 
 /* Replay that sleeps through so many answers to the status query, and for this long, has no use for
  * what it got. Time alone does not show that, because the whole machine may have stood still. */
-#define IDLE_LOOKS 15
+#define IDLE_LOOKS 25
 #define IDLE_MS    500
 
 #define STANDSTILL_MS 5000 /* Replay that is not asleep, but does not get on either. */
@@ -128,6 +128,9 @@ static void after_write(struct local *local, struct job *job)
     local->tail.has_written = true;
     if (local->tail.next_lsn < local->action.end.lsn) {
         ask(local);
+    } else {
+        local->tail.woken_ms = 0;
+        watch_eagerly(local);
     }
     step_poll_now(local);
 }
@@ -227,6 +230,7 @@ void action_fetch(struct local *local)
 {
     local->tail = (struct tail){.next_lsn = 0};
     local_raise_priority(local);
+    watch_eagerly(local);
     await_replay(local);
 }
 

@@ -24,6 +24,8 @@
 #define STATEMENT_TIMEOUT_MS 2000
 #define SQL_STALE_MS         3000
 #define WARN_AGAIN_MS        60000
+#define EAGER_MS             40
+#define EAGER_TICK_MS        4
 #define STREAMS_MS           5000
 #define AWAY_MS              5000 /* Enough for a pledge and a grant without a session. */
 #define FATAL_LENGTH         strlen("FATAL:  28000: ")
@@ -540,6 +542,9 @@ static uint64_t tick_period(const struct local *local)
         /* A server on its way up is asked often, one that is long in recovery less so. */
         return local->busy || local->closely ? LOCAL_TICK_START_MS : LOCAL_TICK_CLOSE_MS;
     }
+    if (time_since(clock_boot_ms(), local->eager_ms) < EAGER_MS) {
+        return EAGER_TICK_MS;
+    }
     return local->closely || local->busy ? LOCAL_TICK_CLOSE_MS : LOCAL_TICK_MS;
 }
 
@@ -566,6 +571,12 @@ void watch_soon(struct local *local)
     const int rc = local->closing ? 0 : uv_timer_start(&local->tick, on_tick, 0, 0);
 
     ASSERT(rc == 0);
+}
+
+void watch_eagerly(struct local *local)
+{
+    local->eager_ms = clock_boot_ms();
+    watch_soon(local);
 }
 
 /* --- What the guard says. --- */
