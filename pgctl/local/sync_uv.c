@@ -7,6 +7,8 @@
  * all is a flag that the checkpointer sets, which may be busy. So when waiting begins we ask for a
  * checkpoint, which it does not start before it has read the files. And a WAL sender that hangs may
  * acknowledge by the old names when it goes on, so we wait until each has left them.
+ *
+ * A standby that is about to be promoted needs less than that, see ends_holding().
  */
 #include <signal.h>
 #include <string.h>
@@ -82,12 +84,17 @@ static void finish(struct local *local, uint64_t lsn)
 
 /* --- Files. --- */
 
-/* Nobody can log in to see the names. But with those that this standby has, no commit is
- * acknowledged at all. So it may be promoted, whenever it takes the new ones. */
+/* With the names that this standby has, no commit is acknowledged at all. So it may be promoted,
+ * whenever each of its processes takes the new ones. */
+static bool ends_holding(const struct local *local)
+{
+    return local->sync.was_holding && !local->sync.wanted.holds && local->facts.in_recovery;
+}
+
+/* Nobody can log in to see the names. */
 static bool needs_no_session(const struct local *local)
 {
-    return local->sync.was_holding && !local->sync.wanted.holds && local->facts.in_recovery &&
-           (local->sync.login_hangs || local->facts.mute);
+    return ends_holding(local) && (local->sync.login_hangs || local->facts.mute);
 }
 
 static void after_files(struct local *local, struct job *job)
@@ -101,6 +108,9 @@ static void after_files(struct local *local, struct job *job)
     edits_reload(local);
     if (needs_no_session(local) && local->sync.written_id == local->sync.wanted.id) {
         finish(local, 0);
+    } else if (ends_holding(local) && local->sync.tries == 0) {
+        local->sync.tried_ms = clock_boot_ms();
+        watch_eagerly(local);
     } else {
         ask(local);
     }
@@ -301,6 +311,32 @@ static void ask(struct local *local)
     }
 }
 
+/* If they are not the new ones, sync_tend() asks again, and soon with a new session. */
+static void on_shown(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    char wanted[PG_SYNC_SIZE];
+
+    print_names(local, wanted);
+    if (ends_holding(local) && result->failure == SQL_FAILURE_NONE && result->row_count == 1 &&
+        text_equal(sql_cell(result, 0, 0), wanted)) {
+        finish(local, 0);
+    }
+}
+
+/* All clients wait for this promotion, and a log-in would queue behind theirs. The session that is
+ * open shows well enough that PostgreSQL does not ignore the reload. */
+static void ask_open_session(struct local *local)
+{
+    struct err err;
+
+    if (sql_query(
+            local->watch, "SHOW synchronous_standby_names", LOCAL_QUERY_MS, on_shown, local,
+            &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
 /* While a server starts or is promoted its files are being written anyway. */
 static bool is_in_the_way(const struct local *local)
 {
@@ -317,8 +353,13 @@ void sync_tend(struct local *local)
     }
     if (!wanted->holds && wanted->wanted == 0 && !local->sync.was_on) {
         finish(local, local->facts.position.lsn); /* Nothing has ever been asked for. */
+    } else if (ends_holding(local) && local->sync.written_id != wanted->id) {
+        local_raise_priority(local);
+        write_files(local);
     } else if (time_since(clock_boot_ms(), local->sync.tried_ms) >= EVERY_MS) {
         ask(local);
+    } else if (ends_holding(local)) {
+        ask_open_session(local);
     }
 }
 

@@ -1998,6 +1998,16 @@ static void test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_
     set_sync(b, (struct pg_sync){.wanted = 0}, "");
 }
 
+static void test_such_a_standby_has_the_new_names_only_when_it_has_taken_the_reload(void **state)
+{
+    (void)state;
+    set_sync(b, (struct pg_sync){.holds = true}, "\"not_primary\"");
+    append(b, "postgresql.base.conf", "temp_buffers = 9 MB\n");
+    set_sync(b, wait_for_standby("a"), "\"a\"");
+    assert_true(file_has(b, "postgresql.base.conf", "line: temp_buffers = 9 MB\n"));
+    set_sync(b, (struct pg_sync){.wanted = 0}, "");
+}
+
 /* Somebody has started a copy of the machine. PostgreSQL takes its word for that of the standby. */
 static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **state)
 {
@@ -4467,6 +4477,7 @@ int main(void)
         cmocka_unit_test(test_commits_that_wait_are_released_even_if_they_have_all_connections),
         cmocka_unit_test(test_names_count_again_only_when_the_checkpointer_has_them),
         cmocka_unit_test(test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_names),
+        cmocka_unit_test(test_such_a_standby_has_the_new_names_only_when_it_has_taken_the_reload),
         cmocka_unit_test(test_what_a_twin_of_a_standby_confirms_counts_as_bypassed),
         cmocka_unit_test(test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reaches),
         cmocka_unit_test(test_a_primary_without_standbys_doubts_its_disk_until_it_has_written),
