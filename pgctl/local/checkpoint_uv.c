@@ -16,6 +16,8 @@
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
 
+#define STANDBYS_MS 500
+
 /* The action goes on in the next turn of the loop: the function that ends this may be in the middle
  * of something, or be that action itself. */
 static void end(struct local *local)
@@ -126,6 +128,29 @@ void checkpoint_begin(struct local *local)
     }
     local->checkpoint_ms = clock_boot_ms();
     open_connection(local);
+}
+
+/* The first commits wait until a standby has got the last segment once more. The checkpoint would
+ * take the disk from them. But that standby may wait for pass_cut_record. */
+static bool waits_for_standbys(const struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    const bool may_have_cut_record = local->was_mute || local->promised_for_lsn > local->kept_lsn;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < facts->replica_count; i++) {
+        count += facts->replicas[i].flushed_lsn >= facts->marker_lsn;
+    }
+    return count < local->sync.wanted.wanted && !may_have_cut_record &&
+           time_since(clock_boot_ms(), local->logical.promoted_ms) < STANDBYS_MS;
+}
+
+void checkpoint_after_promotion(struct local *local)
+{
+    if (local->checkpoint_due && local->facts.writable && !waits_for_standbys(local)) {
+        local->checkpoint_due = false;
+        checkpoint_begin(local);
+    }
 }
 
 /* --- One that stands still. A session can keep a page locked while it runs a user's function. ---

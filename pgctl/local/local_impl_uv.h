@@ -1237,6 +1237,8 @@ void local_tidy_priority(struct local *local);
  * result is logged and local->checkpointed is called. */
 void checkpoint_begin(struct local *local);
 void checkpoint_cancel(struct local *local);
+/* Begins the one that a new primary owes, if it is time. It is called after each status query. */
+void checkpoint_after_promotion(struct local *local);
 /* Keeps facts.checkpoint_stuck, and lets no stop wait for such a checkpoint. It is called after
  * each status query. */
 void checkpoint_watch(struct local *local);

@@ -84,13 +84,10 @@ static void on_position(struct local *local, const struct sql_result *result)
     local->facts.position = position;
     local_raise_priority(local); /* The standbys come now. */
     write_role_files(local);
-    if (local->checkpoint_due) {
-        local->checkpoint_due = false;
-        checkpoint_begin(local);
-    }
     local->slots_ms = local->logical.ended_ms = 0; /* The others' slots, at once. */
     local->skipped_ms = 0;
     local->logical.promoted_ms = clock_boot_ms();
+    checkpoint_after_promotion(local);
     local_finish(local, PG_RESULT_OK, position, "%s", "");
 }
 

@@ -374,6 +374,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     edits_watch(local);
     archive_watch(local);
     locales_watch(local);
+    checkpoint_after_promotion(local);
     checkpoint_watch(local);
     promote_archive_skipped(local);
     slots_tend(local);

@@ -2201,10 +2201,12 @@ static void test_pre_promote_can_refuse(void **state)
 /* Even if a tenant has taken all locks of the standby, and no commit is possible. */
 static void test_promotion_makes_a_new_timeline_and_the_marker(void **state)
 {
-    const pid_t tenant = take_all_locks(b);
+    pid_t tenant;
     int result = 0;
 
     (void)state;
+    set_sync(b, wait_for_standby("a"), "\"a\"");
+    tenant = take_all_locks(b);
     log_text[0] = '\0';
     /* There is no fence to be moved yet, and the guard would say so. */
     local_renew(b->local, 2, clock_boot_ms() + LEASE_MS - 1000, clock_boot_ms() + LEASE_MS);
@@ -2217,15 +2219,18 @@ static void test_promotion_makes_a_new_timeline_and_the_marker(void **state)
     assert_false(b->facts.in_recovery);
     WAIT_FOR(b, has_ended(tenant, &result));
     WAIT_FOR(b, shows(b, "test.role", "primary"));
-    sql(b, "INSERT INTO t VALUES (2)", NULL, 0);
+    sql(b, "SET synchronous_commit = local; INSERT INTO t VALUES (2)", NULL, 0);
 }
 
-/* PostgreSQL's own would take a tenth of a second for each page of the table "many". */
+/* PostgreSQL's own would take a tenth of a second for each page of the table "many". The
+ * synchronous standby may go first, but here it does not come. */
 static void test_a_promotion_is_followed_by_a_quick_checkpoint(void **state)
 {
     (void)state;
     WAIT_FOR(b, count_in_log("checkpoint done") == 1);
+    assert_true(b->local->checkpoint_ms >= b->local->logical.promoted_ms + 500);
     assert_sql(b, "SELECT timeline_id FROM pg_control_checkpoint()", "2");
+    set_sync(b, (struct pg_sync){.wanted = 0}, "");
 }
 
 static void test_an_epoch_that_is_over_is_refused_by_the_guard(void **state)
