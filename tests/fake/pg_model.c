@@ -1904,6 +1904,13 @@ void pg_model_start_by_hand(struct pg_model *model, bool remove_signal, uint64_t
     model->server_due_ms = now_ms + span(model, model->weather->start_ms);
 }
 
+void pg_model_reload_sync(struct pg_model *model)
+{
+    if (may_take_sync(model) && !model->bypassed) {
+        model->sync = model->sync_told;
+    }
+}
+
 void pg_model_empty_sync_names(struct pg_model *model)
 {
     if (model->server == PG_MODEL_WRITABLE && model->sync.wanted > 0) {

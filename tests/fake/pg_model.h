@@ -251,6 +251,9 @@ void pg_model_kill_postmaster(struct pg_model *model, uint64_t now_ms);
 /* Somebody starts the stopped server without the daemon and the guard. If there is no signal file,
  * it becomes writable. If it cannot be started, nothing happens. */
 void pg_model_start_by_hand(struct pg_model *model, bool remove_signal, uint64_t now_ms);
+/* The server follows the names that were set last, and the facts do not show it yet. */
+void pg_model_reload_sync(struct pg_model *model);
+
 /* As ALTER SYSTEM SET synchronous_standby_names = '' and a reload do, if commits wait for some. */
 void pg_model_empty_sync_names(struct pg_model *model);
 void pg_model_stick_sql(struct pg_model *model, uint64_t until_ms);

@@ -254,6 +254,7 @@ void check_command(
         written->flushed_lsn = u64_max(written->flushed_lsn, command->position.lsn);
     }
     if (command->kind == COMMAND_SERVING) {
+        epoch->served_us = epoch->served ? epoch->served_us : node->world->now_us;
         epoch->served = true;
         if (epoch->standby) {
             check_fenced_is_true(node, command);
@@ -632,6 +633,9 @@ void check_ha_sent(struct sim_node *node, const struct ha_message *message)
         node->told_gave_up = gave_up;
         node->told_gone = u64_max(node->told_gone, message->status.stopped.epoch);
     }
+    if (message->kind == HA_MESSAGE_STATUS && message->status.suspects_epoch != 0) {
+        sim_sync_check_suspicion(node, message->status.suspects_epoch);
+    }
     if (message->kind == HA_MESSAGE_RENEW) {
         /* Rule 6: else nobody would suspect a primary that is none any more. */
         CHECK(
@@ -672,6 +676,7 @@ void check_ha_received(struct sim_node *node, const struct ha_message *message)
     const struct sim_node *from = sim_find(node->world, message->from);
     const struct ha_status *status = &message->status;
 
+    node->saw_close[from->number] = false;
     if (message->kind == HA_MESSAGE_ANSWER) {
         struct sim_round *round = &node->rounds[message->round.number % SIM_ROUNDS];
 

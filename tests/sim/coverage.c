@@ -204,6 +204,54 @@ static void report_kinds(struct tally *tally)
     end_tally(tally, "faults");
 }
 
+const char *coverage_step_name(enum sim_step step)
+{
+    static const char *const names[SIM_STEPS] = {
+        [SIM_STEP_PROPOSED] = "proposed",
+        [SIM_STEP_BESIDE] = "decided beside the old one",
+        [SIM_STEP_TOLD] = "told to PostgreSQL",
+        [SIM_STEP_IN_EFFECT] = "in effect",
+        [SIM_STEP_ALONE_PROPOSED] = "proposed alone",
+        [SIM_STEP_ALONE] = "alone",
+    };
+
+    return names[step];
+}
+
+static void report_sync(struct tally *tally)
+{
+    static const char *const changes[SIM_CHANGES] = {
+        [SIM_CHANGE_GRANT] = "a death with the rule of a grant",
+        [SIM_CHANGE_MODE] = "a death with a rule that switches the mode on or off",
+        [SIM_CHANGE_NUMBER] = "a death with a rule that has another number",
+        [SIM_CHANGE_JOIN] = "a death with a rule that has more standbys",
+        [SIM_CHANGE_LEAVE] = "a death with a rule that has fewer standbys",
+        [SIM_CHANGE_SWAP] = "a death with a rule that has other standbys",
+    };
+    static const char *const cases[SIM_CASES] = {
+        [SIM_CASE_COUNT] = "synchronous_node_count changes",
+        [SIM_CASE_STRICT] = "synchronous_mode_strict changes",
+        [SIM_CASE_NOSYNC] = "a standby with nosync is left out",
+        [SIM_CASE_PRIORITY] = "a standby with a lower sync_priority is left out",
+        [SIM_CASE_LAG] = "a standby past maximum_lag_on_syncnode is left out",
+        [SIM_CASE_QUICK] = "a primary is suspected before ttl/2",
+    };
+
+    for (int change = 0; change < SIM_CHANGES; change++) {
+        for (int step = SIM_STEP_NONE + 1; step < SIM_STEPS; step++) {
+            count_one(
+                tally, changes[change], coverage_step_name((enum sim_step)step),
+                coverage->deaths[change][step]);
+        }
+        end_line(tally);
+    }
+    end_tally(tally, "deaths in changes of the synchronous rule");
+    for (int i = 0; i < SIM_CASES; i++) {
+        count_one(tally, "synchronous modes", cases[i], coverage->cases[i]);
+    }
+    end_tally(tally, "synchronous modes");
+}
+
 static void report_actions(struct tally *tally)
 {
     for (int kind = PG_ACTION_NONE + 1; kind <= PG_ACTION_TAKE_BACK; kind++) {
@@ -244,6 +292,7 @@ void coverage_report(void)
 
     report_notes(&tally);
     report_kinds(&tally);
+    report_sync(&tally);
     report_actions(&tally);
     for (uint32_t i = 0; i < SIM_MACHINES; i++) {
         report_edges(&tally, (enum sim_machine)i);

@@ -189,6 +189,7 @@ void end_pause(struct world *world, bool keep_standby)
 {
     for (uint32_t i = 0; i < world->node_count; i++) {
         struct sim_node *node = &world->nodes[i];
+        struct ha_dynamic dynamic = node->dynamic;
         char text[SIM_CONFIG_BYTES];
         struct command command = {.kind = COMMAND_CONFIG_SET, .config = text};
         const bool standby = keep_standby && world->remote.data == PG_DATA_VALID &&
@@ -198,9 +199,9 @@ void end_pause(struct world *world, bool keep_standby)
             (!node->dynamic.pause && node->dynamic.standby_cluster == standby)) {
             continue;
         }
-        world_config(
-            world, node->dynamic.ttl_ms, node->dynamic.failsafe_mode, node->dynamic.sync_mode,
-            false, standby, text);
+        dynamic.pause = false;
+        dynamic.standby_cluster = standby;
+        world_config(world, &dynamic, text);
         command.config_size = (uint32_t)strlen(text);
         command.config_version = ha_cluster(node->ha)->config_version;
         faults_ask(node, &command);
@@ -362,7 +363,7 @@ static void switch_over(struct world *world)
 /* A primary that is about to stop does not lead Raft, and only it could end the old rule. */
 static bool has_old_rule(const struct sim_node *primary)
 {
-    return ha_cluster(primary->ha)->sync_count > 1 &&
+    return (ha_cluster(primary->ha)->sync_count > 1 || !sim_sync_fits_settings(primary)) &&
            primary->ha->action.kind != PG_ACTION_PREPARE_STOP;
 }
 

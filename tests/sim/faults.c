@@ -64,6 +64,8 @@ const char *fault_name(enum sim_fault fault)
         [SIM_FAULT_REMOTE] = "the primary outside fails over or is cut off",
         [SIM_FAULT_PG_NO_NAMES] = "synchronous_standby_names emptied",
         [SIM_FAULT_PG_WAL_ROTS] = "WAL rots",
+        [SIM_FAULT_SYNC_CONFIG] = "other synchronous settings",
+        [SIM_FAULT_SYNC_STEP] = "a death in the next change of the synchronous rule",
     };
 
     ASSERT(fault < SIM_FAULTS);
@@ -319,6 +321,8 @@ static void roll_back_store(struct sim_node *node)
         node->rotten = false;
         if (whole) {
             node->world->restoring = node;
+            node->world->aim.step = SIM_STEP_NONE;
+            node->world->aim.node = NULL;
         }
     }
 }
@@ -576,36 +580,64 @@ static void ask_for_primary(struct world *world, enum cluster_request_kind kind)
     }
 }
 
+static bool takes_config(const struct sim_node *node)
+{
+    return sim_is_awake(node) && !node->ended && ha_cluster(node->ha)->config_version != 0;
+}
+
+static void ask_for_config(struct sim_node *node, const struct ha_dynamic *dynamic)
+{
+    char text[SIM_CONFIG_BYTES];
+    struct command command = {.kind = COMMAND_CONFIG_SET, .config = text};
+
+    world_config(node->world, dynamic, text);
+    command.config_size = (uint32_t)strlen(text);
+    command.config_version = ha_cluster(node->ha)->config_version;
+    faults_ask(node, &command);
+}
+
+static void change_sync_config(struct sim_node *node)
+{
+    struct prng *prng = &node->world->prng;
+    struct ha_dynamic dynamic = node->dynamic;
+
+    dynamic.sync_mode =
+        prng_chance(prng, 15) ? HA_SYNC_OFF : (enum ha_sync_mode)prng_between(prng, 1, 2);
+    dynamic.sync_node_count = prng_chance(prng, 50) ? 1 : (uint32_t)prng_between(prng, 2, 3);
+    dynamic.sync_strict = prng_chance(prng, 30);
+    if (takes_config(node)) {
+        ask_for_config(node, &dynamic);
+    }
+}
+
 static void change_config(struct world *world)
 {
     static const uint64_t ttls[] = {1000, 2000, 3000};
     struct sim_node *node = pick(world);
     const uint64_t ttl_ms = ttls[prng_between(&world->prng, 0, 2)];
     bool standby = world->swarm.standbys && prng_chance(&world->prng, 50);
-    char text[SIM_CONFIG_BYTES];
-    struct command command = {.kind = COMMAND_CONFIG_SET};
+    struct ha_dynamic dynamic = node->dynamic;
 
-    if (!sim_is_awake(node) || node->ended || ha_cluster(node->ha)->config_version == 0) {
+    if (!takes_config(node)) {
         return;
     }
     if (standby && !node->dynamic.standby_cluster) {
         world_found_remote(world, false);
     }
     standby = standby && world->remote.data == PG_DATA_VALID; /* Else it would follow nobody. */
-    world_config(
-        world, ttl_ms, prng_chance(&world->prng, 50),
-        prng_chance(&world->prng, 70) ? world->swarm.sync_mode
-                                      : (enum ha_sync_mode)prng_between(&world->prng, 0, 2),
-        world->swarm.pauses && prng_chance(&world->prng, 50), standby, text);
+    dynamic.ttl_ms = ttl_ms;
+    dynamic.standby_cluster = standby;
+    dynamic.pause = world->swarm.pauses && prng_chance(&world->prng, 50);
+    dynamic.sync_mode = prng_chance(&world->prng, 70)
+                            ? world->swarm.sync_mode
+                            : (enum ha_sync_mode)prng_between(&world->prng, 0, 2);
+    dynamic.failsafe_mode = prng_chance(&world->prng, 50);
     if (prng_chance(&world->prng, 30)) {
         /* One hears of it late, perhaps from the primary's rounds first. */
         isolate(world, pick(world), 6 * SECOND);
         world->storm_us = world->now_us + 7 * SECOND;
     }
-    command.config = text;
-    command.config_size = (uint32_t)strlen(text);
-    command.config_version = ha_cluster(node->ha)->config_version;
-    faults_ask(node, &command);
+    ask_for_config(node, &dynamic);
 }
 
 static void remove_member(struct world *world)
@@ -837,6 +869,12 @@ static void inject(struct world *world, enum sim_fault fault)
     case SIM_FAULT_PG_WAL_ROTS:
         prepare_rot(world);
         return;
+    case SIM_FAULT_SYNC_CONFIG:
+        change_sync_config(node);
+        return;
+    case SIM_FAULT_SYNC_STEP:
+        sim_sync_aim(world);
+        return;
     case SIM_FAULTS:
         break;
     }
@@ -956,6 +994,7 @@ void faults_end(struct world *world)
     world->flap.next_us = TIME_NEVER;
     world->storm_us = u64_min(world->storm_us, world->now_us); /* A lease may still end by it. */
     world->remote_us = 0;
+    world->aim.step = SIM_STEP_NONE;
     world->doomed = NULL;
     world->rot_us = TIME_NEVER;
     world->swap_wanted = false;

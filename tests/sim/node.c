@@ -97,10 +97,12 @@ static bool read_dynamic(const char *config, struct ha_dynamic *dynamic)
     unsigned sync;
     unsigned pause;
     unsigned standby;
+    unsigned count;
+    unsigned strict;
 
     if (sscanf(
             config, SIM_CONFIG_READ, &ttl_ms, &lag_bytes, &start_ms, &stop_ms, &failsafe, &rewind,
-            &sync, &pause, &standby) != 9) {
+            &sync, &pause, &standby, &count, &strict) != 11) {
         return false;
     }
     *dynamic = (struct ha_dynamic){
@@ -111,7 +113,8 @@ static bool read_dynamic(const char *config, struct ha_dynamic *dynamic)
         .failsafe_mode = failsafe != 0,
         .use_pg_rewind = rewind != 0,
         .sync_mode = (enum ha_sync_mode)sync,
-        .sync_node_count = 1,
+        .sync_node_count = count,
+        .sync_strict = strict != 0,
         .pause = pause != 0,
         .standby_cluster = standby != 0,
         .maximum_sync_lag_bytes = UINT64_MAX,
@@ -127,9 +130,10 @@ static bool configure(void *owner, const char *json, size_t size, struct ha_dyna
 
     CHECK(node, json[size] == '\0' && read_dynamic(json, dynamic), "the configuration is damaged");
     dynamic->primary_probe_timeout_ms = node->world->swarm.primary_probe_timeout_ms;
-    dynamic->sync_strict = node->world->swarm.sync_strict;
     dynamic->strict_reads = node->world->swarm.strict_reads;
-    dynamic->sync_node_count = node->world->swarm.sync_node_count;
+    dynamic->maximum_sync_lag_bytes = node->world->swarm.maximum_sync_lag_bytes;
+    coverage->cases[SIM_CASE_COUNT] += dynamic->sync_node_count != node->dynamic.sync_node_count;
+    coverage->cases[SIM_CASE_STRICT] += dynamic->sync_strict != node->dynamic.sync_strict;
     node->dynamic = *dynamic;
     node->pg.notes_high_water = dynamic->sync_mode != HA_SYNC_OFF;
     return true;
@@ -171,6 +175,7 @@ static void set_sync(void *owner, const struct pg_sync *sync)
     pg_sync_names(sync, &text);
     trace(node->world, node, "synchronous_standby_names = '%s'", names);
     pg_model_set_sync(&node->pg, sync, clock_ms(node));
+    sim_sync_see_names(node, SIM_STEP_TOLD);
 }
 
 static void take_reply(void *owner, const struct ha_reply *reply)
@@ -317,6 +322,7 @@ static void proposes(void *owner, const struct command *command)
         node->world, node, "proposes %s, epoch %llu: %s", command_name(command->kind),
         (unsigned long long)command->epoch, command->reason);
     check_grant_proposed(node, command);
+    sim_sync_see_proposed(node, command);
 }
 
 static void changes_members(void *owner, uint64_t promoted)
@@ -367,6 +373,7 @@ static void applied(void *owner, const struct raft_entry *entry, const struct co
     CHECK(node, cluster->epoch >= node->epoch_seen, "the epoch falls");
     if (command != NULL) {
         coverage->commands[command->kind]++;
+        sim_sync_see_applied(node, entry->index, command);
         if (command_epoch(command) == 0 || cluster->phase != node->phase_seen ||
             cluster->epoch != node->epoch_seen) {
             check_command(node, entry->term, entry->index, command);
@@ -418,6 +425,13 @@ static void on_facts(void *owner, const struct pg_facts *facts)
             facts->in_recovery ? ", in recovery" : "", facts->position.timeline,
             (unsigned long long)facts->position.lsn, (unsigned long long)facts->record.marker_epoch,
             (unsigned long long)facts->guard_epoch);
+        node->gets_wal = facts->received_lsn > node->ha->facts.received_lsn;
+        if (!text_equal(facts->receiver_state, "streaming")) {
+            node->no_stream_us = node->world->now_us;
+        }
+        if (facts->sync_id > node->ha->facts.sync_id) {
+            sim_sync_see_names(node, SIM_STEP_IN_EFFECT);
+        }
         engine_feed(
             node->engine, node_time(node),
             (struct ha_event){.kind = HA_EVENT_FACTS, .facts = facts});
@@ -642,6 +656,8 @@ static void fill_ha_settings(struct sim_node *node, struct ha_settings *settings
             settings->replicatefrom, sizeof settings->replicatefrom,
             world->nodes[world->swarm.replicatefrom[node->number] - 1].name);
     }
+    settings->nosync = world->swarm.nosync[node->number];
+    settings->sync_priority = world->swarm.sync_priority[node->number];
     settings->has_pooler = (world->swarm.pooler_mask >> node->number & 1) != 0;
     settings->hold_patience_ms = 5000;
     settings->initial_config = world->first_config;
@@ -760,6 +776,7 @@ void node_start(struct sim_node *node)
     see_state(node, 0);
     memset(node->reported_epoch, 0, sizeof node->reported_epoch);
     memset(node->bypassed_epoch, 0, sizeof node->bypassed_epoch);
+    memset(node->saw_close, 0, sizeof node->saw_close);
     node->told_gave_up = 0;
     node->disturbed_us = node->world->now_us;
     if (!node->witness) {
@@ -776,6 +793,7 @@ static void tell_peers(struct sim_node *node)
 
         if (other != node && sim_is_awake(other) && net_reaches(node->world, node->number, i)) {
             engine_peer_down(other->engine, node_time(other), node->id);
+            other->saw_close[node->number] = true;
         }
     }
 }

@@ -90,6 +90,26 @@ static void draw_tags(struct swarm *swarm, struct prng *prng)
     }
 }
 
+static void draw_sync(struct swarm *swarm, struct prng *prng)
+{
+    const bool has_tags = prng_chance(prng, 40);
+
+    for (uint32_t i = 0; i < swarm->node_count && has_tags; i++) {
+        swarm->nosync[i] = prng_chance(prng, 20);
+        swarm->sync_priority[i] = (uint8_t)prng_between(prng, 1, 3);
+    }
+    swarm->maximum_sync_lag_bytes = ONE_OF(prng, 100, 5000, UINT64_MAX, UINT64_MAX);
+    if (swarm->sync_mode == HA_SYNC_OFF) {
+        return;
+    }
+    swarm->fault_weight[SIM_FAULT_SYNC_CONFIG] = (uint32_t)ONE_OF(prng, 0, 0, 5, 40);
+    swarm->fault_weight[SIM_FAULT_SYNC_STEP] = (uint32_t)ONE_OF(prng, 0, 5, 40);
+    /* Only a primary that has served for this long is suspected quickly (rule 26). */
+    if (swarm->ttl_ms <= 2000 && prng_chance(prng, 15)) {
+        swarm->steady_us = 30 * swarm->ttl_ms * 1000;
+    }
+}
+
 void swarm_draw(struct swarm *swarm, uint64_t seed)
 {
     struct prng prng;
@@ -144,4 +164,5 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
         swarm->fault_weight[SIM_FAULT_PG_BY_HAND] == 0) {
         swarm->fault_weight[SIM_FAULT_PG_WAL_ROTS] = 3;
     }
+    draw_sync(swarm, &prng);
 }

@@ -138,16 +138,16 @@ static void *allocate(size_t size)
     return memory;
 }
 
-void world_config(
-    const struct world *world, uint64_t ttl_ms, bool failsafe, enum ha_sync_mode sync, bool pause,
-    bool standby, char *text)
+void world_config(const struct world *world, const struct ha_dynamic *dynamic, char *text)
 {
     const int used = snprintf(
-        text, SIM_CONFIG_BYTES, SIM_CONFIG_READ, (unsigned long long)ttl_ms,
+        text, SIM_CONFIG_BYTES, SIM_CONFIG_READ, (unsigned long long)dynamic->ttl_ms,
         (unsigned long long)world->swarm.maximum_lag_bytes,
         (unsigned long long)world->swarm.primary_start_timeout_ms,
-        (unsigned long long)world->swarm.primary_stop_timeout_ms, failsafe ? 1U : 0U,
-        world->swarm.use_pg_rewind ? 1U : 0U, (unsigned)sync, pause ? 1U : 0U, standby ? 1U : 0U);
+        (unsigned long long)world->swarm.primary_stop_timeout_ms, dynamic->failsafe_mode ? 1U : 0U,
+        world->swarm.use_pg_rewind ? 1U : 0U, (unsigned)dynamic->sync_mode,
+        dynamic->pause ? 1U : 0U, dynamic->standby_cluster ? 1U : 0U, dynamic->sync_node_count,
+        dynamic->sync_strict ? 1U : 0U);
 
     ASSERT(used > 0 && used < SIM_CONFIG_BYTES);
 }
@@ -184,8 +184,16 @@ struct world *world_create(uint64_t seed)
     swarm_draw(&world->swarm, seed);
     world->config_text = allocate(CLUSTER_CONFIG_SIZE);
     world_config(
-        world, world->swarm.ttl_ms, world->swarm.failsafe_mode, world->swarm.sync_mode, false,
-        world->swarm.begins_as_standby, world->first_config);
+        world,
+        &(struct ha_dynamic){
+            .ttl_ms = world->swarm.ttl_ms,
+            .failsafe_mode = world->swarm.failsafe_mode,
+            .sync_mode = world->swarm.sync_mode,
+            .sync_node_count = world->swarm.sync_node_count,
+            .sync_strict = world->swarm.sync_strict,
+            .standby_cluster = world->swarm.begins_as_standby,
+        },
+        world->first_config);
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         world->node_count++;
         make_node(world, i);
@@ -433,6 +441,9 @@ void world_run_one(struct world *world, uint64_t end_us)
     for (uint32_t i = 0; i < world->node_count; i++) {
         coverage_observe(&world->nodes[i]);
     }
+    if (world->aim.node != NULL) {
+        sim_sync_strike(world);
+    }
 }
 
 void world_run_to(struct world *world, uint64_t end_us)
@@ -444,7 +455,7 @@ void world_run_to(struct world *world, uint64_t end_us)
 
 void world_run_faults(struct world *world)
 {
-    const uint64_t begin_us = prng_between(&world->prng, 2, 12) * SECOND;
+    const uint64_t begin_us = prng_between(&world->prng, 2, 12) * SECOND + world->swarm.steady_us;
 
     world->next_fault_us = begin_us;
     world_run_to(world, begin_us + world->swarm.faults_us);

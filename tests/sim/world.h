@@ -5,7 +5,7 @@
  * One seed determines everything: how the world is made (swarm.c), what fails and when (faults.c),
  * and each delay. Reading order: world.c (time and its events), node.c (one daemon: the engine of
  * node/ and what surrounds it), net.c, check_raft.c and check_ha.c (what must always be true),
- * end.c (what must become true after the faults), alone.c, coverage.c, trace.c, main.c.
+ * end.c (what must become true after the faults), sync.c, alone.c, coverage.c, trace.c, main.c.
  *
  * True time is in microseconds; a node sees milliseconds of its own clock. A check that fails
  * ends the process.
@@ -33,8 +33,8 @@
 /* The dynamic configuration, in place of JSON. */
 #define SIM_CONFIG_READ                                                                    \
     "ttl_ms=%llu lag_bytes=%llu start_ms=%llu stop_ms=%llu failsafe=%u rewind=%u sync=%u " \
-    "pause=%u standby=%u"
-#define SIM_CONFIG_BYTES 150
+    "pause=%u standby=%u count=%u strict=%u"
+#define SIM_CONFIG_BYTES 170
 
 /* --- How a world is made, drawn from the seed --- */
 
@@ -86,7 +86,43 @@ enum sim_fault {
     SIM_FAULT_REMOTE,      /* The primary outside fails over, or cannot be reached for a while. */
     SIM_FAULT_PG_NO_NAMES, /* Somebody empties synchronous_standby_names past the daemon. */
     SIM_FAULT_PG_WAL_ROTS, /* A node loses power, and the end of the WAL on its disk. */
+    SIM_FAULT_SYNC_CONFIG, /* Another mode, number of standbys, or synchronous_mode_strict. */
+    SIM_FAULT_SYNC_STEP,   /* A daemon dies after a step of the next change of the rule. */
     SIM_FAULTS,
+};
+
+/* How far a new synchronous rule has come. */
+enum sim_step {
+    SIM_STEP_NONE,
+    SIM_STEP_PROPOSED,
+    SIM_STEP_BESIDE, /* It is decided, and PostgreSQL does not know it. */
+    SIM_STEP_TOLD,   /* PostgreSQL follows it, and the daemon has not seen that. */
+    SIM_STEP_IN_EFFECT,
+    SIM_STEP_ALONE_PROPOSED,
+    SIM_STEP_ALONE,
+    SIM_STEPS,
+};
+
+/* How it differs from the rule before it. */
+enum sim_change {
+    SIM_CHANGE_GRANT,
+    SIM_CHANGE_MODE,
+    SIM_CHANGE_NUMBER,
+    SIM_CHANGE_JOIN,
+    SIM_CHANGE_LEAVE,
+    SIM_CHANGE_SWAP,
+    SIM_CHANGES,
+};
+
+/* Other cases of the synchronous modes that are counted. coverage.c describes them. */
+enum sim_case {
+    SIM_CASE_COUNT,
+    SIM_CASE_STRICT,
+    SIM_CASE_NOSYNC,
+    SIM_CASE_PRIORITY,
+    SIM_CASE_LAG,
+    SIM_CASE_QUICK,
+    SIM_CASES,
 };
 
 struct swarm {
@@ -102,8 +138,12 @@ struct swarm {
     bool sync_strict;
     bool strict_reads;
     uint32_t sync_node_count;
-    bool pauses;   /* Some changes of the configuration pause the cluster. */
-    bool standbys; /* Some make it a standby cluster, or promote it. */
+    uint64_t maximum_sync_lag_bytes;
+    bool nosync[SIM_NODES_MAX];
+    uint8_t sync_priority[SIM_NODES_MAX];
+    uint64_t steady_us; /* The faults begin this much later. */
+    bool pauses;        /* Some changes of the configuration pause the cluster. */
+    bool standbys;      /* Some make it a standby cluster, or promote it. */
     bool begins_as_standby;
     bool failsafe_mode;
     bool use_pg_rewind;
@@ -249,6 +289,9 @@ struct sim_node {
     uint64_t reported_epoch[SIM_NODES_MAX]; /* ... as the writable server of this epoch. */
     uint64_t bypassed_lsn[SIM_NODES_MAX]; /* The same for commits that no standby was asked for. */
     uint64_t bypassed_epoch[SIM_NODES_MAX];
+    bool saw_close[SIM_NODES_MAX]; /* The last sign of each node was that its daemon ended. */
+    bool gets_wal;                 /* The newest facts show more WAL than those before. */
+    uint64_t no_stream_us;         /* When the facts last showed no stream. */
 };
 
 struct sim_commit {
@@ -288,6 +331,7 @@ struct sim_epoch {
     bool proven; /* Older leases may still run. */
     bool standby;
     bool served;
+    uint64_t served_us;   /* When the first node applied SERVING. */
     uint64_t flushed_lsn; /* Of its WAL, as the log says. A restarted node knows it too. */
     uint32_t timeline;    /* That it began by a promotion; 0: none. */
     uint32_t proposal_count;
@@ -326,6 +370,12 @@ struct world {
         uint32_t from, to;
         uint64_t next_us, until_us;
     } flap;
+    struct {
+        enum sim_step step;     /* The next daemon that reaches it dies. */
+        struct sim_node *node;  /* It has just reached that step; NULL: none. */
+        enum sim_change change; /* The newest one that was proposed. */
+        uint64_t index;         /* The newest entry that a grantee has applied. */
+    } aim;
 
     struct pg_model remote; /* The primary that a standby cluster follows. Without data: none. */
     uint64_t remote_us;     /* Nobody reaches it before. */
@@ -403,10 +453,8 @@ static inline bool sim_is_awake(const struct sim_node *node)
 
 struct sim_node *sim_find(struct world *world, uint64_t id);
 
-/* Fills `text` with a configuration like the first one, but with these values. */
-void world_config(
-    const struct world *world, uint64_t ttl_ms, bool failsafe, enum ha_sync_mode sync, bool pause,
-    bool standby, char *text);
+/* Fills `text` with a configuration. What no operator changes is taken from the swarm. */
+void world_config(const struct world *world, const struct ha_dynamic *dynamic, char *text);
 /* Somebody makes a copy of this cluster the primary. If that was done before and the cluster
  * follows it, that one fails over, and may lose its last records. */
 void world_found_remote(struct world *world, bool follows);
@@ -449,6 +497,18 @@ uint64_t faults_wake_us(const struct world *world);
 void faults_end(struct world *world);
 void faults_ask(struct sim_node *node, struct command *command);
 const char *fault_name(enum sim_fault fault);
+
+/* --- sync.c --- */
+
+void sim_sync_aim(struct world *world);    /* Draws the step of `world->aim`. */
+void sim_sync_strike(struct world *world); /* Call this between events, if the aim has a node. */
+void sim_sync_see_proposed(struct sim_node *node, const struct command *command);
+void sim_sync_see_applied(struct sim_node *node, uint64_t index, const struct command *command);
+void sim_sync_see_names(struct sim_node *node, enum sim_step step);
+/* True if the newest rule is what the settings and the tags ask for while all nodes stream. */
+bool sim_sync_fits_settings(const struct sim_node *primary);
+/* Call this when the node says that it suspects the primary of this epoch. */
+void sim_sync_check_suspicion(struct sim_node *node, uint64_t epoch);
 
 /* --- end.c --- */
 
@@ -507,6 +567,8 @@ struct coverage {
     uint64_t actions[PG_ACTION_TAKE_BACK + 1][PG_RESULT_DIVERGED + 1];
     uint64_t verdicts[LEASE_REFUSE_WAIT + 1];
     uint64_t faults[SIM_FAULTS];
+    uint64_t deaths[SIM_CHANGES][SIM_STEPS];
+    uint64_t cases[SIM_CASES];
     uint64_t edges[SIM_MACHINES][SIM_STATES_MAX][SIM_STATES_MAX];
     uint64_t acknowledged;
     uint64_t lost;
@@ -514,6 +576,7 @@ struct coverage {
 
 extern struct coverage *coverage; /* Of this process. */
 
+const char *coverage_step_name(enum sim_step step);
 void coverage_add(struct coverage *to, const struct coverage *from);
 void coverage_observe(struct sim_node *node); /* After every event. */
 void coverage_report(void); /* Prints how much was reached, and what was never reached. */
