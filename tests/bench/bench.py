@@ -77,13 +77,17 @@ def guarded(results, name, measure):
         traceback.print_exc()
 
 
-def extras(found, ours, with_figures):
+def extras(found, name, with_figures):
     """What is measured on a cluster before anything is done to it."""
+    ours = name == "pgbaton"
 
     def measure(cluster):
         seconds = IDLE_SECONDS if ours else PATRONI_IDLE_SECONDS
         found["settings"] = cluster.settings_text
         if not with_figures:
+            return
+        if name == "pgbaton-quorum":  # Here the daemons do most beside the commits.
+            guarded(found, "commits", lambda: figures.commits(cluster))
             return
         guarded(found, "idle", lambda: figures.idle(cluster, seconds))
         for request in figures.REQUESTS:
@@ -112,7 +116,7 @@ def run_system(name, options, results):
         runs, budget = options.patroni_runs, options.patroni_budget
     rounds = scenarios.Rounds(make, chosen, runs, budget, OUT / "logs" / name)
     found["scenarios"] = rounds.results
-    before = extras(found, ours, with_figures=not options.only and name != "pgbaton-quorum")
+    before = extras(found, name, with_figures=not options.only)
     try:
         rounds.run(before)
     except Exception as error:  # No cluster at all. The others are measured none the less.

@@ -7,6 +7,7 @@ import json
 import mmap
 import os
 import pathlib
+import signal
 import statistics
 import subprocess
 import time
@@ -18,6 +19,8 @@ WRK_SECONDS = 5
 WRK_CONNECTIONS = 8
 REQUESTS = ("GET /primary", "OPTIONS /primary", "GET /cluster", "GET /patroni", "GET /metrics")
 COMMITS = 100
+LATENCY_TURNS = 5
+LATENCY_SECONDS = 2
 WRK_SCRIPT = """
 wrk.method = "%s"
 function done(summary, latency, requests)
@@ -170,3 +173,40 @@ def plain_fdatasync(directory):
     finally:
         os.close(fd)
         os.unlink(path)
+
+
+# --- What the daemons add to a commit ---
+
+
+@contextlib.contextmanager
+def without_daemons(cluster):
+    """In a pause PostgreSQL needs none of them."""
+    cluster.ctl("pause", "--wait")
+    for name in cluster.nodes:
+        cluster.signal_daemon(name, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for name in cluster.nodes:
+            cluster.signal_daemon(name, signal.SIGCONT)
+    cluster.wait_until_healthy()
+    cluster.ctl("resume", "--wait")
+
+
+def commits(cluster):
+    """One session inserts rows, in turn with the daemons and while they stand still."""
+    times = {"with": [], "without": []}
+    with contextlib.closing(cluster.connect(cluster.wait_for_primary())) as connection:
+        cursor = connection.cursor()
+        cursor.execute("CREATE TABLE latency ()")
+
+        def insert(found):
+            end = time.monotonic() + LATENCY_SECONDS
+            while time.monotonic() < end:
+                found.append(timed(lambda: cursor.execute("INSERT INTO latency DEFAULT VALUES")))
+
+        for _ in range(LATENCY_TURNS):
+            insert(times["with"])
+            with without_daemons(cluster):
+                insert(times["without"])
+    return {name: quantiles(found) for name, found in times.items()}

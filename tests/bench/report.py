@@ -162,6 +162,8 @@ def disk_table(results):
             ("PATCH /config: a decided entry", has(system, "decisions", "patch")),
             ("GET /config: HTTP alone", has(system, "decisions", "get")),
             ("plain fdatasync of one page", has(system, "fdatasync")),
+            ("a commit", has(system, "commits", "with")),
+            ("a commit while all daemons stand still", has(system, "commits", "without")),
         ):
             if f:
                 cells = (f"{f[key] * 1000:.2f}" for key in ("min", "median", "p99", "max"))
@@ -260,7 +262,7 @@ def page(results):
     parts += ["## PostgreSQL's floor\n", floor_table(results)]
     parts += ["## In normal operation\n", idle_table(results)]
     parts += ["## Health checks\n", http_table(results)]
-    parts += ["## Decisions and the disk\n", disk_table(results)]
+    parts += ["## Decisions, commits and the disk\n", disk_table(results)]
     parts += ["## Where the time goes\n",
               "Medians, from the logs of all nodes. Each step is the first line of its kind after the\n"
               "fault. The first write is that of the client *any host*.\n", breakdowns(ours)]

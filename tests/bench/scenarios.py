@@ -24,10 +24,10 @@ MULTI_HOST_OPTIONS = ("target_session_attrs=read-write connect_timeout=2 tcp_use
                       " keepalives_idle=1 keepalives_interval=1 keepalives_count=2")
 
 # `heal` lets the old node in again; `lease`: the old primary's has to run out first;
-# `unnoticed`: clients must not notice anything.
+# `unnoticed`: clients must not notice anything; `before` runs after the checkpoint.
 Scenario = collections.namedtuple(
-    "Scenario", "name title fault load heal floor lease unnoticed",
-    defaults=(False, None, (), False, False),
+    "Scenario", "name title fault load heal floor lease unnoticed before",
+    defaults=(False, None, (), False, False, None),
 )
 
 
@@ -38,6 +38,12 @@ def switch_over(cluster, old):
 
 def kill_postmaster(cluster, old):
     cluster.kill_postmaster(old)
+
+
+def write_much_wal(cluster, primary):
+    """300 MB, which is not enough to begin a checkpoint."""
+    cluster.sql(primary, "CREATE TABLE much AS SELECT repeat('x', 1000) FROM generate_series(1, 3e5)")
+    cluster.sql(primary, "DROP TABLE much")
 
 
 def kill_node(cluster, old):
@@ -77,6 +83,10 @@ SCENARIOS = [
     Scenario(
         "postmaster_load", "postmaster killed under pgbench", kill_postmaster, load=True,
         floor=("crash_load",),
+    ),
+    Scenario(
+        "postmaster_wal", "postmaster killed under pgbench, 300 MB after the checkpoint",
+        kill_postmaster, load=True, before=write_much_wal,
     ),
     Scenario(
         "node", "node lost", kill_node, heal=start_node, floor=("promote_idle",), lease=True
@@ -191,6 +201,8 @@ def measure(cluster, scenario, number, log_folder):
         cluster.settle()
     cluster.checkpoint()
     old = cluster.wait_for_primary()
+    if scenario.before:
+        scenario.before(cluster, old)
     with contextlib.ExitStack() as stack:
         if scenario.load:
             stack.enter_context(cluster.pgbench())
