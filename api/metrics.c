@@ -315,6 +315,11 @@ static struct value commits_wait(const struct show *show)
     return of_flag(facts_of(show)->writable && facts_of(show)->commits_wait);
 }
 
+static struct value unconfirmed(const struct show *show)
+{
+    return of(facts_of(show)->unconfirmed_commits);
+}
+
 struct metric {
     const char *name; /* Without its prefix. */
     const char *help;
@@ -383,6 +388,7 @@ static const struct metric own[] = {
         no_synchronous_replica, "1 if commits should wait for a replica, and do not.",
         no_sync_replica),
     GAUGE(commits_wait, "1 if every commit waits for replicas that get no WAL.", commits_wait),
+    COUNTER(unconfirmed_commits, "Commits that did not wait for such replicas.", unconfirmed),
 };
 
 static void add_label(struct text *out, const char *value)

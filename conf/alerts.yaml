@@ -38,6 +38,11 @@ groups:
         annotations:
           summary: "Every commit of {{ $labels.name }} waits for a replica. `pgbatonctl list` says what helps."
 
+      - alert: CommitsDidNotWait
+        expr: increase(pgbaton_unconfirmed_commits[5m]) > 0
+        annotations:
+          summary: "{{ $labels.name }} has acknowledged commits that no replica had. Somebody may have cancelled their wait."
+
       - alert: NodeIsMissing # Also for an hour after you have removed a member.
         expr: pgbaton_raft_peers_up < max_over_time(pgbaton_raft_peers_up[1h])
         for: 1m

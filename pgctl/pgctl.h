@@ -176,9 +176,9 @@ struct pg_facts {
     uint64_t sync_id;        /* The newest pg_sync that is known to be in effect; 0: none. */
     uint64_t sync_lsn;       /* This was on disk before any commit followed that pg_sync; 0: it
                               * was in effect before this server could write. */
-    bool commits_wait; /* For seconds no commit is acknowledged, because standbys do not confirm it.
-                        */
-    bool sync_failed;  /* The newest pg_sync could not be written; `progress` says why. */
+    uint64_t unconfirmed_commits; /* Seen by this daemon: they did not wait for the standbys. */
+    bool commits_wait;            /* For seconds the standbys have confirmed no commit. */
+    bool sync_failed; /* The newest pg_sync could not be written; `progress` says why. */
     /* No synchronous standby gets WAL, and since then no write to the disk has succeeded. */
     bool disk_in_doubt;
     /* Somebody else has set synchronous_standby_names. So commits up to here may have been

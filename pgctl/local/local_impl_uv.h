@@ -263,6 +263,17 @@ struct tail {
     uint64_t looked_ms;  /* ... and when the last one came. */
 };
 
+/* Commits that did not wait for standbys; see unconfirmed_uv.c. */
+struct unconfirmed {
+    uint32_t answers;                     /* In a row, up to 2, ... */
+    uint64_t sync_id;                     /* ... with these names in effect ... */
+    char confirmed[3 * PG_LSN_TEXT_SIZE]; /* ... and these positions of the standbys. */
+    uint64_t first_xid;
+    uint64_t commits; /* From there on, in the last answer. */
+    uint64_t asked_ms;
+    uint64_t warned_ms;
+};
+
 /* The log-in that loads libraries; see libraries_uv.c. */
 struct libraries {
     struct sql *sql;      /* NULL: none is under way. */
@@ -467,6 +478,7 @@ struct local {
     uint64_t first_sync_id; /* The pg_sync with which the server was started. */
     struct libraries libraries;
     struct edits edits;
+    struct unconfirmed unconfirmed;
     uint64_t archive_ms; /* When we last looked whether WAL is archived. */
     uint64_t locales_ms; /* When we last looked whether a locale is missing; 0: not yet. */
     struct {
@@ -1221,6 +1233,11 @@ void action_leave_sync(struct run_spec *spec);
 
 /* Sends SIGHUP to the postmaster. */
 void local_signal_reload(const struct local *local);
+
+/* --- unconfirmed_uv.c --- */
+
+/* Keeps facts.unconfirmed_commits. It is called after each status query. */
+void unconfirmed_watch(struct local *local);
 
 /* --- priority_uv.c --- */
 

@@ -381,6 +381,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     logical_tend(local);
     sync_watch(local);
     sync_tend(local);
+    unconfirmed_watch(local);
     step_poll_now(local);
     local_flush(local);
 }

@@ -1862,6 +1862,35 @@ static void test_that_every_commit_waits_is_told(void **state)
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
+static void test_commits_that_did_not_wait_are_counted(void **state)
+{
+    static const char insert[] = "SET synchronous_commit = on; INSERT INTO alone DEFAULT VALUES";
+    const uint64_t before = a->facts.unconfirmed_commits;
+    const pid_t sender = child(a, "walsender");
+    pid_t clients[2];
+    int result = 0;
+
+    (void)state;
+    set_sync(a, wait_for_standby("b"), "\"b\"");
+    assert_int_equal(kill(sender, SIGSTOP), 0);
+    clients[0] = query_start("postgres", a->port, insert);
+    WAIT_FOR(a, a->local->unconfirmed.answers == 2);
+    clients[1] = query_start("postgres", a->port, insert);
+    WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "2");
+    sql(a, "BEGIN; INSERT INTO alone DEFAULT VALUES; ROLLBACK", NULL, 0);
+    sql(a, "SET synchronous_commit = local; INSERT INTO alone DEFAULT VALUES", NULL, 0);
+    WAIT_FOR(a, a->facts.unconfirmed_commits == before + 1);
+    sql(a, "SELECT pg_cancel_backend(min(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'",
+        NULL, 0);
+    WAIT_FOR(a, a->facts.unconfirmed_commits == before + 2);
+    assert_int_equal(kill(sender, SIGCONT), 0);
+    WAIT_FOR(a, has_ended(clients[0], &result));
+    WAIT_FOR(a, has_ended(clients[1], &result));
+    WAIT_FOR(a, a->local->unconfirmed.answers == 0);
+    assert_int_equal(a->facts.unconfirmed_commits, before + 2);
+    set_sync(a, (struct pg_sync){.wanted = 0}, "");
+}
+
 /* Its last answer said that it streams. */
 static void test_a_standby_that_does_not_answer_is_told(void **state)
 {
@@ -4477,6 +4506,7 @@ int main(void)
         cmocka_unit_test(test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut),
         cmocka_unit_test(test_the_names_are_read_where_the_socket_is_closed_now),
         cmocka_unit_test(test_that_every_commit_waits_is_told),
+        cmocka_unit_test(test_commits_that_did_not_wait_are_counted),
         cmocka_unit_test(test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect),
         cmocka_unit_test(test_a_commit_that_waits_already_is_released_by_the_new_names),
         cmocka_unit_test(test_commits_that_wait_are_released_even_if_they_have_all_connections),

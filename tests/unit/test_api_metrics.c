@@ -83,6 +83,7 @@ static const struct sample samples[] = {
     {"pgbaton_slots_unready",                "0",              "0",              "0"         },
     {"pgbaton_no_synchronous_replica",       "0",              "0",              "0"         },
     {"pgbaton_commits_wait",                 "0",              "0",              "0"         },
+    {"pgbaton_unconfirmed_commits",          "0",              "0",              "0"         },
 };
 
 static const char *value_of(const struct sample *sample, size_t which)
@@ -147,7 +148,7 @@ static void test_each_sample_is_explained(void **state)
         (void)snprintf(line, sizeof line, "# HELP %s ", samples[i].name);
         assert_non_null(strstr(output, line));
     }
-    assert_int_equal(counters, 7); /* Three positions in the WAL, three of Raft, lost lines. */
+    assert_int_equal(counters, 8); /* Three of the WAL, three of Raft, log lines, commits. */
 }
 
 static void test_the_numbers_of_the_state_are_explained(void **state)
@@ -182,6 +183,7 @@ static void test_flags_follow_what_they_stand_for(void **state)
     node.facts.pending_restart = true;
     node.facts.watchdog_failed = true;
     node.facts.slots_unready = true;
+    node.facts.unconfirmed_commits = 7;
     node.facts.commits_wait = node.view.members[0].waits_for_none = true;
     node.facts.replay_paused = true; /* Means nothing on a primary. */
     node.health.cluster_known = false;
@@ -196,6 +198,7 @@ static void test_flags_follow_what_they_stand_for(void **state)
     assert_non_null(strstr(output, "pgbaton_slots_unready{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "no_synchronous_replica{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "pgbaton_commits_wait{scope=\"demo\",name=\"n1\"} 1\n"));
+    assert_non_null(strstr(output, "pgbaton_unconfirmed_commits{scope=\"demo\",name=\"n1\"} 7\n"));
     assert_non_null(strstr(output, "patroni_xlog_paused{scope=\"demo\",name=\"n1\"} 0\n"));
     assert_non_null(strstr(output, "patroni_cluster_unlocked{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "patroni_failover_priority{scope=\"demo\",name=\"n1\"} 0\n"));
