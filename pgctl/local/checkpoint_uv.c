@@ -9,6 +9,7 @@
  * served.
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -150,6 +151,29 @@ void checkpoint_after_promotion(struct local *local)
     if (local->checkpoint_due && local->facts.writable && !waits_for_standbys(local)) {
         local->checkpoint_due = false;
         checkpoint_begin(local);
+    }
+}
+
+static void on_timeline(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    /* In doubt, one more checkpoint does no harm. */
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
+        strtoul(sql_cell(result, 0, 0), NULL, 10) < local->facts.position.timeline) {
+        local->checkpoint_due = true;
+    }
+}
+
+void checkpoint_take_over(struct local *local)
+{
+    struct err err;
+
+    if (sql_query(
+            local->watch, "SELECT timeline_id FROM pg_catalog.pg_control_checkpoint()",
+            LOCAL_QUERY_MS, on_timeline, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+        local->checkpoint_due = true;
     }
 }
 

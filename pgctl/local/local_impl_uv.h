@@ -1256,6 +1256,8 @@ void checkpoint_begin(struct local *local);
 void checkpoint_cancel(struct local *local);
 /* Begins the one that a new primary owes, if it is time. It is called after each status query. */
 void checkpoint_after_promotion(struct local *local);
+/* Finds out whether a server that another daemon has promoted still owes it. */
+void checkpoint_take_over(struct local *local);
 /* Keeps facts.checkpoint_stuck, and lets no stop wait for such a checkpoint. It is called after
  * each status query. */
 void checkpoint_watch(struct local *local);

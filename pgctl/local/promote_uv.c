@@ -438,6 +438,7 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
         return;
     }
     if (!local->facts.in_recovery) { /* It is writable already, and has its new deadline. */
+        checkpoint_take_over(local);
         if (local->record.promised_lsn != 0) {
             local->step_ms = clock_boot_ms();
             ask_recovery(local);

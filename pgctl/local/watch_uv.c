@@ -352,6 +352,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
         facts->record.marker_epoch == facts->start_epoch && !facts->writable) {
         facts->writable = true;
         facts->marker_lsn = facts->position.lsn;
+        checkpoint_take_over(local);
     }
     /* It was promoted, by us or by somebody else, and PostgreSQL has removed standby.signal. */
     local->unprotected =

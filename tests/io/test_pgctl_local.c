@@ -2669,10 +2669,19 @@ static void promote_after_its_record(void)
 
 static void test_an_old_primary_that_stopped_in_time_needs_no_rewind(void **state)
 {
+    pid_t checkpointer;
+
     (void)state;
     do_simple(a, PG_ACTION_CUT, 0);
+    checkpointer = child(a, "checkpointer");
+    assert_int_equal(kill(checkpointer, SIGSTOP), 0);
     promote_after_its_record();
     assert_int_equal(a->done.position.timeline, 3);
+    /* The next daemon sees to the checkpoint. */
+    close_node(a);
+    open_node(a);
+    WAIT_FOR(a, a->has_facts && a->facts.writable && a->local->checkpoint != NULL);
+    assert_int_equal(kill(checkpointer, SIGCONT), 0);
     do_simple(b, PG_ACTION_START_STANDBY, 0);
     do_towards(b, PG_ACTION_FOLLOW, a);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
