@@ -18,6 +18,7 @@
 
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
@@ -203,6 +204,18 @@ static void on_newest_history(void *owner, const struct sql_result *result)
 
 /* --- 1. Which timelines there are. --- */
 
+/* Replay had nothing left to do. So what it has not replayed is a part of a record, which the last
+ * primary never finished. The standby needs WAL from the beginning of that record. */
+static bool is_ahead(struct local *local)
+{
+    struct missing *missing = &local->missing;
+
+    if (missing->need.lsn > missing->end_lsn && local->facts.replayed_lsn != 0) {
+        missing->need.lsn = u64_min(missing->need.lsn, local->facts.replayed_lsn);
+    }
+    return missing->need.lsn > missing->end_lsn;
+}
+
 static void on_system(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -214,8 +227,7 @@ static void on_system(void *owner, const struct sql_result *result)
         return;
     }
     missing->idle_pid = 0;
-    if (pg_lsn_parse(sql_cell(result, 0, 2), &missing->end_lsn) &&
-        missing->need.lsn > missing->end_lsn) {
+    if (pg_lsn_parse(sql_cell(result, 0, 2), &missing->end_lsn) && is_ahead(local)) {
         if (local->upstream.is_standby) {
             hang_up(local); /* The primary has it. */
             return;

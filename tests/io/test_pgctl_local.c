@@ -4329,7 +4329,11 @@ static void test_a_standby_whose_wal_is_removed_says_so(void **state)
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     assert_false(a->facts.wal_missing);
+    /* As if it had received a part of a huge record. That is no WAL of its own. */
+    WAIT_FOR(a, a->local->missing.sql != NULL);
+    a->local->missing.need.lsn += UINT64_C(1) << 30;
     WAIT_FOR(a, a->facts.wal_missing);
+    assert_false(a->facts.record.forked);
     configure(b, "{}");
     do_simple(b, PG_ACTION_RELOAD, 0);
     do_stop(a, PG_STOP_FAST);
