@@ -490,7 +490,7 @@ const char *sync_explain(struct local *local)
     }
     if (!facts->writable || count >= rule->wanted) {
         local->sync.alone_ms = 0;
-        local->sync.alone_lsn = facts->position.lsn;
+        local->sync.alone_lsn = facts->writable ? facts->position.lsn : 0;
     } else if (local->sync.alone_ms == 0) {
         local->sync.alone_ms = clock_boot_ms();
     }

@@ -2235,6 +2235,7 @@ static void test_promotion_makes_a_new_timeline_and_the_marker(void **state)
 
     (void)state;
     set_sync(b, wait_for_standby("a"), "\"a\"");
+    assert_int_equal(b->local->sync.alone_lsn, 0); /* A promotion drops half a record. */
     tenant = take_all_locks(b);
     log_text[0] = '\0';
     /* There is no fence to be moved yet, and the guard would say so. */
