@@ -89,6 +89,10 @@ static void tell_dangers(const struct ha *ha, struct text *out)
         text_add(
             out, "clients cannot write while this node is the primary: run ALTER SYSTEM RESET "
                  "default_transaction_read_only there, and reload");
+    } else if (facts->has_sync_option && ha->dynamic.sync_mode != HA_SYNC_OFF) {
+        text_add(
+            out, "somebody has started it with an option that overrides synchronous_mode, so a "
+                 "failover may lose commits: run pgbatonctl restart");
     } else if (
         facts->writable && facts->files_commit_alone && ha->dynamic.sync_mode != HA_SYNC_OFF) {
         text_add(

@@ -156,7 +156,11 @@ static const char settings_tail[] =
     " WHERE pg_catalog.lower(f.name) OPERATOR(pg_catalog.=) 'restore_command'"
     " AND f.setting OPERATOR(pg_catalog.<>) '' AND NOT f.applied"
     " AND f.sourcefile OPERATOR(pg_catalog.<>) pg_catalog.current_setting('config_file')"
-    " LIMIT 1) FROM changed";
+    " LIMIT 1), pg_catalog.encode(pg_catalog.pg_read_binary_file('postmaster.opts', 0, 65536, "
+    "true),"
+    " 'escape') OPERATOR(pg_catalog.~*) "
+    "'synchronous.(standby.names=|commit=(local|off|false|no|0))'"
+    " FROM changed";
 
 enum column {
     COLUMN_IN_RECOVERY,
@@ -198,6 +202,7 @@ enum settings_column {
     SETTINGS_COLUMN_READ_ONLY,
     SETTINGS_COLUMN_CAN_REWIND,
     SETTINGS_COLUMN_VAIN_RESTORE,
+    SETTINGS_COLUMN_SYNC_OPTION,
     SETTINGS_COLUMN_COUNT,
 };
 
@@ -463,7 +468,9 @@ enum status facts_pq_read_settings(
         return ERR(err, INVALID, "the time of the last reload makes no sense");
     }
     memory->settings_wall_ms = load_ms;
-    memory->file_commits_alone = text_equal(setting(result, SETTINGS_COLUMN_COMMITS_ALONE), "t");
+    facts->has_sync_option = text_equal(setting(result, SETTINGS_COLUMN_SYNC_OPTION), "t");
+    memory->file_commits_alone =
+        facts->has_sync_option || text_equal(setting(result, SETTINGS_COLUMN_COMMITS_ALONE), "t");
     facts->files_commit_alone = memory->file_commits_alone;
     facts->commits_alone = memory->role_commits_alone || memory->file_commits_alone;
     facts->fsync_off = text_equal(setting(result, SETTINGS_COLUMN_FSYNC), "off");

@@ -178,6 +178,7 @@ struct pg_facts {
                               * was in effect before this server could write. */
     uint64_t unconfirmed_commits; /* Seen by this daemon: they did not wait for the standbys. */
     bool commits_wait;            /* For seconds the standbys have confirmed no commit. */
+    bool has_sync_option;         /* Its command line overrides for whom commits wait. */
     bool sync_failed; /* The newest pg_sync could not be written; `progress` says why. */
     /* No synchronous standby gets WAL, and since then no write to the disk has succeeded. */
     bool disk_in_doubt;

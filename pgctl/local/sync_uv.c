@@ -620,6 +620,7 @@ static void ask_roles(struct local *local)
 void sync_watch(struct local *local)
 {
     ask_roles(local);
+    local->sync.is_bypassed = local->sync.is_bypassed || local->facts.has_sync_option;
     note_bypassed(local, local->facts.position.lsn);
     /* The status may be older than the names that have just taken effect. */
     if (time_since(clock_boot_ms(), local->sync.tried_ms) >= LOCAL_TICK_MS / 2 &&
@@ -646,6 +647,7 @@ void sync_forget(struct local *local)
     local->sync.is_bypassed = local->sync.was_holding = local->sync.login_hangs = false;
     local->sync.alone_ms = local->sync.alone_lsn = local->sync.forged_lsn = 0;
     local->sync.apply_xid = 0;
+    local->facts.has_sync_option = false;
     local->sync.has_nobody = local->facts.disk_in_doubt = false;
     local->sync.why_failed[0] = '\0';
     local->facts.sync_failed = false;

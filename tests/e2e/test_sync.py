@@ -278,3 +278,22 @@ def test_a_forged_confirmation_is_told_until_postgresql_has_forgotten_it(lab):
     lab.ctl("restart", "demo", primary, "--force")
     lab.wait_until_healthy()
     assert not says("is not written yet")
+
+
+def test_an_option_that_overrides_the_mode_is_told_until_a_restart(lab):
+    lab.recover()
+    primary = lab.primary()
+
+    def warns():
+        return "overrides synchronous_mode" in lab.ctl("list").stdout
+
+    lab.ctl("pause", "--wait")
+    lab.pg_ctl(primary, "stop")
+    lab.wait_for(lambda: lab.nodes[primary].postmaster() is None, "its end")
+    lab.pg_ctl(primary, "start", "-o", "-c synchronous_standby_names=")
+    lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "it is the primary again")
+    lab.ctl("resume", "--wait")
+    lab.wait_for(warns, "a warning")
+    lab.ctl("restart", "demo", primary, "--force")
+    lab.wait_until_healthy()
+    assert not warns()

@@ -852,8 +852,8 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
 static void test_a_reason_that_is_too_long_is_left_out_whole(void **state)
 {
     char reason[1024];
-    const char *cells[8] = {"1700000000.5", reason, NULL, NULL, "on", "f", "t", NULL};
-    const struct sql_result result = {.row_count = 1, .column_count = 8, .cells = cells};
+    const char *cells[9] = {"1700000000.5", reason, NULL, NULL, "on", "f", "t", NULL, "f"};
+    const struct sql_result result = {.row_count = 1, .column_count = 9, .cells = cells};
     struct facts_pq memory = {0};
     struct pg_facts facts = {0};
     struct err err;
