@@ -54,6 +54,15 @@ static bool may_lack_commits(const struct ha *ha)
            has_lost_commits(ha, 0);
 }
 
+static bool is_promoted(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    return facts->run == PG_RUN_UP && !facts->in_recovery &&
+           facts->guard_epoch == ha->cluster.epoch &&
+           facts->position.timeline > ha->cluster.last.start.timeline;
+}
+
 /* Rule 12: a grantee that has less than the position, or another data directory, refuses. */
 static const char *why_refused(const struct ha *ha)
 {
@@ -88,7 +97,8 @@ static const char *why_refused(const struct ha *ha)
         return may_lack_commits(ha) ? "the end of its WAL could not be read, so it may lack commits"
                                     : NULL;
     }
-    if (end->lsn < grant->start.lsn) {
+    /* It had that much before its promotion, which drops a record that it has only in part. */
+    if (end->lsn < grant->start.lsn && !is_promoted(ha)) {
         return "its WAL ends before the grant's position";
     }
     return has_lost_commits(ha, end->lsn) ? "it has less WAL than it had before" : NULL;

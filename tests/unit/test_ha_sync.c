@@ -1171,6 +1171,33 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
+static bool second_is_writable(const struct lab *any)
+{
+    return any->nodes[1].pg.facts.writable;
+}
+
+static void test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_record(void **state)
+{
+    struct lab_pg *grantee;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, true);
+    grantee = &lab_node(lab, 2)->pg;
+    grantee->promote_ms = 300;
+    lab_power_off(lab, 1);
+    lab_until(lab, second_is_granted, 10 * TTL_MS);
+    lab_run(lab, 100);
+    lab->log_stalled = true;
+    lab->write_bytes = 0;
+    lab_until(lab, second_is_writable, TTL_MS);
+    lab_daemon_dies(lab, 2);
+    grantee->lsn = grantee->facts.position.lsn = lab_cluster(lab)->last.start.lsn - 1000;
+    lab_daemon_starts(lab, 2);
+    lab_run(lab, 100);
+    assert_true(ha_is_mine(lab_node(lab, 2)->ha));
+    assert_int_equal(lab_node(lab, 2)->ha->refused_epoch, 0);
+}
+
 static bool first_waits_for_a_person(const struct lab *any)
 {
     return strstr(any->nodes[0].ha->why_failed, "it has lost WAL") != NULL;
@@ -1586,6 +1613,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
+        cmocka_unit_test(test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_record),
         cmocka_unit_test(test_a_backup_in_the_place_of_the_grantee_is_not_promoted),
         cmocka_unit_test(test_a_replica_takes_over_from_a_primary_whose_wal_was_reset),
         cmocka_unit_test(test_a_node_whose_wal_was_reset_serves_only_if_it_is_named),
