@@ -32,6 +32,16 @@ static bool are_all_heard(const struct ha *ha)
     return true;
 }
 
+/* It has not told yet where its WAL ends, and nothing says that it will not. */
+static bool is_coming(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *status = ha_fresh_status(ha, node);
+
+    return status != NULL && status->pledged_epoch != ha->cluster.epoch && !status->leaving &&
+           (status->data == PG_DATA_VALID || status->data == PG_DATA_UNKNOWN) &&
+           !status->member.witness && !status->lost_wal && status->state != HA_STATE_START_FAILED;
+}
+
 /* The last primary has all the data, unless the cluster went on without it. Beside that, the node
  * that is nearest to being chosen tells what helps. */
 static void add_what_helps(
@@ -42,6 +52,8 @@ static void add_what_helps(
     if (served != NULL && ha_is_voter(ha, served->node) &&
         ha_fresh_status(ha, served->node) == NULL) {
         text_addf(text, "start \"%.40s\", the last primary, or ", served->name);
+    } else if (served != NULL && is_coming(ha, served->node)) {
+        text_addf(text, "wait for \"%.40s\", the last primary; if it fails, ", served->name);
     }
     text_addf(
         text, "%s: ",
@@ -478,5 +490,7 @@ void next_primary_tick(struct ha *ha)
     candidates_find(ha, CHOOSE_REVOKED, &input);
     if (!worth_waiting(ha, &input)) {
         choose(ha, &input, basis);
+    } else if (ha->no_grant_reason[0] != '\0' && choose_primary(&input) == 0) {
+        explain_no_candidate(ha, &input); /* A node has come back, so the advice is old. */
     }
 }

@@ -1171,6 +1171,23 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
+static void test_people_are_told_to_wait_for_a_last_primary_that_recovers(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 10000);
+    lab_power_off(lab, 1);
+    lab_run(lab, 5 * TTL_MS);
+    lab_node(lab, 1)->pg.hangs = true;
+    lab_power_on(lab, 1);
+    lab_run(lab, TTL_MS);
+    ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.problem, "wait for \"n1\", the last primary"));
+}
+
 static bool second_is_writable(const struct lab *any)
 {
     return any->nodes[1].pg.facts.writable;
@@ -1613,6 +1630,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
+        cmocka_unit_test(test_people_are_told_to_wait_for_a_last_primary_that_recovers),
         cmocka_unit_test(test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_record),
         cmocka_unit_test(test_a_backup_in_the_place_of_the_grantee_is_not_promoted),
         cmocka_unit_test(test_a_replica_takes_over_from_a_primary_whose_wal_was_reset),
