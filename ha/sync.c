@@ -16,10 +16,11 @@
 #include "base/time.h"
 #include "ha/ha_impl.h"
 
-#define LOST_MS 1000 /* A standby that lost its stream may have it back by then. */
-#define HANG_MS 3000 /* A disk that is busy goes on by then. */
-#define JOIN_MS 5000 /* The standbys of a new primary have to find it first. */
-#define AIM_MS  2000 /* A standby has told by then that it has what was written before. */
+#define LOST_MS   1000 /* A standby that lost its stream may have it back by then. */
+#define HANG_MS   3000 /* A disk that is busy goes on by then. */
+#define JOIN_MS   5000 /* The standbys of a new primary have to find it first. */
+#define AIM_MS    2000 /* A standby has told by then that it has what was written before. */
+#define SILENT_MS 2000 /* Two statuses have not come. */
 
 /* One that joins makes commits wait for it. It may not lack more than this. */
 #define JOIN_LAG_BYTES (UINT64_C(16) << 20)
@@ -103,6 +104,10 @@ static bool is_better(const struct ha *ha, uint64_t a, uint64_t b)
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
 
     ASSERT(one != NULL && other != NULL && a != b);
+    /* With a long ttl the status of a lost node counts as fresh for many seconds. */
+    if ((ha_silent_ms(ha, a) >= SILENT_MS) != (ha_silent_ms(ha, b) >= SILENT_MS)) {
+        return ha_silent_ms(ha, b) >= SILENT_MS;
+    }
     /* One that never takes over only keeps the others from it, if it has what they lack. */
     if (one->nofailover != other->nofailover) {
         return other->nofailover;

@@ -1171,6 +1171,19 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
+static void test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_another(void **state)
+{
+    (void)state;
+    lab = lab_new(4);
+    lab->dynamic.ttl_ms = 20000;
+    settle(HA_SYNC_ON, false);
+    lab_power_off(lab, 3);
+    lab_run(lab, 2000);
+    lab_switchover(lab, 1, 1, 2, 7);
+    lab_until(lab, second_is_granted, 5000);
+    assert_int_equal(lab_newest(lab, COMMAND_HANDOVER)->command.sync.standbys[0].node, 4);
+}
+
 static void test_people_are_told_to_wait_for_a_last_primary_that_recovers(void **state)
 {
     static struct ha_view view;
@@ -1630,6 +1643,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
+        cmocka_unit_test(test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_another),
         cmocka_unit_test(test_people_are_told_to_wait_for_a_last_primary_that_recovers),
         cmocka_unit_test(test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_record),
         cmocka_unit_test(test_a_backup_in_the_place_of_the_grantee_is_not_promoted),
