@@ -166,6 +166,14 @@ static bool is_long(enum pg_action_kind kind)
     return kind == PG_ACTION_CLONE || kind == PG_ACTION_REWIND || kind == PG_ACTION_START_STANDBY;
 }
 
+/* Then the grant stays, and this node may be the only one that can take over. */
+static bool is_paused_without_primary(const struct ha *ha)
+{
+    const struct ha_status *primary = ha_fresh_status(ha, cluster_grantee(&ha->cluster));
+
+    return pause_stands(ha) && (primary == NULL || primary->run != PG_RUN_UP);
+}
+
 static void ask_reinit(struct ha *ha, const struct ha_local *local)
 {
     const uint64_t grantee = cluster_grantee(&ha->cluster);
@@ -175,7 +183,7 @@ static void ask_reinit(struct ha *ha, const struct ha_local *local)
         asks_reply(ha, local->id, 503, "I am the leader, can not reinitialize");
         return;
     }
-    if (grantee == 0) {
+    if (grantee == 0 || is_paused_without_primary(ha)) {
         asks_reply(ha, local->id, 503, "Cluster has no leader, can not reinitialize");
         return;
     }

@@ -1171,6 +1171,19 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
+static void test_nobody_is_rebuilt_while_the_primary_of_a_paused_cluster_is_lost(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, true);
+    lab->dynamic.pause = true;
+    configure();
+    lab_run(lab, TTL_MS);
+    lab_power_off(lab, 1);
+    lab_run(lab, TTL_MS);
+    lab_local(lab, 2, HA_LOCAL_REINIT, 7);
+    assert_int_equal(lab_reply(lab, 2, 7)->code, 503);
+}
+
 static void test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_another(void **state)
 {
     (void)state;
@@ -1643,6 +1656,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
+        cmocka_unit_test(test_nobody_is_rebuilt_while_the_primary_of_a_paused_cluster_is_lost),
         cmocka_unit_test(test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_another),
         cmocka_unit_test(test_people_are_told_to_wait_for_a_last_primary_that_recovers),
         cmocka_unit_test(test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_record),
