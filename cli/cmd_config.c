@@ -258,7 +258,7 @@ static void tell_ttl(const struct node *config, const struct node *wanted)
 
     if (old_ms != new_ms) {
         (void)printf(
-            "The new ttl takes effect %lld s after the change, or at the next change of primary. "
+            "The new ttl takes effect %lld s after the change, or as long after a failover. "
             "Until then a failover takes as long as before\n",
             (long long)(wait_ms + 999) / 1000);
     }
