@@ -23,7 +23,6 @@
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/limit_sys.h"
 #include "daemon/memory_sys.h"
-#include "pgctl/priority_sys.h"
 #include "raft/store_lmdb.h"
 
 #define SLOW_TURN_MS 50
@@ -413,7 +412,6 @@ int daemon_main(const char *conf_path, char *const argv[])
     ASSERT(daemon != NULL);
     (void)signal(SIGPIPE, SIG_IGN);
     limit_raise_files();
-    priority_raise_own();
     daemon->conf_path = conf_path;
     rc = uv_loop_init(&daemon->loop);
     ASSERT(rc == 0);

@@ -12,6 +12,7 @@
 #include "daemon/certificates.h"
 #include "daemon/daemon_uv.h"
 #include "daemon/generate_sys.h"
+#include "pgctl/priority_sys.h"
 #include "pgctl/programs_sys.h"
 
 static void usage(FILE *out)
@@ -110,6 +111,9 @@ int main(int argc, char *argv[])
     struct arguments arguments;
 
     parse(argc, argv, &arguments);
+    if (arguments.task == RUN) {
+        priority_raise_own(); /* After the next line only root may write our files in /proc. */
+    }
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* Passwords are in our memory. Never refused. */
     switch (arguments.task) {
     case RUN:
