@@ -91,7 +91,7 @@ static void tell_dangers(const struct ha *ha, struct text *out)
                  "default_transaction_read_only there, and reload");
     } else if (facts->has_sync_option && ha->dynamic.sync_mode != HA_SYNC_OFF) {
         text_add(
-            out, "somebody has started it with an option that overrides synchronous_mode, so a "
+            out, "its command line overrides synchronous_commit or synchronous_standby_names, so a "
                  "failover may lose commits: run pgbatonctl restart");
     } else if (
         facts->writable && facts->files_commit_alone && ha->dynamic.sync_mode != HA_SYNC_OFF) {

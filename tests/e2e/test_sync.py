@@ -285,7 +285,7 @@ def test_an_option_that_overrides_the_mode_is_told_until_a_restart(lab):
     primary = lab.primary()
 
     def warns():
-        return "overrides synchronous_mode" in lab.ctl("list").stdout
+        return "its command line overrides" in lab.ctl("list").stdout
 
     lab.ctl("pause", "--wait")
     lab.pg_ctl(primary, "stop")
