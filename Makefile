@@ -75,8 +75,8 @@ FORMATTED := $(wildcard $(foreach f,$(FOLDERS) tests/unit tests/io tests/lib tes
 # --- Flags. The compiler and pkg-config are asked only when something is to be compiled, so ---
 # --- that `make deps` works on a machine that has neither. ---
 
-NO_BUILD := bench check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-install e2e-patroni \
-	failovers fmt fmt-check fuzz help includes install model mutants rpm soak switchovers vm
+NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-install \
+	e2e-patroni failovers fmt fmt-check fuzz help includes install model mutants rpm soak switchovers vm
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -167,6 +167,19 @@ io: $(IO) $(PROGRAMS)
 # The simulator: make sim SEED=1 SEEDS=200, and what it never came to; SEEDS=1 replays one seed.
 sim: $(SIM)
 	@$(SIM) --seed=$(SEED) --seeds=$(SEEDS) $(if $(filter-out 1,$(SEEDS)),--coverage)
+
+# The process of a seed ends with _exit(), which would write no profile. Other builds show the warnings.
+CAMPAIGN       := build/campaign/pgbaton-sim
+CAMPAIGN_FLAGS := -O3 -march=native -flto=auto -fno-stack-protector -fomit-frame-pointer -g0 -w -D_exit=exit
+
+# Many seeds, with a simulator that gcc optimizes by a profile: make campaign SEED=1 SEEDS=200000
+campaign:
+	@rm -rf build/campaign
+	@$(MAKE) --no-print-directory OUT=build/campaign CFLAGS="$(CAMPAIGN_FLAGS) -fprofile-generate \
+		-fprofile-update=single" $(CAMPAIGN)
+	@$(CAMPAIGN) --seed=1 --seeds=100
+	@find build/campaign -type f ! -name '*.gcda' -delete
+	@$(MAKE) --no-print-directory OUT=build/campaign CFLAGS="$(CAMPAIGN_FLAGS) -fprofile-use" sim
 
 # Change inputs of the parsers at random, SECONDS for each: make fuzz SECONDS=3600 TARGETS="http wire"
 fuzz:
