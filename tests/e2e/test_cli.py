@@ -459,6 +459,23 @@ def test_history_prints_table_and_json(cluster):
          "Timestamp": "2026-07-01T10:00:00.123456+00:00", "New Leader": "n2"}]
 
 
+def test_verbose_history_prints_each_grant_with_its_proof(cluster):
+    proof = "commits of n1 waited for 1 of n2 n3; WAL ends: n2 0/30 n3 0/20"
+    at = "2026-07-01T10:00:00+00:00"
+    grant = {"at": at, "fenced": False, "proven": False, "served": True}
+    cluster.answer_all("GET /state", 200, {"grants": [
+        grant | {"epoch": 1, "name": "n1", "reason": "first", "fenced": True},
+        grant | {"epoch": 2, "name": "n2", "reason": "n1 was silent", "proven": True, "proof": proof},
+        grant | {"epoch": 3, "name": "n3", "reason": "n2 was silent", "served": False}]})
+    lines = well(cluster.ctl("history", "--verbose")).splitlines()
+    assert [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line] == [
+        ["Epoch", "Timestamp", "New Leader", "Begins", "Served", "Reason", "Proof"],
+        ["1", at, "n1", "old primary gone", "true", "first", ""],
+        ["2", at, "n2", "with the proof", "true", "n1 was silent", proof],
+        ["3", at, "n3", "after the lease", "false", "n2 was silent", ""]]
+    assert json.loads(well(cluster.ctl("history", "--verbose", "-f", "json")))[1]["proof"] == proof
+
+
 def test_dsn_is_the_leaders_or_that_of_a_role_or_member(cluster):
     assert well(cluster.ctl("dsn")) == "host=10.0.0.1 port=5432\n"
     assert well(cluster.ctl("dsn", "-r", "replica")) == "host=10.0.0.2 port=5432\n"

@@ -212,6 +212,34 @@ static void test_it_is_promoted_while_its_leader_and_the_primary_outside_are_los
     lab_until(lab, lab_all_is_well, 10000);
 }
 
+static bool is_granted(const struct lab *some_lab)
+{
+    return lab_cluster(some_lab)->phase == CLUSTER_GRANTED;
+}
+
+static bool is_revoked(const struct lab *some_lab)
+{
+    return lab_cluster(some_lab)->phase == CLUSTER_REVOKED;
+}
+
+/* Rule 31: it has not shown that the lease of the primary before it is over. */
+static void test_a_standby_leader_that_never_served_fences_nothing(void **state)
+{
+    (void)state;
+    lab = lab_new(5);
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_node(lab, lab_primary(lab))->cut = true;
+    lab_until(lab, is_revoked, 3 * TTL_MS);
+    configure(true);
+    lab_until(lab, is_granted, 3 * TTL_MS);
+    assert_true(lab_cluster(lab)->last.standby);
+    lab_power_off(lab, lab_cluster(lab)->last.node);
+    lab_until(lab, is_revoked, 10 * TTL_MS);
+    assert_false(lab_cluster(lab)->last.served);
+    lab_until(lab, is_granted, 10 * TTL_MS);
+    assert_false(lab_cluster(lab)->last.fenced);
+}
+
 static void test_a_switchover_moves_the_standby_leader(void **state)
 {
     const uint64_t leader = lab_standby_leader(lab);
@@ -475,6 +503,7 @@ int main(void)
         cmocka_unit_test_setup(test_wal_that_is_not_replayed_yet_is_compared_too, begin_as_standby),
         cmocka_unit_test_setup(
             test_a_replica_that_followed_before_it_knew_its_end_asks_again, begin_as_standby),
+        cmocka_unit_test(test_a_standby_leader_that_never_served_fences_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

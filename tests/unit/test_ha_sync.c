@@ -266,6 +266,32 @@ static void test_a_node_that_is_tagged_nosync_is_not_waited_for(void **state)
     assert_names(1, "ANY 1 (\"n3\")");
 }
 
+static void give_priority(uint64_t id, int32_t priority)
+{
+    lab_node(lab, id)->settings.sync_priority = priority;
+    lab_daemon_dies(lab, id);
+    lab_run(lab, 200);
+    lab_daemon_starts(lab, id);
+    lab_run(lab, 3 * TTL_MS);
+}
+
+static void test_commits_wait_for_the_standby_with_the_highest_priority(void **state)
+{
+    (void)state;
+    running(4, HA_SYNC_ON, false);
+    assert_names(1, "\"n2\"");
+    give_priority(4, 2);
+    assert_names(1, "\"n4\"");
+    give_priority(3, 2); /* The same priority is no reason for a change. */
+    assert_names(1, "\"n4\"");
+    lab_node(lab, 2)->settings.nofailover = true; /* This counts before the priority. */
+    give_priority(2, 3);
+    assert_names(1, "\"n4\"");
+    lab_power_off(lab, 4);
+    lab_run(lab, 3 * TTL_MS);
+    assert_names(1, "\"n3\"");
+}
+
 static bool first_node_waits_for_the_third(const struct lab *any)
 {
     return any->nodes[0].pg.sync.count == 1 && any->nodes[0].pg.sync.standbys[0].node == 3;
@@ -1613,6 +1639,7 @@ int main(void)
         TEST(test_commits_wait_for_a_standby_that_replays),
         TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
         TEST(test_a_node_that_is_tagged_nosync_is_not_waited_for),
+        TEST(test_commits_wait_for_the_standby_with_the_highest_priority),
         TEST(test_the_old_rule_stays_until_the_new_standby_has_everything),
         TEST(test_the_old_rule_stays_until_postgresql_follows_the_new_one),
         TEST(test_without_a_standby_commits_go_on_or_wait),
