@@ -30,17 +30,38 @@ static void write_commit(node &n, int epoch)
     n.wal[n.length++] = static_cast<u8>(epoch);
 }
 
-/* Its first commit is the marker. */
+/* No rule names the new data directory. The older ones of a node are not told apart. */
+static void renew_data(state &s, int i)
+{
+    const u8 others = static_cast<u8>(~bit(i));
+
+    for (entry &e : s.log) {
+        e.sync.data &= others;
+    }
+    for (proposal &p : s.proposals) {
+        p.what.sync.data &= others;
+    }
+    for (node &n : s.nodes) {
+        n.names[0].data &= others;
+        n.names[1].data &= others;
+    }
+    s.asked.sync.data &= others;
+    s.nodes[i].data = 1;
+}
+
+/* Its first commit is the marker. That is the probe commit for the rule of its grant (rule 22). */
 static void begin_epoch(state &s, int i, int epoch)
 {
     node &n = s.nodes[i];
 
     n.run = n.writable ? n.run : n.length;
-    n.source = n.stored = n.change = n.probe = 0;
+    n.source = n.stored = 0;
+    n.change = NAMES_IN_EFFECT;
     n.names[0] = s.log[find_grant(s, epoch)].sync;
     n.names[1] = {};
     n.marked = static_cast<u8>(opt.rots > 0 ? epoch : 0);
     write_commit(n, epoch);
+    n.probe = opt.marker_held ? n.length : u8{0};
 }
 
 static void become_writable(state &s, int i, int epoch)

@@ -22,7 +22,7 @@ class leader_stepper : public stepper
         } else {
             revoke(i);
         }
-        if ((now == ENTRY_GRANT || now == ENTRY_HANDOVER) && s.ready == epoch && holds_marker()) {
+        if ((now == ENTRY_GRANT || now == ENTRY_HANDOVER) && s.ready == epoch) {
             propose(i, make_entry(ENTRY_SERVING, epoch, grantee(s, epoch)));
         }
         if (now == ENTRY_SERVING) {
@@ -141,6 +141,14 @@ class leader_stepper : public stepper
             fill_grant(e, s.nodes[to]);
         }
         propose(i, e);
+        for (int j = 0; j < opt.nodes && opt.fewer; j++) {
+            if (has_bit(e.sync.set, j) && __builtin_popcount(e.sync.set) > e.sync.number) {
+                entry without = e;
+
+                without.sync.set ^= bit(j);
+                propose(i, without);
+            }
+        }
         if (e.proven && opt.strict == 2) {
             e.proven = 0;
             propose(i, e);
@@ -162,25 +170,6 @@ class leader_stepper : public stepper
         }
         e.sync.owner = e.node;
         e.sync.data = data_now(s);
-    }
-
-    /* Rule 22. */
-    bool holds_marker() const
-    {
-        const int holder = grantee(s, epoch);
-        const node &n = s.nodes[holder];
-        int length = n.length;
-
-        if (!opt.sync || !opt.marker_held) {
-            return true;
-        }
-        if (!n.writable || n.started != epoch) {
-            return false;
-        }
-        while (length > 1 && n.wal[length - 2] == epoch) {
-            length--;
-        }
-        return is_met(s, holder, n.names[0], length);
     }
 
     /* --- Settings of the cluster --- */

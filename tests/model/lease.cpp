@@ -97,30 +97,35 @@ static bool follow_words(state &s, const char *words)
     return found;
 }
 
-/* b takes over with a proof, and a still serves. */
+static void follow_way(state &s, std::initializer_list<const char *> way)
+{
+    for (const char *words : way) {
+        if (!follow_words(s, words)) {
+            fprintf(stderr, "lease: taken=%d does not get to \"%s\"\n", opt.taken, words);
+            exit(2);
+        }
+    }
+}
+
+/* b takes over with a proof, and a still serves. The rule of a is still on the list. */
 static void take_over(state &s)
 {
-    static const char *const way[] = {
-        "b leads and proposes REVOKE(2), on the disks of bc",
-        "b pledges",
-        "c pledges",
-        "b leads and proposes GRANT(2, b, proven, 1 of ac), on the disks of bc",
-        "b sends a round of epoch 2, which bc",
-        "b starts",
-        "c [1] follows b",
-        "c has commit 2",
-        "b leads and proposes SERVING(2), on the disks of bc",
-    };
+    const char *const grant =
+        opt.fewer ? "b leads and proposes GRANT(2, b, proven, 1 of c), on the disks of bc"
+                  : "b leads and proposes GRANT(2, b, proven, 1 of ac), on the disks of bc";
     const settings asked = opt;
 
     opt.alike = 0;
     opt.leaders |= 2;
     s.revokes++;
-    for (const char *words : way) {
-        if (!follow_words(s, words)) {
-            fprintf(stderr, "lease: taken=1 does not get to \"%s\"\n", words);
-            exit(2);
-        }
+    if (opt.taken == 2) {
+        follow_way(s, {"a writes commit 2", "b has commit 2"});
+    }
+    follow_way(s, {"b leads and proposes REVOKE(2), on the disks of bc", "b pledges", "c pledges"});
+    follow_way(s, {grant, "b sends a round of epoch 2, which bc", "b starts"});
+    follow_way(s, {"b leads and proposes SERVING(2), on the disks of bc"});
+    if (opt.taken == 1) {
+        follow_way(s, {"c [1] follows b", "c has commit 2"});
     }
     opt = asked;
 }
@@ -246,7 +251,7 @@ struct lease_model {
         for (int i = 0; i < opt.nodes; i++) {
             const node &n = s.nodes[i];
 
-            if (!n.up || (opt.sync && i != primary && n.length < s.nodes[primary].length)) {
+            if (!n.up || (opt.sync && i != primary && !is_beginning_of(s.nodes[primary], n))) {
                 return false;
             }
         }

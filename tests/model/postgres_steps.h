@@ -118,7 +118,9 @@ class postgres_stepper : public stepper
         while (!is_beginning_of(n, s.nodes[to]) && !is_on_timeline(s, n, epoch)) {
             n.wal[--n.length] = 0;
             n.high_water = 0;
-            n.data |= opt.rewinds;
+        }
+        if (opt.rewinds && n.length < s.nodes[i].length) {
+            renew_data(t, i);
         }
         n.source = static_cast<u8>(to + 1);
         n.stored = 0;
@@ -132,9 +134,9 @@ class postgres_stepper : public stepper
         state t = s;
         node &n = t.nodes[i];
 
-        if (s.losses > 0 && n.data == 0) {
+        if (s.losses > 0 && n.length > 0) {
             t.losses--;
-            n.data = 1;
+            renew_data(t, i);
             n.length = n.high_water = n.source = n.stored = 0;
             memset(n.wal, 0, sizeof n.wal);
             next(t, step_of(STEP_LOSE, i));
@@ -178,7 +180,8 @@ class postgres_stepper : public stepper
     /* --- The synchronous set (rule 18) --- */
 
     /* The serving primary goes by the newest rule of the list: it sets the names, sees them in
-     * effect, has a probe commit acknowledged, and asks for the other rules to be removed. */
+     * effect, has a probe commit acknowledged, and asks for the other rules to be removed. It may
+     * ask for yet another rule before that. */
     void change_names(int i) const
     {
         const node &n = s.nodes[i];
@@ -195,27 +198,34 @@ class postgres_stepper : public stepper
             t.nodes[i].names[0] = n.names[1];
             t.nodes[i].names[1] = {};
             t.nodes[i].change = NAMES_IN_EFFECT;
-            t.nodes[i].probe = n.length;
+            t.nodes[i].probe = opt.probe ? n.length : u8{0};
             next(t, step_of(STEP_NAMES, i, NAMES_IN_EFFECT));
-        } else if (n.change == NAMES_IN_EFFECT) {
-            if (!opt.probe || is_met(s, i, n.names[0], n.probe)) {
-                ask(i, ENTRY_RULE_ALONE, n.names[0], list);
-            }
         } else if (!is_same(newest_rule(list), n.names[0])) {
             state t = s;
 
             t.nodes[i].names[1] = newest_rule(list);
             t.nodes[i].change = NAMES_SET;
             next(t, step_of(STEP_NAMES, i, NAMES_SET));
-        } else if (list.count == 1) {
-            record_data(i, list);
-            want_rules(i, list);
+        } else if (list.count > 1 && (n.probe == 0 || has_passed_on(i))) {
+            ask(i, ENTRY_RULE_ALONE, n.names[0], list);
         }
+        record_data(i, list);
+        want_rules(i, list);
+    }
+
+    /* Like is_in_force() in ha/sync.c. A standby counts only with the data directory of the rule.
+     */
+    bool has_passed_on(int i) const
+    {
+        sync_rule recorded = s.nodes[i].names[0];
+
+        recorded.set &= static_cast<u8>(~(recorded.data ^ data_now(s)));
+        return is_met(s, i, recorded, s.nodes[i].probe);
     }
 
     void record_data(int i, const rule_list &list) const
     {
-        sync_rule wanted = list.rules[0];
+        sync_rule wanted = newest_rule(list);
 
         if (needs_record(s, list)) {
             wanted.data = data_now(s);
@@ -236,7 +246,7 @@ class postgres_stepper : public stepper
                     static_cast<u8>(i), static_cast<u8>(number), static_cast<u8>(set), data_now(s)};
 
                 if ((set & ~others) == 0 && (number == 0) == (set == 0) &&
-                    number <= __builtin_popcount(set) && !is_same(wanted, list.rules[0]) &&
+                    number <= __builtin_popcount(set) && !is_same(wanted, newest_rule(list)) &&
                     (number > 0 || may_be_asynchronous)) {
                     ask(i, ENTRY_RULE, wanted, list);
                 }

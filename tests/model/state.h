@@ -47,13 +47,14 @@ typedef uint8_t u8;
     X(clock, 1, "0: a lease may end at any time, or never; only for proven grants")          \
     X(alike, 0, "nodes of one kind are interchangeable; traces rename them")                 \
     X(sync, 0, "synchronous mode: how many standbys (W); 0: asynchronous, and no WAL")       \
-    X(taken, 0, "starts when b has taken over with a proof, and a still serves")             \
+    X(taken, 0, "starts when b serves beside a; 2: and c lacks an acknowledged commit")      \
     X(strict, 0, "1: no grant is marked proven; 2: a leader may leave the mark out")         \
     X(writes, 0, "commits of clients")                                                       \
     X(losses, 0, "of a data directory")                                                      \
     X(rots, 0, "power cuts after which a disk lacks the last commit of its WAL")             \
     X(restarts, 0, "of a standby's PostgreSQL, which goes by its files")                     \
-    X(rewinds, 0, "1: a rewind makes another data directory, as a copy does")                \
+    X(rewinds, 1, "1: a rewind makes another data directory, as a copy does")                \
+    X(fewer, 0, "the rule of a grant may leave out a standby")                               \
     X(rules, 0, "changes of the synchronous set or of W")                                    \
     X(least, 1, "the smallest W after such a change; 0: asynchronous")                       \
     X(most, 1, "the largest W after such a change")                                          \
@@ -84,7 +85,7 @@ typedef uint8_t u8;
     X(failsafe_decided, 1, "16: also those of the last decided membership are needed")            \
     X(failsafe_in_log, 1, "16: a witness that runs PostgreSQL from now on counts at once")        \
     X(own_wait, 1, "16: a grantee takes no lease before its own wait is over")                    \
-    X(rules_stay, 1, "17: GRANT adds a synchronous rule, and only SERVING removes the others")    \
+    X(rules_stay, 1, "17: GRANT adds a synchronous rule, and leaves the others on the list")      \
     X(rule_beside, 1, "18: a new synchronous rule stands beside the old one")                     \
     X(probe, 1, "18: until a probe commit is acknowledged under it")                              \
     X(version, 1, "20: a change of the list names the version that it expects")                   \
@@ -92,7 +93,9 @@ typedef uint8_t u8;
     X(same_data, 1, "21: a pledge counts only with the recorded data directory")                  \
     X(no_writer, 1, "21: and only without a writable PostgreSQL on its node")                     \
     X(record_data, 1, "21: the serving primary records a member's new data directory")            \
-    X(marker_held, 1, "22: SERVING is proposed when W of the set have the marker")                \
+    X(marker_held, 1, "22: older rules go when W of the grantee's set have its marker")           \
+    X(has_start, 1, "22: until then a node with all that the grantee had satisfies them")         \
+    X(only_older, 1, "22: but not the rules of this grantee itself")                              \
     X(own_bit, 1, "23: SERVING after a proven grant does not say that older leases are over")     \
     X(over_waits, 1, "23: OVER says it, when ttl has passed since the epoch began")               \
     X(handover_bits, 1, "23: a HANDOVER is not fenced before")                                    \
@@ -132,7 +135,7 @@ static settings opt;
 enum {
     NODES_MAX = 5,
     EPOCHS_MAX = MODEL_EPOCHS,
-    LOG_MAX = 4 * EPOCHS_MAX,
+    LOG_MAX = 5 * EPOCHS_MAX,
     PROPOSALS_MAX = 2,
     WAL_MAX = 2 * EPOCHS_MAX
 };
@@ -165,7 +168,7 @@ struct sync_rule {
     u8 owner;  /* The primary that goes by it. */
     u8 number; /* 0: asynchronous. */
     u8 set;
-    u8 data; /* Which data directory of each node is meant: the first (0), or one that is newer. */
+    u8 data; /* The present data directory of a node is meant if its bit equals node.data. */
 };
 
 struct entry {
@@ -216,7 +219,7 @@ struct node {
     u8 open;     /* Its files say that users may start it as the primary of this epoch; 0: no. */
 
     /* WAL and standbys, only with sync=. */
-    u8 data;         /* 1: its data directory was lost once. */
+    u8 data;         /* 1: its data directory is not the first one. */
     u8 length;       /* Of its WAL, in commits. */
     u8 wal[WAL_MAX]; /* The epoch that wrote each commit; the first of an epoch is its marker. */
     u8 high_water;   /* The length that it had, while it has less; otherwise 0. */

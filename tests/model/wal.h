@@ -12,7 +12,7 @@
 #include "tests/model/state.h"
 
 enum {
-    RULES_MAX = 8
+    RULES_MAX = LOG_MAX
 };
 
 /* node.change: how far a change of synchronous_standby_names is. */
@@ -35,8 +35,8 @@ static bool is_same(const sync_rule &a, const sync_rule &b)
     return memcmp(&a, &b, sizeof a) == 0;
 }
 
-/* Puts the rule at the end, even if it was on the list already, because SERVING keeps only the last
- * one. */
+/* Puts the rule at the end, even if it was on the list already, because the last one is the newest.
+ */
 static void add_rule(rule_list &list, const sync_rule &added)
 {
     int kept = 0;
@@ -63,10 +63,7 @@ static void apply_rule(const state &s, int at, rule_list &list)
 {
     const entry &e = s.log[at];
 
-    if (e.type == ENTRY_SERVING) {
-        list.rules[0] = list.rules[list.count - 1];
-        list.count = 1;
-    } else if (is_grant(e)) {
+    if (is_grant(e)) {
         list.count = opt.rules_stay ? list.count : 0;
         add_rule(list, e.sync);
     } else if (is_rule(e) && is_expected(s, at, list)) {
@@ -260,52 +257,65 @@ static bool is_counted(const state &s, const sync_rule &r, int i)
     return has_bit(r.set, i) && has_cut(s, i) && is_recorded(s, r, i);
 }
 
-/* There are two proofs. So many nodes of the set have pledged that one of them has each
- * acknowledged commit. Or the owner of the rule has pledged and writes nothing more, and the
- * candidate has all that this owner has. */
-static bool is_proven(const state &s, const sync_rule &r, int candidate)
-{
-    const node &owner = s.nodes[r.owner];
-    int count = 0;
-
-    for (int i = 0; i < opt.nodes; i++) {
-        count += is_counted(s, r, i);
-    }
-    return r.number == 0 || count >= __builtin_popcount(r.set) - r.number + 1 ||
-           (has_cut(s, r.owner) && !owner.writable && is_recorded(s, r, r.owner) &&
-            !is_behind(s.nodes[candidate], owner));
-}
-
 static bool is_eligible(int i)
 {
     return !has_bit(static_cast<unsigned>(opt.nofailover), i);
 }
 
-/* Rule 10. */
-static bool is_behind_somebody(const state &s, const rule_list &list, int candidate)
+/* Rule 22, like was_proven() in ha/sync.c: the last grantee has satisfied the older rules. */
+static bool was_proven(const state &s, const sync_rule &r, const node &candidate)
 {
+    const entry &last = s.log[find_grant(s, top_epoch(s, s.decided) - 1)];
+    const bool is_older = r.owner != last.node || has_bit(r.data ^ last.sync.data, last.node);
+    const bool has_start =
+        !is_before(marker_of(candidate), candidate.length, last.marker, last.length);
+
+    return in_log(s, ENTRY_SERVING, last.epoch, s.decided) && (is_older || !opt.only_older) &&
+           (has_start || !opt.has_start);
+}
+
+/* The owner has pledged and writes nothing more, and the candidate has all that it has. */
+static bool owner_proves(const state &s, const sync_rule &r, const node &candidate)
+{
+    const node &owner = s.nodes[r.owner];
+
+    return has_cut(s, r.owner) && !owner.writable && is_recorded(s, r, r.owner) &&
+           !is_behind(candidate, owner);
+}
+
+/* So many nodes of the set have pledged that one of them has each acknowledged commit, and the
+ * candidate is behind none of them (rule 10). */
+static bool standbys_prove(const state &s, const sync_rule &r, const node &candidate)
+{
+    int count = 0;
+
     for (int i = 0; i < opt.nodes; i++) {
-        if (!opt.behind_nobody && !is_eligible(i)) {
+        if (!is_counted(s, r, i)) {
             continue;
         }
-        for (int k = 0; k < list.count; k++) {
-            if (is_counted(s, list.rules[k], i) && is_behind(s.nodes[candidate], s.nodes[i])) {
-                return true;
-            }
+        if (is_behind(candidate, s.nodes[i]) && (opt.behind_nobody || is_eligible(i))) {
+            return false;
         }
+        count++;
     }
-    return false;
+    return count + r.number > __builtin_popcount(r.set);
+}
+
+static bool is_proven(const state &s, const sync_rule &r, const node &candidate)
+{
+    return r.number == 0 || was_proven(s, r, candidate) || owner_proves(s, r, candidate) ||
+           standbys_prove(s, r, candidate);
 }
 
 /* True if no acknowledged commit is lost when `candidate` is promoted. */
 static bool loses_nothing(const state &s, const rule_list &list, int candidate)
 {
     for (int k = 0; k < list.count; k++) {
-        if (!is_proven(s, list.rules[k], candidate)) {
+        if (!is_proven(s, list.rules[k], s.nodes[candidate])) {
             return false;
         }
     }
-    return !is_behind_somebody(s, list, candidate);
+    return true;
 }
 
 #endif
