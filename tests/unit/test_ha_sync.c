@@ -526,6 +526,32 @@ static void test_a_second_failure_before_anybody_follows_needs_no_operator(void 
     assert_int_equal(lab_primary(lab), 2);
 }
 
+static bool first_node_is_rewound(const struct lab *any)
+{
+    return any->nodes[0].pg.rewind_count > 0;
+}
+
+/* Decision 0039: no rule of the second primary names the old id of the first one. */
+static void test_a_failover_soon_after_a_rewind_needs_no_operator(void **state)
+{
+    (void)state;
+    for (uint64_t after_ms = 0; after_ms <= TTL_MS; after_ms += 50) {
+        uint64_t old_id;
+
+        running(3, HA_SYNC_QUORUM, false);
+        old_id = lab_node(lab, 1)->pg.facts.record.data_dir_id;
+        lab_node(lab, 1)->pg.lsn += 1000;
+        lab_power_off(lab, 1);
+        lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+        lab_power_on(lab, 1);
+        lab_until(lab, first_node_is_rewound, 10 * TTL_MS);
+        assert_int_not_equal(lab_node(lab, 1)->pg.facts.record.data_dir_id, old_id);
+        lab_run(lab, after_ms);
+        lab_power_off(lab, lab_primary(lab));
+        lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    }
+}
+
 static bool first_node_hears_of_its_successor(const struct lab *any)
 {
     return any->nodes[0].ha->cluster.epoch == 2 &&
@@ -1651,6 +1677,7 @@ int main(void)
         TEST(test_the_last_replica_can_be_rebuilt),
         TEST(test_a_pledge_with_another_data_directory_does_not_count),
         TEST(test_a_second_failure_before_anybody_follows_needs_no_operator),
+        TEST(test_a_failover_soon_after_a_rewind_needs_no_operator),
         TEST(test_a_primary_that_was_followed_acknowledges_nothing),
         TEST(test_it_acknowledges_nothing_without_synchronous_commits_either),
         TEST(test_a_primary_follows_its_rule_while_its_daemon_reads_the_log_anew),
