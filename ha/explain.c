@@ -318,8 +318,9 @@ static void add_sync(const struct ha *ha, const struct ha_status *status, struct
     if (text.length == 0 && status->commits_alone && sync_is_wanted(ha) &&
         strstr(status->trouble, "synchronous_commit") == NULL) {
         text_add(
-            &text, "a role or a database has a lower synchronous_commit, so a failover may lose "
-                   "its commits, and takes longer: \\drds in psql shows which");
+            &text, "a role or a database has a lower synchronous_commit, or settings too long to "
+                   "check, so a failover may lose its commits, and takes longer: \\drds in psql "
+                   "shows which");
     }
     if (text.length > 0) {
         text_addf(out, "%s%s", out->length == 0 ? "" : "; and ", sentence);
