@@ -108,6 +108,19 @@ static const char *find_setting(const char *log, const char *message)
     return message;
 }
 
+/* `rest` is the log from this error on. PostgreSQL's hint there tells which table is full. */
+static const char *find_remedy(const char *why, const char *rest)
+{
+    if (begins_with(why, "invalid value for parameter \"lc_")) {
+        return "; install this locale: dpkg-reconfigure locales";
+    }
+    if (text_equal(why, "out of shared memory") &&
+        strstr(rest, "max_locks_per_transaction") != NULL) {
+        return "; replay needs more locks: raise max_locks_per_transaction with edit-config -p";
+    }
+    return "";
+}
+
 bool ended_parse(const char *log, char why[PG_TEXT_SIZE])
 {
     why[0] = '\0';
@@ -119,13 +132,7 @@ bool ended_parse(const char *log, char why[PG_TEXT_SIZE])
         if (message != NULL) {
             text_copy_cut(why, PG_TEXT_SIZE, find_setting(log, message));
             why[strcspn(why, "\n")] = '\0';
-            if (begins_with(why, "invalid value for parameter \"lc_")) {
-                const size_t length = strlen(why);
-
-                text_copy_cut(
-                    &why[length], PG_TEXT_SIZE - length,
-                    "; install this locale: dpkg-reconfigure locales");
-            }
+            text_copy_cut(&why[strlen(why)], PG_TEXT_SIZE - strlen(why), find_remedy(why, message));
             return lies_in_files(line, why);
         }
     }

@@ -65,10 +65,27 @@ static void test_the_first_error_tells_whether_files_are_at_fault(void **state)
     }
 }
 
+static void test_replay_that_lacks_locks_names_the_setting(void **state)
+{
+    char why[PG_TEXT_SIZE];
+
+    (void)state;
+    assert_false(ended_parse(
+        "startup|53200|FATAL:  out of shared memory\n"
+        "startup|53200|HINT:  You might need to increase max_locks_per_transaction.\n",
+        why));
+    assert_string_equal(
+        why, "out of shared memory; replay needs more locks: raise max_locks_per_transaction with "
+             "edit-config -p");
+    assert_false(ended_parse("startup|53200|FATAL:  out of shared memory\n", why));
+    assert_string_equal(why, "out of shared memory");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_first_error_tells_whether_files_are_at_fault),
+        cmocka_unit_test(test_replay_that_lacks_locks_names_the_setting),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
