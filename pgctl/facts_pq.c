@@ -376,6 +376,7 @@ static void read_server(struct reader *reader, struct facts_pq *memory, struct p
     memory->conf_load_wall_ms = read_time(reader, COLUMN_CONF_LOAD_TIME);
 
     memory->wal_waits = read_wal_waits(reader);
+    memory->replay_waits_for_all = startup_waits(reader, "ProcSignalBarrier");
     memory->lock_waits = read_bool(reader, COLUMN_LOCK_WAITS);
     memory->waiting_xid = (uint32_t)read_number(reader, COLUMN_WAITING_XID, 0, UINT32_MAX);
     read_positions(reader, facts);

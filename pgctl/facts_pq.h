@@ -40,6 +40,7 @@ struct facts_pq {
     int32_t receiver_pid;      /* Of the WAL receiver; 0: there is none. */
     bool conninfo_in_effect;   /* primary_conninfo or restore_command is set in the server. */
     bool wal_waits;            /* A primary has written WAL that is not on its disk yet. */
+    bool replay_waits_for_all; /* Replay waits until every session has closed its files. */
     bool lock_waits;         /* A session waits for a lock on a relation, a database or the like. */
     uint32_t waiting_xid;    /* The lowest one whose commit waits for a standby; 0: none does. */
     bool role_commits_alone; /* A role or a database has a synchronous_commit that waits for no

@@ -152,6 +152,17 @@ void held_end(struct local *local, const struct sql_result *result, const char *
     kill_if_deaf(&local->held.told, first);
 }
 
+void held_end_all(struct local *local, struct told *told, const char *why)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+    const pid_t oldest = proc_end_clients(server, local->conf->scope, local_superuser(local));
+
+    if (oldest != 0 && oldest != told->pid) {
+        log_warning("all clients are ended, because %s: pid=%ld", why, (long)oldest);
+    }
+    kill_if_deaf(told, oldest);
+}
+
 /* --- Clients that read nothing. --- */
 
 static bool stands_still(const struct local *local)

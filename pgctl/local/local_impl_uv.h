@@ -251,6 +251,9 @@ struct replay {
     uint64_t freed_ms;  /* PROMOTE: when such sessions were last ended ... */
     local_step *next;   /* ... and what comes after that. */
     uint64_t logins_ms; /* When it was last looked for log-ins that hold it up. */
+    uint64_t looked_ms; /* When replay_end_clients() last looked. */
+    uint64_t held_ms;   /* For how long clients have held up this change of the primary. */
+    struct told told;
 };
 
 /* The WAL that a standby fetches from the daemon of a dead primary; see tail_uv.c. */
@@ -972,6 +975,10 @@ void held_free_disk(struct local *local);
  * been the same one for seconds: then only SIGKILL ends it. */
 bool held_is_deaf(struct told *told, pid_t first);
 
+/* Ends all sessions and log-ins but those of the daemon's role, without SQL. If the oldest one does
+ * not end, it is killed, and PostgreSQL ends with it. */
+void held_end_all(struct local *local, struct told *told, const char *why);
+
 /* Ends the sessions whose pids are in the first column. If the first one does not end, it is
  * killed, and PostgreSQL ends with it. */
 void held_end(struct local *local, const struct sql_result *result, const char *why);
@@ -1003,6 +1010,9 @@ void replay_free(struct local *local, local_step *next);
 void replay_watch(struct local *local);
 /* With each tick: it ends log-ins that replay waits for. It needs no session. */
 void replay_end_logins(struct local *local);
+/* With each tick: it ends all clients if they hold up replay for seconds, and a change of the
+ * primary waits for that. It needs no session. */
+void replay_end_clients(struct local *local);
 
 /* --- libraries_uv.c, archive_uv.c --- */
 

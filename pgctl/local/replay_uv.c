@@ -15,6 +15,7 @@
 
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
@@ -24,6 +25,9 @@
 
 /* While nobody is primary. */
 #define PLEDGE_PATIENCE_MS 500
+
+#define LOOK_MS        250
+#define LAST_RESORT_MS 3000 /* Until then only the sessions that SQL names are ended. */
 
 /* We do not know what each session reads, so all that are in a transaction may be the one. Those
  * that send a base backup are in none. */
@@ -230,5 +234,62 @@ void replay_end_logins(struct local *local)
             0) {
         log_warning(
             "log-ins that wait for a lock on the catalogue are ended, because replay waits");
+    }
+}
+
+/* --- The last resort, which needs no SQL. --- */
+
+static bool is_being_promoted(const struct local *local)
+{
+    return local->busy && local->action.kind == PG_ACTION_PROMOTE;
+}
+
+static bool keeps_next_primary(const struct local *local)
+{
+    return !local->facts.writable && (is_being_promoted(local) || keeps_pledge(local) ||
+                                      keeps_commits(local) || (local->cut && local->is_locked));
+}
+
+static bool waits_for_clients(const struct local *local)
+{
+    char title[PROC_TITLE_SIZE];
+    const pid_t startup = proc_find_child((pid_t)local->status.server_pid, "startup", title);
+
+    if (text_ends_with(title, " waiting")) {
+        return true;
+    }
+    /* The title does not show the wait for all sessions. Without a session we have to guess. */
+    if (local->facts.mute) {
+        return is_being_promoted(local) && local->run == NULL && proc_is_asleep(startup);
+    }
+    return startup != 0 && local->facts.sql_ok && local->memory.replay_waits_for_all;
+}
+
+/*
+ * No view shows a client that is still logging in. And if replay waits for a lock on the catalogue,
+ * our question for the sessions waits behind it. The waits of replay are added up, because a client
+ * can come back for the next record.
+ */
+void replay_end_clients(struct local *local)
+{
+    struct replay *replay = &local->replay;
+    const uint64_t passed_ms = time_since(clock_boot_ms(), replay->looked_ms);
+    const bool is_urgent = keeps_next_primary(local);
+
+    if (passed_ms < LOOK_MS) {
+        return;
+    }
+    replay->looked_ms = clock_boot_ms();
+    if (!is_urgent) {
+        replay->held_ms = 0;
+    }
+    if (!is_urgent || !waits_for_clients(local)) {
+        replay->told = (struct told){.pid = 0};
+        return;
+    }
+    replay->held_ms += u64_min(passed_ms, LOCAL_TICK_MS);
+    if (replay->held_ms >= LAST_RESORT_MS) {
+        held_end_all(
+            local, &replay->told, "replay stands still, and the next primary waits for it");
     }
 }

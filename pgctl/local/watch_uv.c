@@ -507,6 +507,7 @@ static void tend_server(struct local *local)
         watch_look(local); /* People may have repaired it, and no action would look again. */
     }
     replay_end_logins(local);
+    replay_end_clients(local);
     held_watch_standby(local);
     if (local->is_locked && !local->busy) {
         watch_leave_locked(local);
@@ -705,7 +706,7 @@ static void forget_server(struct local *local)
     facts->replay_idle = false;
     facts->former_port = 0;
     local->paused_ms = 0;
-    local->held.since_ms = 0;
+    local->held.since_ms = local->replay.held_ms = 0;
     facts->pending_restart_reason[0] = facts->receiver_state[0] = '\0';
     facts->position = (struct pg_position){0};
     facts->received_lsn = facts->replayed_lsn = facts->whole_lsn = facts->marker_lsn = 0;

@@ -39,6 +39,9 @@
 #define LEASE_MS    UINT64_C(1800000)
 #define NODES       2
 
+#define COUNT_OWN_SLEEPERS \
+    "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND usename = user"
+
 struct node_under_test {
     const char *dynamic_json;
     struct conf_effective *effective;
@@ -2803,7 +2806,7 @@ static pid_t start_reader(void)
     const pid_t reader = query_start("postgres", b->port, "TABLE t; SELECT pg_sleep(600)");
 
     reload_with(b, "{\"postgresql\": {\"parameters\": {\"max_standby_streaming_delay\": -1}}}");
-    WAIT_SQL(b, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'", "1");
+    WAIT_SQL(b, COUNT_OWN_SLEEPERS, "1");
     sql(a, "BEGIN; LOCK TABLE t; COMMIT", NULL, 0);
     WAIT_SQL(
         b, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'", "relation");
@@ -2840,16 +2843,60 @@ static void test_a_session_that_does_not_end_holds_up_a_promotion_once(void **st
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
 }
 
-/* Even if a user of the standby holds up its replay. */
+struct hidden {
+    pid_t client;
+    pid_t session;
+};
+
+/* A session that has read the table and notices nothing. SQL does not show its transaction. */
+static struct hidden start_hidden(struct node_under_test *primary, struct node_under_test *standby)
+{
+    struct hidden hidden;
+    char cell[16];
+    uint64_t lsn;
+
+    sql(primary,
+        "DROP ROLE IF EXISTS hidden; CREATE ROLE hidden LOGIN SUPERUSER PASSWORD 'secret';"
+        " ALTER ROLE hidden SET track_activities = off",
+        NULL, 0);
+    lsn = sql_lsn(primary, "SELECT pg_current_wal_flush_lsn()");
+    WAIT_FOR(standby, standby->facts.replayed_lsn >= lsn);
+    hidden.client = query_start("hidden", standby->port, "TABLE t LIMIT 1; SELECT pg_sleep(600)");
+    WAIT_SQL(standby, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'", "1");
+    sql(standby, "SELECT pid FROM pg_stat_activity WHERE usename = 'hidden'", cell, sizeof cell);
+    hidden.session = (pid_t)strtol(cell, NULL, 10);
+    assert_true(proc_signal(hidden.session, SIGSTOP));
+    return hidden;
+}
+
+static void promote_past(
+    struct node_under_test *node, const struct pg_action *promote, struct hidden hidden)
+{
+    int result = 0;
+
+    log_text[0] = '\0';
+    local_start(node->local, promote);
+    WAIT_FOR(node, count_in_log("all clients are ended") > 0);
+    assert_true(proc_signal(hidden.session, SIGCONT));
+    WAIT_FOR(node, has_ended(hidden.client, &result));
+    WAIT_FOR(node, node->done.id == promote->id);
+    assert_int_equal(node->done.result, PG_RESULT_OK);
+}
+
+/* Even if users of the standby hold up its replay. */
 static void test_a_crashed_primary_is_rewound(void **state)
 {
+    const struct hidden hidden = start_hidden(a, b);
     const pid_t reader = start_reader();
+    struct pg_action promote;
     int result = 0;
 
     (void)state;
     do_simple(b, PG_ACTION_CUT, 0);
     sql(a, "INSERT INTO t SELECT generate_series(1, 1000)", NULL, 0);
-    do_simple(b, PG_ACTION_PROMOTE, 5);
+    promote = new_action(PG_ACTION_PROMOTE);
+    promote.epoch = 5;
+    promote_past(b, &promote, hidden);
     WAIT_FOR(b, has_ended(reader, &result));
     reload_with(b, "{}");
     do_stop(a, PG_STOP_KILL);
@@ -3928,7 +3975,7 @@ static pid_t start_silent_client(void)
 
     sql(b, "CREATE DATABASE dropped", NULL, 0);
     client = query_start("postgres", a->port, "SELECT repeat('x', 100000000), pg_sleep(1)");
-    WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'", "1");
+    WAIT_SQL(a, COUNT_OWN_SLEEPERS, "1");
     assert_int_equal(kill(client, SIGSTOP), 0);
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'ClientWrite'", "1");
     sql(b, "DROP DATABASE dropped", NULL, 0);
@@ -3987,6 +4034,7 @@ static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **s
     const uint32_t served = b->facts.position.timeline;
     const struct files_timelines skipped = {.own = served, .served = served, .next = served + 2};
     struct pg_action promote;
+    struct hidden hidden;
     struct err err;
     pid_t client;
 
@@ -3996,6 +4044,7 @@ static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **s
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
+    hidden = start_hidden(b, a);
     client = start_silent_client();
     do_simple(a, PG_ACTION_CUT, 0);
     sql(b, "INSERT INTO t SELECT generate_series(1, 1000)", NULL, 0);
@@ -4004,7 +4053,7 @@ static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **s
     promote.epoch = 23;
     promote.timeline = served + 3;
     promote.served_timeline = served;
-    expect_ok(a, &promote);
+    promote_past(a, &promote, hidden);
     assert_int_equal(a->done.position.timeline, served + 3);
     end_client(client);
     do_towards(b, PG_ACTION_REWIND, a);
