@@ -203,6 +203,13 @@ static bool old_is_gone(const struct ha *ha)
            old->stopped.epoch == ha->cluster.last.epoch;
 }
 
+/* Its writable server is still on its way down. After the fence only a disk holds that up. */
+static bool is_still_ending(const struct ha *ha, const struct ha_status *old)
+{
+    return old->stopped.epoch != ha->cluster.last.epoch &&
+           (old->run == PG_RUN_STOPPING || old->run == PG_RUN_DYING);
+}
+
 static uint64_t patience_with(const struct ha *ha, const struct ha_status *status, uint64_t node)
 {
     if (status->log_epoch < ha->cluster.epoch) {
@@ -211,7 +218,8 @@ static uint64_t patience_with(const struct ha *ha, const struct ha_status *statu
     /* Before the first epoch any of them may have been the primary. Afterwards, one that shuts out
      * its own daemon is not coming up: its volume is full, say. Nor is one without a guard. */
     if (ha->cluster.last.epoch == 0 ||
-        (node == ha->cluster.last.node && !status->shut_out && status->run != PG_RUN_UNKNOWN)) {
+        (node == ha->cluster.last.node && !status->shut_out && status->run != PG_RUN_UNKNOWN &&
+         !is_still_ending(ha, status))) {
         return leader_time_to_start(ha);
     }
     return 2 * ha_ttl(ha) + 1000;

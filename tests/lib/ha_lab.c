@@ -384,7 +384,7 @@ static void guard_acts(struct lab *lab, struct lab_node *node)
 {
     struct lab_pg *pg = &node->pg;
 
-    if (pg->armed_epoch != 0 && clock_of(lab, node) >= pg->fence_at_ms) {
+    if (pg->armed_epoch != 0 && clock_of(lab, node) >= pg->fence_at_ms && !pg->outlives_fence) {
         pg->facts.guard_fenced = pg->armed_epoch;
         set_stopped(lab, pg, false, true);
     }

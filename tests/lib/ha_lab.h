@@ -87,6 +87,7 @@ struct lab_pg {
     bool fails_to_prepare;     /* Nobody could log in after a stop. */
     bool fails_to_stop;        /* A fast stop does not end, because a session hangs. */
     bool hangs;                /* The next actions never end. */
+    bool outlives_fence;       /* Its processes wait for a disk, so the guard cannot end them. */
     uint32_t control_timeline; /* The timeline that it reports while it does not stream; 0: the true
                                   one. */
     uint64_t promote_ms;       /* How long a promotion takes; 0: as usual. */

@@ -214,6 +214,26 @@ static void test_a_server_that_cannot_be_killed_does_not_keep_the_lease(void **s
     lab_until(lab, another_serves, 3000 + 4 * TTL_MS);
 }
 
+static void test_nobody_waits_for_a_primary_whose_stop_never_ends(void **state)
+{
+    static const enum pg_run runs[] = {PG_RUN_STOPPING, PG_RUN_DYING};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(runs); i++) {
+        struct lab_pg *pg;
+
+        running(3);
+        pg = &lab_node(lab, PRIMARY)->pg;
+        pg->stop_ms = 10 * START_MS;
+        lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
+        lab_until(lab, nobody_is_writable, 5000);
+        pg->hangs = pg->outlives_fence = true;
+        pg->facts.run = runs[i];
+        lab_until(lab, another_serves, 40000 + 4 * TTL_MS);
+        assert_int_equal(pg->facts.run, runs[i]);
+    }
+}
+
 static void test_without_a_timeout_only_a_smart_shutdown_ends_it(void **state)
 {
     (void)state;
@@ -364,6 +384,7 @@ int main(void)
         cmocka_unit_test(test_it_stays_and_says_why_if_nobody_can_take_over),
         cmocka_unit_test(test_a_primary_that_sends_nothing_any_more_is_replaced_all_the_same),
         cmocka_unit_test(test_a_server_that_cannot_be_killed_does_not_keep_the_lease),
+        cmocka_unit_test(test_nobody_waits_for_a_primary_whose_stop_never_ends),
         cmocka_unit_test(test_without_a_timeout_only_a_smart_shutdown_ends_it),
         cmocka_unit_test(test_a_smart_shutdown_of_the_only_server_is_a_restart),
         cmocka_unit_test(test_a_smart_shutdown_of_a_standby_is_a_restart),
