@@ -223,6 +223,7 @@ struct ha {
     struct ha_damage damage;
     struct ha_stall replay_stall;
     struct ha_stall log_stall;
+    struct ha_stall grantee_stall;
     uint64_t appended_index; /* Of the last entry that entered the log since this daemon started. */
     struct ha_copies copies;
     struct ha_cascade cascade;
@@ -509,9 +510,13 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms);
 /* Notes that the primary of this node has died. True if it has died too often and must give way. */
 bool unfit_note_death(struct ha *ha);
 void unfit_tick(struct ha *ha);
+/* Another node may take over, and lacks no more than maximum_lag_on_failover. */
+bool unfit_has_replacement(const struct ha *ha);
 
 /* stall.c: a disk or a replay that stands still. */
 void stall_tick(struct ha *ha);
+/* On the leader: SERVING is decided, and the log of the grantee has long stood still before it. */
+bool stall_holds_grantee(const struct ha *ha);
 /* True if this standby has replayed nothing for some seconds, although WAL waits. */
 bool stall_holds_replay(const struct ha *ha);
 /* A sentence for people; "" if it has not stood still for long. */

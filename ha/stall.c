@@ -1,6 +1,7 @@
 /*
  * What stands still on this node although it has work: the disk of the Raft log, or the replay of a
- * standby. Neither fails, so nothing else would tell people before a failover needs them.
+ * standby. Neither fails, so nothing else would tell people before a failover needs them. The
+ * leader also watches the log of a new primary.
  */
 #include "base/time.h"
 #include "ha/ha_impl.h"
@@ -8,6 +9,7 @@
 #define REPLAY_MS      3000  /* Then an equal node is the better primary. */
 #define REPLAY_TOLD_MS 40000 /* Readers may hold it up for 30 s (max_standby_streaming_delay). */
 #define LOG_MS         5000
+#define GRANTEE_MS     10000
 
 static void watch(struct ha_stall *stall, uint64_t done, bool has_work, uint64_t now_ms)
 {
@@ -21,6 +23,16 @@ static bool has_lasted(const struct ha *ha, const struct ha_stall *stall, uint64
     return stall->since_ms != 0 && time_since(ha->now_ms, stall->since_ms) >= span_ms;
 }
 
+static void watch_grantee(struct ha *ha)
+{
+    const struct ha_status *grantee = ha_fresh_status(ha, ha->cluster.last.node);
+    const bool lacks_serving = ha->raft.leader && ha->cluster.phase == CLUSTER_SERVING &&
+                               grantee != NULL && grantee->applied_index < ha->serving_index;
+
+    watch(
+        &ha->grantee_stall, lacks_serving ? grantee->applied_index : 0, lacks_serving, ha->now_ms);
+}
+
 void stall_tick(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -31,6 +43,12 @@ void stall_tick(struct ha *ha)
 
     watch(&ha->replay_stall, facts->replayed_lsn, replays, ha->now_ms);
     watch(&ha->log_stall, ha->durable_index, ha->appended_index > ha->durable_index, ha->now_ms);
+    watch_grantee(ha);
+}
+
+bool stall_holds_grantee(const struct ha *ha)
+{
+    return has_lasted(ha, &ha->grantee_stall, GRANTEE_MS);
 }
 
 bool stall_holds_replay(const struct ha *ha)

@@ -45,7 +45,7 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
 
 /* A standby need not stream any more: a server that hangs may send nothing. And no subscriber gets
  * anything here either. */
-static bool has_replacement(const struct ha *ha)
+bool unfit_has_replacement(const struct ha *ha)
 {
     struct choose_input input;
 
@@ -86,7 +86,7 @@ enum unfit_remedy unfit_choose_remedy(struct ha *ha)
     if (facts->unfit == PG_UNFIT_SHUTTING) {
         return UNFIT_STOP;
     }
-    if (unfit_is_known(ha, ha->now_ms) && has_replacement(ha)) {
+    if (unfit_is_known(ha, ha->now_ms) && unfit_has_replacement(ha)) {
         give_way(ha, facts->why_unfit);
         return facts->unfit == PG_UNFIT_SILENT ? UNFIT_KILL : UNFIT_STOP;
     }
@@ -122,7 +122,7 @@ void unfit_tick(struct ha *ha)
             text_copy_cut(ha->why_unfit, sizeof ha->why_unfit, facts->why_unfit);
             ha_note(
                 ha, HA_NOTE_UNFIT, facts->start_epoch, ha->self, "%s%s", facts->why_unfit,
-                facts->in_recovery || facts->unfit == PG_UNFIT_SHUTTING || has_replacement(ha)
+                facts->in_recovery || facts->unfit == PG_UNFIT_SHUTTING || unfit_has_replacement(ha)
                     ? ""
                     : "; it stays primary, because no other node may take over");
         }

@@ -382,7 +382,7 @@ static void keep_leadership(struct ha *ha)
     if ((ha->cluster.phase != CLUSTER_SERVING && !ha->leaving) || primary == ha->self ||
         status == NULL || !ha_is_voter(ha, primary) || !status->position_checked ||
         status->leaving || ha->seen_ms <= ha->led_since_ms ||
-        rounds_silent_ms(ha) >= ha_ttl(ha) / 4 ||
+        rounds_silent_ms(ha) >= ha_ttl(ha) / 4 || stall_holds_grantee(ha) ||
         time_since(ha->now_ms, ha->transfer_ms) <
             (ha->leaving ? TRANSFER_LEAVING_MS : TRANSFER_EVERY_MS)) {
         return;

@@ -397,6 +397,13 @@ static bool runs_unguarded(const struct ha *ha)
     return primary != NULL && primary->writable && primary->writable_epoch == 0;
 }
 
+/* It answers 503 to /primary, and sees no request. Clients that ask no health check can write
+ * there, so it stays if no other node could follow it. */
+static bool never_begins_to_serve(const struct ha *ha)
+{
+    return stall_holds_grantee(ha) && unfit_has_replacement(ha) && !sync_waits_for_nobody(ha);
+}
+
 /* Nothing runs writable under its grant. So nobody has to wait, and every change of it is a new
  * choice. */
 static bool replace_standby_leader(struct ha *ha, const struct ha_status *leader)
@@ -467,6 +474,10 @@ void watch_primary_tick(struct ha *ha)
     }
     if (cluster->pause_index != 0 && pause_is_overruled(ha)) {
         leader_revoke(ha, "failover asked for, and the primary of the paused cluster is lost");
+        return;
+    }
+    if (never_begins_to_serve(ha)) {
+        leader_revoke(ha, "the Raft log of the grantee stands still, so it cannot begin to serve");
         return;
     }
     /* What was suspected of an older phase is told anew by then. */

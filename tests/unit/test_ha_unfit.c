@@ -234,6 +234,30 @@ static void test_nobody_waits_for_a_primary_whose_stop_never_ends(void **state)
     }
 }
 
+static bool second_is_promoted(const struct lab *any)
+{
+    return any->nodes[1].pg.action.kind == PG_ACTION_PROMOTE;
+}
+
+static void test_a_grantee_that_never_learns_that_it_serves_is_replaced_if_possible(void **state)
+{
+    (void)state;
+    for (int is_possible = 0; is_possible <= 1; is_possible++) {
+        running(3);
+        lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
+        lab_until(lab, second_is_promoted, 5000);
+        lab_node(lab, 2)->gets_no_log = true;
+        lab_node(lab, 1)->pg.facts.watchdog_failed = is_possible == 0;
+        lab_node(lab, 3)->pg.facts.watchdog_failed = is_possible == 0;
+        lab_run(lab, 9000);
+        assert_int_equal(epoch(), 2);
+        assert_int_equal(lab_primary(lab), 0);
+        lab_run(lab, 1000 + 3 * TTL_MS);
+        assert_int_equal(lab_somebody_serves(lab), is_possible == 1);
+        assert_int_equal(lab_node(lab, 2)->pg.facts.writable, is_possible == 0);
+    }
+}
+
 static void test_without_a_timeout_only_a_smart_shutdown_ends_it(void **state)
 {
     (void)state;
@@ -385,6 +409,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_sends_nothing_any_more_is_replaced_all_the_same),
         cmocka_unit_test(test_a_server_that_cannot_be_killed_does_not_keep_the_lease),
         cmocka_unit_test(test_nobody_waits_for_a_primary_whose_stop_never_ends),
+        cmocka_unit_test(test_a_grantee_that_never_learns_that_it_serves_is_replaced_if_possible),
         cmocka_unit_test(test_without_a_timeout_only_a_smart_shutdown_ends_it),
         cmocka_unit_test(test_a_smart_shutdown_of_the_only_server_is_a_restart),
         cmocka_unit_test(test_a_smart_shutdown_of_a_standby_is_a_restart),
