@@ -26,6 +26,7 @@
 #define REPLAY_POLL_MS 20
 #define ROOM_MS        5000 /* How long a step is tried again while users have all locks. */
 #define ARCHIVE_MS     60000
+#define GUARD_MS       5000 /* A guard that has not answered by then hangs. */
 
 #define USUAL_SEGMENT_BYTES (UINT64_C(16) << 20)
 
@@ -465,11 +466,27 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
     job_submit_action(job);
 }
 
+/* The guard of a standby has no timer that would end it. If it wakes later and takes the deadline,
+ * nobody promotes the server any more. */
+static void await_armed(struct local *local)
+{
+    if (local->guard_request == 0) {
+        return;
+    }
+    if (time_since(clock_boot_ms(), local->step_ms) < GUARD_MS) {
+        step_poll(local, REPLAY_POLL_MS, await_armed);
+    } else {
+        local_fail(local, "its guard does not answer");
+    }
+}
+
 static void arm(struct local *local)
 {
     const struct guard_deadline deadline = {
         .fence_ms = local->action.fence_at_ms, .end_ms = local->action.deadline_ms};
 
+    local->step_ms = clock_boot_ms();
+    step_poll(local, REPLAY_POLL_MS, await_armed);
     step_guard(
         local, guard_client_promoted(&local->guard, local->action.epoch, deadline), on_armed);
 }

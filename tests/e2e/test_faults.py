@@ -68,6 +68,21 @@ def test_a_killed_guard_of_a_standby_is_nobody_elses_business(lab):
         lab.wait_until_healthy()
 
 
+def test_a_grantee_whose_guard_hangs_gives_way(lab):
+    old, candidate = lab.primary(), lab.replicas()[0]
+    guard = lab.nodes[candidate].guard()
+    with lab.probe() as probe:
+        os.kill(guard, signal.SIGSTOP)
+        try:
+            lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": candidate})
+            assert "its guard does not answer" in lab.nodes[candidate].log.read_text()
+            assert lab.wait_for_primary() != candidate
+        finally:
+            os.kill(guard, signal.SIGCONT)
+        lab.wait_until_healthy()
+    lab.assert_nothing_lost(probe)
+
+
 def test_a_primary_that_cannot_start_gives_way(lab):
     old = lab.primary()
     lost = lab.nodes[old].data / "pg_notify"  # Only a start looks for it.
