@@ -52,9 +52,12 @@ bool unfit_has_replacement(const struct ha *ha)
     candidates_find(ha, CHOOSE_SERVING, &input);
     for (uint32_t i = 0; i < input.count; i++) {
         const enum choose_why_not why_not = choose_judge(&input, &input.candidates[i]);
+        /* It has not even got the marker of a new primary. */
+        const bool is_before_marker = why_not == CHOOSE_OTHER_LINE &&
+                                      input.candidates[i].marker_epoch == ha->cluster.last.parent;
 
         if ((why_not == CHOOSE_ELIGIBLE || why_not == CHOOSE_NOT_STREAMING ||
-             why_not == CHOOSE_NO_FOLLOWER || why_not == CHOOSE_NO_SLOTS) &&
+             why_not == CHOOSE_NO_FOLLOWER || why_not == CHOOSE_NO_SLOTS || is_before_marker) &&
             choose_lag(&input, &input.candidates[i]) <= ha->dynamic.maximum_lag_bytes) {
             return true;
         }

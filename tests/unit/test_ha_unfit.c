@@ -258,6 +258,23 @@ static void test_a_grantee_that_never_learns_that_it_serves_is_replaced_if_possi
     }
 }
 
+static void test_a_new_primary_that_hangs_before_a_standby_streams_is_ended_in_time(void **state)
+{
+    (void)state;
+    for (int wrote_much = 0; wrote_much <= 1; wrote_much++) {
+        running(3);
+        lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
+        lab_until(lab, second_is_promoted, 5000);
+        lab->write_bytes = wrote_much == 1 ? lab->write_bytes : 0;
+        lab_node(lab, 1)->pg.gets_no_wal = lab_node(lab, 3)->pg.gets_no_wal = true;
+        lab_until(lab, another_serves, 1000);
+        set_fitness(2, PG_UNFIT_SILENT);
+        lab_run(lab, TIMEOUT_MS + 2 * TTL_MS);
+        assert_int_equal(lab_somebody_serves(lab), wrote_much == 0);
+        assert_int_equal(epoch(), wrote_much == 0 ? 3 : 2);
+    }
+}
+
 static void test_without_a_timeout_only_a_smart_shutdown_ends_it(void **state)
 {
     (void)state;
@@ -410,6 +427,7 @@ int main(void)
         cmocka_unit_test(test_a_server_that_cannot_be_killed_does_not_keep_the_lease),
         cmocka_unit_test(test_nobody_waits_for_a_primary_whose_stop_never_ends),
         cmocka_unit_test(test_a_grantee_that_never_learns_that_it_serves_is_replaced_if_possible),
+        cmocka_unit_test(test_a_new_primary_that_hangs_before_a_standby_streams_is_ended_in_time),
         cmocka_unit_test(test_without_a_timeout_only_a_smart_shutdown_ends_it),
         cmocka_unit_test(test_a_smart_shutdown_of_the_only_server_is_a_restart),
         cmocka_unit_test(test_a_smart_shutdown_of_a_standby_is_a_restart),
