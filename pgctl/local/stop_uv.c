@@ -135,6 +135,16 @@ static void end_hung_senders(struct local *local)
     }
 }
 
+/* If a promotion ends during a smart shutdown, the postmaster waits for its background writer and
+ * never tells it to end. In every other stop the writer has got this signal already. */
+static void end_forgotten_writer(const struct local *local)
+{
+    const pid_t writer =
+        proc_find_child((pid_t)local->status.server_pid, "background writer", NULL);
+
+    (void)proc_signal(writer, SIGTERM); /* Most often it is gone. */
+}
+
 /* A query may take no notice of the end, see held_uv.c. Such a session keeps the shutdown
  * checkpoint from being begun, and nobody is served meanwhile. */
 static bool waits_for_session(struct local *local)
@@ -219,6 +229,7 @@ static void wait_until_gone(struct local *local)
         measure_start(local);
         note_movement(local);
         end_hung_senders(local);
+        end_forgotten_writer(local);
         if (wants_pressing(local)) {
             step_guard(local, guard_client_stop(&local->guard, local->stop.mode), on_stopping);
             return;

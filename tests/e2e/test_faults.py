@@ -149,6 +149,21 @@ def test_a_primary_that_has_lost_its_files_gives_way(lab):
     lab.patch_config({"primary_probe_timeout": None})
 
 
+def test_a_smart_shutdown_during_a_promotion_does_not_hang(lab):
+    old, new, epoch = lab.primary(), lab.replicas()[0], lab.epoch()
+    command = "if rm once; then kill -TERM $(head -1 postmaster.pid); sleep 0.1; fi"
+    (lab.nodes[new].data / "once").touch()
+    lab.patch_config({"postgresql": {"recovery_conf": {"recovery_end_command": command}}})
+    try:
+        lab.wait_for(lambda: lab.sql(new, "SHOW recovery_end_command")[0][0], "the command")
+        lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": new})
+        lab.wait_for(lambda: lab.state(old)["epoch"]["number"] > epoch + 1, "the end of the stop")
+    finally:
+        lab.patch_config({"postgresql": {"recovery_conf": None}})
+    lab.wait_until_healthy()
+    assert "the fast stop takes too long" not in lab.nodes[new].log.read_text()
+
+
 def test_a_smart_shutdown_by_hand_is_a_planned_change(lab):
     old = lab.primary()
     with contextlib.closing(lab.connect(old)), lab.probe() as probe:
