@@ -10,7 +10,6 @@ import collections
 import sys
 
 import bank
-import cycles
 import history
 import list_append
 import rw_register
@@ -46,8 +45,6 @@ def arguments(words):
     options = parser.parse_args(words)
     is_weak = options.isolation == "repeatable-read"
     options.allowed = ("G2-item", "G2-item-realtime") if is_weak else ()
-    if options.old_reads:
-        options.allowed += tuple(name for name, *_ in cycles.NAMES if name.endswith("-realtime"))
     return options
 
 

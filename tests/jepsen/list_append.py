@@ -91,4 +91,4 @@ def check(operations, options):
     yield from unseen(versions, lists)
     yield from versions.wrong_reads()
     yield from versions.lost_updates()
-    yield from versions.wrong_orders(options.allowed)
+    yield from versions.wrong_orders(options)

@@ -51,4 +51,4 @@ def check(operations, options):
     order(versions)
     yield from versions.wrong_reads(options.every_write)
     yield from versions.lost_updates()
-    yield from versions.wrong_orders(options.allowed)
+    yield from versions.wrong_orders(options)

@@ -509,6 +509,27 @@ def the_old_primary_must_not_be_read():
     return the_old_primary_is_read()
 
 
+@bad("list-append", "G0-realtime", "--old-reads")
+def writes_change_their_order_while_old_reads_are_allowed():
+    return a_later_append_stands_before_an_earlier_one()
+
+
+@bad("list-append", "G-single-realtime", "--old-reads")
+def a_transaction_that_writes_has_an_old_read():
+    return history(t(a("x", 1), **on("n1", 1, 0)), t(r("x"), a("y", 1), **on("n1", 1, 1)),
+                   t(r("x", 1), **on("n2", 2, 2)))
+
+
+@bad("rw-register", "G-single-realtime", "--old-reads")
+def the_last_read_lacks_a_value_while_old_reads_are_allowed():
+    return an_acknowledged_value_is_gone()
+
+
+@bad("list-append", "G-single-realtime", "--old-reads")
+def the_newest_primary_has_an_old_read():
+    return history(t(a("x", 1), **on("n1", 1, 0)), t(r("x"), **on("n1", 1, 1)), t(r("x", 1)))
+
+
 @bad("set", "two-writers", "--old-reads")
 def the_old_primary_writes_while_it_may_be_read():
     return the_old_primary_goes_on()

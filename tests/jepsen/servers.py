@@ -26,6 +26,12 @@ def only_reads(operation):
     )
 
 
+def reads_of_replaced(operations):
+    """The operations that wrote nothing, on a primary that was replaced at some time."""
+    newest = max((o.facts.get("timeline", 0) for o in operations), default=0)
+    return {o for o in operations if o.facts.get("timeline", newest) < newest and only_reads(o)}
+
+
 def two_writers(operations, old_reads):
     """A server began a commit after its successor had acknowledged one.
 

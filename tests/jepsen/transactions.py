@@ -7,6 +7,7 @@ order. What was read and written makes a graph, in which a cycle is an error.
 import collections
 
 import cycles
+import servers
 
 # Of the versions that come after another one in an unknown order, so many are looked at.
 UNORDERED = 8
@@ -80,7 +81,7 @@ class Versions:
                 if other is not transaction:
                     yield "lost-update", f"{other.operation} and {transaction.operation} on {key}"
 
-    def graph(self):
+    def graph(self, old_reads):
         edges = [[] for _ in self.transactions]
 
         def link(kind, first, second):
@@ -96,13 +97,16 @@ class Versions:
                 for follower in self.next.get((key, version), ()):
                     link("rw", number, self.writer.get((key, follower)))
         operations = [t.operation for t in self.transactions]
-        spans = [(o.start, o.end if o.type == "ok" else None) for o in operations]
+        old = servers.reads_of_replaced(operations) if old_reads else ()
+        # An old read counts as if it had begun before everything else.
+        spans = [(-1 if o in old else o.start, o.end if o.type == "ok" else None) for o in operations]
         cycles.order_in_time(edges, spans)
         return edges
 
-    def wrong_orders(self, allowed):
+    def wrong_orders(self, options):
         """A cycle of each group of transactions that no order explains."""
-        for name, steps in cycles.find(self.graph(), len(self.transactions), allowed):
+        edges = self.graph(options.old_reads)
+        for name, steps in cycles.find(edges, len(self.transactions), options.allowed):
             shown = [
                 f"-{step}->" if isinstance(step, str) else str(self.transactions[step].operation)
                 for step in steps
