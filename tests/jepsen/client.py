@@ -99,11 +99,11 @@ def plan_set(_, value):
     return "add", value
 
 
-def plan_bank(rng, _):
+def plan_bank(rng, value):
     if rng.random() < 0.3:
         return "read", None
     first, second = rng.sample(range(ACCOUNTS), 2)
-    return "transfer", {"from": first, "to": second, "amount": rng.randint(1, 5)}
+    return "transfer", {"id": value, "from": first, "to": second, "amount": rng.randint(1, 5)}
 
 
 PLANS = {"list-append": plan_lists, "rw-register": plan_registers, "set": plan_set, "bank": plan_bank}
@@ -130,6 +130,7 @@ def transfer(cursor, table, order):
         cursor.execute(change, (amount, key, amount))
         if cursor.rowcount == 0:
             raise Refused
+    cursor.execute(f"INSERT INTO {table}_receipts VALUES (%s)", (order["id"],))
 
 
 def perform(cursor, table, f, value):

@@ -160,27 +160,32 @@ def episode(lab, rng, notes, kinds):
 # --- What is left at the end. ---
 
 
-def prepare(lab, workload, table):
+def prepare(lab, notes, workload, table):
     primary = lab.wait_for_primary()
     lab.sql(primary, f"CREATE TABLE {table} {client.TABLES[workload]}")
     if workload == "bank":
         accounts = f"SELECT i, {client.BALANCE} FROM generate_series(0, {client.ACCOUNTS - 1}) i"
         lab.sql(primary, f"INSERT INTO {table} {accounts}")
+        lab.sql(primary, f"CREATE TABLE {table}_receipts (id bigint)")
+        read_all(lab, notes, workload, table, ())
 
 
 def read_all(lab, notes, workload, table, keys):
-    """Reads everything, as the last operation of the history."""
+    """Reads everything, while no client runs."""
     f = "txn" if workload in ("list-append", "rw-register") else "read"
     notes.add(f, READER, "invoke")
-    rows = lab.sql(lab.wait_for_primary(), f"SELECT * FROM {table}")
+    columns = f"*, ARRAY(TABLE {table}_receipts)" if workload == "bank" else "*"
+    rows = lab.sql(lab.wait_for_primary(), f"SELECT {columns} FROM {table}")
+    more = {}
     if workload == "set":
         found = [value for value, in rows]
     elif workload == "bank":
-        found = dict(rows)
+        found = {key: value for key, value, _ in rows}
+        more = {"receipts": rows[0][2]}
     else:
         present = dict(rows)
         found = [("r", key, present.get(key)) for key in keys]
-    notes.add(f, READER, "ok", found)
+    notes.add(f, READER, "ok", found, **more)
 
 
 def assert_same_everywhere(lab, table):
@@ -237,7 +242,7 @@ def run(lab, path, number):
     notes = Notes()
     may_lose = False
     first_key = client.some_key(rng) - client.KEYS
-    prepare(lab, workload, table)
+    prepare(lab, notes, workload, table)
     try:
         with clients(lab, workload, table) as running:
             for kinds in plan(rng):
@@ -252,7 +257,7 @@ def run(lab, path, number):
         page.write(path)  # For a run that ends here; else the verdict is added.
     judge_and_show(path, workload, may_lose)
     assert_same_everywhere(lab, table)
-    lab.sql(lab.wait_for_primary(), f"DROP TABLE {table}")
+    lab.sql(lab.wait_for_primary(), f"DROP TABLE IF EXISTS {table}, {table}_receipts")
 
 
 def keep_logs(lab, path):

@@ -472,6 +472,37 @@ def an_account_is_gone():
     return history(balances(10, 0), balances(10))
 
 
+def transfer(number, **facts):
+    return ok("transfer", {"id": number, "from": 0, "to": 1, "amount": 4}, **facts)
+
+
+@good("bank")
+def the_receipts_explain_the_balances():
+    unknown = [transfer(number, type="info") for number in (2, 3)]
+    return history(balances(10, 0), transfer(1), unknown, balances(2, 8) | {"receipts": [1, 3]})
+
+
+@bad("bank", "lost-write")
+def a_transfer_is_lost():
+    return history(balances(10, 0), transfer(1), balances(10, 0) | {"receipts": []})
+
+
+@bad("bank", "G1a")
+def a_refused_transfer_is_done():
+    return history(balances(10, 0), transfer(1, type="fail"), balances(6, 4) | {"receipts": [1]})
+
+
+@bad("bank", "wrong-balance")
+def a_transfer_has_a_receipt_and_moved_nothing():
+    return history(balances(10, 0), transfer(1), balances(10, 0) | {"receipts": [1]})
+
+
+@bad("bank", "lost-from-the-middle", "--may-lose", "1000")
+def a_transfer_is_missing_before_another():
+    return history(balances(10, 0), transfer(1, **on("n1", 1, 0)), transfer(2, **on("n1", 1, 1)),
+                   balances(6, 4) | {"receipts": [2]})
+
+
 # --- What the servers tell. ---
 
 

@@ -69,6 +69,8 @@ def written(operation):
     """What an operation leaves behind, as (key, value)."""
     if operation.f == "add":
         return {(None, operation.value)}
+    if operation.f == "transfer":
+        return {("receipts", operation.value.get("id"))}
     if operation.f == "txn":
         return {(key, value) for f, key, value in operation.value if f == "append"}
     return set()
@@ -76,6 +78,8 @@ def written(operation):
 
 def read(operation):
     """What an operation found, as a set of values by key."""
+    if "receipts" in operation.facts:
+        return {"receipts": set(operation.facts["receipts"])}
     if operation.f == "read":
         return {None: set(operation.value or ())}
     if operation.f == "txn":
