@@ -590,6 +590,12 @@ def more_is_lost_than_a_failover_may_lose():
                    add(3, **on("n1", 1, 9, 9000)), add(4, **on("n2", 2, 20)), read(4))
 
 
+@bad("set", "lost-too-much", "--may-lose", "1000")
+def too_much_is_lost_in_the_last_second():
+    return history(add(1, **on("n1", 1, 0, 100)), add(2, **on("n1", 1, 0.5, 5000)),
+                   add(3, **on("n2", 2, 9)), read(3))
+
+
 @good("list-append", "--may-lose", "1000")
 def the_last_transactions_of_a_lost_primary_are_missing():
     return history(t(a("x", 1), **on("n1", 1, 0)), t(r("x", 1), a("x", 2), **on("n1", 1, 1)),

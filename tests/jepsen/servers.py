@@ -6,10 +6,6 @@ These are :node, the server; :timeline, that of its WAL; :lsn, the end of the WA
 
 import collections
 
-# Nobody knows how far the old primary wrote since its last status. It may write until its lease is
-# over, which takes `ttl` (2 s); a status is up to a second old.
-UNKNOWN_NS = 3_000_000_000
-
 
 def by_reign(operations):
     """The acknowledged operations of each (timeline, node)."""
@@ -55,14 +51,13 @@ def wrong_losses(operations, lost, may_lose):
     """Lost operations that are not the end of a reign, or that are more WAL than `may_lose` bytes."""
     for (_, node), reign in by_reign(operations).items():
         gone = [o for o in reign if o in lost]
-        kept = [o.start for o in reign if o not in lost]
-        end = max(o.facts["time"] for o in reign)
-        known = max((o.facts["lsn"] for o in reign if o.facts["time"] < end - UNKNOWN_NS), default=0)
+        last_kept = max((o.start for o in reign if o not in lost), default=-1)
+        end = max(o.facts["lsn"] for o in reign)
         for operation in gone:
-            if kept and operation.end < max(kept):
+            if operation.end < last_kept:
                 yield "lost-from-the-middle", f"{operation}, but {node} kept a later one"
-            elif operation.facts["lsn"] < known - may_lose:
-                yield "lost-too-much", f"{operation}, {known - operation.facts['lsn']} bytes back"
+            elif operation.facts["lsn"] < end - may_lose:
+                yield "lost-too-much", f"{operation}, {end - operation.facts['lsn']} bytes back"
 
 
 def written(operation):
