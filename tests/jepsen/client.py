@@ -41,7 +41,7 @@ TABLES = {
 # a server may be wrong. The files have its boot clock, in steps of 10 ms, and how far it is ahead.
 FACTS = """
 SELECT host(inet_server_addr()), pg_walfile_name(pg_current_wal_insert_lsn()),
-       (pg_current_wal_insert_lsn() - '0/0')::bigint,
+       (pg_current_wal_insert_lsn() - '0/0')::bigint, txid_current(),
        pg_read_file('/proc/uptime', 0, 99), pg_read_file('/proc/self/timens_offsets', 0, 99)"""
 
 
@@ -157,9 +157,10 @@ def perform(cursor, table, f, value):
 def facts(cursor):
     """See servers.py."""
     cursor.execute(FACTS)
-    node, file, lsn, uptime, ahead = cursor.fetchone()
+    node, file, lsn, xid, uptime, ahead = cursor.fetchone()
     executed_ns = int((float(uptime.split()[0]) - int(ahead.split()[-2])) * 1e9)
-    return {"node": node, "timeline": int(file[:8], 16), "lsn": lsn, "executed": executed_ns}
+    timeline = int(file[:8], 16)
+    return {"node": node, "timeline": timeline, "lsn": lsn, "xid": xid, "executed": executed_ns}
 
 
 # --- What became of it. ---
@@ -179,11 +180,11 @@ def attempt(connection, table, f, value):
     except psycopg2.Error as error:
         # Class 40: the server has rolled back. Any other error may come after the commit.
         is_refused = (error.pgcode or "").startswith("40")
-        return "fail" if is_refused else "info", value, {"error": type(error).__name__}
+        return "fail" if is_refused else "info", value, known | {"error": type(error).__name__}
     except TimeoutError:
-        return "info", value, {"error": "timeout"}
+        return "info", value, known | {"error": "timeout"}
     if connection.notices:  # The wait for the standbys was cancelled.
-        return "info", value, {"error": connection.notices[0].strip()}
+        return "info", value, known | {"error": connection.notices[0].strip()}
     return "ok", done, known
 
 

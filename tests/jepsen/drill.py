@@ -9,9 +9,11 @@ Each run leaves its history, its page and, if it failed, the logs of the nodes i
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import sys
@@ -63,6 +65,7 @@ class Notes:
 
     def __init__(self):
         self.events = []
+        self.reports = set()
 
     def add(self, f, process="nemesis", event="info", value=None, **more):
         time_ns = client.now_ns()
@@ -138,6 +141,26 @@ def hit(lab, rng, notes, kinds):
     return chosen, victims[0]
 
 
+def listed_xids(report):
+    """The commits in the list of a report, without those of the daemon."""
+    text = pathlib.Path(report["directory"], "transactions").read_text()
+    commits, own = (
+        set(map(int, re.findall(rf"tx: +(\d+),.* desc: {kind} ", text)))
+        for kind in ("COMMIT", "MESSAGE")
+    )
+    return tuple(sorted(commits - own))
+
+
+def note_reports(lab, notes):
+    """Notes what is new in `pgbatonctl lost`. A node keeps only its last reports."""
+    for report in json.loads(lab.ctl("lost", "-f", "json").stdout):
+        xids = listed_xids(report)
+        if (report["directory"], xids) not in notes.reports:
+            notes.reports.add((report["directory"], xids))
+            facts = {key: report[key] for key in ("timeline", "transactions")}
+            notes.add("lost", "daemon", value=xids, on=report["member"], **facts)
+
+
 def episode(lab, rng, notes, kinds):
     """Faults, in a third of all cases more before all is well again, and the way back."""
     primary = lab.wait_for_primary()
@@ -152,6 +175,7 @@ def episode(lab, rng, notes, kinds):
         chosen, _ = hit(lab, rng, notes, more)
     lab.recover()
     notes.add("whole")
+    note_reports(lab, notes)
     if is_alone:
         after = lab.epoch(), lab.nodes[primary].postmaster()
         assert after == before, f"{chosen[0].name} of the standby {victim} changed the primary"
@@ -210,7 +234,7 @@ def write_history(path, notes, logs):
 
 def judge_and_show(path, workload, may_lose):
     """The verdict of the checkers, which the page shows, too."""
-    words = [str(path), "--model", workload, "--every-write", "--within", str(PATIENCE)]
+    words = [str(path), "--model", workload, "--every-write", "--reports", "--within", str(PATIENCE)]
     if not STRICT_READS:
         words.append("--old-reads")
     if may_lose:

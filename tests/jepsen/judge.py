@@ -35,6 +35,8 @@ def arguments(words):
                         help="repeatable-read allows G2-item, as PostgreSQL does at this level")
     parser.add_argument("--may-lose", type=int, metavar="BYTES",
                         help="the end of what a lost primary acknowledged may be missing")
+    parser.add_argument("--reports", action="store_true",
+                        help="the loss has to be what the daemons report in the history")
     parser.add_argument("--every-write", action="store_true",
                         help="rw-register: the history has all writes, so others are phantoms")
     parser.add_argument("--old-reads", action="store_true",
@@ -55,10 +57,13 @@ def anomalies(operations, notes, options):
     yield from servers.two_writers(operations, options.old_reads)
     if options.within is not None:
         yield from service.check(operations, notes, options.within)
+    survivors = operations
     if options.may_lose is not None:
-        operations, wrong = servers.take_out_lost(operations, options.may_lose)
+        survivors, wrong = servers.take_out_lost(operations, options.may_lose)
         yield from wrong
-    yield from MODELS[options.model](operations, options)
+    if options.reports:
+        yield from servers.wrong_reports(operations, survivors, notes)
+    yield from MODELS[options.model](survivors, options)
 
 
 def verdict(words):

@@ -640,6 +640,51 @@ def a_cluster_never_becomes_whole():
     return [note("isolate", 1, on="n1", role="primary"), note("heal", 3), *history(add(1), read(1))]
 
 
+def loss_with_report(xids, count=None):
+    """Transaction 13 of timeline 1 is lost. The next primary uses its xid again."""
+    report = {"process": "daemon", "type": "info", "f": "lost", "on": "n1", "timeline": 1,
+              "transactions": count or len(xids), "value": xids}
+    return [*history(add(1, xid=11, **on("n1", 1, 0)), add(2, xid=12, type="info", **on("n1", 1, 1)),
+                     add(3, xid=13, **on("n1", 1, 2)), add(4, xid=13, **on("n2", 2, 9)),
+                     read(1, 2, 4)), report]
+
+
+@good("set", "--may-lose", "1000", "--reports", "--within", "10")
+def the_daemon_reports_what_is_lost():
+    return loss_with_report([13])
+
+
+@bad("set", "lost-unreported", "--may-lose", "1000", "--reports")
+def a_loss_has_no_report():
+    return loss_with_report([13])[:-1]
+
+
+@bad("set", "lost-unreported", "--may-lose", "1000", "--reports")
+def a_report_names_another_transaction():
+    return loss_with_report([14])
+
+
+@bad("set", "reported-not-lost", "--may-lose", "1000", "--reports")
+def a_reported_transaction_has_survived():
+    return loss_with_report([11, 13])
+
+
+@bad("set", "reported-not-lost", "--may-lose", "1000", "--reports")
+def a_reported_transaction_with_an_unknown_outcome_has_survived():
+    return loss_with_report([12, 13])
+
+
+@bad("rw-register", "reported-not-lost", "--reports")
+def an_acknowledged_write_to_a_register_is_reported():
+    report = loss_with_report([13])[-1]
+    return [*history(t(w("x", 1), xid=13, **on("n1", 1, 0)), t(v("x", 1))), report]
+
+
+@bad("set", "report-miscounts", "--may-lose", "1000", "--reports")
+def a_report_counts_more_than_it_lists():
+    return loss_with_report([13], count=2)
+
+
 # --- Long ones. ---
 
 

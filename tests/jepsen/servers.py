@@ -1,7 +1,10 @@
-"""Checks who acknowledged what. The drills note four facts with each operation that succeeded.
+"""Checks who acknowledged what. The drills note five facts with each operation that succeeded.
 
-These are :node, the server; :timeline, that of its WAL; :lsn, the end of the WAL as a number; and
-:executed, the time shortly before the commit, by the clock of :time.
+These are :node, the server; :timeline, that of its WAL; :lsn, the end of the WAL as a number; :xid,
+the transaction; and :executed, the time shortly before the commit, by the clock of :time. A commit
+with an unknown outcome has them too.
+
+A line with :f :lost is a report of `pgbatonctl lost`. Its :value has the xids that the report lists.
 """
 
 import collections
@@ -82,18 +85,47 @@ def read(operation):
     return {}
 
 
+def last_reads(operations):
+    """What the last read of each key found."""
+    last = {}
+    for operation in operations:
+        if operation.type == "ok":
+            last.update(read(operation))
+    return last
+
+
+def wrong_reports(operations, survivors, notes):
+    """The daemons report each acknowledged operation that is lost, and nothing that is there."""
+    reported = {}  # The timeline of each xid. Later timelines use the xid again.
+    for report in (note for note in notes if note["f"] == "lost"):
+        counted, listed = report["transactions"], len(report["value"])
+        if counted != listed:
+            yield "report-miscounts", f"{report['on']} counts {counted} and lists {listed}"
+        for xid in report["value"]:
+            reported[xid] = max(reported.get(xid, 0), report["timeline"])
+    last = last_reads(operations) if any(map(written, operations)) else {}  # Not of registers.
+    survivors = set(survivors)
+    for operation in (o for o in operations if "xid" in o.facts):
+        xid, timeline = operation.facts["xid"], operation.facts["timeline"]
+        is_reported = timeline <= reported.get(xid, 0)
+        if operation not in survivors:
+            if not is_reported:
+                yield "lost-unreported", f"{operation}, xid {xid} on timeline {timeline}"
+        elif is_reported:
+            is_read = any(value in last.get(key, ()) for key, value in written(operation))
+            if is_read or operation.type == "ok":
+                yield "reported-not-lost", f"{operation}, xid {xid} on timeline {timeline}"
+
+
 def take_out_lost(operations, may_lose):
     """(the operations that survived, what is wrong with the loss).
 
     An operation is lost if the last reads show nothing that it wrote. With asynchronous replication
     that may happen. What survived has to be as if the others had never been.
     """
-    succeeded = sorted((o for o in operations if o.type == "ok"), key=lambda o: o.start)
-    last = {}
-    for operation in succeeded:
-        last.update(read(operation))
+    last = last_reads(operations)
     lost, wrong = set(), []
-    for operation in succeeded:
+    for operation in (o for o in operations if o.type == "ok"):
         items = written(operation)
         missing = {(key, value) for key, value in items if key in last and value not in last[key]}
         if missing == items != set():

@@ -34,7 +34,7 @@ def episodes(operations, notes):
             gap = longest_gap(times, begin, note["time"])
             found.append(Episode(faults, begin, heal, note["time"], gap))
             faults, begin, heal = [], None, None
-        else:
+        elif note["process"] == "nemesis":
             faults.append((note["f"], f"{note['role']} {note['on']}"))
             begin = begin or note["time"]
     return found + ([Episode(faults, begin, heal, None, None)] if faults else [])
