@@ -45,9 +45,15 @@ VOLUMES = {"raft": 32, "postgres": 1000}  # MiB
 # With synchronous replication a primary that was replaced may still be read for a moment. In every
 # other seed it may not.
 STRICT_READS = MODE == "async" or SEED % 2 == 1
+SYNCHRONOUS = {
+    "synchronous_mode": MODES[MODE],
+    "synchronous_node_count": 1,
+    "synchronous_mode_strict": False,
+}
+KINDS = [fault for fault in faults.FAULTS if MODE != "async" or "synchronous" not in fault.name]
 # Each change of primary begins a file of WAL, so there are many.
 DCS = {
-    "synchronous_mode": MODES[MODE],
+    **SYNCHRONOUS,
     "strict_reads": STRICT_READS,
     "postgresql": {"parameters": {"max_wal_size": "128MB", "min_wal_size": "32MB"}},
 }
@@ -167,7 +173,7 @@ def episode(lab, rng, notes, kinds):
     before = lab.epoch(), lab.nodes[primary].postmaster()
     chosen, victim = hit(lab, rng, notes, kinds)
     is_alone = len(chosen) == 1 and chosen[0].hits_one and victim != primary
-    more = kinds if kinds is faults.FAULTS and not is_alone else []
+    more = kinds if kinds is KINDS and not is_alone else []
     while more and rng.random() < 0.3:
         if any(fault.forgets for fault in chosen):
             more = [fault for fault in more if not fault.forgets]
@@ -251,8 +257,8 @@ def plan(rng):
         yield from ([fault] for fault in CHOSEN)
         return
     # In a quarter of the runs nothing may be lost, whatever the mode is.
-    harmless = [fault for fault in faults.FAULTS if not fault.costs_rows]
-    kinds = harmless if rng.random() < 0.25 else faults.FAULTS
+    harmless = [fault for fault in KINDS if not fault.costs_rows]
+    kinds = harmless if rng.random() < 0.25 else KINDS
     end = time.monotonic() + RUN_SECONDS
     while time.monotonic() < end:
         yield kinds
@@ -315,6 +321,7 @@ class Labs:
             self.open.close()
             self.lab = self.open.enter_context(new_lab())
         self.lab.recover()
+        self.lab.patch_config(SYNCHRONOUS)  # The run before may have changed them.
         return self.lab
 
 

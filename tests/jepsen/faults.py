@@ -333,6 +333,29 @@ def change_the_configuration(lab, name, rng, undo):
     ask(lab, name, "/config", {"postgresql": {"parameters": parameters}}, "PATCH")
 
 
+@fault(costs_rows=False, hits_one=False)
+def change_the_synchronous_mode(lab, name, rng, undo):
+    change_setting(lab, name, rng, "synchronous_mode", ["on", "quorum"])
+
+
+@fault(costs_rows=False, hits_one=False)
+def change_the_synchronous_count(lab, name, rng, undo):
+    change_setting(lab, name, rng, "synchronous_node_count", range(1, len(lab.nodes)))
+
+
+@fault(costs_rows=False, hits_one=False)
+def change_the_synchronous_strictness(lab, name, rng, undo):
+    change_setting(lab, name, rng, "synchronous_mode_strict", [False, True])
+
+
+def change_setting(lab, name, rng, key, values):
+    """Asks for another value than the present one. It stays until the end of the run."""
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        status, config = lab.rest(name, "/config", timeout=0.5)
+        others = [value for value in values if status != 200 or value != config.get(key)]
+        ask(lab, name, "/config", {key: rng.choice(others)}, "PATCH")
+
+
 @fault(forgets=True)
 def replace_a_member(lab, name, rng, undo):
     """The node is removed, and joins again as a new one."""
