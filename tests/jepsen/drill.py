@@ -42,6 +42,7 @@ RUN_SECONDS = 60
 RUNS = max(1, round(HOURS * 3600 / RUN_SECONDS))
 OUT = ROOT / "build/drill"
 VOLUMES = {"raft": 32, "postgres": 1000}  # MiB
+FAST_PPM = [-4950, 4950, 0]  # Leases are safe if the rates of two clocks differ by at most 1 %.
 # With synchronous replication a primary that was replaced may still be read for a moment. In every
 # other seed it may not.
 STRICT_READS = MODE == "async" or SEED % 2 == 1
@@ -302,7 +303,8 @@ def new_lab():
     names = [f"n{i}" for i in range(1, NODES + 1)]
     with Lab(names, dcs=DCS, volumes=VOLUMES) as lab:
         for number, node in enumerate(lab.nodes.values()):
-            node.hardware = Hardware(node, uptime=1000 * number)
+            fast_ppm = FAST_PPM[(SEED + number) % len(FAST_PPM)]
+            node.hardware = Hardware(node, uptime=1000 * number, fast_ppm=fast_ppm)
         lab.start()
         lab.wait_until_healthy()
         with lab.haproxy():

@@ -26,10 +26,11 @@ SWING_SECONDS = 0.2
 class Hardware:
     """Of one node, whose daemon has not been started yet. All its programs get hardware.c.
 
-    `uptime` is in seconds, and more than the real one.
+    `uptime` is in seconds, and more than the real one. The boot clock gains `fast_ppm` millionths.
     """
 
-    def __init__(self, node, uptime=0):
+    def __init__(self, node, uptime=0, fast_ppm=0):
+        self.fast_ppm = fast_ppm
         self.programs = node.dir / "bin"
         self.programs.mkdir()
         self.install(BUILD)
@@ -45,7 +46,7 @@ class Hardware:
     def behave(self, clock_ahead=0.0, sync_seconds=0.0, sync_fails=False):
         """From now on, and else as it should."""
         times = (int(seconds * 1e9) for seconds in (clock_ahead, sync_seconds))
-        state = struct.pack("=qqq", *times, errno.EIO if sync_fails else 0)
+        state = struct.pack("=qqqq", *times, errno.EIO if sync_fails else 0, self.fast_ppm)
         os.pwrite(self.file.fileno(), state, 0)
 
     def install(self, build):
