@@ -128,7 +128,7 @@ def full(folder):
                 assert error.errno == errno.ENOSPC
         yield
     finally:
-        filler.unlink()
+        filler.unlink(missing_ok=True)  # A power cut may have taken it.
 
 
 def reigns(probes):

@@ -27,7 +27,9 @@ import client  # noqa: E402
 import edn  # noqa: E402
 import faults  # noqa: E402
 import judge  # noqa: E402
+import net  # noqa: E402
 import page  # noqa: E402
+from disk import Disk  # noqa: E402
 from hardware import Hardware  # noqa: E402
 from lab import PATIENCE, ROOT, WRITE_PORT, Lab, dsn  # noqa: E402
 
@@ -298,11 +300,20 @@ def keep_logs(lab, path):
         shutil.copy(node.log, folder / f"{node.name}.log")
 
 
+def make_disks(node):
+    """They are in memory, so that other jobs of this machine do not slow them down."""
+    images = node.dir / "images"
+    images.mkdir()
+    net.mount_memory(images, sum(VOLUMES.values()))
+    return [Disk(node.dir / name, images / name, size) for name, size in VOLUMES.items()]
+
+
 @contextlib.contextmanager
 def new_lab():
     names = [f"n{i}" for i in range(1, NODES + 1)]
-    with Lab(names, dcs=DCS, volumes=VOLUMES) as lab:
+    with Lab(names, dcs=DCS) as lab:
         for number, node in enumerate(lab.nodes.values()):
+            node.disks = make_disks(node)
             fast_ppm = FAST_PPM[(SEED + number) % len(FAST_PPM)]
             node.hardware = Hardware(node, uptime=1000 * number, fast_ppm=fast_ppm)
         lab.start()

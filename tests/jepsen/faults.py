@@ -205,16 +205,24 @@ def freeze_a_backend(lab, name, rng, undo):
 # --- Machines and disks. ---
 
 
+def switch_off(lab, *names):
+    """All processes end, and what they have not synced is lost."""
+    for name in names:
+        lab.kill_node(name)
+    for name in names:
+        for disk in lab.nodes[name].disks:
+            disk.lose_power()
+
+
 @fault()
 def cut_the_power(lab, name, rng, undo):
-    lab.kill_node(name)
+    switch_off(lab, name)
 
 
 @fault(hits_one=False)
 def cut_all_power(lab, name, rng, undo):
     """All nodes come back in any order, and the last one late."""
-    for victim in lab.nodes:
-        lab.kill_node(victim)
+    switch_off(lab, *lab.nodes)
     lab.start(*rng.sample(list(lab.nodes), len(lab.nodes) - 1))
 
 

@@ -1,5 +1,6 @@
 """What a drill does to the clock and the disks of a node reaches its programs."""
 
+import os
 import pathlib
 import subprocess
 import sys
@@ -10,6 +11,8 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 
+import net  # noqa: E402
+from disk import Disk  # noqa: E402
 from hardware import Hardware  # noqa: E402
 
 ASK = """
@@ -71,3 +74,18 @@ def test_a_sync_is_slow_or_fails(node):
     with pytest.raises(subprocess.CalledProcessError) as failed:
         ask(node)
     assert "Input/output error" in failed.value.stderr
+
+
+def test_a_power_cut_leaves_only_what_was_synced():
+    root = pathlib.Path(net.make_dir())
+    try:
+        (root / "volume").mkdir()
+        disk = Disk(root / "volume", root / "image", 32)
+        with open(disk.folder / "file", "wb", buffering=0) as file:
+            file.write(b"synced")
+            os.fsync(file.fileno())
+            os.pwrite(file.fileno(), b"only written", 0)
+        disk.lose_power()
+        assert (disk.folder / "file").read_bytes() == b"synced"
+    finally:
+        net.remove_dir(root)
