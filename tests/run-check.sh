@@ -155,7 +155,7 @@ counted io 2400 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 io)
 finish builds
 
 behind rest
-# One fault of each sort. The nodes are upgraded to the build of the other compiler.
+# Seven of the faults. The nodes are upgraded to the build of the other compiler.
 pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
     "FAULTS=isolate kill-the-postmaster delay-packets set-the-clock upgrade cut-the-power damage-the-raft-store" \
     "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py

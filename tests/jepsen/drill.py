@@ -8,6 +8,7 @@ repeat a run exactly.
 Each run leaves its history, its page and, if it failed, the logs of the nodes in build/drill.
 """
 
+import collections
 import contextlib
 import json
 import os
@@ -67,6 +68,8 @@ MAY_LOSE = 1 << 20  # maximum_lag_on_failover
 OPTIONS = " target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=3000"
 
 READER = 10**9  # The process that reads everything at the end.
+
+hits = collections.Counter()  # How often each kind of fault was chosen, in all runs.
 
 
 class Notes:
@@ -133,9 +136,11 @@ def hit(lab, rng, notes, kinds):
     Returns the faults and the first victim.
     """
     primary = lab.primary()
-    chosen = rng.sample(kinds, min(rng.choice([1, 1, 2]), len(kinds)))
+    # Kinds that were rare up to now come first, so that a short drill has all of them.
+    chosen = sorted(kinds, key=lambda fault: hits[fault] + 2 * rng.random())[: rng.choice([1, 1, 2])]
     if all(fault.forgets for fault in chosen):
         chosen = chosen[:1]
+    hits.update(chosen)
     victims = rng.sample(list(lab.nodes), len(lab.nodes))
     if primary and rng.random() < 0.5:
         victims.sort(key=lambda name: name != primary)
