@@ -225,13 +225,14 @@ vm:
 	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
 
-# Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async NODES=5
+# Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5
 drill: UPGRADE_FROM := 3f8dc8a
 drill:
 	@$(MAKE) --no-print-directory MODE=debug all $(DRILL)
 	@old=$$(tests/build-old.sh $(UPGRADE_FROM)) && \
 	PGBATON_BUILD=$(abspath $(OUT)) OTHER_BUILD=$${old%/*} HOURS=$(HOURS) SEED=$(SEED) MODE=$(REPLICATION) \
-		NODES=$(NODES) FAULTS="$(FAULTS)" $(PYTHON) -m pytest -q -p no:cacheprovider tests/jepsen/drill.py
+		NODES=$(NODES) FAULTS="$(FAULTS)" $(PYTHON) -m pytest -q -p no:cacheprovider \
+		tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
 
 # Full load of CPU and disk, under which nothing may happen: make soak MINUTES=30 MODE=async
 soak:

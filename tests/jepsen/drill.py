@@ -40,7 +40,7 @@ MODE = os.environ.get("MODE", "quorum")
 NODES = int(os.environ.get("NODES", "3"))
 CHOSEN = [faults.NAMED[name] for name in os.environ.get("FAULTS", "").split()]
 
-MODES = {"async": "off", "sync": "on", "quorum": "quorum"}  # Values of synchronous_mode.
+MODES = {"async": "off", "sync": "on", "quorum": "quorum", "control": "off"}  # synchronous_mode.
 RUN_SECONDS = 60
 RUNS = max(1, round(HOURS * 3600 / RUN_SECONDS))
 OUT = ROOT / "build/drill"
@@ -48,7 +48,7 @@ VOLUMES = {"raft": 32, "postgres": 1000}  # MiB
 FAST_PPM = [-4950, 4950, 0]  # Leases are safe if the rates of two clocks differ by at most 1 %.
 # With synchronous replication a primary that was replaced may still be read for a moment. In every
 # other seed it may not.
-STRICT_READS = MODE == "async" or SEED % 2 == 1
+STRICT_READS = MODES[MODE] == "off" or SEED % 2 == 1
 SYNCHRONOUS = {
     "synchronous_mode": MODES[MODE],
     "synchronous_node_count": 1,
@@ -97,8 +97,7 @@ class Client:
         lab.probes.append(self)
 
 
-@contextlib.contextmanager
-def clients(lab, workload, table):
+def client_places(lab):
     """Two with all hosts in their string, two through HAProxy, and one on each node for itself.
 
     The last ones are there for a primary that serves on although it is cut off.
@@ -106,7 +105,12 @@ def clients(lab, workload, table):
     addresses = [node.address for node in lab.nodes.values()]
     proxy = dsn(lab.net.addresses["client"], WRITE_PORT)
     places = [("client", dsn(",".join(addresses)))] * 2 + [("client", proxy)] * 2
-    places += [(name, dsn(node.address)) for name, node in lab.nodes.items()]
+    return places + [(name, dsn(node.address)) for name, node in lab.nodes.items()]
+
+
+@contextlib.contextmanager
+def clients(lab, workload, table, places):
+    """One client for each (host, connection string), until the end of the block."""
     running = []
     try:
         for number, (where, target) in enumerate(places):
@@ -282,7 +286,7 @@ def run(lab, path, number):
     first_key = client.some_key(rng) - client.KEYS
     prepare(lab, notes, workload, table)
     try:
-        with clients(lab, workload, table) as running:
+        with clients(lab, workload, table, client_places(lab)) as running:
             for kinds in plan(rng):
                 may_lose |= MODE == "async" and any(fault.costs_rows for fault in kinds)
                 time.sleep(rng.uniform(0.5, 2.0))  # Some time of peace, which the page shows.
