@@ -30,12 +30,15 @@ def read_transaction(operation):
 
 def order(versions):
     """Tells `versions` what is known of their order."""
+    changed = set()  # A second change of a version is a lost update, and is found anyway.
     for transaction in versions.transactions:
         for key, values in transaction.writes.items():
-            if key in transaction.reads:
-                versions.next[key, transaction.reads[key]].append(values[0])
+            version = transaction.reads.get(key)
+            if key in transaction.reads and (key, version) not in changed:
+                changed.add((key, version))
+                versions.next[key, version].append(values[0])
             elif transaction.is_ok:
-                versions.add_unordered(key, None, values[0])
+                versions.add_unordered(key, version, values[0])
             for before, after in zip(values, values[1:]):
                 versions.next[key, before].append(after)
 

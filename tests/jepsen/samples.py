@@ -1,8 +1,8 @@
 """Histories with known verdicts, to test the checkers with.
 
 GOOD has (model, options, function), and BAD also the name of the anomaly. Each function makes one
-small history and says in its name what happened. `samples.py N` prints a valid history of N
-transactions on lists.
+small history and says in its name what happened. `samples.py N MODEL` prints a valid history of N
+operations.
 """
 
 import random
@@ -711,6 +711,30 @@ def long_run(count, seed=1, clients=8):
     yield from running.values()
 
 
+def long_registers(count):
+    for i in range(count):
+        yield t(v(i % 8, i - 8 if i >= 8 else None), w(i % 8, i))
+
+
+def long_set(count):
+    """With ten reads."""
+    for i in range(count):
+        yield add(i)
+        if (count - 1 - i) % (count // 10 + 1) == 0:
+            yield read(*range(i + 1))
+
+
+def long_bank(count):
+    for i in range(count // 2):
+        yield balances(4 * (count - i), 4 * i)
+        yield transfer(i)
+    moved = 4 * (count // 2)
+    yield balances(4 * count - moved, moved) | {"receipts": list(range(count // 2))}
+
+
+LONG = {"rw-register": long_registers, "set": long_set, "set-full": long_set, "bank": long_bank}
+
 if __name__ == "__main__":
-    for event in long_run(int(sys.argv[1])):
+    length, model = int(sys.argv[1]), sys.argv[2]
+    for event in long_run(length) if model == "list-append" else history(*LONG[model](length)):
         print(edn.text(event))

@@ -1,18 +1,23 @@
 """A set to which clients add unique elements: what was acknowledged has to be read, and no more."""
 
+import itertools
+
 
 def check_reads(adds, reads):
     """Yields what is wrong with some reads, in the order in which they began."""
     tried = {add.value for add in adds}
     refused = {add.value for add in adds if add.type == "fail"}
     acknowledged = sorted((add for add in adds if add.type == "ok"), key=lambda add: -add.end)
-    expected = set()
+    expected = {}  # A dict finds its first keys at once.
     for read in reads:
         while acknowledged and acknowledged[-1].end < read.start:
-            expected.add(acknowledged.pop().value)
+            expected[acknowledged.pop().value] = None
         found = set(read.value or ())
+        # The work depends only on the length of this read, even if it lacks a million elements.
+        if missing := len(expected) - sum(element in expected for element in found):
+            some = list(itertools.islice((e for e in expected if e not in found), 10))
+            yield "lost-write", f"read T{read.start}, {missing} elements: {some}"
         for name, elements in (
-            ("lost-write", expected - found),
             ("G1a", found & refused),
             ("phantom", found - tried),
             ("duplicate", {len(read.value or ()) - len(found)} - {0}),
