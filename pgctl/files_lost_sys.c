@@ -301,6 +301,10 @@ static enum status count_transactions(struct files_lost *lost, struct err *err)
         lost_count_line(&lost->report, &own, line);
     }
     free(line);
+    /* pg_waldump does not sync its list, and the WAL may be gone soon. The count is still good. */
+    if (fsync(fileno(lines)) == -1) {
+        log_warning("cannot sync \"%s\": %s", lost->list, strerror(errno));
+    }
     (void)fclose(lines);
     return STATUS_OK;
 }

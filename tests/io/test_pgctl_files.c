@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -25,6 +26,18 @@
 #include "tests/lib/test.h"
 
 #define GENERATED SETTINGS_BANNER "include 'postgresql.base.conf'\n"
+
+static ino_t unsynced_inode; /* It becomes 0 when that file is synced. */
+
+int fsync(int fd)
+{
+    struct stat about;
+
+    if (fstat(fd, &about) == 0 && about.st_ino == unsynced_inode) {
+        unsynced_inode = 0;
+    }
+    return (int)syscall(SYS_fsync, fd);
+}
 
 static bool is_disk_failing; /* Then no directory can be read. */
 
@@ -1076,6 +1089,22 @@ static void test_wal_that_could_not_be_listed_is_not_thrown_away(void **state)
     assert_false(has(world, "report"));
 }
 
+static void test_the_list_of_lost_transactions_is_synced(void **state)
+{
+    struct world *world = *state;
+    struct files_lost lost = {0};
+    struct stat about;
+
+    make_dir(world, "report");
+    put(world, "report/list", "rmgr: Transaction tx: 742, desc: COMMIT 2026-12-23 21:58:08 UTC\n");
+    path_of(world, "report", lost.dir);
+    path_of(world, "report/list", lost.list);
+    assert_int_equal(stat(lost.list, &about), 0);
+    unsynced_inode = about.st_ino;
+    test_ok(files_finish_lost(&world->files, &lost, &world->err), &world->err);
+    assert_int_equal(unsynced_inode, 0);
+}
+
 /* A standby would confirm commits with WAL that vanishes when somebody mounts the volume. */
 static void test_a_segment_below_a_mount_point_is_not_the_wal(void **state)
 {
@@ -1936,6 +1965,7 @@ int main(void)
         TEST(test_the_high_water_mark_is_known_after_a_restart),
         TEST(test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside),
         TEST(test_wal_that_could_not_be_listed_is_not_thrown_away),
+        TEST(test_the_list_of_lost_transactions_is_synced),
         TEST(test_a_segment_below_a_mount_point_is_not_the_wal),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
         TEST(test_a_lost_and_found_that_postgresql_cannot_read_goes_if_it_is_empty),
