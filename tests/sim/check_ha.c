@@ -794,8 +794,12 @@ static void check_timeline(struct sim_node *node, uint64_t number)
         return; /* It went on in place. */
     }
     for (uint64_t i = 1; i < SIM_EPOCHS_MAX; i++) {
+        const struct sim_epoch *other = &node->world->epochs[i];
+        /* The node has written nothing since its initdb, so it goes on in place too. */
+        const bool is_unused = wal->count == 1 && other->node == node->id;
+
         CHECK(
-            node, i == sim_place(number) || node->world->epochs[i].timeline != timeline,
+            node, i == sim_place(number) || other->timeline != timeline || is_unused,
             "epoch %llu begins timeline %u, as epoch %llu did", (unsigned long long)number,
             timeline, (unsigned long long)i);
     }
