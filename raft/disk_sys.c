@@ -39,11 +39,20 @@ enum status disk_close_on_exec(int fd, struct err *err)
 
 enum status disk_reserve(int fd, uint64_t bytes, struct err *err)
 {
+    uint64_t before = 0;
+    const enum status status = disk_size(fd, &before, err);
     int rc;
 
+    if (status != STATUS_OK) {
+        return status;
+    }
     do {
         rc = posix_fallocate(fd, 0, (off_t)bytes);
     } while (rc == EINTR);
+    /* ext4 keeps the blocks that it has got, and then nobody else has any. */
+    if (rc != 0 && ftruncate(fd, (off_t)before) == -1) {
+        return sys_err(err, "give back a part of a reserve", errno);
+    }
     return rc == 0 ? STATUS_OK : sys_err(err, "reserve disk space", rc);
 }
 

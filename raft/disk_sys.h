@@ -13,7 +13,8 @@
  * and hold its locks. */
 MUST_CHECK enum status disk_close_on_exec(int fd, struct err *err);
 
-/* Reserves disk blocks for the first `bytes` of the file, so that they cannot be missing later. */
+/* Reserves disk blocks for the first `bytes` of the file, so that they cannot be missing later.
+ * If that fails, the file keeps its size. Nobody may write to it meanwhile. */
 MUST_CHECK enum status disk_reserve(int fd, uint64_t bytes, struct err *err);
 
 MUST_CHECK enum status disk_size(int fd, uint64_t *bytes, struct err *err);

@@ -1,7 +1,12 @@
 #include "raft/disk_sys.h"
 
+#include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -116,6 +121,39 @@ static void test_a_file_that_cannot_be_read_to_its_end_is_told(void **state)
     assert_int_equal(disk_read_through("/proc/self", "no such file", &err), STATUS_IO);
 }
 
+/* The volume is mounted only for this process. */
+static void test_a_reserve_that_does_not_fit_leaves_room_for_others(void **state)
+{
+    char command[2 * TEST_PATH_SIZE];
+    char path[TEST_PATH_SIZE];
+    char dir[TEST_PATH_SIZE];
+    uint64_t bytes = 0;
+    struct err err;
+    int fd;
+
+    (void)state;
+    if (geteuid() != 0) {
+        skip();
+    }
+    test_dir_make(dir);
+    assert_int_equal(unshare(CLONE_NEWNS), 0);
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    (void)snprintf(
+        command, sizeof command,
+        "cd %s && mkfs.ext4 -q image 8M >/dev/null && mount -o loop image .", dir);
+    assert_int_equal(system(command), 0);
+    test_path(path, dir, "store");
+    fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    assert_int_equal(write(fd, "data", 4), 4);
+    assert_int_not_equal(disk_reserve(fd, UINT64_C(16) << 20, &err), STATUS_OK);
+    assert_false(disk_is_full(fd));
+    test_ok(disk_size(fd, &bytes, &err), &err);
+    assert_int_equal(bytes, 4);
+    assert_int_equal(close(fd), 0);
+    assert_int_equal(umount(dir), 0);
+    test_dir_remove(dir);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -124,6 +162,7 @@ int main(void)
         cmocka_unit_test(test_work_that_exits_met_something_damaged),
         cmocka_unit_test(test_the_child_has_an_end_whatever_it_meets),
         cmocka_unit_test(test_a_file_that_cannot_be_read_to_its_end_is_told),
+        cmocka_unit_test(test_a_reserve_that_does_not_fit_leaves_room_for_others),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
