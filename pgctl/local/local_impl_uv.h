@@ -1188,6 +1188,8 @@ void action_start_standby(struct local *local);
 void action_start_primary(struct local *local);
 void action_promote(struct local *local);
 bool promote_reads_rest(const struct local *local);
+/* True while the action PROMOTE runs. */
+bool promote_is_under_way(const struct local *local);
 void action_follow(struct local *local);
 void action_cut(struct local *local);
 void action_fetch(struct local *local);

@@ -47,9 +47,8 @@ bool local_restore_priority(struct local *local)
 static void on_over(uv_timer_t *timer)
 {
     struct local *local = timer->data;
-    const bool promotes = local->busy && local->action.kind == PG_ACTION_PROMOTE;
 
-    if (promotes || !local_restore_priority(local)) {
+    if (promote_is_under_way(local) || !local_restore_priority(local)) {
         start_timer(local, on_over, AGAIN_MS);
     }
 }

@@ -30,6 +30,11 @@
 
 #define USUAL_SEGMENT_BYTES (UINT64_C(16) << 20)
 
+bool promote_is_under_way(const struct local *local)
+{
+    return local->busy && local->action.kind == PG_ACTION_PROMOTE;
+}
+
 /* --- The marker. --- */
 
 static void after_role_files(struct local *local, struct job *job)
@@ -614,7 +619,7 @@ static void ask_replay(struct local *local)
  */
 bool promote_reads_rest(const struct local *local)
 {
-    return local->busy && local->action.kind == PG_ACTION_PROMOTE && local->rest_command != NULL &&
+    return promote_is_under_way(local) && local->rest_command != NULL &&
            pg_reloads_restore_command(local->data_version);
 }
 

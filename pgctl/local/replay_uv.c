@@ -239,14 +239,9 @@ void replay_end_logins(struct local *local)
 
 /* --- The last resort, which needs no SQL. --- */
 
-static bool is_being_promoted(const struct local *local)
-{
-    return local->busy && local->action.kind == PG_ACTION_PROMOTE;
-}
-
 static bool keeps_next_primary(const struct local *local)
 {
-    return !local->facts.writable && (is_being_promoted(local) || keeps_pledge(local) ||
+    return !local->facts.writable && (promote_is_under_way(local) || keeps_pledge(local) ||
                                       keeps_commits(local) || (local->cut && local->is_locked));
 }
 
@@ -260,7 +255,7 @@ static bool waits_for_clients(const struct local *local)
     }
     /* The title does not show the wait for all sessions. Without a session we have to guess. */
     if (local->facts.mute) {
-        return is_being_promoted(local) && local->run == NULL && proc_is_asleep(startup);
+        return promote_is_under_way(local) && local->run == NULL && proc_is_asleep(startup);
     }
     return startup != 0 && local->facts.sql_ok && local->memory.replay_waits_for_all;
 }
