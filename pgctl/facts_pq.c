@@ -156,10 +156,10 @@ static const char settings_tail[] =
     " WHERE pg_catalog.lower(f.name) OPERATOR(pg_catalog.=) 'restore_command'"
     " AND f.setting OPERATOR(pg_catalog.<>) '' AND NOT f.applied"
     " AND f.sourcefile OPERATOR(pg_catalog.<>) pg_catalog.current_setting('config_file')"
-    " LIMIT 1), pg_catalog.encode(pg_catalog.pg_read_binary_file('postmaster.opts', 0, 65536, "
-    "true),"
-    " 'escape') OPERATOR(pg_catalog.~*) "
-    "'synchronous.(standby.names=|commit=(local|off|false|no|0))'"
+    " LIMIT 1),"
+    " pg_catalog.encode(pg_catalog.pg_read_binary_file('postmaster.opts', 0, 65536, true),"
+    " 'escape') OPERATOR(pg_catalog.~*)"
+    " 'synchronous.(standby.names=|commit=(local|off|false|no|0))'"
     " FROM changed";
 
 enum column {
