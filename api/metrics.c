@@ -388,7 +388,8 @@ static const struct metric own[] = {
         no_synchronous_replica, "1 if commits should wait for a replica, and do not.",
         no_sync_replica),
     GAUGE(commits_wait, "1 if every commit waits for replicas that get no WAL.", commits_wait),
-    COUNTER(unconfirmed_commits, "Commits that did not wait for such replicas.", unconfirmed),
+    COUNTER(
+        unconfirmed_commits, "Commits that did not wait for synchronous replicas.", unconfirmed),
 };
 
 static void add_label(struct text *out, const char *value)
