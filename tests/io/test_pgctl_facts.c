@@ -874,6 +874,23 @@ static void test_a_reason_that_is_too_long_is_left_out_whole(void **state)
     assert_int_equal(facts_pq_read_settings(&memory, &result, &facts, &err), STATUS_INVALID);
 }
 
+/* Then the next primary waits for the lease. */
+static void test_an_option_for_synchronous_commits_counts_as_commits_that_do_not_wait(void **state)
+{
+    const char *cells[9] = {"1700000000.5", NULL, NULL, NULL, "on", "f", "t", NULL, "f"};
+    const struct sql_result result = {.row_count = 1, .column_count = 9, .cells = cells};
+    struct facts_pq memory = {0};
+    struct pg_facts facts = {0};
+    struct err err;
+
+    (void)state;
+    test_ok(facts_pq_read_settings(&memory, &result, &facts, &err), &err);
+    assert_false(facts.commits_alone);
+    cells[8] = "t";
+    test_ok(facts_pq_read_settings(&memory, &result, &facts, &err), &err);
+    assert_true(facts.commits_alone);
+}
+
 /* --- The group --- */
 
 static int set_up(void **state)
@@ -919,6 +936,7 @@ int main(void)
         cmocka_unit_test(test_rows_of_another_query_are_refused),
         cmocka_unit_test(test_as_many_replicas_as_there_is_room_for_are_read),
         cmocka_unit_test(test_a_reason_that_is_too_long_is_left_out_whole),
+        cmocka_unit_test(test_an_option_for_synchronous_commits_counts_as_commits_that_do_not_wait),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
