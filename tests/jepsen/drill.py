@@ -44,8 +44,7 @@ MODES = {"async": "off", "sync": "on", "quorum": "quorum", "control": "off"}  # 
 RUN_SECONDS = 60
 RUNS = max(1, round(HOURS * 3600 / RUN_SECONDS))
 OUT = ROOT / "build/drill"
-# A Raft store reserves 16 MiB, and so does a damaged one that was set aside.
-VOLUMES = {"raft": 64, "postgres": 1000}  # MiB
+VOLUMES = {"raft": 32, "postgres": 1000}  # MiB
 FAST_PPM = [-4950, 4950, 0]  # Leases are safe if the rates of two clocks differ by at most 1 %.
 # With synchronous replication a primary that was replaced may still be read for a moment. In every
 # other seed it may not.
