@@ -172,7 +172,7 @@ static bool stands_still(const struct local *local)
     if (local->facts.run != PG_RUN_UP || !local->facts.in_recovery) {
         return false;
     }
-    if (local->busy && local->action.kind == PG_ACTION_PROMOTE && local->run == NULL &&
+    if (promote_is_under_way(local) && local->run == NULL &&
         time_since(now_ms, local->step_ms) >= PROMOTION_MS) {
         return proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
     }

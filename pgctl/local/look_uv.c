@@ -251,8 +251,7 @@ void watch_keep_signals(struct local *local)
 
     /* A promotion needs the name that is blocked, and removes the file of a standby. */
     if (local->keeps_signals || !watch_is_managed(local) ||
-        !(facts->in_recovery || facts->writable) ||
-        (local->busy && local->action.kind == PG_ACTION_PROMOTE)) {
+        !(facts->in_recovery || facts->writable) || promote_is_under_way(local)) {
         return;
     }
     local->keeps_signals = true;
