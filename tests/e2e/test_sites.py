@@ -60,6 +60,7 @@ def test_a_site_takes_over_and_gives_back(sites):
     lab = sites
     lab.sql(lab.primary(), "CREATE TABLE rows (id int)")
     write(lab, 100)
+    replica = lab.node(lab.replicas()[0])
 
     go_to_other_site(lab)
     lab.start()
@@ -77,6 +78,7 @@ def test_a_site_takes_over_and_gives_back(sites):
     lab.wait_until_healthy()
 
     go_to_other_site(lab)  # It comes back, and somebody writes there before it is demoted.
+    replica.change_settings({"tags": {"nofailover": True}})  # The next test has a promotion here.
     lab.start()
     lab.wait_until_healthy()
     write(lab, 3)
@@ -95,6 +97,34 @@ def test_a_site_takes_over_and_gives_back(sites):
     go_to_other_site(lab)
     lab.wait_for(lambda: is_standby(lab), "site B behind site A")
     lab.wait_for(lambda: count(lab) == 2 * [[(121,)]], "the rows of site A on site B")
+
+
+def test_a_site_with_its_own_timeline_of_the_same_number_is_copied_once_that_is_allowed(sites):
+    lab = sites
+    old = lab.primary()
+    lab.sql(old, "CREATE TABLE rows (id int)")
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+    for name in SITE_A:
+        lab.kill_node(name)
+    lab.ctl("promote-cluster", "--force")
+    write(lab, 20)
+
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_until_healthy()
+    if lab.primary() == old:  # Either node may have won.
+        lab.ctl("switchover", "--leader", old, "--candidate", lab.replicas()[0], "--force")
+        lab.wait_until_healthy()
+    write(lab, 3)
+    assert lab.rest(lab.primary(), "/config", "PATCH", {
+        "standby_cluster": follow(lab, SITE_B)})[0] == 200
+    remedy = "remove_data_directory_on_diverged_timelines"
+    lab.wait_for(lambda: remedy in lab.ctl("list").stdout, "the advice")
+    lab.ctl("edit-config", "--force", "-s", f"postgresql.{remedy}=true")
+    lab.wait_for(lambda: is_standby(lab), "site A behind site B")
+    lab.wait_for(lambda: count(lab) == 2 * [[(20,)]], "the rows of site B on site A")
 
 
 def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
