@@ -254,13 +254,12 @@ def attempt(cluster, scenario, number, log_folder):
 
 @contextlib.contextmanager
 def fresh(make):
-    """A cluster that is healthy, with HAProxy and the table of the clients."""
+    """A cluster that is healthy, with the table of the clients."""
     with make() as cluster:
         cluster.start()
         cluster.wait_until_healthy()
         systems.make_table(cluster)
-        with cluster.haproxy():
-            yield cluster
+        yield cluster
 
 
 def describe(result):
@@ -287,7 +286,7 @@ class Rounds:
         self.results = {scenario.name: [] for scenario in chosen}
 
     def run(self, extras):
-        """The results; `extras(cluster)` is called first, on the healthy cluster."""
+        """The results; `extras(cluster)` is called first, before HAProxy begins to ask."""
         ends = time.monotonic() + self.budget
         first = True
         while self.work and (first or time.monotonic() < ends):
@@ -296,7 +295,8 @@ class Rounds:
                     extras(cluster)
                     first = False
                     ends = time.monotonic() + self.budget
-                self._on(cluster, ends)
+                with cluster.haproxy():
+                    self._on(cluster, ends)
         for scenario, number in self.work:
             print(f"  {scenario.name} {number}: left out, time is up", flush=True)
         return self.results

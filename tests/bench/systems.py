@@ -28,6 +28,7 @@ class BatonLab(lab.Lab):
 
     programs = ("pgbaton", "pgbaton-guard")
     settings_text = "ttl 2 (shipped settings)"
+    environment = {}  # That of the tests fills all memory that a daemon or PostgreSQL allocates.
 
     def is_whole(self):
         """Does every other node stream from the primary, as the primary's PostgreSQL sees it?"""

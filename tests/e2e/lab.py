@@ -80,10 +80,6 @@ def dsn(host, port=POSTGRES_PORT):
     return f"host={host} port={port} user={USER} password={PASSWORD} dbname=postgres"
 
 
-# What the daemons have freed is overwritten, so that its use shows.
-POISON = {"MALLOC_PERTURB_": "165"}
-
-
 def clean_environment():
     """Ours without the variables that the programs take for settings, such as PGBATON_BUILD."""
     return {
@@ -312,6 +308,8 @@ class Lab:
     """
 
     current = None  # The one that is open, for the report of a test that failed.
+    # What the daemons have freed is overwritten, so that its use shows.
+    environment = {"MALLOC_PERTURB_": "165"}
 
     def __init__(
         self,
@@ -384,7 +382,7 @@ class Lab:
                     name,
                     [*node.command, str(node.settings_file)],
                     cwd=node.dir,
-                    env=clean_environment() | POISON,
+                    env=clean_environment() | self.environment,
                     stdin=subprocess.DEVNULL,
                     stdout=open(node.log, "a"),
                     stderr=subprocess.STDOUT,
