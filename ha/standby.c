@@ -155,12 +155,21 @@ static bool has_no_data(const struct ha *ha)
            facts->run == PG_RUN_STOPPED && action_may_start(ha);
 }
 
+/* Its rewind was broken off, and no other node can lead the standby cluster. No synchronous rule is
+ * left for which its pledge could count. */
+static bool is_last_resort(const struct ha *ha)
+{
+    return ha->cluster.last.standby && ha->facts.run == PG_RUN_STOPPED &&
+           status_has_useless_fork(ha) && action_may_start(ha) &&
+           time_since(ha->now_ms, ha->phase_since_ms) >= NO_PRIMARY_MS;
+}
+
 /* The standby's half: nothing of an older primary comes in any more, and this is our end. */
 static void pledge(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    if (ha->dynamic.standby_cluster && has_no_data(ha)) {
+    if (ha->dynamic.standby_cluster && (has_no_data(ha) || is_last_resort(ha))) {
         pledge_with(ha, (struct pg_position){.lsn = 0}); /* It can be made from outside. */
         return;
     }

@@ -131,6 +131,27 @@ static void test_nodes_without_data_follow_outside_again_when_the_section_is_bac
     lab_until(lab, lab_all_follow_outside, 60000);
 }
 
+/* Seed 7002866. */
+static void test_a_standby_cluster_with_nothing_but_forks_gets_a_leader(void **state)
+{
+    (void)state;
+    for (uint64_t id = 1; id <= lab->node_count; id++) {
+        lab_power_off(lab, id);
+        lab_node(lab, id)->pg.facts.record.forked = true;
+    }
+    lab->outside.cut = true;
+    lab_run(lab, 1000);
+    for (uint64_t id = 1; id <= lab->node_count; id++) {
+        lab_power_on(lab, id);
+    }
+    configure(false);
+    lab_run(lab, 20000);
+    assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
+    lab->outside.cut = false;
+    configure(true);
+    lab_until(lab, lab_all_follow_outside, 60000);
+}
+
 /* Nobody knows its version before it is a member again, so it has to become one without a leader.
  */
 static void test_a_voter_that_lost_its_store_before_it_spoke_is_let_in(void **state)
@@ -473,6 +494,8 @@ int main(void)
         cmocka_unit_test_setup(
             test_nodes_without_data_follow_outside_again_when_the_section_is_back,
             begin_as_standby),
+        cmocka_unit_test_setup(
+            test_a_standby_cluster_with_nothing_but_forks_gets_a_leader, begin_as_standby),
         cmocka_unit_test_setup(test_its_leader_is_promoted_when_the_section_goes, begin_as_standby),
         cmocka_unit_test_setup(test_a_replica_follows_only_with_a_known_end, begin_as_standby),
         cmocka_unit_test_setup(
