@@ -28,10 +28,10 @@ static bool next_part(const char **text, struct part *part)
         if (text_starts_with(line, HISTORY_NAME)) {
             part->next_name = strtoull(line + strlen(HISTORY_NAME), NULL, 16);
         }
-        part->timeline = (uint32_t)strtoul(line, &at, 10);
+        part->timeline = (uint32_t)strtoul(line, &at, 10); /* It skips empty lines, too. */
         at += strspn(at, " \t");
         digits = strspn(at, "0123456789ABCDEFabcdef/");
-        if (part->timeline == 0 || digits == 0 || digits >= sizeof lsn) {
+        if (at > line + length || part->timeline == 0 || digits == 0 || digits >= sizeof lsn) {
             continue; /* A comment or an empty line. */
         }
         memcpy(lsn, at, digits);
@@ -109,6 +109,22 @@ bool history_continues(
         if (our_part.end_lsn != their_part.end_lsn ||
             (!their_end && our_part.next_name != their_part.next_name)) {
             return false;
+        }
+    }
+    return false;
+}
+
+bool history_has_twins(
+    const char *theirs, uint32_t their_timeline, const char *ours, uint32_t our_timeline)
+{
+    struct part their_part;
+    struct part our_part;
+
+    while (next_part(&theirs, &their_part) && next_part(&ours, &our_part) &&
+           their_part.timeline == our_part.timeline && their_part.end_lsn == our_part.end_lsn) {
+        if (their_part.next_name != our_part.next_name) {
+            return (next_part(&theirs, &their_part) ? their_part.timeline : their_timeline) ==
+                   (next_part(&ours, &our_part) ? our_part.timeline : our_timeline);
         }
     }
     return false;

@@ -35,4 +35,12 @@ MUST_CHECK bool history_continues(
     const char *theirs, uint32_t their_timeline, const char *ours, struct pg_position end,
     uint64_t *fork_lsn);
 
+/*
+ * True if both histories have a timeline with the same number and the same beginning, which two
+ * different promotions have begun. pg_rewind takes them for one timeline, and leaves the changes
+ * that were made on it. False if `ours` is "".
+ */
+MUST_CHECK bool history_has_twins(
+    const char *theirs, uint32_t their_timeline, const char *ours, uint32_t our_timeline);
+
 #endif

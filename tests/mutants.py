@@ -54,6 +54,8 @@ MUTANTS = [
      "time_since(ha->now_ms, ha->ttl_seen_ms) >= wait_ms || true) {"),
     ("rule-3-granted", "a primary that was granted before it ends the wait", "ha/upkeep.c",
      "ha->cluster.last.grant_index > ha->cluster.ttl_index;", "true;"),
+    ("rule-32-twins", "pg_rewind may take the timelines of two sites for one", "pgctl/history.c",
+     "if (their_part.next_name != our_part.next_name) {", "if (false) {"),
     ("rule-32-replayed", "only the WAL that is replayed already is compared", "ha/standby.c",
      "end.lsn = u64_max(end.lsn, ha->started_end.lsn);", ""),
     ("rule-32-open-end", "WAL whose end nobody knows counts as that of the server that it follows",

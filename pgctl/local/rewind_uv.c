@@ -13,11 +13,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/settings.h"
 #include "pgctl/version.h"
@@ -31,7 +33,7 @@ const struct conf_user *action_rewind_user(const struct local *local)
     return local->pg.rewind_user.username != NULL ? &local->pg.rewind_user : &local->pg.superuser;
 }
 
-/* --- 5. Afterwards. --- */
+/* --- 6. Afterwards. --- */
 
 /* The rewound directory has the source's WAL, so the source's record says what is in it. */
 static enum status work_finish(struct job *job, struct err *err)
@@ -180,7 +182,7 @@ static void after_rewind(struct local *local, const struct run_result *result)
     undo(local);
 }
 
-/* --- 4. pg_rewind. --- */
+/* --- 5. pg_rewind. --- */
 
 static bool is_forbidden(const char *option)
 {
@@ -275,7 +277,7 @@ static void prepare(struct local *local)
     step_files(local, job, &err);
 }
 
-/* --- 3. Recovery. --- */
+/* --- 4. Recovery. --- */
 
 static void after_recovery(struct local *local, const struct run_result *result)
 {
@@ -349,6 +351,72 @@ static void recover(struct local *local)
     job_submit_action(job);
 }
 
+/* --- 3. Whether pg_rewind can see where the WAL parts (rule 32). --- */
+
+/* Where recovery without standby.signal ends: it takes up no timeline that the control file does
+ * not name. */
+static uint32_t own_timeline(const struct local *local)
+{
+    return (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);
+}
+
+static enum status work_compare(struct job *job, struct err *err)
+{
+    char *ours = NULL;
+    const enum status status = files_read_history(&job->files, job->timelines.own, &ours, err);
+
+    job->is_refused = status == STATUS_OK &&
+                      history_has_twins(job->text, job->timelines.next, ours, job->timelines.own);
+    free(ours);
+    return status;
+}
+
+static void after_compare(struct local *local, struct job *job)
+{
+    if (job->is_refused) {
+        refuse(local, "pg_rewind", "it cannot tell apart two timelines with one number");
+    } else {
+        recover(local);
+    }
+}
+
+static void on_history(struct local *local, const struct sql_result *result)
+{
+    struct job *job;
+
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
+        /* pg_rewind reads this file in the same way. */
+        text_copy_cut(local->rewind_failed, sizeof local->rewind_failed, result->text);
+        step_sql(local, local->work, "SELECT 1", LOCAL_QUERY_MS, after_question);
+        return;
+    }
+    job = job_new(local, work_compare, after_compare);
+    job->timelines.own = own_timeline(local);
+    job->timelines.next = local->remote_timeline;
+    job->text = strdup(sql_cell(result, 0, 0));
+    ASSERT(job->text != NULL);
+    job_submit_action(job);
+}
+
+static void compare_timelines(struct local *local, uint32_t source_timeline)
+{
+    char query[160];
+
+    if (own_timeline(local) == source_timeline) {
+        refuse(local, "pg_rewind", "it finds no difference between files of one timeline");
+    } else if (own_timeline(local) == 1 || source_timeline == 1) {
+        recover(local);
+    } else {
+        local->remote_timeline = source_timeline;
+        (void)snprintf(
+            query, sizeof query,
+            "SELECT pg_catalog.encode("
+            "pg_catalog.pg_read_binary_file('pg_wal/%08" PRIX32 ".history'), 'escape')",
+            source_timeline);
+        step_sql(local, local->work, query, LOCAL_QUERY_MS, on_history);
+    }
+}
+
 /* --- 2. The source's checkpoint. --- */
 
 static void ask_source(struct local *local);
@@ -374,13 +442,6 @@ static bool has_had_checkpoint(const struct sql_result *result)
            strtoul(sql_cell(result, 0, 2), NULL, 10) == timeline;
 }
 
-/* Where recovery without standby.signal ends: it takes up no timeline that the control file does
- * not name. */
-static bool recovers_on(const struct local *local, uint32_t timeline)
-{
-    return u64_max(local->control.timeline, local->control.min_recovery.timeline) == timeline;
-}
-
 static void on_source(struct local *local, const struct sql_result *result)
 {
     char expected[24];
@@ -400,11 +461,7 @@ static void on_source(struct local *local, const struct sql_result *result)
         /* It would take over that they are on, and not find them in the pages that it keeps. */
         refuse(local, "pg_rewind", "data checksums are off here, and on at the primary");
     } else if (has_had_checkpoint(result)) {
-        if (recovers_on(local, (uint32_t)strtoul(sql_cell(result, 0, 2), NULL, 10))) {
-            refuse(local, "pg_rewind", "it finds no difference between files of one timeline");
-            return;
-        }
-        recover(local);
+        compare_timelines(local, (uint32_t)strtoul(sql_cell(result, 0, 2), NULL, 10));
     } else if (time_since(clock_boot_ms(), local->step_ms) > CHECKPOINT_WAIT_MS) {
         local_fail(local, "the source has had no checkpoint since its promotion");
     } else if (local->attempt++ == 0) {

@@ -127,6 +127,42 @@ def test_a_site_with_its_own_timeline_of_the_same_number_is_copied_once_that_is_
     lab.wait_for(lambda: count(lab) == 2 * [[(20,)]], "the rows of site B on site A")
 
 
+def test_sites_that_began_a_timeline_at_the_same_position_are_not_joined_by_a_rewind(sites):
+    def promote_and_write(table):
+        lab.ctl("promote-cluster", "--force")
+        lab.wait_until_healthy()
+        # After the next stop a record begins at the same position on both sites.
+        for query in (f"UPDATE {table} SET id = 2", "CHECKPOINT", "SELECT pg_switch_wal()"):
+            lab.sql(lab.primary(), query)
+
+    def demote():
+        lab.patch_config({"standby_cluster": follow(lab, SITE_B),
+                          "postgresql": {"remove_data_directory_on_diverged_timelines": True}})
+        lab.wait_for(lambda: is_standby(lab), "site A behind site B")
+
+    lab = sites
+    lab.sql(lab.primary(), "CREATE TABLE a AS SELECT 1 AS id; CREATE TABLE b AS SELECT 1 AS id")
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+    go_to_other_site(lab)
+    lab.patch_config({"standby_cluster": {"restore_command": "false"}})
+    lab.wait_for(lambda: any(m["role"] == "standby_leader" for m in lab.members().values()),
+                 "the demotion of site A")
+
+    go_to_other_site(lab)
+    promote_and_write("b")
+    lab.ctl("switchover", "--leader", lab.primary(), "--candidate", lab.replicas()[0], "--force")
+    lab.wait_until_healthy()
+    go_to_other_site(lab)
+    promote_and_write("a")
+    lab.ctl("restart", "--force", "demo", lab.primary())
+    lab.wait_until_healthy()
+    demote()
+    for name in SITE_A:
+        assert lab.sql(name, "SELECT * FROM a, b") == [(1, 2)]
+
+
 def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
     with Lab(names=("a1", "a2", "a3"), outsiders=("b1",)) as lab:
         lab.start()

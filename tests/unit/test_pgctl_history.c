@@ -70,11 +70,35 @@ static void test_what_is_no_history_continues_nothing(void **state)
     }
 }
 
+static void test_twins_have_one_number_one_beginning_and_two_names(void **state)
+{
+    (void)state;
+    assert_true(history_has_twins(NAME("1") THREE, 3, NAME("2") TWO, 2));
+    assert_true(history_has_twins(TWO, 2, NAME("2") THREE, 3));
+    assert_true(history_has_twins(NAME("1") THREE, 3, NAME("2") THREE, 4));
+    assert_true(history_has_twins(TWO NAME("1") "2\t0/5000000\n3\t0/6000000\n", 4, THREE, 3));
+    assert_false(history_has_twins(NAME("1") THREE, 3, NAME("1") TWO NAME("2"), 2));
+    assert_false(history_has_twins(NAME("1") TWO, 3, NAME("2") TWO, 2));
+    assert_false(history_has_twins(NAME("1") THREE, 3, NAME("2") "1\t0/2000000\tx\n", 2));
+    assert_false(history_has_twins(NAME("1") THREE, 3, "", 2));
+}
+
+static void test_the_line_behind_an_empty_one_is_read_once(void **state)
+{
+    struct pg_position end;
+
+    (void)state;
+    assert_false(history_ends_briefly(THREE, 16 << 20, &end));
+    assert_true(history_ends_briefly(TWO "\n2\t0/3000100\tx\n", 16 << 20, &end));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_server_continues_what_it_has_in_its_history),
         cmocka_unit_test(test_what_is_no_history_continues_nothing),
+        cmocka_unit_test(test_the_line_behind_an_empty_one_is_read_once),
+        cmocka_unit_test(test_twins_have_one_number_one_beginning_and_two_names),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
