@@ -124,6 +124,14 @@ static void explain_no_majority(struct ha *ha)
     leader_say_no_grant(ha, reason);
 }
 
+/* The old primary is back, and says that it is gone as soon as the revocation is on its disk. With
+ * a grant that is not fenced it would have to wait for a whole ttl after its start (rule 4). */
+static bool is_about_to_fence(const struct ha *ha, uint64_t node, const struct ha_status *status)
+{
+    return node == ha->cluster.last.node && status->log_epoch < ha->cluster.epoch &&
+           status->wait_left_ms > WAIT_NEARLY_OVER_MS;
+}
+
 static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *reason)
 {
     const struct ha_status *status = ha_fresh_status(ha, node);
@@ -138,6 +146,9 @@ static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *re
 
     ASSERT(status != NULL && node != 0);
     ASSERT(ha->cluster.phase == CLUSTER_REVOKED);
+    if (basis == BASIS_TIME && is_about_to_fence(ha, node, status)) {
+        return;
+    }
     command.data_dir_id = status->member.data_dir_id;
     command.parent = status->marker_epoch;
     command.position =

@@ -498,7 +498,9 @@ static void append(struct lab *lab, struct lab_node *node, uint32_t to)
         ha_log_appended(node->ha, i + 1, lab->log[i].term, &lab->log[i].command);
     }
     node->log_count = to;
-    ha_log_durable(node->ha, to);
+    if (!node->syncs_no_log) {
+        ha_log_durable(node->ha, to);
+    }
 }
 
 static void apply(struct lab *lab, struct lab_node *node)
@@ -774,6 +776,7 @@ static void node_step(struct lab *lab, struct lab_node *node)
         reaches(lab, node->id, lab->leader)) {
         append(lab, node, lab->log_count);
     }
+    append(lab, node, node->log_count); /* A slow disk catches up. */
     apply(lab, node);
     feed(lab, node, (struct ha_event){.kind = HA_EVENT_RAFT, .raft = &raft});
     node->pg.facts.looks += node->update.watch_closely ? 1 : 0;

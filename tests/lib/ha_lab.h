@@ -116,6 +116,7 @@ struct lab_node {
     bool retired;        /* The cluster went on without it. */
     bool old_version;    /* Its statuses have level 0. */
     bool gets_no_log;    /* It gets messages, but no entries. */
+    bool syncs_no_log;   /* Its new entries do not come to its disk. */
     bool lost_its_store; /* It is heard as a stranger. */
     bool is_learner;     /* It has no vote, until a leader gives it one. */
     uint32_t reply_count;

@@ -1651,6 +1651,26 @@ static void test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up(vo
     assert_non_null(strstr(view.members[0].problem, "its guard does not answer"));
 }
 
+static void test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease(void **state)
+{
+    (void)state;
+    lab = lab_new(3);
+    for (uint64_t id = 2; id <= 3; id++) {
+        lab_daemon_dies(lab, id);
+        lab_node(lab, id)->settings.nofailover = true;
+        lab_daemon_starts(lab, id);
+    }
+    settle(HA_SYNC_ON, false);
+    lab_power_off(lab, 1);
+    lab_run(lab, 3 * TTL_MS);
+    assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
+    lab_power_on(lab, 1);
+    lab_node(lab, 1)->syncs_no_log = true;
+    lab_run(lab, TTL_MS / 4);
+    lab_node(lab, 1)->syncs_no_log = false;
+    lab_until(lab, lab_somebody_serves, TTL_MS / 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1729,6 +1749,7 @@ int main(void)
         cmocka_unit_test(test_people_read_when_commits_are_less_safe_than_the_settings_say),
         cmocka_unit_test(test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it),
         cmocka_unit_test(test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up),
+        TEST(test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
