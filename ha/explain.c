@@ -162,12 +162,43 @@ static const char *or_its_log(const char *why)
     return why[0] == '\0' ? "look at its log" : why;
 }
 
-static void explain_stopped(const struct ha_status *status, struct text *out)
+/* A member with a timeline that no grant has begun, and that the primary lacks; NULL: none. */
+static const struct ha_status *find_promoted_by_hand(const struct ha *ha)
 {
-    if (status->left_alone && status->run == PG_RUN_STOPPED) {
+    const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);
+
+    for (uint32_t i = 0; i < ha->raft.member_count && primary != NULL; i++) {
+        const struct ha_status *status = ha_known_status(ha, ha->raft.members[i].id);
+
+        if (status != NULL && status->position.timeline > primary->position.timeline &&
+            status->position.timeline > ha->cluster.served.served_at.timeline) {
+            return status;
+        }
+    }
+    return NULL;
+}
+
+static void explain_left_stopped(const struct ha *ha, struct text *out)
+{
+    const struct ha_status *promoted = find_promoted_by_hand(ha);
+
+    if (promoted == NULL) {
         text_add(
             out, "its PostgreSQL does not run, and nothing starts it while the cluster is paused: "
-                 "start it, or run `pgbatonctl resume`");
+                 "start it, or run `" CTL_NAME " resume`");
+        return;
+    }
+    text_addf(
+        out,
+        "its PostgreSQL does not run; somebody has promoted a replica by hand, and `" CTL_NAME
+        " resume` discards what was written there: copy the data directory of \"%.40s\" first",
+        promoted->member.name);
+}
+
+static void explain_stopped(const struct ha *ha, const struct ha_status *status, struct text *out)
+{
+    if (status->left_alone && status->run == PG_RUN_STOPPED) {
+        explain_left_stopped(ha, out);
         return;
     }
     switch (status->state) {
@@ -423,7 +454,7 @@ static void explain_server(
             "this, or run `" CTL_NAME " promote-cluster`",
             status->why_failed);
     } else {
-        explain_stopped(status, out);
+        explain_stopped(ha, status, out);
     }
 }
 

@@ -689,6 +689,20 @@ static void test_a_replaced_primary_cannot_be_started_as_one(void **state)
     assert_true(first_is_stopped(lab));
 }
 
+static void test_people_read_that_resume_discards_a_promotion_by_hand(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    lab_shut_down_by_hand(lab, PRIMARY);
+    postgres(OTHER)->timeline++;
+    lab_shut_down_by_hand(lab, OTHER);
+    lab_run(lab, 2000);
+    ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[OTHER - 1].problem, "resume` discards"));
+    assert_non_null(strstr(view.members[PRIMARY - 1].problem, "directory of \"n3\""));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
@@ -732,6 +746,7 @@ int main(void)
         TEST(test_a_replaced_primary_does_not_write_on),
         TEST(test_it_does_not_write_on_if_the_daemon_cannot_log_in),
         TEST(test_a_replaced_primary_cannot_be_started_as_one),
+        TEST(test_people_read_that_resume_discards_a_promotion_by_hand),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
