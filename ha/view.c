@@ -9,6 +9,11 @@
 #include "base/time.h"
 #include "ha/ha_impl.h"
 
+/* People see a member as it last said it was for one ttl, within these limits. A status comes at
+ * least once a second. */
+#define FRESH_MIN_MS 2000
+#define FRESH_MAX_MS 5000
+
 const char *ha_state_name(enum ha_member_state state)
 {
     switch (state) {
@@ -168,7 +173,8 @@ static void fill_member(
         if (peer->id == id && peer->heard_ms != 0) {
             view->known = true;
             view->heard_ago_ms = time_since(now_ms, peer->heard_ms);
-            view->fresh = view->heard_ago_ms <= u64_max(ha_ttl(ha), 2000);
+            view->fresh =
+                view->heard_ago_ms <= u64_min(u64_max(ha_ttl(ha), FRESH_MIN_MS), FRESH_MAX_MS);
             view->status = peer->status;
             if (member == NULL) {
                 view->member = peer->status.member;

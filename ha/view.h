@@ -49,7 +49,7 @@ struct ha_member_view {
     bool in_raft; /* It is in Raft's newest membership ... */
     bool voter;   /* ... with a vote. */
     bool known;   /* A status was heard since this daemon started ... */
-    bool fresh;   /* ... and within the last ttl. */
+    bool fresh;   /* ... and within the last ttl, but at least 2 and at most 5 seconds. */
     uint64_t heard_ago_ms;
     bool leader;       /* Grantee of a SERVING epoch. */
     bool sync_standby; /* As in struct ha_health. */

@@ -1671,6 +1671,19 @@ static void test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease(vo
     lab_until(lab, lab_somebody_serves, TTL_MS / 4);
 }
 
+static void test_a_long_ttl_does_not_hide_a_lost_node_from_people(void **state)
+{
+    (void)state;
+    lab = lab_new(3);
+    lab->dynamic.ttl_ms = 30000;
+    settle(HA_SYNC_ON, false);
+    lab_power_off(lab, 2);
+    lab_run(lab, 3000);
+    assert_string_equal(problem_of(2), "");
+    lab_run(lab, 2500);
+    assert_non_null(strstr(problem_of(2), "its daemon is not reachable"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1750,6 +1763,7 @@ int main(void)
         cmocka_unit_test(test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it),
         cmocka_unit_test(test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up),
         TEST(test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease),
+        TEST(test_a_long_ttl_does_not_hide_a_lost_node_from_people),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
