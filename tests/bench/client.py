@@ -22,6 +22,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import probe  # noqa: E402
 
 PACE_SECONDS = 0.004
+# After a cut link no gap is shorter than this, however fast the cluster is.
+ANSWER_SECONDS = 0.5
 INSERT = "INSERT INTO bench (writer, id) VALUES (%s, %s)"
 
 
@@ -41,7 +43,7 @@ def write(connection, writer, row):
         with contextlib.closing(connection.cursor()) as cursor:
             cursor.execute(INSERT, (writer, row))
             if connection.async_:
-                probe.wait_for_answer(connection)
+                probe.wait_for_answer(connection, ANSWER_SECONDS)
     except psycopg2.Error as error:
         return "refused" if error.pgcode == probe.READ_ONLY else "unknown"
     except TimeoutError:

@@ -3,6 +3,7 @@
 import statistics
 
 import breakdown
+import client
 import figures
 import scenarios
 
@@ -209,7 +210,8 @@ otherwise.
   To lose a node, the test sends SIGKILL to every process of its namespace; its addresses still refuse connections. To
   cut a link, the test drops every packet.
 - *Gap* is the longest time between two acknowledged writes. During the same fault, three clients write a row every 4 ms
-  each. *Any host* tries all hosts at the same time and shows what the cluster itself needs. *Multi-host string* is
+  each. *Any host* tries all hosts at the same time and shows what the cluster itself needs. It gives up a
+  connection that has not answered for {client.ANSWER_SECONDS} s. *Multi-host string* is
   libpq with `{scenarios.MULTI_HOST_OPTIONS}`.
   If a link is cut, libpq needs a second to notice it, and one more to give up on the node that is cut off. *HAProxy*
   goes through the shipped `conf/haproxy.cfg`, so its intervals between health checks are part of the figure. Under

@@ -86,8 +86,8 @@ def connect(dsns):
         )
 
 
-def wait_for_answer(connection):
-    deadline = now() + ANSWER_SECONDS
+def wait_for_answer(connection, seconds=ANSWER_SECONDS):
+    deadline = now() + seconds
     while (state := connection.poll()) != extensions.POLL_OK:
         left = deadline - now()
         if left <= 0:
