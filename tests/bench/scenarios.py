@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import pathlib
+import random
 import signal
 import sys
 import time
@@ -16,6 +17,7 @@ CLIENT = pathlib.Path(__file__).with_name("client.py")
 WARM_UP_SECONDS = 2.0  # Of load before the fault.
 QUIET_SECONDS = 3.0  # After a fault that clients must not notice.
 POLL_SECONDS = 0.02
+ROUND_SECONDS = lab.TTL / 10
 GAP_DEADLINE = 90
 WHOLE_DEADLINE = 90
 
@@ -214,6 +216,8 @@ def measure(cluster, scenario, number, log_folder):
         )
         if scenario.load:
             time.sleep(WARM_UP_SECONDS)
+        if scenario.lease:  # The gap depends on how old the last lease round is.
+            time.sleep(random.uniform(0, ROUND_SECONDS))
         logs = breakdown.Logs(cluster)
         stack.callback(logs.keep, log_folder)
         moment, wall = lab.now(), time.time()
