@@ -280,20 +280,46 @@ def test_a_forged_confirmation_is_told_until_postgresql_has_forgotten_it(lab):
     assert not says("is not written yet")
 
 
-def test_an_option_that_overrides_the_mode_is_told_until_a_restart(lab):
+def warns_of_option(lab):
+    return "its command line overrides" in lab.ctl("list").stdout
+
+
+def start_primary_with_option(lab):
     lab.recover()
     primary = lab.primary()
-
-    def warns():
-        return "its command line overrides" in lab.ctl("list").stdout
-
     lab.ctl("pause", "--wait")
     lab.pg_ctl(primary, "stop")
     lab.wait_for(lambda: lab.nodes[primary].postmaster() is None, "its end")
     lab.pg_ctl(primary, "start", "-o", "-c synchronous_standby_names=")
     lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "it is the primary again")
     lab.ctl("resume", "--wait")
-    lab.wait_for(warns, "a warning")
-    lab.ctl("restart", "demo", primary, "--force")
+    lab.wait_for(lambda: warns_of_option(lab), "a warning")
+    return primary
+
+
+def test_an_option_that_overrides_the_mode_is_told_until_a_restart(lab):
+    lab.ctl("restart", "demo", start_primary_with_option(lab), "--force")
     lab.wait_until_healthy()
-    assert not warns()
+    assert not warns_of_option(lab)
+
+
+def test_replicas_prove_nothing_about_commits_that_such_an_option_let_through(lab):
+    def knows_its_lag(name):
+        members = lab.rest(name, "/cluster")[1]["members"]
+        return any(m["name"] == name and m["lag"] not in (0, "unknown") for m in members)
+
+    lab.patch_config({"synchronous_mode": "quorum", "synchronous_mode_strict": True})
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    primary = start_primary_with_option(lab)
+    replicas = lab.replicas()
+    lab.wait_until_replicated()
+    lab.wait_for(lambda: not any(map(knows_its_lag, replicas)), "replicas without lag")
+    for name in replicas:
+        lab.net.cut_port(primary, name, 5432)
+    lab.sql(primary, "CREATE TABLE unconfirmed ()")
+    lab.wait_for(lambda: all(map(knows_its_lag, replicas)), "the next status of the primary")
+    lab.kill_node(primary)
+    lab.wait_for(lambda: lab.ctl("list").stdout.count("may lack commits") >= 2, "a word about it")
+    lab.recover()
+    assert lab.sql(lab.primary(), "TABLE unconfirmed") == []
+    lab.patch_config({"synchronous_mode_strict": None})
