@@ -249,6 +249,19 @@ static bool has_told_since(const struct ha *ha, uint64_t node)
            ha_peer(ha, node)->heard_ms >= ha->handover_ms + CATCH_UP_MS;
 }
 
+/* A node leaves Raft first, and the member table a moment later. */
+static bool was_some_node_removed(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct cluster_member *member = &ha->cluster.members[i];
+
+        if (member->id != 0 && !member->witness && !ha_in_raft(ha, member->id)) {
+            return true;
+        }
+    }
+    return ha->cluster.has_removed_member;
+}
+
 /* After all nodes were down, the standbys are still on their way. Each one that is heard may show
  * that the files of the last primary are an old copy, or have lost WAL. If it went on with them on
  * the same timeline, nothing would show that a standby has other WAL there (rule 34). */
@@ -287,7 +300,7 @@ static enum files compare_files(const struct ha *ha)
             return FILES_UNKNOWN;
         }
     }
-    if (!has_kept_watch(ha) && ha->cluster.has_removed_member) {
+    if (!has_kept_watch(ha) && was_some_node_removed(ha)) {
         return FILES_UNTOLD;
     }
     return told * 2 > voters ? FILES_NEWEST : FILES_UNKNOWN;

@@ -128,6 +128,8 @@ MUTANTS = [
      "return old != NULL;"),
     ("rule-34-removed", "a primary that was down goes on on its timeline after a removal",
      "ha/watch_primary.c", "        return FILES_UNTOLD;", "        return FILES_NEWEST;"),
+    ("rule-34-alone", "a primary that was down goes on alone on its timeline", "ha/watch_primary.c",
+     "!member->witness && !ha_in_raft(ha, member->id)", "false"),
     ("rule-34-marked", "a grantee that was down after its marker starts again in that epoch",
      "ha/grantee.c", "return ha->facts.record.marker_epoch == ha->cluster.epoch ||", "return"),
     ("rule-34-unmarked", "a grantee that was down before its marker starts again in that epoch",

@@ -3863,6 +3863,21 @@ static void test_a_primary_that_reads_of_its_successor_stops_at_once(void **stat
     assert_int_equal(primary->update.action->stop, PG_STOP_KILL);
 }
 
+/* Seed 7204106. Raft has dropped the others, and the member table still has them. */
+static void test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline(void **state)
+{
+    (void)state;
+    running(3);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    lab_power_on(lab, 1);
+    lab_run(lab, 1000);
+    lab->node_count = 1;
+    lab_until(lab, lab_somebody_serves, 20000);
+    assert_int_equal(lab_cluster(lab)->last.served_at.timeline, 2);
+}
+
 #define TEST(name) cmocka_unit_test(name)
 
 int main(void)
@@ -4046,6 +4061,7 @@ int main(void)
         TEST(test_replicas_with_a_delay_do_not_keep_the_cluster_without_a_primary),
         TEST(test_a_promotion_that_outlives_its_daemon_is_not_taken_for_gone),
         TEST(test_a_daemon_that_applies_its_log_anew_does_nothing_about_old_entries),
+        TEST(test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
