@@ -124,7 +124,7 @@ struct ha_status {
     bool commits_alone;    /* As in struct pg_facts. */
     bool was_primary;      /* Before the first epoch: my data directory was last a primary's. */
     bool restored;         /* See pg_record. */
-    bool may_have_more;    /* My replay has not yet found where my WAL ends. */
+    bool may_have_more;    /* I am being copied, or replay has not found the end of my WAL. */
     bool wants_clone;      /* The primary has removed WAL that I need, and I wait for my turn. */
     uint64_t marker_epoch; /* The newest epoch whose first commit is in my WAL. */
     uint64_t follows_epoch;

@@ -124,6 +124,9 @@ bool standby_may_have_more(const struct ha *ha, uint64_t lsn)
     const struct pg_facts *facts = &ha->facts;
     const bool writes = facts->writable_start || (facts->sql_ok && !facts->in_recovery);
 
+    if (ha->action.kind == PG_ACTION_REWIND || ha->action.kind == PG_ACTION_CLONE) {
+        return true; /* pg_rewind even copies WAL that its source has not synced. */
+    }
     return facts->run != PG_RUN_STOPPED && !writes && !replay_is_told(facts) &&
            !(ha->started_end_is_exact && lsn >= ha->started_end.lsn);
 }

@@ -289,8 +289,8 @@ static enum files compare_files(const struct ha *ha)
 
         if (!has_kept_watch(ha) && !ha_is_witness(ha, ha->raft.members[i].id) &&
             (!has_looked || !has_told_since(ha, ha->raft.members[i].id) ||
-             status->data == PG_DATA_BROKEN ||
-             (has_data && (status->position.lsn == 0 || status->may_have_more)))) {
+             status->data == PG_DATA_BROKEN || status->may_have_more ||
+             (has_data && status->position.lsn == 0))) {
             return FILES_UNKNOWN;
         }
         voters += ha->raft.members[i].voter ? 1 : 0;

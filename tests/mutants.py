@@ -130,6 +130,8 @@ MUTANTS = [
      "ha/watch_primary.c", "        return FILES_UNTOLD;", "        return FILES_NEWEST;"),
     ("rule-34-alone", "a primary that was down goes on alone on its timeline", "ha/watch_primary.c",
      "!member->witness && !ha_in_raft(ha, member->id)", "false"),
+    ("rule-34-rewinding", "a node that is being rewound has told its end", "ha/standby.c",
+     "return true; /* pg_rewind even", "return false; /* pg_rewind even"),
     ("rule-34-marked", "a grantee that was down after its marker starts again in that epoch",
      "ha/grantee.c", "return ha->facts.record.marker_epoch == ha->cluster.epoch ||", "return"),
     ("rule-34-unmarked", "a grantee that was down before its marker starts again in that epoch",

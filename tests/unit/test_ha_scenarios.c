@@ -3878,6 +3878,38 @@ static void test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline(voi
     assert_int_equal(lab_cluster(lab)->last.served_at.timeline, 2);
 }
 
+static bool third_is_rewound(const struct lab *any)
+{
+    return any->nodes[2].pg.action.kind == PG_ACTION_REWIND;
+}
+
+static struct lab_pg *begin_to_rewind_third(void)
+{
+    struct lab_pg *pg;
+
+    running(3);
+    pg = &lab_node(lab, 3)->pg;
+    lab_power_off(lab, 3);
+    pg->timeline = pg->facts.wal_end.timeline = pg->facts.control_end.timeline = 9;
+    lab_power_on(lab, 3);
+    lab_until(lab, third_is_rewound, 10000);
+    return pg;
+}
+
+/* pg_rewind also copies WAL that the primary has not synced yet. */
+static void test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends(void **state)
+{
+    (void)state;
+    begin_to_rewind_third()->action_ends_ms += 20000;
+    lab_node(lab, 2)->pg.stalled = true;
+    lab_run(lab, 100);
+    lab_power_off(lab, 1);
+    lab_power_on(lab, 1);
+    lab_run(lab, 15000);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+    assert_true(lab_cluster(lab)->last.served_at.timeline > 1);
+}
+
 #define TEST(name) cmocka_unit_test(name)
 
 int main(void)
@@ -4062,6 +4094,7 @@ int main(void)
         TEST(test_a_promotion_that_outlives_its_daemon_is_not_taken_for_gone),
         TEST(test_a_daemon_that_applies_its_log_anew_does_nothing_about_old_entries),
         TEST(test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline),
+        TEST(test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
