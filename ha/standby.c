@@ -528,9 +528,24 @@ static bool was_led_astray(const struct ha *ha)
            (ha->facts.restores_wal && record->follow_epoch == ha->cluster.epoch);
 }
 
+/* Its tables have changes of WAL that it lacks, as they do after a rewind. */
+static bool lacks_wal_of_tables(const struct pg_facts *facts)
+{
+    return facts->run == PG_RUN_STOPPED && facts->wal_end.lsn != 0 &&
+           facts->control_end.lsn > facts->wal_end.lsn + WAL_HEADER_BYTES_MAX;
+}
+
+/* Its source was lost before it had sent that WAL. So these files never become a database. */
+static bool was_rewound_in_vain(const struct ha *ha)
+{
+    return ha->rewound_epoch != 0 && ha->rewound_epoch == ha->facts.record.marker_epoch &&
+           lacks_wal_of_tables(&ha->facts);
+}
+
 static void mend(struct ha *ha, enum rejoin rejoin, const struct pg_upstream *upstream)
 {
-    const bool has_only_copies = has_empty_fork(ha, rejoin) || was_led_astray(ha);
+    const bool has_only_copies =
+        has_empty_fork(ha, rejoin) || was_led_astray(ha) || was_rewound_in_vain(ha);
     const bool may_clone =
         ha->dynamic.clone_diverged || (ha->dynamic.clone_without_wal && has_only_copies) ||
         (ha->dynamic.clone_after_failed_rewind && (has_rewind_failed(ha) || is_torn(ha)));
@@ -579,6 +594,11 @@ static void follow_stopped(struct ha *ha, const struct pg_upstream *upstream)
     /* What pg_rewind has looked at is in order, also where it found nothing to do. */
     if (end.lsn != 0 && facts->record.data_dir_id != 0 && ha->rewound_epoch != ha->cluster.epoch) {
         rejoin = rejoin_decide(&ha->cluster, upstream->timeline, &facts->record, end);
+        if (lacks_wal_of_tables(facts) &&
+            rejoin_decide(&ha->cluster, upstream->timeline, &facts->record, facts->control_end) !=
+                REJOIN_FOLLOW) {
+            rejoin = REJOIN_CLONE; /* pg_rewind finds changes only in the WAL. */
+        }
     }
     rejoin = judge_strayed(ha, rejoin);
     /* pg_rewind compares the timelines of two control files, not where the WAL ends. */
@@ -781,6 +801,14 @@ static bool was_started_on_line(const struct ha *ha, const struct pg_upstream *u
                REJOIN_FOLLOW;
 }
 
+/* It has no upstream, and its replay does not move. */
+static bool waits_for_wal_in_vain(const struct ha *ha)
+{
+    const uint64_t since_ms = u64_max(ha->facts.progress_ms, ha->phase_since_ms);
+
+    return ha->facts.run == PG_RUN_STARTING && time_since(ha->now_ms, since_ms) >= STRANDED_MS;
+}
+
 /* Not consistent yet: a rewound or restored directory may need WAL from the primary for that. */
 static void follow_starting(struct ha *ha, const struct pg_upstream *upstream)
 {
@@ -807,6 +835,9 @@ static void follow_starting(struct ha *ha, const struct pg_upstream *upstream)
         mend(
             ha, REJOIN_CLONE,
             upstream); /* A backup, say, from before a return to a point in time. */
+    } else if (waits_for_wal_in_vain(ha)) {
+        action_stop_server(
+            ha, PG_STOP_FAST, "it waits for WAL, and only its files tell whether it may follow");
     }
 }
 

@@ -129,6 +129,9 @@ static void set_stopped(struct lab *lab, struct lab_pg *pg, bool cleanly, bool a
     facts->wal_end = (struct pg_position){.timeline = pg->timeline, .lsn = pg->lsn};
     facts->control_end = facts->wal_end;
     facts->control_end.lsn -= pg->unreplayed_bytes;
+    if (pg->consistent_lsn != 0) {
+        facts->control_end.lsn = pg->consistent_lsn;
+    }
     facts->wal_end.lsn = pg->hides_end ? 0 : pg->lsn;
     pg->armed_epoch = 0;
     pg->unguarded_ms = 0;
@@ -268,7 +271,7 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
             return PG_RESULT_FAILED;
         }
         set_running(pg, false);
-        if (pg->needs_wal && pg->wal_removed) {
+        if (pg->needs_wal && (pg->wal_removed || pg->stalled)) {
             facts->run = PG_RUN_STARTING;
             facts->sql_ok = false;
         }

@@ -83,6 +83,7 @@ struct lab_pg {
     bool hides_end;     /* It is started before anybody has found the end of its WAL. */
     uint64_t unreplayed_bytes; /* Its last WAL, of which a running server does not tell yet. */
     bool needs_wal;            /* It becomes consistent only with WAL from an upstream. */
+    uint64_t consistent_lsn;   /* Its tables need WAL up to here; 0: they have it. */
     bool shuts_out;            /* Nobody can log in before it gets WAL from an upstream. */
     bool fails_to_prepare;     /* Nobody could log in after a stop. */
     bool fails_to_stop;        /* A fast stop does not end, because a session hangs. */

@@ -3910,6 +3910,26 @@ static void test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends(vo
     assert_true(lab_cluster(lab)->last.served_at.timeline > 1);
 }
 
+static void test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_back(void **state)
+{
+    (void)state;
+    for (uint32_t is_ahead = 0; is_ahead <= 1; is_ahead++) {
+        struct lab_pg *pg = begin_to_rewind_third();
+
+        pg->needs_wal = pg->stalled = true;
+        pg->clone_count = 0;
+        pg->consistent_lsn = is_ahead ? 100000000 : 0;
+        lab_node(lab, 3)->ha->dynamic.clone_diverged = false;
+        lab_run(lab, 1000);
+        assert_true(pg->facts.conninfo_set && pg->facts.run == PG_RUN_STARTING);
+        lab_power_off(lab, 1);
+        lab_until(lab, another_serves, 5 * TTL_MS);
+        pg->stalled = false;
+        lab_until(lab, lab_all_is_well, 20000);
+        assert_int_equal(pg->clone_count, is_ahead);
+    }
+}
+
 #define TEST(name) cmocka_unit_test(name)
 
 int main(void)
@@ -4095,6 +4115,7 @@ int main(void)
         TEST(test_a_daemon_that_applies_its_log_anew_does_nothing_about_old_entries),
         TEST(test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline),
         TEST(test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends),
+        TEST(test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
