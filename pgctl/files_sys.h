@@ -487,6 +487,13 @@ MUST_CHECK enum status files_archive_skipped(
     const struct files *files, uint32_t own, bool *is_refused, struct err *err);
 
 /*
+ * Reads the WAL that pg_rewind has copied. STATUS_REFUSED if its replay would give other data than
+ * the source has. WAL that is not in pg_wal is not seen.
+ */
+MUST_CHECK enum status files_check_rewound(
+    const struct files *files, struct wal_shape shape, struct err *err);
+
+/*
  * The WAL segments of the timeline on which these files go on: where the first one begins, and
  * where the last one ends. PostgreSQL prepares segments for later, so the last ones may have no WAL
  * yet.

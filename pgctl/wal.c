@@ -17,6 +17,11 @@
 #define RECORD_ALIGN         8
 #define SEGMENT_NAME_LENGTH  24
 
+#define RECORD_KIND_OFFSET 16   /* xl_info, and behind it xl_rmid */
+#define KIND_MASK          0xf0 /* XLR_RMGR_INFO_MASK */
+#define KIND_FILE_COPY     0    /* XLOG_DBASE_CREATE_FILE_COPY; up to 14 XLOG_DBASE_CREATE */
+#define MANAGER_DATABASE   4    /* RM_DBASE_ID */
+
 static bool parse_hex8(const char *text, uint32_t *value)
 {
     *value = 0;
@@ -234,5 +239,43 @@ bool wal_page_find_end(
         lsn = wal_record_next(lsn, bytes, shape);
     }
     *end_lsn = lsn == first_lsn ? page_lsn : lsn;
+    return true;
+}
+
+static void look_at_kind(struct wal_search *search, const uint8_t *page, uint64_t page_lsn)
+{
+    const uint64_t at = search->kind_lsn - page_lsn;
+
+    if (search->kind_lsn > page_lsn && at < search->shape.page_bytes &&
+        (page[at] & KIND_MASK) == KIND_FILE_COPY && page[at + 1] == MANAGER_DATABASE) {
+        search->has_file_copy = true;
+    }
+}
+
+bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t page_lsn)
+{
+    const struct wal_shape shape = search->shape;
+    uint64_t lsn = wal_record_begin(page_lsn, shape);
+    uint64_t address;
+    uint32_t bytes; /* At first those of a record that began on an earlier page. */
+
+    memcpy(&address, &page[PAGE_ADDRESS_OFFSET], sizeof address);
+    memcpy(&bytes, &page[PAGE_REST_OFFSET], sizeof bytes);
+    if (address != page_lsn) {
+        return false;
+    }
+    look_at_kind(search, page, page_lsn);
+    while (bytes < shape.page_bytes &&
+           (lsn = wal_record_end(lsn, bytes, shape)) < page_lsn + shape.page_bytes) {
+        memcpy(&bytes, &page[lsn - page_lsn], sizeof bytes);
+        if (bytes < WAL_RECORD_BYTES_MIN) {
+            break;
+        }
+        if (lsn >= search->from_lsn) {
+            search->kind_lsn =
+                wal_record_begin(wal_record_end(lsn, RECORD_KIND_OFFSET, shape), shape);
+            look_at_kind(search, page, page_lsn);
+        }
+    }
     return true;
 }

@@ -80,4 +80,17 @@ MUST_CHECK bool wal_page_find_end(
     const uint8_t *page, uint64_t page_lsn, struct wal_shape shape, uint64_t limit_lsn,
     uint64_t *end_lsn);
 
+/* A search for records that make replay copy the directory of a database. Set the first two
+ * fields, and leave the others zero. */
+struct wal_search {
+    struct wal_shape shape;
+    uint64_t from_lsn; /* Records that begin before it do not count. */
+    uint64_t kind_lsn; /* Where the last record tells its kind; perhaps on the next page. */
+    bool has_file_copy;
+};
+
+/* Give it the pages in their order. False if this one has no WAL of `page_lsn`: then the rest of
+ * its segment has none either. The layout is that of XLogRecord. */
+MUST_CHECK bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t page_lsn);
+
 #endif

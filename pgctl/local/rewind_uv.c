@@ -95,6 +95,31 @@ static void finish_rewind(struct local *local, bool has_rewound)
     step_files(local, job, &err);
 }
 
+static enum status work_check(struct job *job, struct err *err)
+{
+    return files_check_rewound(&job->files, job->shape, err);
+}
+
+static void after_check(struct local *local, struct job *job)
+{
+    if (job->status == STATUS_OK) {
+        finish_rewind(local, true);
+        return;
+    }
+    local->facts.data = PG_DATA_PARTIAL;
+    local_fail(local, "it needs a clone after all: %.120s", job->err.text);
+}
+
+static void check_rewound(struct local *local)
+{
+    struct job *job = job_new(local, work_check, after_check);
+
+    job->may_fail = true;
+    job->shape = (struct wal_shape){
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    job_submit_action(job);
+}
+
 static enum status work_record(struct job *job, struct err *err)
 {
     return files_write_record(&job->files, &job->record, err);
@@ -169,8 +194,12 @@ static void after_rewind(struct local *local, const struct run_result *result)
 {
     char *why = local->rewind_failed;
 
+    if (run_succeeded(result) && strstr(result->errors, "no rewind required") != NULL) {
+        finish_rewind(local, false);
+        return;
+    }
     if (run_succeeded(result)) {
-        finish_rewind(local, strstr(result->errors, "no rewind required") == NULL);
+        check_rewound(local);
         return;
     }
     run_explain(result, why, sizeof local->rewind_failed);

@@ -1,14 +1,16 @@
 """A primary that wrote what nobody else has comes back by rewinding, not by a new copy."""
 
+import contextlib
 import json
 import os
 import signal
 import subprocess
 
+import psycopg2
 import pytest
 
 import net
-from lab import now, own_by_postgres
+from lab import dsn, now, own_by_postgres
 
 
 def inodes(node):
@@ -120,6 +122,31 @@ def test_a_copy_that_is_put_in_the_place_of_a_running_replica_is_not_started_as_
     lab.wait_for(lambda: "must not be started" in node.log.read_text(), "a word about the copy")
     lab.ctl("reinit", "demo", name, "--force", "--wait")
     lab.wait_until_healthy()
+
+
+def test_a_database_that_was_copied_meanwhile_has_its_rows_on_the_old_primary(lab):
+    def sql(name, database, query):
+        with lab.net.inside("client"):
+            connection = psycopg2.connect(dsn(lab.node(name).address), dbname=database)
+        with contextlib.closing(connection):
+            connection.autocommit = True
+            cursor = connection.cursor()
+            cursor.execute(query)
+            return cursor.description and cursor.fetchall()
+
+    sql(lab.primary(), "template1", "CREATE TABLE copied AS SELECT 1")
+    lab.sql(lab.primary(), "CHECKPOINT")
+    lab.wait_until_replicated()
+    old, new, _, _ = diverge(lab)
+    version = int(lab.sql(new, "SHOW server_version_num")[0][0])
+    lab.sql(new, "CREATE DATABASE copy" + (" STRATEGY file_copy" if version >= 150000 else ""))
+    sql(new, "template1", "DROP TABLE copied")
+    lab.sql(new, "CHECKPOINT")
+    lab.net.heal()
+    lab.wait_until_healthy()
+    lab.wait_until_replicated(replayed=True)
+    assert sql(old, "copy", "TABLE copied") == [(1,)]
+    lab.sql(new, "DROP DATABASE copy")
 
 
 def test_a_rewound_node_can_become_primary_again(lab):

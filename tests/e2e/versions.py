@@ -5,6 +5,7 @@ from test_failover import (
     test_a_standby_fetches_what_a_killed_postmaster_has_not_sent,
 )
 from test_rejoin import (
+    test_a_database_that_was_copied_meanwhile_has_its_rows_on_the_old_primary,
     test_a_primary_with_wal_of_its_own_is_rewound,
     test_a_standby_whose_data_is_gone_is_cloned_again,
 )

@@ -43,6 +43,7 @@ static void read_wal(const char *text, const uint8_t *data, size_t size)
     if (wal_page_find_end(page, page_lsn, shape, 0x2000000, &lsn)) {
         ASSERT(lsn >= page_lsn && lsn <= 0x2000000);
     }
+    ASSERT(wal_search_page(&(struct wal_search){.shape = shape}, page, page_lsn));
 }
 
 static void read_opts(const char *text)

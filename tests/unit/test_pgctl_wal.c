@@ -187,6 +187,41 @@ static void test_a_record_that_the_last_segment_cuts_off_does_not_count(void **s
     }
 }
 
+/* Two pages. The second record begins at `at`, and has these two bytes for its kind. */
+static bool finds_file_copy(uint32_t at, uint8_t info, uint8_t manager, uint32_t from)
+{
+    const uint64_t lsns[] = {0x1002000, 0x1004000};
+    const uint32_t sizes[] = {at - 24, 48};
+    const uint32_t rest = at + 48 > 8192 ? at + 48 - 8192 : 0;
+    const uint32_t kind_at = at + 16 < 8192 ? at + 16 : at + 16 + 24;
+    struct wal_search search = {.shape = usual, .from_lsn = lsns[0] + from};
+    static uint8_t wal[2 * 8192];
+
+    memset(wal, 0, sizeof wal);
+    memcpy(&wal[8], &lsns[0], 8);
+    memcpy(&wal[24], &sizes[0], 4);
+    memcpy(&wal[at], &sizes[1], 4);
+    memcpy(&wal[8192 + 8], &lsns[1], 8);
+    memcpy(&wal[8192 + 16], &rest, 4);
+    wal[kind_at] = info;
+    wal[kind_at + 1] = manager;
+    assert_false(wal_search_page(&search, wal, 0x2002000)); /* A recycled segment. */
+    assert_true(wal_search_page(&search, wal, lsns[0]));
+    assert_true(wal_search_page(&search, &wal[8192], lsns[1]));
+    return search.has_file_copy;
+}
+
+static void test_a_copy_of_a_database_is_found_wherever_its_record_begins(void **state)
+{
+    (void)state;
+    for (uint32_t at = 48; at < 8192; at += 8) {
+        assert_true(finds_file_copy(at, 0x01, 4, at));
+        assert_false(finds_file_copy(at, 0x01, 4, at + 8));
+        assert_false(finds_file_copy(at, 0x10, 4, 0));
+        assert_false(finds_file_copy(at, 0x00, 10, 0));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +233,7 @@ int main(void)
         cmocka_unit_test(test_the_end_of_wal_is_in_the_complaint),
         cmocka_unit_test(test_a_history_says_to_which_timeline_a_position_belongs),
         cmocka_unit_test(test_a_record_that_the_last_segment_cuts_off_does_not_count),
+        cmocka_unit_test(test_a_copy_of_a_database_is_found_wherever_its_record_begins),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
