@@ -334,7 +334,10 @@ void local_conninfo_there(
     }
     add_conninfo(local, standby->host, or_default(standby->port, "5432"), user, dbname, out);
     if (standby->host != NULL && strchr(standby->host, ',') != NULL) {
-        quote_conninfo(out, "target_session_attrs", "read-write");
+        /* People set default_transaction_read_only there before they change the site. */
+        quote_conninfo(
+            out, "target_session_attrs",
+            pg_says_that_it_is_standby(local->data_version) ? "primary" : "read-write");
     }
 }
 

@@ -19,6 +19,7 @@
 #include "base/time.h"
 #include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/version.h"
 
 #define WAL_MS 3000 /* A standby on a busy disk has written some WAL by then. */
 
@@ -66,6 +67,16 @@ void remote_choose(struct local *local)
     take_item(
         standby->port == NULL ? "5432" : standby->port, local->remote_turn, port, sizeof port);
     upstream->port = (uint16_t)strtoul(port, NULL, 10);
+}
+
+/* The answer is "on" or "off". A session for replication takes no query. */
+static void ask_if_standby(struct local *local, sql_next *next)
+{
+    step_sql(
+        local, local->work,
+        pg_says_that_it_is_standby(local->data_version) ? "SHOW in_hot_standby"
+                                                        : "SHOW transaction_read_only",
+        LOCAL_QUERY_MS, next);
 }
 
 /* --- Whether its WAL goes on from ours. --- */
@@ -123,7 +134,7 @@ static void after_compare(struct local *local, struct job *job)
     } else if (
         local->action.upstream.remote && remote_has_server(local) &&
         count_items(local->dynamic.standby_cluster.host) > 1) {
-        step_sql(local, local->work, "SHOW transaction_read_only", LOCAL_QUERY_MS, on_read_only);
+        ask_if_standby(local, on_read_only);
     } else {
         tell_diverged(local);
     }

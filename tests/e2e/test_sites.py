@@ -163,6 +163,26 @@ def test_sites_that_began_a_timeline_at_the_same_position_are_not_joined_by_a_re
         assert lab.sql(name, "SELECT * FROM a, b") == [(1, 2)]
 
 
+def test_a_planned_change_of_the_site_loses_nothing(sites):
+    lab = sites
+    primary = lab.primary()
+    lab.sql(primary, "CREATE TABLE rows (id int)")
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+
+    go_to_other_site(lab)
+    for name in SITE_B:
+        lab.net.cut_port(primary, name, POSTGRES_PORT)
+    lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    write(lab, 5)
+    lab.sql(primary, "ALTER SYSTEM SET default_transaction_read_only = on")
+    lab.sql(primary, "SELECT pg_reload_conf()")
+    lab.net.heal()
+    go_to_other_site(lab)
+    lab.wait_for(lambda: count(lab) == 2 * [[(5,)]], "all rows on site B")
+
+
 def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
     with Lab(names=("a1", "a2", "a3"), outsiders=("b1",)) as lab:
         lab.start()
