@@ -740,7 +740,7 @@ void remote_ask(struct local *local, local_step *next);
 /* Goes on if the action has no upstream, or if that lets this node log in for replication and is of
  * this cluster. Otherwise the action has failed. */
 void remote_try(struct local *local, local_step *next);
-/* Goes on when the member that remote_try() has asked has got more WAL, or if it cannot be asked.
+/* Goes on when the standby that remote_try() has asked has got more WAL, or if it cannot be asked.
  * If it gets none for some seconds, the action has failed. */
 void remote_await_wal(struct local *local, local_step *next);
 

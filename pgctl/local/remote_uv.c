@@ -233,6 +233,7 @@ static uint64_t read_end(const struct sql_result *result)
 static void on_first_answer(struct local *local, const struct sql_result *result)
 {
     if (is_same_cluster(local, result)) {
+        local->remote_timeline = (uint32_t)strtoul(sql_cell(result, 0, 1), NULL, 10);
         local->remote_lsn = read_end(result);
         local->remote_next(local);
     }
@@ -269,12 +270,18 @@ static void on_end(struct local *local, const struct sql_result *result)
 {
     if (read_end(result) != local->remote_lsn) {
         local->remote_next(local);
-    } else if (time_since(clock_boot_ms(), local->step_ms) >= WAL_MS) {
+    } else if (time_since(clock_boot_ms(), local->step_ms) < WAL_MS) {
+        step_poll(local, LOCAL_POLL_MS, ask_end);
+    } else if (local->action.upstream.remote) {
+        local_fail(
+            local,
+            "%.40s is a standby and gets no WAL, so it would lack the last commits; `list` "
+            "there says why",
+            local->action.upstream.host);
+    } else {
         local_fail(
             local, "\"%.40s\" gets no WAL: look at its disk and its WAL receiver",
             local->action.upstream.name);
-    } else {
-        step_poll(local, LOCAL_POLL_MS, ask_end);
     }
 }
 
@@ -283,13 +290,32 @@ static void ask_end(struct local *local)
     step_sql(local, local->work, "IDENTIFY_SYSTEM", LOCAL_QUERY_MS, on_end);
 }
 
+static void on_role(struct local *local, const struct sql_result *result)
+{
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
+        local_fail(local, "could not ask the server that it is to follow: %s", result->text);
+    } else if (text_equal(sql_cell(result, 0, 0), "on")) {
+        ask_end(local);
+    } else {
+        local->remote_next(local);
+    }
+}
+
+/* Another site that is promoted already gets nothing from here any more. */
 void remote_await_wal(struct local *local, local_step *next)
 {
-    if (local->work == NULL || local->action.upstream.remote || local->remote_lsn == 0) {
+    const bool is_remote = local->action.upstream.remote;
+
+    if (local->work == NULL || local->remote_lsn == 0 ||
+        (is_remote && local->remote_timeline > local->facts.position.timeline)) {
         next(local);
         return;
     }
     local->remote_next = next;
     local->step_ms = clock_boot_ms();
-    ask_end(local);
+    if (is_remote) {
+        ask_if_standby(local, on_role);
+    } else {
+        ask_end(local);
+    }
 }

@@ -178,7 +178,10 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     write(lab, 5)
     lab.sql(primary, "ALTER SYSTEM SET default_transaction_read_only = on")
     lab.sql(primary, "SELECT pg_reload_conf()")
+    lab.patch_config({"standby_cluster": follow(lab, SITE_B)})
+    lab.wait_for(lambda: "would lack the last commits" in lab.ctl("list").stdout, "a refusal")
     lab.net.heal()
+    lab.wait_for(lambda: lab.members()[primary]["role"] == "standby_leader", "the demotion")
     go_to_other_site(lab)
     lab.wait_for(lambda: count(lab) == 2 * [[(5,)]], "all rows on site B")
 
