@@ -60,3 +60,16 @@ void quote_access(struct text *text, const char *value)
     add_escaped(text, value, "\"", '"');
     text_add(text, "\"");
 }
+
+void quote_archive_command(struct text *text, const char *command, const char *segment)
+{
+    for (; *command != '\0'; command++) {
+        if (text_starts_with(command, "%p") || text_starts_with(command, "%f")) {
+            command++;
+            text_addf(text, "%s%s", *command == 'p' ? "pg_wal/" : "", segment);
+        } else {
+            command += text_starts_with(command, "%%") ? 1 : 0;
+            text_add_bytes(text, command, 1);
+        }
+    }
+}

@@ -2,18 +2,25 @@
  * Whether WAL is archived. PostgreSQL tries it again for ever, and keeps all WAL until it succeeds:
  * there is no backup any more, and one day the disk is full. So people are told. Nothing else
  * depends on it, because another primary would most likely have the same command.
+ *
+ * Two sites may know each other only by an archive. What that needs is here too.
  */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/programs_sys.h"
+#include "pgctl/quote.h"
 
-#define EVERY_MS 10000
+#define EVERY_MS   10000
+#define COMMAND_MS 30000
+#define NEWER_MAX  16 /* So many timelines after ours are looked at. */
 
 /*
  * One row if this server archives: whether it fails, and the command. The archiver counts most
@@ -59,6 +66,16 @@ static void explain(bool fails, const char *command, char fault[PG_TEXT_SIZE])
     }
 }
 
+static void tell(struct local *local, const char *fault)
+{
+    if (!text_equal(fault, local->facts.archive_fault)) {
+        text_copy_cut(local->facts.archive_fault, sizeof local->facts.archive_fault, fault);
+        log_warning(
+            "%s", fault[0] != '\0' ? fault : "no WAL waits in vain for the archive any more");
+        local_flush(local);
+    }
+}
+
 static void on_archiver(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -76,23 +93,130 @@ static void on_archiver(void *owner, const struct sql_result *result)
     } else if (result->row_count > 0) {
         explain(text_equal(sql_cell(result, 0, 0), "t"), sql_cell(result, 0, 1), fault);
     }
-    if (!text_equal(fault, local->facts.archive_fault)) {
-        text_copy_cut(local->facts.archive_fault, sizeof local->facts.archive_fault, fault);
-        log_warning(
-            "%s", fault[0] != '\0' ? fault : "no WAL waits in vain for the archive any more");
-        local_flush(local);
+    if (!local->facts.in_recovery) {
+        free(local->archive_command);
+        local->archive_command = result->row_count > 0 ? strdup(sql_cell(result, 0, 1)) : NULL;
+    }
+    tell(local, fault);
+}
+
+static void ask_archiver(struct local *local)
+{
+    struct err err;
+
+    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_archiver, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
+/* --- The other site has gone on without the last WAL of this one. --- */
+
+/* PostgreSQL keeps the newest history that it has found in the archive, even if it is of no use. */
+static enum status work_compare(struct job *job, struct err *err)
+{
+    const struct pg_position end = job->record_at;
+    enum status status = files_read_history(&job->files, end.timeline, &job->text, err);
+
+    for (uint32_t i = 1; i <= NEWER_MAX && status == STATUS_OK; i++) {
+        char *newer = NULL;
+
+        status = files_read_history(&job->files, end.timeline + i, &newer, err);
+        if (status == STATUS_OK && history_begin(newer) != 0) {
+            job->timelines.next = end.timeline + i;
+            job->is_refused =
+                !history_continues(newer, end.timeline + i, job->text, end, &job->record_at.lsn);
+        }
+        free(newer);
+    }
+    return status;
+}
+
+static void after_compare(struct local *local, struct job *job)
+{
+    char fault[PG_TEXT_SIZE];
+
+    if (job->status != STATUS_OK) {
+        log_warning("%s", job->err.text);
+    } else if (job->is_refused) {
+        (void)snprintf(
+            fault, sizeof fault,
+            "its WAL diverged from timeline %u in the archive, so it gets nothing of that: set "
+            "standby_cluster.host for a rewind, or restore a new backup",
+            job->timelines.next);
+        tell(local, fault);
+    } else if (watch_is_up(local)) {
+        ask_archiver(local);
     }
 }
 
 void archive_watch(struct local *local)
 {
-    struct err err;
+    const struct pg_position end = local->facts.position;
+    struct job *job;
 
     if (time_since(clock_boot_ms(), local->archive_ms) < EVERY_MS) {
         return;
     }
     local->archive_ms = clock_boot_ms();
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_archiver, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
+    if (!local->following || !local->upstream.remote || remote_has_server(local)) {
+        ask_archiver(local);
+        return;
     }
+    job = job_new(local, work_compare, after_compare);
+    job->record_at = end;
+    job_submit_aside(job);
+}
+
+/* --- The last segment. --- */
+
+static void after_command(struct local *local, const struct run_result *result)
+{
+    char why[PG_TEXT_SIZE];
+
+    if (!run_succeeded(result)) {
+        run_explain(result, why, sizeof why);
+        log_warning("the last WAL was not archived, so this site will need a rewind: %s", why);
+    }
+    local->remote_next(local);
+}
+
+static void run_command(struct local *local, const char *command)
+{
+    const struct pg_position end = local->action.end;
+    const struct wal_shape shape = {
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    char segment[WAL_SEGMENT_NAME_SIZE];
+    char line[RUN_STRINGS_SIZE]; /* run_start() refuses one that was cut. */
+    struct run_spec spec;
+    struct text text;
+
+    wal_segment_print(end.timeline, end.lsn - 1, shape, segment);
+    text_init(&text, line, sizeof line);
+    quote_archive_command(&text, command, segment);
+    local_script_spec(local, &spec);
+    spec.limit_ms = COMMAND_MS;
+    run_spec_env(&spec, "PGDATA=%s", local->files.data_dir);
+    run_spec_shell(&spec, "cd \"$PGDATA\" && exec /bin/sh -c");
+    run_spec_arg(&spec, "%s", line);
+    step_run(local, &spec, after_command);
+}
+
+/*
+ * PostgreSQL does not archive the segment with its shutdown checkpoint. The other site would be
+ * promoted before this record, and this one could never follow. Nobody writes into that segment
+ * again, because only a promotion ends a standby cluster.
+ */
+void archive_last_segment(struct local *local, local_step *next)
+{
+    char *command = local->archive_command;
+
+    local->archive_command = NULL;
+    if (command == NULL || !local->action.upstream.remote || remote_has_server(local) ||
+        local->action.end.lsn == 0 || local->control.state != CONTROL_STATE_SHUT_DOWN) {
+        next(local);
+    } else {
+        local->remote_next = next;
+        run_command(local, command);
+    }
+    free(command);
 }

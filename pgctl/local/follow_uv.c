@@ -60,6 +60,11 @@ static bool same_server(const struct pg_upstream *a, const struct pg_upstream *b
 
 static void follow(struct local *local);
 
+static void ask_upstream(struct local *local)
+{
+    remote_ask(local, follow);
+}
+
 void action_follow(struct local *local)
 {
     if (local->status.server_pid == 0) {
@@ -80,7 +85,7 @@ void action_follow(struct local *local)
             "system identifier %" PRIu64 " is another cluster's", local->facts.system_identifier);
         return;
     }
-    remote_ask(local, follow);
+    archive_last_segment(local, ask_upstream);
 }
 
 static void follow(struct local *local)

@@ -482,8 +482,9 @@ struct local {
     struct libraries libraries;
     struct edits edits;
     struct unconfirmed unconfirmed;
-    uint64_t archive_ms; /* When we last looked whether WAL is archived. */
-    uint64_t locales_ms; /* When we last looked whether a locale is missing; 0: not yet. */
+    uint64_t archive_ms;   /* When we last looked whether WAL is archived. */
+    char *archive_command; /* Of the last primary on this node, until it follows another server. */
+    uint64_t locales_ms;   /* When we last looked whether a locale is missing; 0: not yet. */
     struct {
         struct pg_high_water written; /* What the file has. */
         bool is_running;              /* The file is being written. */
@@ -1020,6 +1021,9 @@ void replay_end_clients(struct local *local);
  * status query. */
 void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
+/* A former primary that is to follow an archive first puts its last segment there. The action goes
+ * on with `next` in any case. */
+void archive_last_segment(struct local *local, local_step *next);
 /* PostgreSQL has refused something that a superuser may do. */
 void libraries_tell_no_superuser(struct local *local);
 /* Call this when the server is gone, or when the daemon ends. */

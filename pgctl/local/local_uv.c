@@ -23,6 +23,7 @@ static void finish_close(struct local *local)
     free(local->refused.live);
     logical_free(local);
     free(local->rest_command);
+    free(local->archive_command);
     free(local->tree_memory);
     free(local);
     events->closed(owner);

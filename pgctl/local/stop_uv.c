@@ -647,6 +647,9 @@ static void try_upstream(struct local *local)
 
 void action_prepare_stop(struct local *local)
 {
+    if (local->action.upstream.remote) {
+        local->archive_ms = 0; /* archive_last_segment() needs the command that is in effect. */
+    }
     if (local->action.restarts) {
         check_again(local);
     }

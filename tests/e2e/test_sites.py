@@ -255,3 +255,35 @@ def test_a_site_follows_an_archive_alone(archived):
     write(lab, 1)
     lab.sql(lab.replicas()[0], "SELECT pg_wal_replay_resume()")
     lab.wait_for(lambda: count(lab) == 2 * [[(131,)]], "all rows")
+
+
+@pytest.mark.parametrize("is_planned", [True, False])
+def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(archived, is_planned):
+    def demote():
+        lab.ctl("demote-cluster", "--force", "--restore-command", f"cp {archive}/%f %p")
+
+    lab = archived
+    archive = lab.dir / "archive"
+    join(lab, SITE_B, {"postgresql": {"parameters": {
+        "archive_mode": "on", "archive_command": archive_command(archive)}}})
+    lab.sql("a1", "CREATE TABLE rows (id int)")
+    lab.run_program(
+        "a1", "pg_basebackup", f"--pgdata={lab.dir / 'backup'}", "--username=replicator",
+        f"--host={lab.node('a1').address}", "--checkpoint=fast")
+    write(lab, 1)
+    if is_planned:
+        demote()
+
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: all(count(lab)), "site B")
+    lab.ctl("promote-cluster", "--force")
+    write(lab, 2)
+    lab.sql(lab.primary(), "SELECT pg_switch_wal()")
+
+    go_to_other_site(lab)
+    if is_planned:
+        lab.wait_for(lambda: count(lab) == [[(3,)]], "all rows on site A")
+    else:
+        demote()
+        lab.wait_for(lambda: "diverged from timeline 2" in lab.ctl("list").stdout, "a word about it")
