@@ -787,7 +787,7 @@ static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
     } else if (!facts->receiver_running && supply_begin_clone(ha)) {
         rebuild(ha, PG_ACTION_CLONE, upstream, wal_is_removed);
     } else if (
-        upstream->unproven && !facts->restores_wal &&
+        upstream->unproven && (!facts->restores_wal || facts->archive_diverged) &&
         time_since(ha->now_ms, ha->followed_ms) >= ASK_AGAIN_MS) {
         follow_now(ha, &source);
     }

@@ -204,16 +204,17 @@ struct pg_facts {
     bool stream_refused; /* It streams, but its upstream would not let it log in again. */
     char address_fault[PG_TEXT_SIZE]; /* Why `vip` is not here; "" if it is, or need not be. */
     char archive_fault[PG_TEXT_SIZE]; /* Why WAL is not archived; "" if it is, or need not be. */
-    char locale_fault[PG_TEXT_SIZE];  /* Which locale of a database is missing; "" if none is. */
-    char unreadable[PG_NAME_SIZE];    /* Of a primary; see files_find_unreadable(). */
-    char overridden[80];              /* What ALTER SYSTEM has set and the cluster decides. */
-    char vain_restore[PG_NAME_SIZE];  /* "file:line" of a restore_command that ours overrides. */
-    bool cannot_rewind;               /* Its settings lack what pg_rewind needs. */
-    bool checkpoint_stuck;            /* A session keeps a page locked that it has to write. */
-    bool wal_lacks_room;              /* Its volume was nearly full when a server last ran. */
-    bool files_commit_alone;          /* synchronous_commit of the files waits for no standby. */
-    bool fsync_off;                   /* The setting: commits are not on disk. */
-    bool set_read_only;               /* ALTER SYSTEM has set default_transaction_read_only. */
+    bool archive_diverged; /* The archive of the other site goes on without our last WAL. */
+    char locale_fault[PG_TEXT_SIZE]; /* Which locale of a database is missing; "" if none is. */
+    char unreadable[PG_NAME_SIZE];   /* Of a primary; see files_find_unreadable(). */
+    char overridden[80];             /* What ALTER SYSTEM has set and the cluster decides. */
+    char vain_restore[PG_NAME_SIZE]; /* "file:line" of a restore_command that ours overrides. */
+    bool cannot_rewind;              /* Its settings lack what pg_rewind needs. */
+    bool checkpoint_stuck;           /* A session keeps a page locked that it has to write. */
+    bool wal_lacks_room;             /* Its volume was nearly full when a server last ran. */
+    bool files_commit_alone;         /* synchronous_commit of the files waits for no standby. */
+    bool fsync_off;                  /* The setting: commits are not on disk. */
+    bool set_read_only;              /* ALTER SYSTEM has set default_transaction_read_only. */
     /* A standby has read a logical slot of its primary. The copy takes effect with a restart. */
     bool slots_wait;
     bool slots_full;              /* A slot could not be made: max_replication_slots is reached. */

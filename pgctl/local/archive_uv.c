@@ -135,9 +135,10 @@ static void after_compare(struct local *local, struct job *job)
 {
     char fault[PG_TEXT_SIZE];
 
+    local->facts.archive_diverged = job->is_refused;
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
-    } else if (job->is_refused) {
+    } else if (job->is_refused && !remote_has_server(local)) {
         (void)snprintf(
             fault, sizeof fault,
             "its WAL diverged from timeline %u in the archive, so it gets nothing of that: set "
@@ -158,7 +159,8 @@ void archive_watch(struct local *local)
         return;
     }
     local->archive_ms = clock_boot_ms();
-    if (!local->following || !local->upstream.remote || remote_has_server(local)) {
+    if (!local->following || !local->upstream.remote || !local->facts.restores_wal) {
+        local->facts.archive_diverged = false;
         ask_archiver(local);
         return;
     }

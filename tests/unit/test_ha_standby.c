@@ -485,6 +485,20 @@ static void test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end(vo
     assert_false(pg->has_strayed);
 }
 
+/* The other site has gone back to a point in time. */
+static void test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere(void **state)
+{
+    struct lab_pg *pg = &lab_node(lab, lab_standby_leader(lab))->pg;
+
+    (void)state;
+    pg->gets_no_wal = pg->has_strayed = pg->facts.restores_wal = true;
+    lab_run(lab, 15000);
+    assert_int_equal(pg->rewind_count, 0);
+    pg->facts.archive_diverged = true;
+    lab_run(lab, 2000);
+    assert_int_equal(pg->rewind_count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -527,6 +541,8 @@ int main(void)
         cmocka_unit_test_setup(
             test_a_replica_that_followed_before_it_knew_its_end_asks_again, begin_as_standby),
         cmocka_unit_test(test_a_standby_leader_that_never_served_fences_nothing),
+        cmocka_unit_test_setup(
+            test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere, begin_as_standby),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
