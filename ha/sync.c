@@ -190,9 +190,11 @@ static void wait_for_nobody(const struct ha *ha, uint64_t primary, struct cluste
     }
 }
 
+/* A primary that is to follow another site may serve on for long, if that site does not answer. */
 bool sync_is_wanted(const struct ha *ha)
 {
-    return ha->dynamic.sync_mode != HA_SYNC_OFF && !ha->dynamic.standby_cluster;
+    return ha->dynamic.sync_mode != HA_SYNC_OFF &&
+           !(ha->dynamic.standby_cluster && ha->cluster.last.standby);
 }
 
 bool sync_is_held_up(const struct ha *ha)
@@ -208,7 +210,7 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
     uint32_t count;
 
     memset(rule, 0, sizeof *rule);
-    if (!sync_is_wanted(ha) || sync_is_held_up(ha)) {
+    if (!sync_is_wanted(ha) || sync_is_held_up(ha) || (ha->dynamic.standby_cluster && !serves)) {
         return;
     }
     count = find_standbys(ha, primary, serves, false, nodes);

@@ -62,6 +62,8 @@ MUTANTS = [
      "search->has_file_copy = true;", ""),
     ("rewind-in-vain", "tables that need WAL of a lost primary follow the next one", "ha/standby.c",
      "if (lacks_wal_of_tables(facts) &&", "if (false &&"),
+    ("sync-until-demoted", "commits wait for nobody as soon as a demotion is asked for",
+     "ha/sync.c", "standby_cluster && ha->cluster.last.standby)", "standby_cluster)"),
     ("rule-32-twins", "pg_rewind may take the timelines of two sites for one", "pgctl/history.c",
      "if (their_part.next_name != our_part.next_name) {", "if (false) {"),
     ("rule-32-replayed", "only the WAL that is replayed already is compared", "ha/standby.c",

@@ -1684,6 +1684,17 @@ static void test_a_long_ttl_does_not_hide_a_lost_node_from_people(void **state)
     assert_non_null(strstr(problem_of(2), "its daemon is not reachable"));
 }
 
+static void test_commits_wait_until_a_demotion_really_happens(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, true);
+    lab->outside.cut = lab->dynamic.standby_cluster = true;
+    configure();
+    lab_run(lab, 5 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 1);
+    assert_names(1, "\"n2\"");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1764,6 +1775,7 @@ int main(void)
         cmocka_unit_test(test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up),
         TEST(test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease),
         TEST(test_a_long_ttl_does_not_hide_a_lost_node_from_people),
+        TEST(test_commits_wait_until_a_demotion_really_happens),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
