@@ -300,6 +300,26 @@ uint32_t cluster_free_timeline(const struct cluster *cluster)
     return own_timeline(cluster, &cluster->last);
 }
 
+bool cluster_disowns_timeline(
+    const struct cluster *cluster, const struct pg_record *record, uint32_t timeline)
+{
+    if (record->follow_epoch == 0 || timeline <= record->follow_timeline ||
+        cluster_grant_of(cluster, record->follow_epoch) == NULL ||
+        cluster_era(record->follow_epoch) != cluster_era(cluster->epoch)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < cluster->history_count; i++) {
+        const struct cluster_grant *grant = &cluster->history[i];
+
+        if (grant->epoch >= record->follow_epoch &&
+            (grant->standby || grant->data_dir_id == record->data_dir_id ||
+             own_timeline(cluster, grant) == timeline)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 const struct cluster_outcome *cluster_outcome(const struct cluster *cluster, uint64_t id)
 {
     for (size_t i = 0; id != 0 && i < CLUSTER_OUTCOMES_MAX; i++) {

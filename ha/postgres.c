@@ -469,6 +469,20 @@ static bool is_timeline_of_another(const struct ha *ha, uint32_t timeline)
     return false;
 }
 
+bool postgres_is_astray(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);
+    const uint32_t timeline =
+        facts->run == PG_RUN_STOPPED ? facts->wal_end.timeline : facts->position.timeline;
+
+    /* In a pause people may recover the primary to a point in time. And only an operator can
+     * choose a restored backup anyway. */
+    return facts->data == PG_DATA_VALID && !facts->record.restored &&
+           cluster_disowns_timeline(&ha->cluster, &facts->record, timeline) && ha_settled(ha) &&
+           (primary == NULL || primary->position.timeline != timeline);
+}
+
 bool postgres_is_forked(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;

@@ -176,7 +176,8 @@ static void pledge(struct ha *ha)
         pledge_with(ha, (struct pg_position){.lsn = 0}); /* It can be made from outside. */
         return;
     }
-    if (facts->data != PG_DATA_VALID || facts->record.forked || !action_may_start(ha)) {
+    if (facts->data != PG_DATA_VALID || facts->record.forked || postgres_is_astray(ha) ||
+        !action_may_start(ha)) {
         return;
     }
     if (is_fresh(ha) || is_no_standby(ha) || is_the_only_one(ha)) {
@@ -1009,6 +1010,19 @@ static bool end_remains(struct ha *ha)
     return true;
 }
 
+/* Rule 36. The next grant may take the same number for its timeline, so the record has to remember
+ * it. But a node whose log is behind does not know all grants. */
+static void remember_if_astray(struct ha *ha)
+{
+    const struct ha_status *leader = ha_fresh_status(ha, ha->raft.leader_id);
+
+    if (postgres_is_astray(ha) && leader != NULL && leader->log_epoch == ha->cluster.epoch &&
+        leader->applied_index <= ha->applied_index &&
+        (ha->cluster.phase == CLUSTER_REVOKED || ha->facts.restores_wal)) {
+        ha->forked_dir_id = ha->facts.record.data_dir_id;
+    }
+}
+
 void standby_plan(struct ha *ha)
 {
     ASSERT(!ha_is_mine(ha) && !ha->settings.witness);
@@ -1016,6 +1030,7 @@ void standby_plan(struct ha *ha)
         return; /* Rule 19: after a restart the log is applied anew, and old entries mean nothing.
                  */
     }
+    remember_if_astray(ha);
     drop_stranded(ha);
     if (damage_ends_observation(ha) && action_may_start(ha)) {
         damage_note_unobserved(ha);

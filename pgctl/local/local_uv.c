@@ -353,7 +353,9 @@ void local_watch_closely(struct local *local, bool closely)
 
 void local_mark_forked(struct local *local)
 {
-    watch_mark_forked(local, "somebody has started an old copy of the primary");
+    watch_mark_forked(
+        local, "somebody has started an old copy of the primary, or has promoted a copy of it "
+               "that writes to the same archive");
 }
 
 /* --- Life. --- */

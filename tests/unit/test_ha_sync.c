@@ -1695,6 +1695,28 @@ static void test_commits_wait_until_a_demotion_really_happens(void **state)
     assert_names(1, "\"n2\"");
 }
 
+/* Somebody has tried a backup, and the copy has written its timeline 2 to our archive. */
+static void test_a_replica_with_a_timeline_from_outside_does_not_take_over(void **state)
+{
+    static const enum ha_sync_mode modes[] = {HA_SYNC_OFF, HA_SYNC_ON};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
+        struct lab_pg *pg;
+
+        running(3, modes[i], false);
+        pg = &lab_node(lab, 3)->pg;
+        pg->clone_count = 0;
+        lab_power_off(lab, 1);
+        pg->timeline = 2;
+        pg->lsn += 1000000;
+        lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+        assert_int_equal(lab_primary(lab), 2);
+        lab_until(lab, lab_all_is_well, 10 * TTL_MS);
+        assert_int_equal(pg->clone_count, 1); /* Our own timeline has this number too. */
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1776,6 +1798,7 @@ int main(void)
         TEST(test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease),
         TEST(test_a_long_ttl_does_not_hide_a_lost_node_from_people),
         TEST(test_commits_wait_until_a_demotion_really_happens),
+        TEST(test_a_replica_with_a_timeline_from_outside_does_not_take_over),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
