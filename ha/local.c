@@ -420,11 +420,14 @@ void local_plan_reload(struct ha *ha)
     const bool is_in_place = ha_is_granted(ha) && !ha->cluster.last.standby
                                  ? ha->facts.writable_start && ha->facts.start_epoch == epoch
                                  : ha->followed_epoch == epoch;
+    /* A standby may need a new password to get the WAL that makes it consistent. */
+    const bool takes_files = ha->facts.run == PG_RUN_UP ||
+                             (ha->facts.run == PG_RUN_STARTING && ha->followed_epoch == epoch);
 
     /* Files without the upstream would end the stream, and those without the synchronous standbys
      * would let commits through. It does not matter whether the daemon can
      * log in: the new files may be what lets it in. */
-    if (!ha->reload_wanted || !is_in_place || ha->sync.id == 0 || ha->facts.run != PG_RUN_UP ||
+    if (!ha->reload_wanted || !is_in_place || ha->sync.id == 0 || !takes_files ||
         ha->cluster.phase != CLUSTER_SERVING || ha->action.kind != PG_ACTION_NONE ||
         !action_may_start(ha)) {
         return;

@@ -3930,6 +3930,19 @@ static void test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_bac
     }
 }
 
+static void test_a_standby_that_is_not_consistent_yet_gets_new_settings(void **state)
+{
+    struct lab_pg *pg = begin_to_rewind_third();
+
+    (void)state;
+    pg->needs_wal = pg->stalled = true;
+    lab_run(lab, 1000);
+    assert_int_equal(pg->facts.run, PG_RUN_STARTING);
+    lab_node(lab, 3)->ha->reload_wanted = true;
+    lab_step(lab);
+    assert_int_equal(pg->action.kind, PG_ACTION_RELOAD);
+}
+
 #define TEST(name) cmocka_unit_test(name)
 
 int main(void)
@@ -4116,6 +4129,7 @@ int main(void)
         TEST(test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline),
         TEST(test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends),
         TEST(test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_back),
+        TEST(test_a_standby_that_is_not_consistent_yet_gets_new_settings),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
