@@ -335,6 +335,8 @@ static void run_recovery(struct local *local, struct job *job)
     /* The directory is closed by another value. With less PostgreSQL refuses to start if there is a
      * logical slot. */
     run_spec_arg(&spec, "--wal_level=logical");
+    /* Its checkpoints would remove WAL that pg_rewind reads, back to the last common checkpoint. */
+    run_spec_arg(&spec, "--wal_keep_size=1TB");
     run_spec_arg(&spec, "template1");
     step_run(local, &spec, after_recovery);
 }

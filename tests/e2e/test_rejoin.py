@@ -10,7 +10,7 @@ import psycopg2
 import pytest
 
 import net
-from lab import dsn, now, own_by_postgres
+from lab import Lab, dsn, now, own_by_postgres
 
 
 def inodes(node):
@@ -147,6 +147,25 @@ def test_a_database_that_was_copied_meanwhile_has_its_rows_on_the_old_primary(la
     lab.wait_until_replicated(replayed=True)
     assert sql(old, "copy", "TABLE copied") == [(1,)]
     lab.sql(new, "DROP DATABASE copy")
+
+
+def test_the_recovery_before_a_rewind_keeps_the_wal_since_the_last_checkpoint():
+    with Lab(dcs={"postgresql": {"use_slots": False}}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        lab.sql(old, "CREATE TABLE rows (); CHECKPOINT")
+        for _ in range(10):  # More than wal_keep_size.
+            lab.sql(old, "INSERT INTO rows DEFAULT VALUES; SELECT pg_switch_wal()")
+            lab.wait_until_replicated()
+        for name in lab.replicas():
+            lab.net.cut_port(old, name, 5432)
+        lab.sql(old, "INSERT INTO rows DEFAULT VALUES")
+        lab.kill_node(old)
+        lab.wait_for_another_primary(old)
+        lab.net.heal()
+        lab.start(old)
+        lab.wait_until_healthy()
 
 
 def test_a_rewound_node_can_become_primary_again(lab):
