@@ -568,13 +568,18 @@ uint32_t proc_end_logins(pid_t parent, const char *step)
     return count;
 }
 
-bool proc_has_children(pid_t pid)
+pid_t proc_first_child(pid_t pid)
 {
     char *list = read_children(pid);
-    const bool has = list != NULL && list[strspn(list, " ")] != '\0';
+    const pid_t child = list == NULL ? 0 : (pid_t)strtol(list, NULL, 10);
 
     free(list);
-    return has;
+    return child;
+}
+
+bool proc_has_children(pid_t pid)
+{
+    return proc_first_child(pid) != 0;
 }
 
 bool proc_signal(pid_t pid, int signal_number)

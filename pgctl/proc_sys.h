@@ -163,6 +163,8 @@ void proc_lend_capabilities(uint64_t kept);
 
 /* True if the process has a child. */
 bool proc_has_children(pid_t pid);
+/* 0: it has none, or is gone. */
+pid_t proc_first_child(pid_t pid);
 
 /* Sends a signal. False if there is no such process. The pid 0 means no process. */
 bool proc_signal(pid_t pid, int signal_number);

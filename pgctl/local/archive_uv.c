@@ -5,6 +5,7 @@
  *
  * Two sites may know each other only by an archive. What that needs is here too.
  */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,12 +16,14 @@
 #include "base/time.h"
 #include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/proc_sys.h"
 #include "pgctl/programs_sys.h"
 #include "pgctl/quote.h"
 
 #define EVERY_MS   10000
 #define COMMAND_MS 30000
-#define NEWER_MAX  16 /* So many timelines after ours are looked at. */
+#define HANG_MS    4000 /* Less than a cut may take. */
+#define NEWER_MAX  16   /* So many timelines after ours are looked at. */
 
 /*
  * One row if this server archives: whether it fails, and the command. The archiver counts most
@@ -150,11 +153,43 @@ static void after_compare(struct local *local, struct job *job)
     }
 }
 
+/* --- A restore_command that hangs. --- */
+
+/* Then the cluster waits for replay, and the archive has nothing that it needs. */
+static bool is_done_with_archive(const struct local *local)
+{
+    if (promote_is_under_way(local)) {
+        return !promote_reads_rest(local) &&
+               tree_child(local->pg.recovery_conf, "recovery_end_command") == NULL;
+    }
+    return local->busy && local->action.kind == PG_ACTION_CUT && !local->upstream.remote;
+}
+
+/* Replay does nothing else meanwhile, and PostgreSQL would end if we killed the command. */
+static void end_hung_restore(struct local *local)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+    const pid_t command = is_done_with_archive(local)
+                              ? proc_first_child(proc_find_child(server, "startup", NULL))
+                              : 0;
+
+    if (command != local->restore.pid) {
+        local->restore = (struct told){.pid = command, .since_ms = clock_boot_ms()};
+    } else if (command != 0 && time_since(clock_boot_ms(), local->restore.since_ms) >= HANG_MS) {
+        log_warning("restore_command hangs, so PostgreSQL is started again without it");
+        local->restore_hangs = true;
+        (void)proc_signal(server, SIGQUIT); /* It may have ended already. */
+    }
+}
+
+/* --- When. --- */
+
 void archive_watch(struct local *local)
 {
     const struct pg_position end = local->facts.position;
     struct job *job;
 
+    end_hung_restore(local);
     if (time_since(clock_boot_ms(), local->archive_ms) < EVERY_MS) {
         return;
     }

@@ -163,7 +163,7 @@ enum status local_take_settings(
     local->dynamic_parameters = effective->parameters;
     local->warn = true;
     local->let_in_ms = 0;
-    local->restore_ends = false;
+    local->restore_ends = local->restore_hangs = false;
     find_programs(local);
     if (local->files.data_dir[0] == '\0') {
         const enum status status = set_paths(local, err);
@@ -522,6 +522,12 @@ static void find_program_fault(struct local *local, const struct pgparams *pgpar
                 program);
         }
     }
+    if (local->restore_hangs) {
+        text_copy_cut(
+            fault, sizeof fault,
+            "restore_command: it hung while the primary changed; repair the way to the archive, "
+            "then run reload");
+    }
     if (local->restore_ends) {
         text_copy_cut(
             fault, sizeof fault,
@@ -548,7 +554,7 @@ static bool may_restore(const struct local *local, const struct pgparam *param)
     if (local->rewind_restores && local->action.kind == PG_ACTION_REWIND && local->busy) {
         return true; /* No server reads it. */
     }
-    if (!local->following || local->restore_ends) {
+    if (!local->following || local->restore_ends || local->restore_hangs) {
         return false;
     }
     if (!pg_reloads_restore_command(local->data_version) && param->value[0] != '\0') {

@@ -404,6 +404,7 @@ struct local {
     bool holds_writes;  /* Clients are read only for now, see promote_hold_writes(). */
     bool hurry;         /* The server is about to be promoted, so nothing may delay replay. */
     bool restore_ends;  /* Its restore_command has ended the server, and is left out. */
+    bool restore_hangs; /* Its restore_command has held up a change of primary, and is left out. */
     char *rest_command; /* Reads the archive of the site that we have followed; see promote_uv.c. */
     struct pg_upstream upstream;
     bool keeps_passfile;               /* A look at the password file is under way. */
@@ -483,6 +484,7 @@ struct local {
     struct edits edits;
     struct unconfirmed unconfirmed;
     uint64_t archive_ms;   /* When we last looked whether WAL is archived. */
+    struct told restore;   /* The restore_command that runs, and since when. */
     char *archive_command; /* Of the last primary on this node, until it follows another server. */
     uint64_t locales_ms;   /* When we last looked whether a locale is missing; 0: not yet. */
     struct {

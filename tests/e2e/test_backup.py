@@ -2,6 +2,8 @@
 
 import shutil
 
+import pytest
+
 from lab import Lab, own_by_postgres
 
 
@@ -85,3 +87,18 @@ def test_a_cluster_without_data_goes_on_with_a_backup():
         lab.wait_until_healthy()
         assert lab.primary() == "n2"
         assert is_restored(lab, "n1")
+
+
+@pytest.mark.parametrize("fault", [Lab.kill_node, Lab.kill_postmaster])
+def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
+    with Lab() as lab:
+        gone = lab.dir / "archive-is-gone"
+        for node in lab.nodes.values():
+            node.change_settings({"postgresql": {"recovery_conf": {
+                "restore_command": f"test -e {gone} && sleep 600; false"}}})
+        lab.start()
+        lab.wait_until_healthy()
+        old, epoch = lab.primary(), lab.epoch()
+        gone.touch()
+        fault(lab, old)
+        lab.wait_for(lambda: lab.primary() and lab.epoch() > epoch, "the next primary")
