@@ -165,6 +165,14 @@ static void watch_closely(void *owner, bool closely)
     pg_model_watch_closely(&node->pg, closely);
 }
 
+/* Here no archive brings WAL from outside, and no old copy of the primary is started. */
+static void mark_forked(void *owner)
+{
+    struct sim_node *node = owner;
+
+    sim_fail(node->world, node, "rule 36: it takes WAL of its own cluster for that of a stranger");
+}
+
 static void set_sync(void *owner, const struct pg_sync *sync)
 {
     struct sim_node *node = owner;
@@ -394,6 +402,7 @@ static const struct engine_ops engine_ops = {
     .renew = renew,
     .start = start,
     .watch_closely = watch_closely,
+    .mark_forked = mark_forked,
     .set_sync = set_sync,
     .reply = take_reply,
     .note = take_note,
