@@ -233,6 +233,7 @@ static void on_kept_out(void *owner, enum sql_failure failure, const struct err 
 {
     struct local *local = owner;
     const bool replicates = local->libraries.user == &local->pg.replication;
+    const char *rewinder = local->pg.rewind_user.username != NULL ? "rewind" : "superuser";
     char fault[PG_TEXT_SIZE];
 
     hang_up(local);
@@ -240,7 +241,7 @@ static void on_kept_out(void *owner, enum sql_failure failure, const struct err 
         (void)snprintf(
             fault, sizeof fault, "%s would fail: %.75s; see authentication.%s",
             replicates ? NEW_STREAM : "pg_rewind", watch_words_of_server(err->text),
-            replicates ? "replication" : "superuser");
+            replicates ? "replication" : rewinder);
         set_fault(local, fault);
     }
 }
