@@ -74,7 +74,7 @@ static void tell(struct local *local, const char *fault)
     if (!text_equal(fault, local->facts.archive_fault)) {
         text_copy_cut(local->facts.archive_fault, sizeof local->facts.archive_fault, fault);
         log_warning(
-            "%s", fault[0] != '\0' ? fault : "no WAL waits in vain for the archive any more");
+            "%s", fault[0] != '\0' ? fault : "nothing waits in vain for the archive any more");
         local_flush(local);
     }
 }
@@ -155,6 +155,11 @@ static void after_compare(struct local *local, struct job *job)
 
 /* --- A restore_command that hangs. --- */
 
+static uint64_t restoring_ms(const struct local *local)
+{
+    return local->restore.pid == 0 ? 0 : time_since(clock_boot_ms(), local->restore.since_ms);
+}
+
 /* Then the cluster waits for replay, and the archive has nothing that it needs. */
 static bool is_done_with_archive(const struct local *local)
 {
@@ -169,13 +174,13 @@ static bool is_done_with_archive(const struct local *local)
 static void end_hung_restore(struct local *local)
 {
     const pid_t server = (pid_t)local->status.server_pid;
-    const pid_t command = is_done_with_archive(local)
-                              ? proc_first_child(proc_find_child(server, "startup", NULL))
-                              : 0;
+    const bool may_run = is_done_with_archive(local) ||
+                         (local->facts.restores_wal && !local->facts.receiver_running);
+    const pid_t command = may_run ? proc_first_child(proc_find_child(server, "startup", NULL)) : 0;
 
     if (command != local->restore.pid) {
         local->restore = (struct told){.pid = command, .since_ms = clock_boot_ms()};
-    } else if (command != 0 && time_since(clock_boot_ms(), local->restore.since_ms) >= HANG_MS) {
+    } else if (is_done_with_archive(local) && restoring_ms(local) >= HANG_MS) {
         log_warning("restore_command hangs, so PostgreSQL is started again without it");
         local->restore_hangs = true;
         (void)proc_signal(server, SIGQUIT); /* It may have ended already. */
@@ -194,6 +199,12 @@ void archive_watch(struct local *local)
         return;
     }
     local->archive_ms = clock_boot_ms();
+    if (restoring_ms(local) >= EVERY_MS) {
+        tell(
+            local, "its restore_command hangs, so it gets no WAL: repair the way to the archive, "
+                   "or remove the command and restart this node");
+        return;
+    }
     if (!local->following || !local->upstream.remote || !local->facts.restores_wal) {
         local->facts.archive_diverged = false;
         ask_archiver(local);

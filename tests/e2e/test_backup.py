@@ -100,5 +100,8 @@ def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
         lab.wait_until_healthy()
         old, epoch = lab.primary(), lab.epoch()
         gone.touch()
+        if fault is Lab.kill_node:  # Here it hangs before the fault.
+            lab.sql(old, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+            lab.wait_for(lambda: "restore_command hangs" in lab.ctl("list").stdout, "the advice")
         fault(lab, old)
         lab.wait_for(lambda: lab.primary() and lab.epoch() > epoch, "the next primary")
