@@ -32,6 +32,8 @@
 /* One file may take the archive that long; what is cut off is archived by the next start at best,
  * and after a failover by nobody. */
 #define STUCK_ARCHIVER_MS 5000
+/* Another site cannot fetch the rest of the WAL from the daemon, as a member can. */
+#define STUCK_DEMOTION_MS 10000
 
 #define FROZEN_MS 3000 /* A debugger may let it go on by then. */
 
@@ -112,6 +114,14 @@ static void note_movement(struct local *local)
     }
 }
 
+static bool stands_still(const struct local *local, uint64_t usual_ms)
+{
+    const bool is_demoted = local->dynamic.standby_cluster.active && local->facts.writable_start;
+
+    return time_since(clock_boot_ms(), local->stop.moved_ms) >=
+           (is_demoted ? STUCK_DEMOTION_MS : usual_ms);
+}
+
 static void end_if_behind(void *context, pid_t pid, const char *title)
 {
     const struct local *local = context;
@@ -129,7 +139,7 @@ static void end_if_behind(void *context, pid_t pid, const char *title)
  */
 static void end_hung_senders(struct local *local)
 {
-    if (!is_shut_down(local) && time_since(clock_boot_ms(), local->stop.moved_ms) >= STUCK_MS) {
+    if (!is_shut_down(local) && stands_still(local, STUCK_MS)) {
         proc_each_child((pid_t)local->status.server_pid, "walsender", end_if_behind, local);
         local->stop.moved_ms = clock_boot_ms();
     }
@@ -159,11 +169,10 @@ static bool waits_for_session(struct local *local)
 
 static bool is_stuck(const struct local *local)
 {
-    const uint64_t still_ms = time_since(clock_boot_ms(), local->stop.moved_ms);
     const pid_t archiver = proc_find_child((pid_t)local->status.server_pid, "archiver", NULL);
     const bool archives = archiver != 0 && proc_has_children(archiver);
 
-    return is_shut_down(local) && still_ms >= (archives ? STUCK_ARCHIVER_MS : STUCK_MS);
+    return is_shut_down(local) && stands_still(local, archives ? STUCK_ARCHIVER_MS : STUCK_MS);
 }
 
 /* It takes no signal but SIGKILL. For the stop of a primary the cluster has limits of its own. */

@@ -1,6 +1,8 @@
 """Two sites, and a cluster on each: the second one follows the first, takes over, and gives back."""
 
+import os
 import re
+import signal
 
 import pytest
 
@@ -184,6 +186,33 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab.wait_for(lambda: lab.members()[primary]["role"] == "standby_leader", "the demotion")
     go_to_other_site(lab)
     lab.wait_for(lambda: count(lab) == 2 * [[(5,)]], "all rows on site B")
+
+
+def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
+    lab = sites
+    primary = lab.primary()
+    gate = lab.node(primary).home / "gate"
+    lab.node(primary).change_settings({"postgresql": {
+        "before_stop": f"touch {gate}; timeout 60 sh -c 'while [ -e {gate} ]; do sleep 0.1; done'"}})
+    lab.rest(primary, "/reload", "POST")
+    lab.sql(primary, "CREATE TABLE rows (id int)")
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+    receivers = [lab.sql(name, "SELECT pid FROM pg_stat_wal_receiver")[0][0] for name in SITE_B]
+
+    go_to_other_site(lab)
+    lab.patch_config({"standby_cluster": follow(lab, SITE_B)})
+    lab.wait_for(gate.exists, "the last moment before the stop")
+    for pid in receivers:
+        os.kill(pid, signal.SIGSTOP)
+    write(lab, 300000)  # More than the sockets hold.
+    gate.unlink()
+    lab.wait_while(lambda: "hangs" not in lab.node(primary).log.read_text(), 3, "its patience")
+    for pid in receivers:
+        os.kill(pid, signal.SIGCONT)
+    go_to_other_site(lab)
+    lab.wait_for(lambda: count(lab) == 2 * [[(300000,)]], "all rows on site B")
 
 
 def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
