@@ -1011,15 +1011,19 @@ static bool end_remains(struct ha *ha)
 }
 
 /* Rule 36. The next grant may take the same number for its timeline, so the record has to remember
- * it. But a node whose log is behind does not know all grants. */
+ * it. But a stream may bring the timeline of a grant before the log does. */
 static void remember_if_astray(struct ha *ha)
 {
+    const struct pg_facts *facts = &ha->facts;
     const struct ha_status *leader = ha_fresh_status(ha, ha->raft.leader_id);
+    const bool has_no_upstream = ha->cluster.phase == CLUSTER_REVOKED &&
+                                 (facts->run == PG_RUN_STOPPED || !facts->conninfo_set);
+    const bool has_only_archive =
+        facts->restores_wal && !text_equal(facts->receiver_state, "streaming");
 
-    if (postgres_is_astray(ha) && leader != NULL && leader->log_epoch == ha->cluster.epoch &&
-        leader->applied_index <= ha->applied_index &&
-        (ha->cluster.phase == CLUSTER_REVOKED || ha->facts.restores_wal)) {
-        ha->forked_dir_id = ha->facts.record.data_dir_id;
+    if ((has_no_upstream || has_only_archive) && postgres_is_astray(ha) && leader != NULL &&
+        leader->log_epoch == ha->cluster.epoch && leader->applied_index <= ha->applied_index) {
+        ha->forked_dir_id = facts->record.data_dir_id;
     }
 }
 

@@ -68,6 +68,8 @@ MUTANTS = [
      "ha/postgres.c", "!facts->record.restored &&", "false &&"),
     ("rule-36-forgotten", "a foreign timeline passes for that of the next grant",
      "ha/standby.c", "    remember_if_astray(ha);", ""),
+    ("rule-36-stream", "a timeline that a stream brings before its grant counts as a fork",
+     "ha/standby.c", "(has_no_upstream || has_only_archive) && ", ""),
     ("rule-32-twins", "pg_rewind may take the timelines of two sites for one", "pgctl/history.c",
      "if (their_part.next_name != our_part.next_name) {", "if (false) {"),
     ("rule-32-replayed", "only the WAL that is replayed already is compared", "ha/standby.c",

@@ -1708,6 +1708,7 @@ static void test_a_replica_with_a_timeline_from_outside_does_not_take_over(void 
         pg = &lab_node(lab, 3)->pg;
         pg->clone_count = 0;
         lab_power_off(lab, 1);
+        pg->facts.restores_wal = true;
         pg->timeline = 2;
         pg->lsn += 1000000;
         lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
@@ -1715,6 +1716,24 @@ static void test_a_replica_with_a_timeline_from_outside_does_not_take_over(void 
         lab_until(lab, lab_all_is_well, 10 * TTL_MS);
         assert_int_equal(pg->clone_count, 1); /* Our own timeline has this number too. */
     }
+}
+
+/* Seed 7335194. */
+static void test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork(void **state)
+{
+    struct lab_pg *pg;
+
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    pg = &lab_node(lab, 3)->pg;
+    pg->clone_count = 0;
+    lab_power_off(lab, 1);
+    lab_run(lab, 3 * TTL_MS / 4);
+    assert_true(lab_cluster(lab)->phase == CLUSTER_REVOKED && pg->facts.conninfo_set);
+    pg->timeline = 2;
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    assert_false(pg->facts.record.forked);
+    assert_int_equal(pg->clone_count, 0);
 }
 
 int main(void)
@@ -1799,6 +1818,7 @@ int main(void)
         TEST(test_a_long_ttl_does_not_hide_a_lost_node_from_people),
         TEST(test_commits_wait_until_a_demotion_really_happens),
         TEST(test_a_replica_with_a_timeline_from_outside_does_not_take_over),
+        TEST(test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
