@@ -232,7 +232,8 @@ def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
         lab.wait_for(lambda: re.search("next host is asked|diverged", log.read_text()), "a verdict")
         lab.sql(new, "CREATE TABLE rows (id int)")
         go_to_other_site(lab)
-        lab.wait_for(lambda: count(lab) == [[(0,)]], "the table on site B")
+        is_there = "SELECT to_regclass('rows') IS NOT NULL"
+        lab.wait_for(lambda: lab.try_sql("b1", is_there) == [(True,)], "the table on site B")
         assert "diverged" not in log.read_text()
 
 
