@@ -16,7 +16,6 @@
 #define COMMITS_US    (20 * SECOND)
 #define LAG_RECORDS   200
 #define ALONE_CHANCE  20 /* Percent. */
-#define SLOW_CHANCE   10
 
 static struct sim_node *find_serving(struct world *world)
 {
@@ -326,8 +325,13 @@ static uint32_t await_outcome(struct world *world, uint64_t id, uint64_t end_us)
 }
 
 /* One request may still be pending from before; then it is asked again. */
-static void switch_over_within(struct world *world, uint64_t most_us)
+static void switch_over(struct world *world)
 {
+    /* Each of some tries has its checkpoint, and writing the rest may take the same again. The
+     * second may fail because the first has left the lines apart. */
+    const uint64_t most_us =
+        SWITCHOVER_US +
+        3 * (uint64_t)(world->swarm.pg.checkpoint_ms + world->swarm.pg.stop_ms) * 1000;
     const uint64_t end_us = world->now_us + most_us;
 
     while (world->now_us < end_us) {
@@ -354,22 +358,6 @@ static void switch_over_within(struct world *world, uint64_t most_us)
         world_run_to(world, world->now_us + SECOND);
     }
     sim_fail(world, NULL, "LIVENESS: no switchover within %.0f s", (double)most_us / 1e6);
-}
-
-/* Without faults little happens during a slow checkpoint or stop, so few runs wait for them. */
-static void switch_over(struct world *world)
-{
-    struct pg_model_weather *pg = &world->swarm.pg;
-    const struct pg_model_weather drawn = *pg;
-
-    if (!prng_chance(&world->prng, SLOW_CHANCE)) {
-        pg->checkpoint_ms = pg->stop_ms = 200;
-    }
-    /* Each of some tries has its checkpoint, and writing the rest may take the same again. The
-     * second may fail because the first has left the lines apart. */
-    switch_over_within(
-        world, SWITCHOVER_US + 3 * (uint64_t)(drawn.checkpoint_ms + drawn.stop_ms) * 1000);
-    *pg = drawn;
 }
 
 /* A primary that is about to stop does not lead Raft, and only it could end the old rule. */
