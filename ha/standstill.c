@@ -50,7 +50,9 @@ static bool has_newer_primary(const struct ha *ha, uint64_t epoch)
 {
     for (uint32_t i = 0; i < ha->peer_count; i++) {
         const struct ha_status *status = &ha->peers[i].status;
-        const uint64_t known = u64_max(status->ready_epoch, status->follows_epoch);
+        /* A daemon that was restarted is not ready before it has applied its log. */
+        const uint64_t own = u64_max(status->ready_epoch, status->writable_epoch);
+        const uint64_t known = u64_max(own, status->follows_epoch);
 
         if (ha->peers[i].id != ha->self && known > epoch && known <= status->log_epoch) {
             return true;

@@ -3943,6 +3943,27 @@ static void test_a_standby_that_is_not_consistent_yet_gets_new_settings(void **s
     assert_int_equal(pg->action.kind, PG_ACTION_RELOAD);
 }
 
+/* The daemon of the successor was restarted, and nobody tells it what is decided (seed 7492035). */
+static void test_a_paused_machine_that_wakes_gives_way_to_any_newer_writable_server(void **state)
+{
+    struct ha *ha;
+    struct ha_message message = {.kind = HA_MESSAGE_STATUS, .from = 2};
+
+    (void)state;
+    running(3);
+    ha = lab_node(lab, 1)->ha;
+    message.status = *ha_known_status(ha, 2);
+    message.status.number++;
+    message.status.log_epoch = 2;
+    status_receive(ha, &message);
+    assert_null(standstill_why_stop(ha));
+    message.status.number++;
+    message.status.writable = true;
+    message.status.writable_epoch = 2;
+    status_receive(ha, &message);
+    assert_non_null(standstill_why_stop(ha));
+}
+
 #define TEST(name) cmocka_unit_test(name)
 
 int main(void)
@@ -4130,6 +4151,7 @@ int main(void)
         TEST(test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends),
         TEST(test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_back),
         TEST(test_a_standby_that_is_not_consistent_yet_gets_new_settings),
+        TEST(test_a_paused_machine_that_wakes_gives_way_to_any_newer_writable_server),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
