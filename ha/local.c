@@ -407,6 +407,9 @@ void local_plan_leave(struct ha *ha)
             ((handed_over || ha->cluster.phase == CLUSTER_NONE) && !leads_others(ha) &&
              ha->hold.since_ms == 0); /* Clients of this node wait for the next primary. */
     } else if ((handed_over || too_long) && ha->action.kind != PG_ACTION_STOP) {
+        if (!handed_over && ha->cluster.phase == CLUSTER_GRANTED) {
+            postgres_give_up_grant(ha, ha->cluster.epoch, "its daemon is being stopped");
+        }
         action_start(
             ha, (struct pg_action){.kind = PG_ACTION_STOP, .stop = PG_STOP_FAST},
             "the daemon is being stopped");

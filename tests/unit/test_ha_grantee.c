@@ -366,6 +366,23 @@ static void test_a_primary_serves_with_every_kill_budget(void **state)
     }
 }
 
+/* Seed 7523585. */
+static void test_a_grantee_that_leaves_does_not_start_again_what_it_has_stopped(void **state)
+{
+    struct lab_node *candidate = lab_node(lab, CANDIDATE);
+    const uint64_t starts = candidate->pg.start_count;
+
+    (void)state;
+    candidate->pg.promote_ms = 100000;
+    lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
+    lab_run(lab, TTL_MS);
+    assert_int_equal(candidate->pg.action.kind, PG_ACTION_PROMOTE);
+    lab_local(lab, CANDIDATE, HA_LOCAL_LEAVE, 0);
+    lab_run(lab, PATIENCE_MS);
+    assert_int_equal(candidate->pg.start_count, starts);
+    assert_true(candidate->left && lab_somebody_serves(lab));
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -386,6 +403,7 @@ int main(void)
         TEST(test_the_request_stays_while_the_primary_stops),
         TEST(test_a_new_primary_knows_how_far_subscribers_may_have_read),
         TEST(test_a_primary_serves_with_every_kill_budget),
+        TEST(test_a_grantee_that_leaves_does_not_start_again_what_it_has_stopped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
