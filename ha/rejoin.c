@@ -49,6 +49,23 @@ static bool is_on_first(
            (end.lsn <= first->start.lsn || end.timeline == timeline);
 }
 
+/* These files were to be promoted after their marker, and their WAL has gone on to another
+ * timeline. The primary outside of a standby cluster may have begun one with the same number. */
+static bool may_have_own_timeline(
+    const struct cluster *cluster, uint64_t marker_epoch, const struct pg_record *record,
+    struct pg_position end)
+{
+    for (uint32_t i = 0; i < cluster->history_count; i++) {
+        const struct cluster_grant *grant = &cluster->history[i];
+
+        if (grant->epoch > marker_epoch && !grant->standby &&
+            grant->data_dir_id == record->data_dir_id && end.timeline > grant->start.timeline) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum rejoin decide_for_marker(
     const struct cluster *cluster, uint32_t primary_timeline, uint64_t marker_epoch,
     const struct pg_record *record, struct pg_position end)
@@ -83,6 +100,9 @@ static enum rejoin decide_for_marker(
         ASSERT(parent->epoch < grant->epoch); /* So that this comes to an end. */
         grant = parent;
         timeline = before;
+    }
+    if (grant->standby && may_have_own_timeline(cluster, marker_epoch, record, end)) {
+        return off_line(primary_timeline, end);
     }
     if (timeline == 0) {
         /* The epoch never served, or the primary outside has begun others since. The node that has

@@ -501,6 +501,24 @@ static void test_a_replica_follows_a_cluster_that_was_begun_anew(void **state)
     assert_int_equal(decide(2, 1, 1, 1000), REJOIN_FOLLOW);
 }
 
+/* C was promoted and died before its marker. The other site has begun a timeline of the same
+ * number, and A has followed it there (seed 7435433). */
+static void test_a_failed_promotion_is_not_taken_for_wal_from_outside(void **state)
+{
+    struct pg_record record = {.data_dir_id = B * 10, .marker_epoch = 1};
+    const struct pg_position end = {.timeline = 2, .lsn = 400};
+
+    (void)state;
+    grant(1, C, 0, 100, 1);
+    grant(2, C, 1, 300, 0);
+    grant(3, A, 1, 300, 2);
+    grant(4, A, 3, 500, 9);
+    cluster.history[0].standby = cluster.history[2].standby = true;
+    assert_int_equal(rejoin_decide(&cluster, 9, &record, end), REJOIN_FOLLOW);
+    record.data_dir_id = C * 10;
+    assert_int_equal(rejoin_decide(&cluster, 9, &record, end), REJOIN_REWIND);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -533,6 +551,7 @@ int main(void)
         TEST(test_what_the_history_does_not_tell_any_more_is_cloned),
         TEST(test_a_long_line_holds_everywhere),
         cmocka_unit_test_setup(test_a_replica_follows_a_cluster_that_was_begun_anew, set_up),
+        TEST(test_a_failed_promotion_is_not_taken_for_wal_from_outside),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
