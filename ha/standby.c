@@ -744,8 +744,8 @@ static bool may_hide_namesake(const struct ha *ha, const struct pg_upstream *ups
         cluster_grant_of(&ha->cluster, ha->facts.record.marker_epoch);
 
     return upstream->unproven && writer != NULL && !writer->standby &&
-           writer->served_at.timeline == upstream->timeline && !replay_is_told(&ha->facts) &&
-           !(ha->started_end.lsn != 0 && ha->started_end_is_exact);
+           (upstream->remote || writer->served_at.timeline == upstream->timeline) &&
+           !replay_is_told(&ha->facts) && !(ha->started_end.lsn != 0 && ha->started_end_is_exact);
 }
 
 static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
@@ -831,7 +831,10 @@ static void follow_starting(struct ha *ha, const struct pg_upstream *upstream)
             ha, PG_STOP_FAST,
             "somebody else started it, and only its files tell where its WAL ends");
     } else if (is_on_line_anyway(ha, upstream) || was_started_on_line(ha, upstream)) {
-        follow_now(ha, &source);
+        if (!may_hide_namesake(ha, upstream) || ha->facts.run == PG_RUN_UP ||
+            waits_for_wal_in_vain(ha)) {
+            follow_now(ha, &source);
+        }
     } else if (ha->started_end.lsn != 0) {
         mend(
             ha, REJOIN_CLONE,

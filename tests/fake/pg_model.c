@@ -888,6 +888,7 @@ static bool begin_start(struct pg_model *model, bool writable)
     model->clean = false;
     model->start_id++;
     model->observed = model->action.observed;
+    model->facts.progress_ms = model->now_ms;
     model->server = PG_MODEL_STARTING;
     model->writable_start = writable;
     model->received_any = false;

@@ -499,6 +499,29 @@ static void test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere(v
     assert_int_equal(pg->rewind_count, 1);
 }
 
+/* Seed 7367101. */
+static void test_a_server_that_starts_slowly_does_not_follow_a_namesake_either(void **state)
+{
+    const uint64_t other = lab_primary(lab) % 3 + 1;
+    struct lab_pg *pg = &lab_node(lab, other)->pg;
+
+    (void)state;
+    pg->unreplayed_bytes = 100;
+    pg->hides_end = pg->needs_wal = true;
+    lab_power_off(lab, other);
+    lab->outside.pg.lsn = pg->lsn + 1000000;
+    configure(true);
+    lab_until(lab, lab_all_follow_outside, 5000);
+    lab_power_on(lab, other);
+    for (uint64_t ms = 0; ms < 8000; ms += LAB_STEP_MS) {
+        pg->facts.progress_ms = lab->now_ms;
+        lab_step(lab);
+    }
+    assert_true(pg->facts.run == PG_RUN_STARTING && !pg->facts.conninfo_set);
+    lab_run(lab, 8000); /* Its replay has come to the end. */
+    assert_true(pg->facts.conninfo_set);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -543,6 +566,8 @@ int main(void)
         cmocka_unit_test(test_a_standby_leader_that_never_served_fences_nothing),
         cmocka_unit_test_setup(
             test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere, begin_as_standby),
+        cmocka_unit_test_setup(
+            test_a_server_that_starts_slowly_does_not_follow_a_namesake_either, begin_as_primary),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
