@@ -645,12 +645,15 @@ static bool hangs(const struct pg_model *model)
     return model->replay_stuck_ms % 2 != 0 && model->now_ms < model->replay_stuck_ms;
 }
 
-/* Whether PostgreSQL would let `model` stream from there: by timelines and positions alone. */
+/* Whether PostgreSQL would let `model` stream from there. It does not compare the WAL itself. */
 static bool may_stream(const struct pg_model *model, const struct pg_model *from)
 {
     const uint32_t timeline = pg_model_timeline(model);
     uint64_t end = 0;
 
+    if (model->system_identifier != from->system_identifier) {
+        return false;
+    }
     if (timeline == pg_model_timeline(from)) {
         return from->wal.count >= model->wal.count;
     }

@@ -173,11 +173,13 @@ static void help(struct world *world)
     }
 }
 
-/* A standby cluster may have been promoted while its only copy was being made. */
+/* A standby cluster may have been promoted while its only copy was being made or rewound. */
 static bool has_data(const struct world *world)
 {
     for (uint32_t i = 0; i < world->node_count; i++) {
-        if (!world->nodes[i].witness && world->nodes[i].pg.data == PG_DATA_VALID) {
+        const struct sim_node *node = &world->nodes[i];
+
+        if (!node->witness && node->pg.data == PG_DATA_VALID && !node->pg.record.partial) {
             return true;
         }
     }
