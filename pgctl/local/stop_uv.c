@@ -275,6 +275,21 @@ static enum guard_stop_mode guard_mode(enum pg_stop stop)
     UNREACHABLE();
 }
 
+static void kill_child(void *context, pid_t pid)
+{
+    (void)context;
+    (void)proc_signal(pid, SIGKILL); /* It may have ended already. */
+}
+
+/* The postmaster may be stopped or dead too. Its sessions then become children of the guard. */
+static void kill_without_guard(struct local *local)
+{
+    if (local->guard_request != 0) {
+        proc_each_newest((pid_t)local->status.guard_pid, UINT32_MAX, kill_child, NULL);
+        step_poll(local, GUARD_PATIENCE_MS, kill_without_guard);
+    }
+}
+
 /* A guard that is stopped is ended by its timer. But after a pause of the whole machine that timer
  * is late, and another node is the primary already. */
 static void end_without_guard(struct local *local)
@@ -284,9 +299,11 @@ static void end_without_guard(struct local *local)
     }
     if (time_since(clock_boot_ms(), local->stop.asked_ms) < GUARD_PATIENCE_MS) {
         step_poll(local, LOCAL_POLL_MS, end_without_guard);
-    } else if (proc_signal((pid_t)local->status.server_pid, SIGQUIT)) {
-        log_warning("the guard does not answer, so the daemon ends PostgreSQL itself");
+        return;
     }
+    log_warning("the guard does not answer, so the daemon ends PostgreSQL itself");
+    (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT);
+    step_poll(local, LOCAL_POLL_MS, kill_without_guard);
 }
 
 static void ask_guard(struct local *local)

@@ -1461,6 +1461,9 @@ static void step_action(struct pg_model *model)
             model->facts.writable_start && !model->unfound) {
             model->stop_asked = true;
             stop_server(model, GUARD_STOP_IMMEDIATE); /* The daemon does it itself. */
+            if (model->server == PG_MODEL_ORPHANS && !model->guard.adopted) {
+                server_gone(model, false);
+            }
         }
         again(model, POLL_START_MS); /* Most of them ask the guard for something. */
         return;

@@ -4009,19 +4009,22 @@ static void test_replay_does_not_wait_for_ever_for_a_client_that_reads_nothing(v
     do_stop(a, PG_STOP_FAST);
 }
 
-/* A machine that was paused writes beside its successor until this is done (seed 4238751). */
+/* A machine that was paused writes beside its successor until this is done (seed 4238751). Its
+ * postmaster may not help either (seed 7463012). */
 static void kill_while_the_guard_is_stopped(void)
 {
     const pid_t guard = (pid_t)guard_pid(b);
     const pid_t server = postmaster(b);
+    const pid_t writer = proc_find_child(server, "walwriter", NULL);
     struct pg_action stop = new_action(PG_ACTION_STOP);
     char dir[PATH_MAX];
 
     assert_true(b->facts.writable);
     assert_int_equal(kill(guard, SIGSTOP), 0);
+    assert_true(proc_signal(server, SIGSTOP) && proc_signal(writer, SIGSTOP));
     stop.stop = PG_STOP_KILL;
     local_start(b->local, &stop);
-    WAIT_FOR(b, !proc_read_link(server, "cwd", dir));
+    WAIT_FOR(b, !proc_read_link(server, "cwd", dir) && !proc_read_link(writer, "cwd", dir));
     assert_true(proc_is_stopped(guard)); /* Its timer has not ended it. */
     assert_int_equal(kill(guard, SIGCONT), 0);
     WAIT_FOR(b, b->done.id == stop.id);
