@@ -20,9 +20,13 @@
  * pg_stat_get_wal_receiver() does not show a receiver that still connects; its process is there.
  *
  * WAL senders that stream come first, since only so many have a place in the facts.
+ *
+ * It is prepared, because a change of primary asks it every few milliseconds.
  */
+#define EXECUTE_STATUS "EXECUTE pgbaton_status"
 static const char status_query[] =
-    "WITH process AS MATERIALIZED ("
+    "DEALLOCATE ALL; PREPARE pgbaton_status AS"
+    " WITH process AS MATERIALIZED ("
     "SELECT pid, usesysid, application_name, client_addr, backend_type, wait_event,"
     " backend_xid"
     " FROM pg_catalog.pg_stat_get_activity(NULL)),"
@@ -73,7 +77,7 @@ static const char status_query[] =
     " FROM pg_catalog.pg_stat_get_wal_senders() s"
     " JOIN process p ON p.pid OPERATOR(pg_catalog.=) s.pid"
     " ORDER BY s.state OPERATOR(pg_catalog.<>) 'streaming', p.application_name, s.pid)"
-    " sender ON true";
+    " sender ON true; " EXECUTE_STATUS;
 
 /*
  * Any role may write itself a lower synchronous_commit into pg_db_role_setting. A value may have
@@ -424,9 +428,12 @@ void facts_pq_add_wanted(struct text *wanted, const char *name, const char *valu
     text_add(wanted, ")");
 }
 
-const char *facts_pq_query(void)
+const char *facts_pq_query(struct facts_pq *memory)
 {
-    return status_query;
+    const char *query = memory->is_prepared ? EXECUTE_STATUS : status_query;
+
+    memory->is_prepared = false; /* Until the answer is read. */
+    return query;
 }
 
 bool facts_pq_wants_settings(const struct facts_pq *memory)
@@ -513,6 +520,7 @@ enum status facts_pq_read(
         return ERR(err, INVALID, "column %u of the status query makes no sense", reader.bad_column);
     }
     *memory = new_memory;
+    memory->is_prepared = true;
     *facts = new_facts;
     return STATUS_OK;
 }

@@ -7,7 +7,7 @@
  * user can have. A second query looks at all settings to find those that wait for a restart. It is
  * sent after a reload. A third one is about roles. They have the same text for PostgreSQL 13 to 19.
  *
- *     sql_query(sql, facts_pq_query(), ...);
+ *     sql_query(sql, facts_pq_query(&memory), ...);
  *     facts_pq_read(&memory, result, &facts, &err);
  *     if (facts_pq_wants_settings(&memory)) ...
  *
@@ -38,6 +38,7 @@ struct facts_pq {
     int64_t conf_load_wall_ms; /* When the server last read its settings; 0: not known. */
     int64_t settings_wall_ms;  /* The same time when we last looked at them; 0: not yet. */
     int32_t receiver_pid;      /* Of the WAL receiver; 0: there is none. */
+    bool is_prepared;          /* The last status query has worked, so the session has its plan. */
     bool conninfo_in_effect;   /* primary_conninfo or restore_command is set in the server. */
     bool wal_waits;            /* A primary has written WAL that is not on its disk yet. */
     bool replay_waits_for_all; /* Replay waits until every session has closed its files. */
@@ -49,7 +50,7 @@ struct facts_pq {
 };
 
 /* The text of the status query. */
-const char *facts_pq_query(void);
+const char *facts_pq_query(struct facts_pq *memory);
 
 /*
  * Sets the fields "From SQL" of `facts`. It does not set `writable`, `conninfo_set` and

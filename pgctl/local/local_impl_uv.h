@@ -409,7 +409,7 @@ struct local {
     struct pg_upstream upstream;
     bool keeps_passfile;               /* A look at the password file is under way. */
     uint64_t passfile_ms;              /* When the last one ended. */
-    char wanted[FACTS_PQ_WANTED_SIZE]; /* See facts_pq_query(). */
+    char wanted[FACTS_PQ_WANTED_SIZE]; /* See facts_pq_settings_query(). */
     bool wanted_changed;               /* Since the last query was sent. */
 
     /* Guard. */

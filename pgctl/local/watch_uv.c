@@ -391,8 +391,9 @@ static void send_query(struct local *local)
 {
     struct err err;
 
-    if (sql_query(local->watch, facts_pq_query(), LOCAL_QUERY_MS, on_status_row, local, &err) ==
-        STATUS_OK) {
+    if (sql_query(
+            local->watch, facts_pq_query(&local->memory), LOCAL_QUERY_MS, on_status_row, local,
+            &err) == STATUS_OK) {
         local->query_running = true;
     }
 }

@@ -143,7 +143,9 @@ static void look(struct watcher *watcher)
     struct err err;
 
     test_ok(
-        sql_query(watcher->sql, facts_pq_query(), DEADLINE_MS, note_facts, watcher, &err), &err);
+        sql_query(
+            watcher->sql, facts_pq_query(&watcher->memory), DEADLINE_MS, note_facts, watcher, &err),
+        &err);
     run_until(&watcher->answers, watcher->answers + 1);
     test_ok(
         sql_query(watcher->sql, facts_pq_roles_query(), DEADLINE_MS, note_roles, watcher, &err),
