@@ -176,7 +176,8 @@ def watch(cluster, scenario, old, writers, moment):
     whole = None
     ends = lab.now() + GAP_DEADLINE
     while True:
-        recovered = (
+        may_ask = scenario.unnoticed or writers["each"].has_recovered(moment)
+        recovered = may_ask and (
             lab.now() > moment + QUIET_SECONDS if scenario.unnoticed
             else all(writer.has_recovered(moment) for writer in writers.values())
         )
@@ -184,7 +185,8 @@ def watch(cluster, scenario, old, writers, moment):
             let_in = lab.now()
             scenario.heal(cluster, old)
             ends = lab.now() + WHOLE_DEADLINE
-        if let_in is not None and whole is None and cluster.is_whole():
+        # The question costs a log-in, for which the first commit would have to wait.
+        if let_in is not None and whole is None and may_ask and cluster.is_whole():
             whole = lab.now()
         if recovered and whole is not None:
             return whole, let_in
