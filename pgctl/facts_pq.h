@@ -49,7 +49,7 @@ struct facts_pq {
     bool file_commits_alone; /* ... or the files have one. */
 };
 
-/* The text of the status query. */
+/* The text of the next status query of this connection. Give its answer to facts_pq_read(). */
 const char *facts_pq_query(struct facts_pq *memory);
 
 /*

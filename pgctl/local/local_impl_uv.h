@@ -1263,6 +1263,8 @@ void unconfirmed_watch(struct local *local);
 void local_raise_priority(struct local *local);
 /* Ends that now. False: the kernel has put off a part of it. */
 bool local_restore_priority(struct local *local);
+/* True for a moment after local_raise_priority(). Queries that only inform people wait then. */
+bool local_is_in_haste(const struct local *local);
 /* Ends what a daemon before this one may have left of that. */
 void local_tidy_priority(struct local *local);
 

@@ -10,6 +10,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
 
@@ -309,6 +310,14 @@ void watch_end_covered(struct local *local)
 
 /* --- A look at the directory. --- */
 
+/* The end of its WAL was found by a short search. A second one would read all WAL since the
+ * checkpoint, while clients wait for the next primary. */
+static bool has_just_died(const struct local *local)
+{
+    return local->measure.least_lsn != 0 && local->facts.wal_end.lsn != 0 &&
+           time_since(clock_boot_ms(), local->facts.stopped_since_ms) < LOCAL_TICK_MS;
+}
+
 static enum status work_look(struct job *job, struct err *err)
 {
     files_look_at(&job->files, &job->look);
@@ -362,7 +371,7 @@ void watch_look_done(struct local *local, const struct files_look *look)
         local->control_mtime_ns = 0;
     } else if (look->control_mtime_ns != local->control_mtime_ns && !local->busy) {
         /* The control file also changes at each checkpoint of a server that runs. */
-        if (facts->run == PG_RUN_STOPPED || !local->control_known) {
+        if ((facts->run == PG_RUN_STOPPED && !has_just_died(local)) || !local->control_known) {
             local->control_mtime_ns = look->control_mtime_ns;
             measure_start(local);
         }

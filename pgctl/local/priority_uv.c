@@ -11,6 +11,7 @@
 #include "pgctl/proc_sys.h"
 
 #define RAISED_MS 1000
+#define HASTE_MS  300
 #define LOOK_MS   3  /* Nothing tells of a new WAL sender or receiver before its log-in is over. */
 #define NEWEST    16 /* A postmaster does not start more processes in that time. */
 #define AGAIN_MS  120
@@ -85,6 +86,7 @@ void local_raise_priority(struct local *local)
 {
     const pid_t server = (pid_t)local->status.server_pid;
 
+    local->priority.since_ms = clock_boot_ms();
     if (!priority_has_own()) {
         return;
     }
@@ -94,8 +96,12 @@ void local_raise_priority(struct local *local)
     (void)priority_raise(server);
     proc_each_newest(server, UINT32_MAX, raise_session, local);
     local->priority.streams = 0;
-    local->priority.since_ms = clock_boot_ms();
     start_timer(local, on_look, LOOK_MS);
+}
+
+bool local_is_in_haste(const struct local *local)
+{
+    return time_since(clock_boot_ms(), local->priority.since_ms) < HASTE_MS;
 }
 
 void local_tidy_priority(struct local *local)

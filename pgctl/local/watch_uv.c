@@ -274,6 +274,10 @@ static void ask_settings(struct local *local)
     struct text text;
     struct err err;
 
+    /* The first answer also tells of the command line, on which synchronous commits depend. */
+    if (local_is_in_haste(local) && local->memory.settings_wall_ms != 0) {
+        return;
+    }
     if (local->wanted_changed) {
         local->wanted_changed = false;
         local->memory.settings_wall_ms = 0;
@@ -371,10 +375,12 @@ static void on_status_row(void *owner, const struct sql_result *result)
     held_watch(local);
     replay_watch(local);
     missing_watch(local);
-    libraries_watch(local);
     edits_watch(local);
     archive_watch(local);
-    locales_watch(local);
+    if (!local_is_in_haste(local)) {
+        libraries_watch(local);
+        locales_watch(local);
+    }
     checkpoint_after_promotion(local);
     checkpoint_watch(local);
     promote_archive_skipped(local);
