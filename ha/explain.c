@@ -482,10 +482,10 @@ void explain_member(
         text_add(
             &text, "runs an older version than this cluster needs: install the version that the "
                    "other nodes have");
-    } else if (
-        member->member.witness ||
-        (status->data == PG_DATA_BROKEN && status->state == HA_STATE_CREATING_REPLICA)) {
-        return; /* A witness has no data, and a copy repairs them. */
+    } else if (member->member.witness) {
+        text_add(&text, status->trouble);
+    } else if (status->data == PG_DATA_BROKEN && status->state == HA_STATE_CREATING_REPLICA) {
+        return; /* The copy repairs them. */
     } else if (status->data == PG_DATA_BROKEN || status->was_reset || status->lost_wal) {
         explain_data(ha, member, &text);
     } else {

@@ -57,11 +57,27 @@ static void test_replay_that_stands_counts_soon_and_is_told_late(void **state)
     assert_string_equal(stall_explain_replay(ha), "");
 }
 
+static void test_a_witness_tells_of_its_disk_too(void **state)
+{
+    static struct ha_member_view member = {.fresh = true, .member.witness = true};
+    struct ha *ha = new_ha();
+    char sentence[HA_WHY_SIZE];
+
+    (void)state;
+    ha->settings.witness = true;
+    ha->appended_index = 9;
+    pass(ha, 5000);
+    status_fill(ha, &member.status);
+    explain_member(ha, &member, sentence, sizeof sentence);
+    assert_non_null(strstr(sentence, "raft.data_dir"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_log_that_gets_to_no_disk_is_told),
         cmocka_unit_test(test_replay_that_stands_counts_soon_and_is_told_late),
+        cmocka_unit_test(test_a_witness_tells_of_its_disk_too),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
