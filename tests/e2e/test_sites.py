@@ -49,6 +49,12 @@ def is_standby(lab):
     )
 
 
+def start_other_site(lab):
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+
+
 def count(lab):
     """Of the rows on each node of this site."""
     return [lab.try_sql(name, "SELECT count(*) FROM rows") for name in lab.nodes]
@@ -64,9 +70,7 @@ def test_a_site_takes_over_and_gives_back(sites):
     write(lab, 100)
     replica = lab.node(lab.replicas()[0])
 
-    go_to_other_site(lab)
-    lab.start()
-    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+    start_other_site(lab)
     lab.wait_for(lambda: count(lab) == 2 * [[(100,)]], "all rows on site B")
     leader = next(n for n, m in lab.members().items() if m["role"] == "standby_leader")
     checks = ("/standby-leader", "/leader", "/primary", "/replica", "/read-only")
@@ -105,9 +109,7 @@ def test_a_site_with_its_own_timeline_of_the_same_number_is_copied_once_that_is_
     lab = sites
     old = lab.primary()
     lab.sql(old, "CREATE TABLE rows (id int)")
-    go_to_other_site(lab)
-    lab.start()
-    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+    start_other_site(lab)
     for name in SITE_A:
         lab.kill_node(name)
     lab.ctl("promote-cluster", "--force")
@@ -144,9 +146,7 @@ def test_sites_that_began_a_timeline_at_the_same_position_are_not_joined_by_a_re
 
     lab = sites
     lab.sql(lab.primary(), "CREATE TABLE a AS SELECT 1 AS id; CREATE TABLE b AS SELECT 1 AS id")
-    go_to_other_site(lab)
-    lab.start()
-    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+    start_other_site(lab)
     go_to_other_site(lab)
     lab.patch_config({"standby_cluster": {"restore_command": "false"}})
     lab.wait_for(lambda: any(m["role"] == "standby_leader" for m in lab.members().values()),
@@ -169,9 +169,7 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab = sites
     primary = lab.primary()
     lab.sql(primary, "CREATE TABLE rows (id int)")
-    go_to_other_site(lab)
-    lab.start()
-    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+    start_other_site(lab)
 
     go_to_other_site(lab)
     for name in SITE_B:
@@ -196,9 +194,7 @@ def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
         "before_stop": f"touch {gate}; timeout 60 sh -c 'while [ -e {gate} ]; do sleep 0.1; done'"}})
     lab.rest(primary, "/reload", "POST")
     lab.sql(primary, "CREATE TABLE rows (id int)")
-    go_to_other_site(lab)
-    lab.start()
-    lab.wait_for(lambda: is_standby(lab), "a standby cluster")
+    start_other_site(lab)
     receivers = [lab.sql(name, "SELECT pid FROM pg_stat_wal_receiver")[0][0] for name in SITE_B]
 
     go_to_other_site(lab)
