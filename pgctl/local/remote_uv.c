@@ -124,12 +124,31 @@ static void on_read_only(struct local *local, const struct sql_result *result)
     }
 }
 
+/* These files were the primary's until now, and its stop has not brought all WAL to the other site.
+ * The demotion must not look complete, because people promote that site next. */
+static bool lacks_last_wal(const struct local *local, uint64_t its_lsn)
+{
+    const struct pg_action *action = &local->action;
+
+    return action->upstream.remote && local->record.marker_epoch != 0 &&
+           local->record.follow_epoch == 0 && local->remote_timeline == action->end.timeline &&
+           its_lsn + WAL_HEADER_BYTES_MAX < action->end.lsn;
+}
+
 /* Of several hosts PostgreSQL follows the one that can write. A standby among them may not have
  * come to the newest timeline yet, so only the word of the primary counts. */
 static void after_compare(struct local *local, struct job *job)
 {
+    const uint64_t its_lsn = local->remote_lsn;
+
     local->remote_lsn = job->record_at.lsn;
-    if (!job->is_refused) {
+    if (!job->is_refused && lacks_last_wal(local, its_lsn)) {
+        local_fail(
+            local,
+            "%.40s lacks the last %" PRIu64
+            " bytes of WAL from here, so a promotion there would lose commits",
+            local->action.upstream.host, local->action.end.lsn - its_lsn);
+    } else if (!job->is_refused) {
         local->remote_next(local);
     } else if (
         local->action.upstream.remote && remote_has_server(local) &&
@@ -182,6 +201,17 @@ static bool is_same_cluster(struct local *local, const struct sql_result *result
     return true;
 }
 
+/* 0: it has not told. */
+static uint64_t read_end(const struct sql_result *result)
+{
+    const char *text = result->failure == SQL_FAILURE_NONE && result->row_count == 1
+                           ? sql_cell(result, 0, 2)
+                           : NULL;
+    uint64_t lsn = 0;
+
+    return text != NULL && pg_lsn_parse(text, &lsn) ? lsn : 0;
+}
+
 static void on_system(struct local *local, const struct sql_result *result)
 {
     char question[40];
@@ -190,6 +220,7 @@ static void on_system(struct local *local, const struct sql_result *result)
         return;
     }
     local->remote_timeline = (uint32_t)strtoul(sql_cell(result, 0, 1), NULL, 10);
+    local->remote_lsn = read_end(result);
     if (local->remote_timeline == 1) {
         compare(local, 1, "");
         return;
@@ -218,17 +249,6 @@ void remote_ask(struct local *local, local_step *next)
 }
 
 /* --- Before a primary stops to follow it. --- */
-
-/* 0: it has not told. */
-static uint64_t read_end(const struct sql_result *result)
-{
-    const char *text = result->failure == SQL_FAILURE_NONE && result->row_count == 1
-                           ? sql_cell(result, 0, 2)
-                           : NULL;
-    uint64_t lsn = 0;
-
-    return text != NULL && pg_lsn_parse(text, &lsn) ? lsn : 0;
-}
 
 static void on_first_answer(struct local *local, const struct sql_result *result)
 {

@@ -186,8 +186,8 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(5,)]], "all rows on site B")
 
 
-def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
-    lab = sites
+def demote_while_the_line_stands_still(lab):
+    """Returns the WAL receivers of site B, which are stopped."""
     primary = lab.primary()
     gate = lab.node(primary).home / "gate"
     lab.node(primary).change_settings({"postgresql": {
@@ -204,6 +204,23 @@ def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
         os.kill(pid, signal.SIGSTOP)
     write(lab, 300000)  # More than the sockets hold.
     gate.unlink()
+    return receivers
+
+
+def test_a_demotion_does_not_succeed_while_the_other_site_lacks_commits(sites):
+    lab = sites
+    lab.patch_config({"primary_stop_timeout": 2})
+    demote_while_the_line_stands_still(lab)
+    lab.wait_for(lambda: "lacks the last" in lab.ctl("list").stdout, "a warning")
+    assert all(member["role"] != "standby_leader" for member in lab.members().values())
+    lab.ctl("promote-cluster", "--force")
+    lab.wait_for(lambda: count(lab) == 2 * [[(300000,)]], "all rows on site A")
+
+
+def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
+    lab = sites
+    primary = lab.primary()
+    receivers = demote_while_the_line_stands_still(lab)
     lab.wait_while(lambda: "hangs" not in lab.node(primary).log.read_text(), 3, "its patience")
     for pid in receivers:
         os.kill(pid, signal.SIGCONT)
