@@ -640,6 +640,10 @@ enum files_server files_ask_server(
  */
 bool files_is_in_production(const struct files *files);
 
+/* True if a promotion has removed standby.signal. It does so after its last restore_command, and
+ * before recovery_end_command. The name is cached, so the loop may call this. */
+bool files_has_left_replay(const struct files *files);
+
 /*
  * Finds out whether the running server `pid` has lost files without which it can neither write a
  * checkpoint nor start again. `name` becomes the first that is gone, or "". If a tablespace is

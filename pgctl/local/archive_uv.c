@@ -3,7 +3,8 @@
  * there is no backup any more, and one day the disk is full. So people are told. Nothing else
  * depends on it, because another primary would most likely have the same command.
  *
- * Two sites may know each other only by an archive. What that needs is here too.
+ * Two sites may know each other only by an archive. What that needs is here too, and so is the
+ * watch over a restore_command that hangs.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -164,8 +165,7 @@ static uint64_t restoring_ms(const struct local *local)
 static bool is_done_with_archive(const struct local *local)
 {
     if (promote_is_under_way(local)) {
-        return !promote_reads_rest(local) &&
-               tree_child(local->pg.recovery_conf, "recovery_end_command") == NULL;
+        return !promote_reads_rest(local);
     }
     return local->busy && local->action.kind == PG_ACTION_CUT && !local->upstream.remote;
 }
@@ -180,7 +180,9 @@ static void end_hung_restore(struct local *local)
 
     if (command != local->restore.pid) {
         local->restore = (struct told){.pid = command, .since_ms = clock_boot_ms()};
-    } else if (is_done_with_archive(local) && restoring_ms(local) >= HANG_MS) {
+    } else if (
+        is_done_with_archive(local) && restoring_ms(local) >= HANG_MS &&
+        !files_has_left_replay(&local->files)) {
         log_warning("restore_command hangs, so PostgreSQL is started again without it");
         local->restore_hangs = true;
         (void)proc_signal(server, SIGQUIT); /* It may have ended already. */
