@@ -469,7 +469,7 @@ static bool is_timeline_of_another(const struct ha *ha, uint32_t timeline)
     return false;
 }
 
-bool postgres_is_astray(const struct ha *ha)
+bool postgres_is_disowned(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);

@@ -176,7 +176,7 @@ static void pledge(struct ha *ha)
         pledge_with(ha, (struct pg_position){.lsn = 0}); /* It can be made from outside. */
         return;
     }
-    if (facts->data != PG_DATA_VALID || facts->record.forked || postgres_is_astray(ha) ||
+    if (facts->data != PG_DATA_VALID || facts->record.forked || postgres_is_disowned(ha) ||
         !action_may_start(ha)) {
         return;
     }
@@ -1015,7 +1015,7 @@ static bool end_remains(struct ha *ha)
 
 /* Rule 36. The next grant may take the same number for its timeline, so the record has to remember
  * it. But a stream may bring the timeline of a grant before the log does. */
-static void remember_if_astray(struct ha *ha)
+static void remember_if_disowned(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const struct ha_status *leader = ha_fresh_status(ha, ha->raft.leader_id);
@@ -1024,7 +1024,7 @@ static void remember_if_astray(struct ha *ha)
     const bool has_only_archive =
         facts->restores_wal && !text_equal(facts->receiver_state, "streaming");
 
-    if ((has_no_upstream || has_only_archive) && postgres_is_astray(ha) && leader != NULL &&
+    if ((has_no_upstream || has_only_archive) && postgres_is_disowned(ha) && leader != NULL &&
         leader->log_epoch == ha->cluster.epoch && leader->applied_index <= ha->applied_index) {
         ha->forked_dir_id = facts->record.data_dir_id;
     }
@@ -1037,7 +1037,7 @@ void standby_plan(struct ha *ha)
         return; /* Rule 19: after a restart the log is applied anew, and old entries mean nothing.
                  */
     }
-    remember_if_astray(ha);
+    remember_if_disowned(ha);
     drop_stranded(ha);
     if (damage_ends_observation(ha) && action_may_start(ha)) {
         damage_note_unobserved(ha);

@@ -104,7 +104,8 @@ bool status_has_useless_fork(const struct ha *ha)
     const bool is_stopped = facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED;
 
     return ha->cluster.phase != CLUSTER_NONE &&
-           ((is_stopped ? postgres_is_forked(ha) : facts->record.forked) || postgres_is_astray(ha));
+           ((is_stopped ? postgres_is_forked(ha) : facts->record.forked) ||
+            postgres_is_disowned(ha));
 }
 
 static void fill_postgres(const struct ha *ha, struct ha_status *status)

@@ -79,7 +79,7 @@ MUTANTS = [
     ("rule-36-astray", "WAL of a foreign timeline makes a replica the best one",
      "ha/postgres.c", "!facts->record.restored &&", "false &&"),
     ("rule-36-forgotten", "a foreign timeline passes for that of the next grant",
-     "ha/standby.c", "    remember_if_astray(ha);", ""),
+     "ha/standby.c", "    remember_if_disowned(ha);", ""),
     ("rule-36-stream", "a timeline that a stream brings before its grant counts as a fork",
      "ha/standby.c", "(has_no_upstream || has_only_archive) && ", ""),
     ("rule-32-twins", "pg_rewind may take the timelines of two sites for one", "pgctl/history.c",
