@@ -186,6 +186,15 @@ static bool has_data(const struct world *world)
     return false;
 }
 
+/* A cluster that was promoted before its first copy has made a database of its own. */
+static bool can_follow_remote(const struct sim_node *node)
+{
+    const struct pg_model *remote = &node->world->remote;
+    const uint64_t own = node->up ? ha_cluster(node->ha)->system_identifier : 0;
+
+    return remote->data == PG_DATA_VALID && (own == 0 || own == remote->system_identifier);
+}
+
 /* Nothing comes back by itself while the cluster is paused. */
 void end_pause(struct world *world, bool keep_standby)
 {
@@ -194,7 +203,7 @@ void end_pause(struct world *world, bool keep_standby)
         struct ha_dynamic dynamic = node->dynamic;
         char text[SIM_CONFIG_BYTES];
         struct command command = {.kind = COMMAND_CONFIG_SET, .config = text};
-        const bool standby = keep_standby && world->remote.data == PG_DATA_VALID &&
+        const bool standby = keep_standby && can_follow_remote(node) &&
                              (node->dynamic.standby_cluster || !has_data(world));
 
         if (!sim_is_awake(node) || node->ended || !node->ha->raft.leader ||
