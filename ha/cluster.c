@@ -301,7 +301,8 @@ uint32_t cluster_free_timeline(const struct cluster *cluster)
 }
 
 bool cluster_disowns_timeline(
-    const struct cluster *cluster, const struct pg_record *record, uint32_t timeline)
+    const struct cluster *cluster, const struct pg_record *record, uint32_t timeline,
+    uint64_t unpromoted)
 {
     if (record->follow_epoch == 0 || timeline <= record->follow_timeline ||
         cluster_grant_of(cluster, record->follow_epoch) == NULL ||
@@ -310,10 +311,11 @@ bool cluster_disowns_timeline(
     }
     for (uint32_t i = 0; i < cluster->history_count; i++) {
         const struct cluster_grant *grant = &cluster->history[i];
+        const bool may_have_begun =
+            grant->node != unpromoted &&
+            (grant->data_dir_id == record->data_dir_id || own_timeline(cluster, grant) == timeline);
 
-        if (grant->epoch >= record->follow_epoch &&
-            (grant->standby || grant->data_dir_id == record->data_dir_id ||
-             own_timeline(cluster, grant) == timeline)) {
+        if (grant->epoch >= record->follow_epoch && (grant->standby || may_have_begun)) {
             return false;
         }
     }

@@ -372,9 +372,11 @@ const struct cluster_grant *cluster_last_served(const struct cluster *cluster);
 /* The timeline that the newest grant may begin: no grant before it can have begun the same one. */
 uint32_t cluster_free_timeline(const struct cluster *cluster);
 /* True if the files with this record follow a primary of this cluster, and no grant can have
- * brought them to `timeline`. False if the grants do not tell. */
+ * brought them to `timeline`. False if the grants do not tell. The grants of the node `unpromoted`
+ * are known to have begun no timeline; 0: there is no such node. */
 bool cluster_disowns_timeline(
-    const struct cluster *cluster, const struct pg_record *record, uint32_t timeline);
+    const struct cluster *cluster, const struct pg_record *record, uint32_t timeline,
+    uint64_t unpromoted);
 
 const char *cluster_phase_name(enum cluster_phase phase);
 const char *command_name(enum command_kind kind);

@@ -76,6 +76,9 @@ static const char *why_refused(const struct ha *ha)
     if (postgres_is_forked(ha)) {
         return "its data directory was made writable by somebody else, and has to be copied anew";
     }
+    if (postgres_is_disowned(ha)) {
+        return "it has replayed a timeline that no primary of this cluster has begun";
+    }
     if (grant->data_dir_id != 0 && facts->record.data_dir_id != grant->data_dir_id) {
         return "this is not the data directory that was granted";
     }

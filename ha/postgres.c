@@ -475,12 +475,18 @@ bool postgres_is_disowned(const struct ha *ha)
     const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);
     const uint32_t timeline =
         facts->run == PG_RUN_STOPPED ? facts->wal_end.timeline : facts->position.timeline;
+    /* Only a pledge ends its restore_command. So a grantee may get WAL after it was chosen. */
+    const bool is_unpromoted =
+        ha->followed_epoch != 0 && facts->in_recovery && !facts->writable_start;
 
     /* In a pause people may recover the primary to a point in time. And only an operator can
      * choose a restored backup anyway. */
     return facts->data == PG_DATA_VALID && !facts->record.restored &&
-           cluster_disowns_timeline(&ha->cluster, &facts->record, timeline) && ha_settled(ha) &&
-           (primary == NULL || primary->position.timeline != timeline);
+           cluster_disowns_timeline(
+               &ha->cluster, &facts->record, timeline, is_unpromoted ? ha->self : 0) &&
+           ha_settled(ha) &&
+           (primary == NULL || primary->position.timeline != timeline ||
+            (is_unpromoted && ha->cluster.last.node == ha->self));
 }
 
 bool postgres_is_forked(const struct ha *ha)

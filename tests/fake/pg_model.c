@@ -11,17 +11,18 @@
 #include "pgctl/record.h"
 #include "tests/lib/chance.h"
 
-#define REPLAY_EVERY_MS   10
-#define POLL_START_MS     20
-#define POLL_CLOSE_MS     100
-#define POLL_MS           1000
-#define STANDBY_WAIT_MS   1500 /* For connections to a standby that is being started. */
-#define RECEIVER_LOST_MS  3000 /* wal_receiver_timeout */
-#define RECEIVER_RETRY_MS 200
-#define CUT_LIMIT_MS      1000
-#define QUIT_LIMIT_MS     5000 /* Then the postmaster kills its children. */
-#define STANDSTILL_MS     200
-#define FILES_MS          20 /* To write and sync a few small ones. */
+#define REPLAY_EVERY_MS    10
+#define POLL_START_MS      20
+#define POLL_CLOSE_MS      100
+#define POLL_MS            1000
+#define STANDBY_WAIT_MS    1500   /* For connections to a standby that is being started. */
+#define RECEIVER_LOST_MS   3000   /* wal_receiver_timeout */
+#define TEST_COPY_TIMELINE 100000 /* No grant comes that far. */
+#define RECEIVER_RETRY_MS  200
+#define CUT_LIMIT_MS       1000
+#define QUIT_LIMIT_MS      5000 /* Then the postmaster kills its children. */
+#define STANDSTILL_MS      200
+#define FILES_MS           20 /* To write and sync a few small ones. */
 
 #define trace(model, ...) (model)->ops->trace((model)->owner, __VA_ARGS__)
 
@@ -266,6 +267,7 @@ static void query(struct pg_model *model)
     text_copy_cut(
         facts->receiver_state, sizeof facts->receiver_state, model->streaming ? "streaming" : "");
     facts->conninfo_set = model->conninfo;
+    facts->restores_wal = model->conninfo && pg_model_has_test_copy(model);
     model->ops->senders(model->owner, facts);
     facts->server_version = 150018;
     see_bypass(model);
@@ -1207,6 +1209,10 @@ static void step_fetch(struct pg_model *model)
         take_batch(model); /* It had arrived. */
     }
     drop_receiver(model);
+    if (pg_model_has_test_copy(model)) {
+        fail(model, "replay does not go on"); /* It reads no file of that timeline any more. */
+        return;
+    }
     if (!pg_model_same_history(model, from)) {
         model->ops->diverged(model->owner, model->action.upstream.node);
     }
@@ -1977,6 +1983,30 @@ void pg_model_lose_wal(struct pg_model *model, uint64_t count, uint64_t least_ls
     model->torn = !model->was_recovery && model->record.follow_epoch == 0 &&
                   model->high_water.data_dir_id == model->record.data_dir_id &&
                   pg_model_lsn(model->wal.count) < model->high_water.lsn;
+}
+
+void pg_model_replay_test_copy(struct pg_model *model, uint64_t count)
+{
+    if (model->known_timeline >= TEST_COPY_TIMELINE) {
+        return; /* The cluster has gone on with such a copy. */
+    }
+    trace(model, "replays the timeline of a test copy");
+    drop_receiver(model);
+    for (; count > 0; count--) {
+        (void)write_record(model, TEST_COPY_TIMELINE);
+    }
+    model->known_timeline = TEST_COPY_TIMELINE;
+}
+
+bool pg_model_has_test_copy(const struct pg_model *model)
+{
+    return pg_model_timeline(model) == TEST_COPY_TIMELINE;
+}
+
+void pg_model_mark_forked(struct pg_model *model)
+{
+    model->record.forked = true;
+    set_record(model);
 }
 
 void pg_model_wipe(struct pg_model *model)

@@ -723,6 +723,23 @@ void check_lease(struct sim_node *node, uint64_t deadline_ms)
 
 /* --- PostgreSQL --- */
 
+/* The limits of rule 36: an operator has decided, or the daemon has not seen the timeline yet, or
+ * it cannot know that this one is not from a promotion of this node. */
+static bool may_keep_test_copy(const struct sim_node *node, uint64_t epoch)
+{
+    const uint64_t followed = node->pg.record.follow_epoch;
+    bool was_granted = ha_cluster(node->ha)->last.start.timeline < pg_model_timeline(&node->pg);
+
+    if (followed == 0 || cluster_era(followed) != cluster_era(epoch) ||
+        node->ha->facts.position.timeline != pg_model_timeline(&node->pg)) {
+        return true;
+    }
+    for (uint64_t i = sim_place(followed); i < sim_place(epoch); i++) {
+        was_granted = was_granted || node->world->epochs[i].node == node->id;
+    }
+    return was_granted && node->ha->followed_epoch == 0;
+}
+
 void check_start(struct sim_node *node, const struct pg_action *action)
 {
     const struct cluster *cluster = ha_cluster(node->ha);
@@ -739,6 +756,9 @@ void check_start(struct sim_node *node, const struct pg_action *action)
     CHECK(
         node, !log_has_serving(node, action->epoch),
         "makes PostgreSQL writable although SERVING is in its log");
+    CHECK(
+        node, !pg_model_has_test_copy(&node->pg) || may_keep_test_copy(node, action->epoch),
+        "rule 36: it is promoted with the rows of a test copy");
 }
 
 void check_armed(struct sim_node *node, uint64_t epoch)

@@ -66,6 +66,7 @@ const char *fault_name(enum sim_fault fault)
         [SIM_FAULT_PG_WAL_ROTS] = "WAL rots",
         [SIM_FAULT_SYNC_CONFIG] = "other synchronous settings",
         [SIM_FAULT_SYNC_STEP] = "a death in the next change of the synchronous rule",
+        [SIM_FAULT_TEST_COPY] = "the timeline of a test copy in the archive",
     };
 
     ASSERT(fault < SIM_FAULTS);
@@ -400,6 +401,24 @@ static void wipe_standby(struct sim_node *node, bool strange)
         trace(node->world, node, "has another cluster's data directory now");
         pg_model_replace(&node->pg);
         node->strange = true;
+    }
+}
+
+/* Rule 36. Often the primary is lost before the daemon of this replica has seen it. */
+static void replay_test_copy(struct world *world)
+{
+    struct sim_node *primary = find_primary(world);
+    struct sim_node *node = pick(world);
+
+    if (primary == NULL || sim_is_frozen(primary) || sim_is_frozen(node) || !node->pg.streaming ||
+        !node->pg.conninfo || node->pg.server != PG_MODEL_RECOVERY) {
+        return;
+    }
+    pg_model_replay_test_copy(&node->pg, prng_between(&world->prng, 1, 300));
+    if (prng_chance(&world->prng, 30)) {
+        node_power_off(primary, span(world));
+    } else if (prng_chance(&world->prng, 40)) {
+        pg_model_crash_server(&primary->pg, clock_ms(primary));
     }
 }
 
@@ -874,6 +893,9 @@ static void inject(struct world *world, enum sim_fault fault)
         return;
     case SIM_FAULT_SYNC_STEP:
         sim_sync_aim(world);
+        return;
+    case SIM_FAULT_TEST_COPY:
+        replay_test_copy(world);
         return;
     case SIM_FAULTS:
         break;

@@ -165,12 +165,14 @@ static void watch_closely(void *owner, bool closely)
     pg_model_watch_closely(&node->pg, closely);
 }
 
-/* Here no archive brings WAL from outside, and no old copy of the primary is started. */
 static void mark_forked(void *owner)
 {
     struct sim_node *node = owner;
 
-    sim_fail(node->world, node, "rule 36: it takes WAL of its own cluster for that of a stranger");
+    CHECK(
+        node, pg_model_has_test_copy(&node->pg),
+        "rule 36: it takes WAL of its own cluster for that of a stranger");
+    pg_model_mark_forked(&node->pg);
 }
 
 static void set_sync(void *owner, const struct pg_sync *sync)

@@ -165,4 +165,8 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
         swarm->fault_weight[SIM_FAULT_PG_WAL_ROTS] = 3;
     }
     draw_sync(swarm, &prng);
+    /* No grant tells the timelines of a standby cluster. */
+    if (prng_chance(&prng, 10) && !swarm->standbys) {
+        swarm->fault_weight[SIM_FAULT_TEST_COPY] = 5;
+    }
 }

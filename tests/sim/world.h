@@ -88,6 +88,7 @@ enum sim_fault {
     SIM_FAULT_PG_WAL_ROTS, /* A node loses power, and the end of the WAL on its disk. */
     SIM_FAULT_SYNC_CONFIG, /* Another mode, number of standbys, or synchronous_mode_strict. */
     SIM_FAULT_SYNC_STEP,   /* A daemon dies after a step of the next change of the rule. */
+    SIM_FAULT_TEST_COPY,   /* An archive brings a replica the timeline of a copy of the cluster. */
     SIM_FAULTS,
 };
 

@@ -1736,6 +1736,29 @@ static void test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork(voi
     assert_int_equal(pg->clone_count, 0);
 }
 
+static bool second_epoch_is_granted(const struct lab *any)
+{
+    return lab_cluster(any)->last.epoch == 2;
+}
+
+/* A hand-over needs no pledge, so restore_command works until the promotion. */
+static void test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice(void **state)
+{
+    struct lab_node *grantee;
+
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    lab_switchover(lab, 1, 1, 2, 7);
+    lab_until(lab, second_epoch_is_granted, TTL_MS);
+    grantee = lab_node(lab, 2);
+    grantee->pg.facts.restores_wal = true;
+    grantee->pg.timeline = 2;
+    grantee->pg.lsn += 1000000;
+    lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
+    assert_int_not_equal(lab_primary(lab), 2);
+    assert_int_equal(grantee->noted[HA_NOTE_REFUSES_GRANT], 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1819,6 +1842,7 @@ int main(void)
         TEST(test_commits_wait_until_a_demotion_really_happens),
         TEST(test_a_replica_with_a_timeline_from_outside_does_not_take_over),
         TEST(test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork),
+        TEST(test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
