@@ -1369,6 +1369,7 @@ static void test_a_node_whose_wal_was_reset_serves_only_if_it_is_named(void **st
     lab_power_on(lab, 1);
     lab_run(lab, 10 * TTL_MS);
     assert_int_equal(lab_primary(lab), 0);
+    assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
     assert_non_null(strstr(problem_of(1), "pg_resetwal"));
     lab_ask(
         lab, 1,
