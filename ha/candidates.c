@@ -172,6 +172,15 @@ static bool is_of_another_era(const struct cluster *cluster, uint64_t marker_epo
     return cluster->last.epoch != 0 && cluster_era(marker_epoch) > cluster_era(known);
 }
 
+/* Rule 36: the primary that has stopped cannot have sent it a later timeline than its own. */
+static bool has_later_timeline(const struct ha *ha, const struct ha_status *status)
+{
+    const struct ha_status *old = ha_known_status(ha, ha->cluster.last.node);
+
+    return old != NULL && old->stopped.end_final &&
+           status->position.timeline > old->stopped.end.timeline;
+}
+
 /* `status` is NULL for a node that was not heard lately. */
 static void add(
     const struct ha *ha, struct choose_input *input, uint64_t node, const struct ha_status *status)
@@ -211,7 +220,8 @@ static void add(
     candidate->wrong_system = candidate->has_data && status->system_identifier != 0 &&
                               cluster->system_identifier != 0 &&
                               status->system_identifier != cluster->system_identifier;
-    candidate->strayed = is_of_another_era(cluster, status->marker_epoch);
+    candidate->strayed = is_of_another_era(cluster, status->marker_epoch) ||
+                         (input->moment == CHOOSE_STOPPED && has_later_timeline(ha, status));
     /* What the last primary had after the backup may be on a node that is not heard now. */
     candidate->unproven = input->moment == CHOOSE_REVOKED && !ha->dynamic.standby_cluster &&
                           (status->restored || status->was_reset || !sync_has_everything(ha, node));

@@ -478,15 +478,16 @@ bool postgres_is_disowned(const struct ha *ha)
     /* Only a pledge ends its restore_command. So a grantee may get WAL after it was chosen. */
     const bool is_unpromoted =
         ha->followed_epoch != 0 && facts->in_recovery && !facts->writable_start;
+    /* In a pause people may recover the primary to a point in time. */
+    const bool primary_has_it = primary != NULL && primary->position.timeline == timeline &&
+                                primary->data == PG_DATA_VALID &&
+                                !(is_unpromoted && ha->cluster.last.node == ha->self);
 
-    /* In a pause people may recover the primary to a point in time. And only an operator can
-     * choose a restored backup anyway. */
-    return facts->data == PG_DATA_VALID && !facts->record.restored &&
+    /* Only an operator can choose a restored backup anyway. */
+    return facts->data == PG_DATA_VALID && !facts->record.restored && !primary_has_it &&
            cluster_disowns_timeline(
                &ha->cluster, &facts->record, timeline, is_unpromoted ? ha->self : 0) &&
-           ha_settled(ha) &&
-           (primary == NULL || primary->position.timeline != timeline ||
-            (is_unpromoted && ha->cluster.last.node == ha->self));
+           ha_settled(ha);
 }
 
 bool postgres_is_forked(const struct ha *ha)

@@ -1745,19 +1745,47 @@ static bool second_epoch_is_granted(const struct lab *any)
 /* A hand-over needs no pledge, so restore_command works until the promotion. */
 static void test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice(void **state)
 {
-    struct lab_node *grantee;
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    lab_switchover(lab, 1, 1, 2, 7);
+    lab_until(lab, second_epoch_is_granted, TTL_MS);
+    for (uint64_t id = 2; id <= 3; id++) { /* And it does not vouch for the other replica. */
+        struct lab_pg *pg = &lab_node(lab, id)->pg;
+
+        pg->facts.restores_wal = true;
+        pg->timeline = 7;
+        pg->lsn += 1000000;
+    }
+    lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 1);
+    assert_int_equal(lab_cluster(lab)->epoch, 3);
+    assert_int_equal(lab_node(lab, 2)->noted[HA_NOTE_REFUSES_GRANT], 1);
+}
+
+/* The replica judges its own timeline only while it has applied all of its log. */
+static void test_the_leader_hands_over_to_no_replica_with_a_later_timeline(void **state)
+{
+    struct ha *ha;
+    struct choose_input input;
 
     (void)state;
     running(3, HA_SYNC_ON, false);
-    lab_switchover(lab, 1, 1, 2, 7);
-    lab_until(lab, second_epoch_is_granted, TTL_MS);
-    grantee = lab_node(lab, 2);
-    grantee->pg.facts.restores_wal = true;
-    grantee->pg.timeline = 2;
-    grantee->pg.lsn += 1000000;
-    lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
-    assert_int_not_equal(lab_primary(lab), 2);
-    assert_int_equal(grantee->noted[HA_NOTE_REFUSES_GRANT], 1);
+    ha = lab_node(lab, 1)->ha;
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        struct ha_status *status = &ha->peers[i].status;
+
+        status->stopped =
+            (struct ha_stopped){.epoch = 1, .end = status->position, .end_final = true};
+        status->position.lsn += ha->peers[i].id == 1 ? 0 : 1000000;
+        status->position.timeline += ha->peers[i].id == 2;
+    }
+    for (uint64_t id = 2; id <= 3; id++) {
+        candidates_begin(ha, CHOOSE_STOPPED, &input);
+        candidates_add(ha, &input, id);
+        assert_int_equal(
+            choose_judge(&input, &input.candidates[0]),
+            id == 2 ? CHOOSE_OTHER_LINE : CHOOSE_ELIGIBLE);
+    }
 }
 
 int main(void)
@@ -1844,6 +1872,7 @@ int main(void)
         TEST(test_a_replica_with_a_timeline_from_outside_does_not_take_over),
         TEST(test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork),
         TEST(test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice),
+        TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
