@@ -1467,7 +1467,7 @@ static void step_action(struct pg_model *model)
             model->facts.writable_start && !model->unfound) {
             model->stop_asked = true;
             stop_server(model, GUARD_STOP_IMMEDIATE); /* The daemon does it itself. */
-            if (model->server == PG_MODEL_ORPHANS && !model->guard.adopted) {
+            if (model->server != PG_MODEL_GONE && !model->guard.adopted) {
                 server_gone(model, false);
             }
         }
