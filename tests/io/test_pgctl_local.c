@@ -4510,9 +4510,23 @@ static void test_a_callback_that_runs_may_finish_when_the_daemon_ends(void **sta
     open_node(a);
 }
 
+/* After a failure the rest of the story would only wait for one deadline after the other. */
+static void run_unless_broken(void **state)
+{
+    static bool is_broken;
+    const struct CMUnitTest *test = *state;
+
+    if (is_broken) {
+        skip();
+    }
+    is_broken = true;
+    test->test_func(state); /* It does not return if it fails. */
+    is_broken = false;
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
+    struct CMUnitTest story[] = {
         cmocka_unit_test(test_who_is_not_there_is_not_signalled),
         cmocka_unit_test(test_an_empty_directory_is_seen_as_empty),
         cmocka_unit_test(test_nothing_can_be_started_in_an_empty_directory),
@@ -4679,7 +4693,13 @@ int main(void)
         cmocka_unit_test(test_a_callback_is_told_action_role_and_scope),
         cmocka_unit_test(test_a_callback_that_runs_may_finish_when_the_daemon_ends),
     };
+    struct CMUnitTest tests[ARRAY_SIZE(story)];
 
+    for (size_t i = 0; i < ARRAY_SIZE(story); i++) {
+        tests[i] = story[i];
+        tests[i].test_func = run_unless_broken;
+        tests[i].initial_state = &story[i];
+    }
     (void)setenv("LC_ALL", "C.UTF-8", 1);
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
