@@ -150,6 +150,7 @@ struct measure {
     struct pg_position flushed; /* The last word of a primary that this daemon saw running. */
     uint64_t cut_off_lsn; /* The WAL ends here, and the rest of the segments is half a record. */
     uint64_t least_lsn;   /* The search begins near this end, and must get there; 0: at `start`. */
+    uint64_t told_lsn;    /* The end that was known before a start in place searched again. */
 };
 
 /* A stop that is under way; see stop_uv.c. */

@@ -262,3 +262,36 @@ def test_the_primary_is_not_built_anew(lab):
     primary = lab.primary()
     status, text = lab.rest(primary, "/reinitialize", "POST", {"force": True})
     assert (status, text) == (503, "I am the leader, can not reinitialize")
+
+
+@pytest.mark.parametrize("is_before_promotion", [False, True])
+def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion):
+    """The search for the end of its WAL begins behind the damage, and recovery would end there."""
+    with Lab(names=("n1", "n2"), dcs={"synchronous_mode": "quorum"}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        old, other = lab.primary(), lab.replicas()[0]
+        lab.wait_for(lambda: lab.status(other, "/quorum") == 200, "a synchronous standby")
+        lab.sql(old, "CHECKPOINT")
+        [(segment, offset)] = lab.sql(
+            old, "SELECT * FROM pg_walfile_name_offset(pg_current_wal_insert_lsn())")
+        lab.sql(old, "CREATE TABLE kept AS SELECT generate_series(1, 10000)")
+        lab.sql(old, "SELECT pg_switch_wal()")
+        lab.sql(old, "CREATE TABLE more AS SELECT generate_series(1, 10000)")
+        if is_before_promotion:
+            query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
+            os.kill(lab.sql(other, query)[0][0], signal.SIGSTOP)
+            lab.kill_postmaster(old)
+            old, other = lab.wait_for_another_primary(old), old
+            lab.wait_until_healthy()
+        lab.wait_until_replicated(replayed=True)
+        [(end,)] = lab.sql(old, "SELECT pg_current_wal_flush_lsn() - '0/0'")
+        lab.wait_for(lambda: lab.rest(old, "/patroni")[1]["xlog"]["location"] >= end, "a status")
+        with open(lab.node(old).data / "pg_wal" / segment, "r+b") as file:
+            file.seek(offset + 4096)
+            file.write(bytes(4096))
+        epoch = lab.epoch()
+        lab.kill_postmaster(other)
+        lab.kill_postmaster(old)
+        lab.wait_for(lambda: lab.primary() and lab.epoch() > epoch, "the next primary")
+        assert lab.sql(lab.wait_for_primary(), "SELECT count(*) FROM kept") == [(10000,)]
