@@ -24,6 +24,7 @@
 #define EVERY_MS   10000
 #define COMMAND_MS 30000
 #define HANG_MS    4000 /* Less than a cut may take. */
+#define STREAM_MS  2000 /* Then the upstream may not have this WAL any more. */
 #define NEWER_MAX  16   /* So many timelines after ours are looked at. */
 
 /*
@@ -189,14 +190,66 @@ static void end_hung_restore(struct local *local)
     }
 }
 
+/* --- The way to a new timeline. --- */
+
+/*
+ * PostgreSQL asks the archive first. If the new timeline is not there yet, it takes the segment of
+ * the old one, and replays what the old primary wrote behind the fork. Besides, commits may wait
+ * for this standby, and the archive may be slow, or lost with the old primary.
+ */
+void archive_put_off(struct local *local)
+{
+    const struct pg_action *action = &local->action;
+    const bool streams = !action->upstream.remote && !local->conf->tags.nostream;
+    const bool is_behind = action->end.timeline < action->upstream.timeline;
+
+    local->put_off_ms = local->has_restore && streams && is_behind ? clock_boot_ms() : 0;
+}
+
+static void after_files(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+        local->put_off_ms = clock_boot_ms(); /* So it is tried again. */
+        return;
+    }
+    edits_reload(local);
+}
+
+static void bring_back_restore(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    const uint64_t sum = facts->received_lsn + facts->replayed_lsn;
+    const bool has_arrived = facts->record.marker_epoch == local->upstream.epoch &&
+                             facts->position.timeline >= local->upstream.timeline &&
+                             facts->received_lsn >= local->upstream.marker_lsn;
+
+    if (local->put_off_ms == 0 || !local->following || local->busy) {
+        return;
+    }
+    if (sum != local->put_off_sum) {
+        local->put_off_sum = sum;
+        local->put_off_ms = clock_boot_ms();
+    }
+    if (has_arrived || time_since(clock_boot_ms(), local->put_off_ms) >= STREAM_MS) {
+        local->put_off_ms = 0;
+        local_write_files(local, after_files);
+    }
+}
+
 /* --- When. --- */
+
+void archive_tick(struct local *local)
+{
+    end_hung_restore(local);
+    bring_back_restore(local);
+}
 
 void archive_watch(struct local *local)
 {
     const struct pg_position end = local->facts.position;
     struct job *job;
 
-    end_hung_restore(local);
     if (time_since(clock_boot_ms(), local->archive_ms) < EVERY_MS) {
         return;
     }

@@ -512,9 +512,11 @@ static void find_program_fault(struct local *local, const struct pgparams *pgpar
     char program[PROGRAM_SIZE];
     char fault[PG_TEXT_SIZE] = "";
 
+    local->has_restore = false;
     for (uint32_t i = 0; i < pgparams->recovery_count; i++) {
         const struct pgparam *param = &pgparams->recovery[i];
 
+        local->has_restore |= text_equal_nocase(param->name, "restore_command");
         if (lacks_program(param, program)) {
             (void)snprintf(
                 fault, sizeof fault,
@@ -554,7 +556,8 @@ static bool may_restore(const struct local *local, const struct pgparam *param)
     if (local->rewind_restores && local->action.kind == PG_ACTION_REWIND && local->busy) {
         return true; /* No server reads it. */
     }
-    if (!local->following || local->restore_ends || local->restore_hangs) {
+    if (!local->following || local->restore_ends || local->restore_hangs ||
+        local->put_off_ms != 0) {
         return false;
     }
     if (!pg_reloads_restore_command(local->data_version) && param->value[0] != '\0') {

@@ -105,6 +105,7 @@ static void follow(struct local *local)
         local_raise_priority(local); /* Commits may wait for this standby. */
     }
     local->upstream = *upstream;
+    archive_put_off(local);
     job = job_new(local, work_record, write_follow_files);
     job->record = local->record;
     record_follow(&job->record, upstream, local->facts.position);

@@ -399,12 +399,16 @@ struct local {
     const struct node *dynamic_parameters;
     struct tree tree; /* For values that are made from the settings and then printed. */
     void *tree_memory;
-    struct files files; /* They are set once. A change of these paths needs a restart. */
-    bool warn;          /* The next look at the parameters logs what is wrong with them. */
-    bool following;     /* `upstream` goes into the files. */
-    bool holds_writes;  /* Clients are read only for now, see promote_hold_writes(). */
-    bool hurry;         /* The server is about to be promoted, so nothing may delay replay. */
-    bool restore_ends;  /* Its restore_command has ended the server, and is left out. */
+    struct files files;  /* They are set once. A change of these paths needs a restart. */
+    bool warn;           /* The next look at the parameters logs what is wrong with them. */
+    bool following;      /* `upstream` goes into the files. */
+    bool holds_writes;   /* Clients are read only for now, see promote_hold_writes(). */
+    bool hurry;          /* The server is about to be promoted, so nothing may delay replay. */
+    bool restore_ends;   /* Its restore_command has ended the server, and is left out. */
+    bool has_restore;    /* The settings have a restore_command. */
+    uint64_t put_off_ms; /* It is left out, and WAL last came at this time; 0: it is not. */
+    uint64_t
+        put_off_sum;    /* Of the received and the replayed position then. See archive_put_off(). */
     bool restore_hangs; /* Its restore_command has held up a change of primary, and is left out. */
     char *rest_command; /* Reads the archive of the site that we have followed; see promote_uv.c. */
     struct pg_upstream upstream;
@@ -1024,6 +1028,10 @@ void replay_end_clients(struct local *local);
  * status query. */
 void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
+/* For the action FOLLOW: leaves restore_command out while the stream brings a new timeline. */
+void archive_put_off(struct local *local);
+/* Watches restore_command. It needs no session, and is called with each tick. */
+void archive_tick(struct local *local);
 /* A former primary that is to follow an archive first puts its last segment there. The action goes
  * on with `next` in any case. */
 void archive_last_segment(struct local *local, local_step *next);

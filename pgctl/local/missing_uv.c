@@ -339,7 +339,8 @@ void missing_watch(struct local *local)
         local->facts.restores_wal ? ARCHIVE_PATIENCE_MS : (uint64_t)PATIENCE_MS;
     struct missing *missing = &local->missing;
 
-    if (gets_wal(local) || !local->facts.in_recovery || !local->following) {
+    if (gets_wal(local) || !local->facts.in_recovery || !local->following ||
+        local->put_off_ms != 0) {
         missing_forget(local);
         return;
     }

@@ -510,6 +510,7 @@ static void tend_server(struct local *local)
     show_replay(local);
     missing_watch_start(local);
     probe_tick(local);
+    archive_tick(local);
     if (local->facts.data == PG_DATA_BROKEN && local->facts.in_recovery && !local->busy) {
         watch_look(local); /* People may have repaired it, and no action would look again. */
     }

@@ -1,5 +1,6 @@
 """All nodes have lost their data, and there are a backup and an archive."""
 
+import re
 import shutil
 
 import pytest
@@ -115,3 +116,21 @@ def test_a_slow_recovery_end_command_is_not_taken_for_a_restore_command():
         lab.ctl("switchover", "--leader", old, "--candidate", new, "--force", check=False)
         assert "restore_command hangs" not in lab.node(new).log.read_text()
         assert (lab.wait_for_primary(), lab.epoch()) == (new, epoch + 1)
+
+
+def test_a_replica_streams_past_a_promotion_before_it_asks_the_archive():
+    """The old primary may archive the segment in which the timelines part, with its own end."""
+    with Lab() as lab:
+        for node in lab.nodes.values():
+            node.change_settings({"postgresql": {"recovery_conf": {
+                "restore_command": "echo the archive is asked >&2; false"}}})
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        lab.kill_node(old)
+        [replica] = set(lab.nodes) - {old, lab.wait_for_another_primary(old)}
+        log = lab.node(replica).log
+        lab.wait_for(lambda: re.search("streaming .* on timeline 2", log.read_text()), "the stream")
+        way = re.search("epoch 2: action: follow.*?streaming [^\n]* on timeline 2", log.read_text(), re.S)
+        assert "\nthe archive is asked" not in way[0]
+        lab.wait_for(lambda: lab.sql(replica, "SHOW restore_command") != [("",)], "the archive")
