@@ -55,6 +55,8 @@ void lost_read(struct local *local)
 
 /* --- 3. The report. --- */
 
+static void copy_up_to(struct local *local, struct pg_position end);
+
 static enum status work_finish(struct job *job, struct err *err)
 {
     return files_finish_lost(&job->files, &job->lost_wal, err);
@@ -75,7 +77,14 @@ static void after_finish(struct local *local, struct job *job)
             report->transactions, report->first_commit, report->last_commit, job->lost_wal.dir);
         lost_read(local);
     }
-    go_on(local);
+    if (job->lost_wal.first_lsn > report->from_lsn && report->timeline > 1) {
+        /* The segments before these are of an earlier timeline, which gets its own report. */
+        copy_up_to(
+            local,
+            (struct pg_position){.timeline = report->timeline - 1, .lsn = job->lost_wal.first_lsn});
+    } else {
+        go_on(local);
+    }
 }
 
 /* --- 2. Which transactions there are. --- */
@@ -144,8 +153,13 @@ static enum status work_begin(struct job *job, struct err *err)
 
 static void after_begin(struct local *local, struct job *job)
 {
+    const struct pg_lost_wal *report = &job->lost_wal.report;
+
     local->lost_wal = job->lost_wal;
-    if (job->status != STATUS_OK) {
+    if (job->status == STATUS_NOT_FOUND && report->timeline > 1) { /* Some numbers are skipped. */
+        copy_up_to(
+            local, (struct pg_position){.timeline = report->timeline - 1, .lsn = report->to_lsn});
+    } else if (job->status != STATUS_OK) {
         give_up(local, job->err.text);
     } else {
         dump(local);
@@ -163,14 +177,13 @@ static bool is_reported(const struct local *local, uint32_t timeline, uint64_t f
     return false;
 }
 
-static void copy_wal(struct local *local)
+static void copy_up_to(struct local *local, struct pg_position end)
 {
-    const struct pg_facts *facts = &local->facts;
     struct job *job;
 
     if (local->action.shared_lsn == 0 || !local->control_known ||
-        facts->wal_end.lsn <= local->action.shared_lsn ||
-        is_reported(local, facts->wal_end.timeline, local->action.shared_lsn)) {
+        end.lsn <= local->action.shared_lsn ||
+        is_reported(local, end.timeline, local->action.shared_lsn)) {
         go_on(local);
         return;
     }
@@ -185,9 +198,9 @@ static void copy_wal(struct local *local)
         .report =
             {
                     .wall_ms = clock_wall_ms(),
-                    .timeline = facts->wal_end.timeline,
+                    .timeline = end.timeline,
                     .from_lsn = local->action.shared_lsn,
-                    .to_lsn = facts->wal_end.lsn,
+                    .to_lsn = end.lsn,
                     },
     };
     job_submit_action(job);
@@ -210,7 +223,7 @@ static void after_history(struct local *local, struct job *job)
     } else if (*shared_lsn == 0 || lsn < *shared_lsn) {
         *shared_lsn = lsn;
     }
-    copy_wal(local);
+    copy_up_to(local, local->facts.wal_end);
 }
 
 /* Somebody has promoted this replica. Since then it may have been started as a standby again. */
@@ -231,7 +244,7 @@ void lost_keep(struct local *local, local_step *next)
     ASSERT(local->busy && local->lost_next == NULL);
     local->lost_next = next;
     if (!was_promoted(local)) {
-        copy_wal(local);
+        copy_up_to(local, local->facts.wal_end);
         return;
     }
     job = job_new(local, work_history, after_history);

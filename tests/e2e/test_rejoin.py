@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 
@@ -10,7 +11,7 @@ import psycopg2
 import pytest
 
 import net
-from lab import Lab, dsn, now, own_by_postgres
+from lab import POSTGRES_PORT, Lab, dsn, now, own_by_postgres
 
 
 def inodes(node):
@@ -295,3 +296,30 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
         lab.kill_postmaster(old)
         lab.wait_for(lambda: lab.primary() and lab.epoch() > epoch, "the next primary")
         assert lab.sql(lab.wait_for_primary(), "SELECT count(*) FROM kept") == [(10000,)]
+
+
+def test_lost_transactions_of_two_timelines_are_reported():
+    with Lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        first, (second, behind) = lab.primary(), lab.replicas()
+        for name in (first, second):
+            lab.net.cut_port(name, behind, POSTGRES_PORT)
+        lab.sql(first, "CREATE TABLE one ()")
+        lab.sql(first, "SELECT pg_switch_wal()")
+        lab.sql(first, "CREATE TABLE two ()")
+        lab.ctl("switchover", "--leader", first, "--candidate", second, "--force")
+        lab.sql(second, "CREATE TABLE three ()")
+        lab.node(first).change_settings({"tags": {"nofailover": True}})
+        lab.kill_node(first)
+        lab.kill_node(second)
+        lab.start(first)
+        lab.wait_for(lambda: "lags more" in lab.ctl("list").stdout, "a cluster without a primary")
+        lab.ctl("failover", "--candidate", behind, "--force")
+        lab.net.heal()
+        lab.start()
+        lab.wait_until_healthy()
+        reports = lab.node(second).data.with_suffix(".lost").glob("*/report")
+        counts = [re.search(r"timeline: (\d+).*transactions: (\d+)", report.read_text(), re.S).groups()
+                  for report in reports]
+        assert sorted(counts) == [("1", "1"), ("2", "2")]
