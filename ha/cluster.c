@@ -315,7 +315,8 @@ bool cluster_disowns_timeline(
             grant->node != unpromoted &&
             (grant->data_dir_id == record->data_dir_id || own_timeline(cluster, grant) == timeline);
 
-        if (grant->epoch >= record->follow_epoch && (grant->standby || may_have_begun)) {
+        if (grant->epoch >= record->follow_epoch &&
+            (grant->standby || may_have_begun || grant->start.timeline == timeline)) {
             return false;
         }
     }

@@ -734,6 +734,11 @@ static bool may_keep_test_copy(const struct sim_node *node, uint64_t epoch)
         node->ha->facts.position.timeline != pg_model_timeline(&node->pg)) {
         return true;
     }
+    for (uint32_t i = 0; i + 1 < ha_cluster(node->ha)->history_count; i++) {
+        if (ha_cluster(node->ha)->history[i].start.timeline == pg_model_timeline(&node->pg)) {
+            return true; /* Such a limit has let an earlier grant begin there. */
+        }
+    }
     for (uint64_t i = sim_place(followed); i < sim_place(epoch); i++) {
         was_granted = was_granted || node->world->epochs[i].node == node->id;
     }

@@ -703,6 +703,21 @@ static void test_people_read_that_resume_discards_a_promotion_by_hand(void **sta
     assert_non_null(strstr(view.members[PRIMARY - 1].problem, "directory of \"n3\""));
 }
 
+/* Somebody has recovered the primary by hand, and the replicas have followed. */
+static void test_a_timeline_that_the_primary_began_in_a_pause_is_ours(void **state)
+{
+    (void)state;
+    for (uint64_t id = 1; id <= 3; id++) {
+        postgres(id)->timeline = 5;
+        postgres(id)->history |= 1U << 5;
+        lab_run(lab, TTL_MS / 2);
+    }
+    lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, 7);
+    lab_until(lab, candidate_serves, LONG_MS);
+    assert_int_equal(lab_cluster(lab)->epoch, 2);
+    assert_false(postgres(OTHER)->facts.record.forked);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
@@ -747,6 +762,7 @@ int main(void)
         TEST(test_it_does_not_write_on_if_the_daemon_cannot_log_in),
         TEST(test_a_replaced_primary_cannot_be_started_as_one),
         TEST(test_people_read_that_resume_discards_a_promotion_by_hand),
+        TEST(test_a_timeline_that_the_primary_began_in_a_pause_is_ours),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
