@@ -268,7 +268,8 @@ def test_the_primary_is_not_built_anew(lab):
 @pytest.mark.parametrize("is_before_promotion", [False, True])
 def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion):
     """The search for the end of its WAL begins behind the damage, and recovery would end there."""
-    with Lab(names=("n1", "n2"), dcs={"synchronous_mode": "quorum"}) as lab:
+    strict = {"synchronous_mode": "quorum", "synchronous_mode_strict": True}
+    with Lab(names=("n1", "n2"), dcs=strict) as lab:
         lab.start()
         lab.wait_until_healthy()
         old, other = lab.primary(), lab.replicas()[0]
