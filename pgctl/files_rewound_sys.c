@@ -4,6 +4,9 @@
  * CREATE DATABASE with the strategy FILE_COPY (up to version 14 there is no other one) and ALTER
  * DATABASE SET TABLESPACE log only "copy this directory". After a rewind that directory is as it is
  * now, and not as it was then. Replay would copy the wrong files, and report no error.
+ *
+ * And pg_rewind keeps the blocks here that no WAL names. If the source has given the name of their
+ * file to another table, their rows appear in that table.
  */
 #include <dirent.h>
 #include <stdio.h>
@@ -11,6 +14,7 @@
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "base/text.h"
 #include "pgctl/files_impl_sys.h"
 
 #define LABEL_BYTES_MAX 4096
@@ -81,14 +85,15 @@ static enum status search_segments(const char *dir, struct wal_search *search, s
     return status;
 }
 
-enum status files_check_rewound(const struct files *files, struct wal_shape shape, struct err *err)
+enum status files_check_file_copies(
+    const struct files *files, struct wal_shape shape, uint64_t from_lsn, struct err *err)
 {
-    struct wal_search search = {.shape = shape};
+    struct wal_search search = {.shape = shape, .from_lsn = from_lsn};
     char dir[FILES_PATH_SIZE];
     enum status status = files_path(dir, files->data_dir, "pg_wal", err);
 
     files_act_begin(files);
-    if (status == STATUS_OK) {
+    if (status == STATUS_OK && from_lsn == 0) {
         status = read_start(files, &search.from_lsn, err);
     }
     if (status == STATUS_OK) {
@@ -98,5 +103,52 @@ enum status files_check_rewound(const struct files *files, struct wal_shape shap
     if (status == STATUS_OK && search.has_file_copy) {
         return ERR(err, REFUSED, "a database was created or moved meanwhile, by a copy of files");
     }
+    return status;
+}
+
+struct walk {
+    uint32_t depth;   /* Of the tables below this directory. */
+    char version[16]; /* "PG_15_": a tablespace may have a directory of another server too. */
+};
+
+/* The file "16385_init" says that "16385", "16385.1", "16385_fsm" and so on are unlogged. */
+static enum status remove_if_unlogged(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    struct walk walk = *(const struct walk *)context;
+    const size_t digits = strspn(name, "0123456789");
+    char init[FILES_PATH_SIZE + sizeof "_init"];
+
+    if (walk.depth > 0) {
+        const bool is_ours = name[digits] == '\0' || text_starts_with(name, walk.version);
+
+        walk.depth--;
+        return is_ours ? files_each(path, remove_if_unlogged, &walk, err) : STATUS_OK;
+    }
+    (void)snprintf(
+        init, sizeof init, "%.*s_init", (int)(strlen(path) - strlen(name) + digits), path);
+    return digits > 0 && !text_equal(init, path) && file_exists(init) ? file_remove(path, err)
+                                                                      : STATUS_OK;
+}
+
+enum status files_empty_unlogged(const struct files *files, uint32_t major, struct err *err)
+{
+    struct walk walk = {.depth = 1};
+    char dir[FILES_PATH_SIZE];
+    enum status status = files_path(dir, files->data_dir, "base", err);
+
+    (void)snprintf(walk.version, sizeof walk.version, "PG_%u_", major);
+    files_act_begin(files);
+    if (status == STATUS_OK) {
+        status = files_each(dir, remove_if_unlogged, &walk, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_path(dir, files->data_dir, "pg_tblspc", err);
+    }
+    if (status == STATUS_OK) {
+        walk.depth = 3;
+        status = files_each(dir, remove_if_unlogged, &walk, err);
+    }
+    files_act_end(files);
     return status;
 }

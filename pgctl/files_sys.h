@@ -487,11 +487,17 @@ MUST_CHECK enum status files_archive_skipped(
     const struct files *files, uint32_t own, bool *is_refused, struct err *err);
 
 /*
- * Reads the WAL that pg_rewind has copied. STATUS_REFUSED if its replay would give other data than
- * the source has. WAL that is not in pg_wal is not seen.
+ * STATUS_REFUSED if the WAL behind `from_lsn` tells of a copy of a database's files. Then a rewind
+ * gives other data than the source has. `from_lsn` is 0 for the WAL that pg_rewind has copied. WAL
+ * that is not in pg_wal is not seen.
  */
-MUST_CHECK enum status files_check_rewound(
-    const struct files *files, struct wal_shape shape, struct err *err);
+MUST_CHECK enum status files_check_file_copies(
+    const struct files *files, struct wal_shape shape, uint64_t from_lsn, struct err *err);
+
+/* Removes the rows of all unlogged tables, as a start as a standby does. No server may run. `major`
+ * is the version of the data. */
+MUST_CHECK enum status files_empty_unlogged(
+    const struct files *files, uint32_t major, struct err *err);
 
 /*
  * The WAL segments of the timeline on which these files go on: where the first one begins, and

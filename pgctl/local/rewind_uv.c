@@ -97,23 +97,29 @@ static void finish_rewind(struct local *local, bool has_rewound)
 
 static enum status work_check(struct job *job, struct err *err)
 {
-    return files_check_rewound(&job->files, job->shape, err);
+    return files_check_file_copies(&job->files, job->shape, job->record_at.lsn, err);
 }
+
+static void run_rewind(struct local *local);
 
 static void after_check(struct local *local, struct job *job)
 {
-    if (job->status == STATUS_OK) {
+    if (job->status != STATUS_OK) {
+        local->facts.data = PG_DATA_PARTIAL;
+        local_fail(local, "it needs a clone after all: %.120s", job->err.text);
+    } else if (job->record_at.lsn != 0) {
+        run_rewind(local);
+    } else {
         finish_rewind(local, true);
-        return;
     }
-    local->facts.data = PG_DATA_PARTIAL;
-    local_fail(local, "it needs a clone after all: %.120s", job->err.text);
 }
 
-static void check_rewound(struct local *local)
+/* Of our own WAL behind `from_lsn`, before pg_rewind. With 0: of the source's WAL, after it. */
+static void check_file_copies(struct local *local, uint64_t from_lsn)
 {
     struct job *job = job_new(local, work_check, after_check);
 
+    job->record_at.lsn = from_lsn;
     job->may_fail = true;
     job->shape = (struct wal_shape){
         .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
@@ -199,7 +205,7 @@ static void after_rewind(struct local *local, const struct run_result *result)
         return;
     }
     if (run_succeeded(result)) {
-        check_rewound(local);
+        check_file_copies(local, 0);
         return;
     }
     run_explain(result, why, sizeof local->rewind_failed);
@@ -275,8 +281,11 @@ static void run_rewind(struct local *local)
 
 static enum status work_prepare(struct job *job, struct err *err)
 {
-    const enum status status = files_write_settings(&job->files, &job->settings, err);
+    enum status status = files_write_settings(&job->files, &job->settings, err);
 
+    if (status == STATUS_OK) {
+        status = files_empty_unlogged(&job->files, job->look.version, err);
+    }
     return status == STATUS_OK ? files_set_partial(&job->files, err) : status;
 }
 
@@ -284,7 +293,11 @@ static void after_prepare(struct local *local, struct job *job)
 {
     (void)job;
     local->rewind_has_marked = true;
-    run_rewind(local);
+    if (local->action.shared_lsn != 0) {
+        check_file_copies(local, local->action.shared_lsn);
+    } else {
+        run_rewind(local);
+    }
 }
 
 /* standby.signal is there again before pg_rewind begins to write. */
@@ -301,6 +314,7 @@ static void prepare(struct local *local)
     local->rewind_restores =
         job->settings.conf != NULL && settings_has_value(job->settings.conf, "restore_command");
     job->work = work_prepare;
+    job->look.version = local->data_version;
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_STANDBY;
     step_files(local, job, &err);

@@ -11,7 +11,7 @@ import psycopg2
 import pytest
 
 import net
-from lab import POSTGRES_PORT, Lab, dsn, now, own_by_postgres
+from lab import POSTGRES_PORT, POSTGRES_PROGRAMS, Lab, dsn, now, own_by_postgres
 
 
 def inodes(node):
@@ -324,3 +324,35 @@ def test_lost_transactions_of_two_timelines_are_reported():
         counts = [re.search(r"timeline: (\d+).*transactions: (\d+)", report.read_text(), re.S).groups()
                   for report in reports]
         assert sorted(counts) == [("1", "1"), ("2", "2")]
+
+
+@pytest.mark.parametrize("is_database", [False, True])
+def test_a_rewind_keeps_no_blocks_that_were_written_without_wal(is_database):
+    """They would appear in a table of the new primary that has got the same file."""
+    with Lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        lab.sql(old, "CREATE UNLOGGED TABLE ghosts AS SELECT 1")
+        [(path,)] = lab.sql(old, "SELECT pg_relation_filepath('ghosts')")
+        seen, program = lab.node(old).home / "seen", lab.node(old).home / "rewind"
+        program.write_text(f"#!/bin/sh\ncat {lab.node(old).data / path} >{seen}\n"
+                           f'exec {POSTGRES_PROGRAMS}/pg_rewind "$@"\n')
+        program.chmod(0o755)
+        lab.wait_until_replicated()
+        for name in lab.replicas():
+            lab.net.cut_port(old, name, POSTGRES_PORT)
+        lab.sql(old, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        lab.sql(old, "CREATE DATABASE copied STRATEGY file_copy" if is_database else "CHECKPOINT")
+        lab.net.cut(old)
+        lab.stop_daemon(old)
+        lab.wait_for_another_primary(old)
+        lab.net.heal()
+        lab.node(old).change_settings({"postgresql": {"bin_name": {
+            "pg_rewind": os.path.relpath(program, POSTGRES_PROGRAMS)}}})
+        lab.start()
+        lab.wait_until_healthy()
+        if is_database:
+            assert "it needs a clone after all" in lab.node(old).log.read_text()
+        else:
+            assert seen.stat().st_size == 0
