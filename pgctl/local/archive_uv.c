@@ -305,8 +305,8 @@ static void run_command(struct local *local, const char *command)
 }
 
 /*
- * PostgreSQL does not archive the segment with its shutdown checkpoint. The other site would be
- * promoted before this record, and this one could never follow. Nobody writes into that segment
+ * PostgreSQL does not archive the segment in which it stops or is killed. The other site would be
+ * promoted without its commits, and this one could never follow. Nobody writes into that segment
  * again, because only a promotion ends a standby cluster.
  */
 void archive_last_segment(struct local *local, local_step *next)
@@ -315,7 +315,7 @@ void archive_last_segment(struct local *local, local_step *next)
 
     local->archive_command = NULL;
     if (command == NULL || !local->action.upstream.remote || remote_has_server(local) ||
-        local->action.end.lsn == 0 || local->control.state != CONTROL_STATE_SHUT_DOWN) {
+        local->action.end.lsn == 0) {
         next(local);
     } else {
         local->remote_next = next;

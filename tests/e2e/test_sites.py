@@ -300,8 +300,9 @@ def test_a_site_follows_an_archive_alone(archived):
     lab.wait_for(lambda: count(lab) == 2 * [[(131,)]], "all rows")
 
 
-@pytest.mark.parametrize("is_planned", [True, False])
-def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(archived, is_planned):
+@pytest.mark.parametrize("is_planned, is_clean", [(True, True), (True, False), (False, True)])
+def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
+        archived, is_planned, is_clean):
     def demote():
         lab.ctl("demote-cluster", "--force", "--restore-command", f"cp {archive}/%f %p")
 
@@ -314,6 +315,9 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(archive
         "a1", "pg_basebackup", f"--pgdata={lab.dir / 'backup'}", "--username=replicator",
         f"--host={lab.node('a1').address}", "--checkpoint=fast")
     write(lab, 1)
+    if not is_clean:  # A session that does not end makes the stop an immediate one.
+        session = lab.connect("a1")
+        os.kill(session.get_backend_pid(), signal.SIGSTOP)
     if is_planned:
         demote()
 
