@@ -715,8 +715,10 @@ static bool follows_already(const struct ha *ha, const struct pg_upstream *upstr
     const struct pg_record *record = &ha->facts.record;
 
     if (upstream->remote && ha->followed_epoch == upstream->epoch) {
-        /* Since then it has more WAL, which may be on the next timeline of that primary. */
-        return ha->facts.conninfo_set && record->follow_timeline == upstream->timeline;
+        /* Since then it has more WAL, which may be on the next timeline of that primary. A server
+         * that lets nobody in may tell none. */
+        return ha->facts.conninfo_set &&
+               (record->follow_timeline == upstream->timeline || upstream->timeline == 0);
     }
     /* After a start of this daemon once more: the same files, and the stream goes on. */
     return ha->facts.conninfo_set && ha->followed_epoch == upstream->epoch &&

@@ -654,7 +654,7 @@ static void promote_mute(struct local *local)
     struct err err;
 
     local->following = false;
-    if (promote_hold_writes(local)) {
+    if (promote_hold_writes(local) || promote_reads_rest(local)) {
         step_files(local, local_conf_job(local, after_mute_files, &err), &err);
     } else {
         run_pre_promote(local);

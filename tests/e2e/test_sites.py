@@ -334,3 +334,30 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
     else:
         demote()
         lab.wait_for(lambda: "diverged from timeline 2" in lab.ctl("list").stdout, "a word about it")
+
+
+def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promotion(archived):
+    lab = archived
+    join(lab, SITE_B, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, SITE_A[:1])}}})
+    lab.sql("a1", "CREATE TABLE rows (id int)")
+    session = lab.connect("a1")
+    session.cursor().execute("BEGIN;" + 80 * "SAVEPOINT s; INSERT INTO rows VALUES (0);")
+    lab.run_program(
+        "a1", "pg_basebackup", f"--pgdata={lab.dir / 'backup'}", "--username=replicator",
+        f"--host={lab.node('a1').address}", "--checkpoint=fast")
+    write(lab, 1)
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: any((m["role"], m["state"]) == ("standby_leader", "streaming")
+                             for m in lab.members().values()), "a standby leader")
+    go_to_other_site(lab)
+    for name in SITE_B:
+        lab.net.cut_port("a1", name, POSTGRES_PORT)
+    write(lab, 10)
+    segment = lab.sql("a1", "SELECT pg_walfile_name(pg_switch_wal())")[0][0]
+    lab.wait_for((lab.dir / "archive" / segment).exists, "the last rows in the archive")
+    lab.kill_node("a1")
+    go_to_other_site(lab)
+    lab.ctl("promote-cluster", "--force")
+    assert lab.sql(lab.primary(), "SELECT count(*) FROM rows") == [(11,)]
+    assert not any("somebody else started" in node.log.read_text() for node in lab.nodes.values())
