@@ -192,6 +192,12 @@ static void end_hung_restore(struct local *local)
 
 /* --- The way to a new timeline. --- */
 
+bool archive_has_restore(const struct local *local)
+{
+    return tree_child(local->pg.recovery_conf, "restore_command") != NULL ||
+           tree_child_nocase(local->pg.parameters, "restore_command") != NULL;
+}
+
 /*
  * PostgreSQL asks the archive first. If the new timeline is not there yet, it takes the segment of
  * the old one, and replays what the old primary wrote behind the fork. Besides, commits may wait
@@ -203,7 +209,7 @@ void archive_put_off(struct local *local)
     const bool streams = !action->upstream.remote && !local->conf->tags.nostream;
     const bool is_behind = action->end.timeline < action->upstream.timeline;
 
-    local->put_off_ms = local->has_restore && streams && is_behind ? clock_boot_ms() : 0;
+    local->put_off_ms = archive_has_restore(local) && streams && is_behind ? clock_boot_ms() : 0;
 }
 
 static void after_files(struct local *local, struct job *job)

@@ -512,11 +512,9 @@ static void find_program_fault(struct local *local, const struct pgparams *pgpar
     char program[PROGRAM_SIZE];
     char fault[PG_TEXT_SIZE] = "";
 
-    local->has_restore = false;
     for (uint32_t i = 0; i < pgparams->recovery_count; i++) {
         const struct pgparam *param = &pgparams->recovery[i];
 
-        local->has_restore |= text_equal_nocase(param->name, "restore_command");
         if (lacks_program(param, program)) {
             (void)snprintf(
                 fault, sizeof fault,

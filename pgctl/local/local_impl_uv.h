@@ -405,7 +405,6 @@ struct local {
     bool holds_writes;   /* Clients are read only for now, see promote_hold_writes(). */
     bool hurry;          /* The server is about to be promoted, so nothing may delay replay. */
     bool restore_ends;   /* Its restore_command has ended the server, and is left out. */
-    bool has_restore;    /* The settings have a restore_command. */
     uint64_t put_off_ms; /* It is left out, and WAL last came at this time; 0: it is not. */
     uint64_t
         put_off_sum;    /* Of the received and the replayed position then. See archive_put_off(). */
@@ -1028,6 +1027,8 @@ void replay_end_clients(struct local *local);
  * status query. */
 void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
+/* True if the settings have a restore_command, even if it is not in effect. */
+bool archive_has_restore(const struct local *local);
 /* For the action FOLLOW: leaves restore_command out while the stream brings a new timeline. */
 void archive_put_off(struct local *local);
 /* Watches restore_command. It needs no session, and is called with each tick. */

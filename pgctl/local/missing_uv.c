@@ -268,12 +268,6 @@ static void on_closed(void *owner)
     local_unhold(owner);
 }
 
-static bool restores_wal(const struct local *local)
-{
-    return tree_child(local->pg.recovery_conf, "restore_command") != NULL ||
-           tree_child_nocase(local->pg.parameters, "restore_command") != NULL;
-}
-
 /* `lsn` is what it needs next. */
 static void begin(struct local *local, uint64_t lsn)
 {
@@ -283,7 +277,7 @@ static void begin(struct local *local, uint64_t lsn)
     struct err err;
 
     if ((local->upstream.remote && !remote_has_server(local)) ||
-        (local->conf->tags.nostream && restores_wal(local))) {
+        (local->conf->tags.nostream && archive_has_restore(local))) {
         return; /* It has an archive, and nobody who could be asked. */
     }
     missing->asked_ms = clock_boot_ms();
@@ -374,7 +368,8 @@ static bool is_at_work(const struct local *local, pid_t startup)
 void missing_watch_start(struct local *local)
 {
     const uint64_t now_ms = clock_boot_ms();
-    const uint64_t patience_ms = restores_wal(local) ? ARCHIVE_PATIENCE_MS : (uint64_t)PATIENCE_MS;
+    const uint64_t patience_ms =
+        archive_has_restore(local) ? ARCHIVE_PATIENCE_MS : (uint64_t)PATIENCE_MS;
     struct missing *missing = &local->missing;
     char title[PROC_TITLE_SIZE];
     uint64_t need;
