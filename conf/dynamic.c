@@ -211,6 +211,12 @@ static void check_hosts(const struct conf_dynamic *dynamic, struct problems *pro
         const size_t length = strcspn(at, ",");
         const char *colon = memchr(at, ':', length);
 
+        if (length > 0 && (at[0] == ' ' || at[length - 1] == ' ')) {
+            problem_error(
+                problems, tree_get(dynamic->root, "standby_cluster.host"),
+                "PostgreSQL finds no host \"%.*s\"; leave out the blank", (int)length, at);
+            return;
+        }
         if (colon != NULL && memchr(colon + 1, ':', length - (size_t)(colon + 1 - at)) == NULL) {
             problem_error(
                 problems, tree_get(dynamic->root, "standby_cluster.host"),
