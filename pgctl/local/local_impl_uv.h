@@ -150,7 +150,11 @@ struct measure {
     struct pg_position flushed; /* The last word of a primary that this daemon saw running. */
     uint64_t cut_off_lsn; /* The WAL ends here, and the rest of the segments is half a record. */
     uint64_t least_lsn;   /* The search begins near this end, and must get there; 0: at `start`. */
-    uint64_t told_lsn;    /* The end that was known before a start in place searched again. */
+
+    /* For measure_confirm(). */
+    uint64_t told_lsn;  /* The end on which the action was decided. */
+    uint64_t found_lsn; /* 0: the search has failed. */
+    local_step *confirmed;
 };
 
 /* A stop that is under way; see stop_uv.c. */
@@ -1069,6 +1073,10 @@ void locales_watch(struct local *local);
 bool measure_was_primary(const struct local *local);
 
 void measure_start(struct local *local);
+/* A step before any recovery (rules 34 and 35). Recovery takes damaged WAL for the end, and the
+ * quick search begins behind most damage. So this reads all WAL since the checkpoint, unless that
+ * was done. If it ends earlier, the action fails, and the facts tell the true end. */
+void measure_confirm(struct local *local, local_step *next);
 
 /* --- mute_uv.c --- */
 

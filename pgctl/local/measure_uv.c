@@ -98,6 +98,7 @@ static void publish_end(struct local *local, uint64_t lsn)
     watch_note_epoch(local, facts->wal_end); /* After a crash the control file knows of less. */
     facts->redo_bytes = lsn > measure->control.redo_lsn ? lsn - measure->control.redo_lsn : 0;
     mute_take_end(local);
+    local->measure.found_lsn = lsn;
     local->measure.failed = false;
     finish(local);
 }
@@ -372,4 +373,29 @@ void measure_start(struct local *local)
     }
     local->measure.running = true;
     read_control(local);
+}
+
+static void after_whole_search(struct local *local)
+{
+    if (local->measure.found_lsn < local->measure.told_lsn) {
+        local->facts.wal_end.lsn = local->measure.found_lsn;
+        local_fail(local, "its WAL cannot be read from the last checkpoint to the end");
+    } else {
+        local->measure.confirmed(local);
+    }
+}
+
+void measure_confirm(struct local *local, local_step *next)
+{
+    struct measure *measure = &local->measure;
+
+    if (measure->least_lsn == 0 && !measure->running) {
+        next(local);
+        return;
+    }
+    measure->confirmed = next;
+    measure->found_lsn = 0;
+    measure->told_lsn = local->facts.wal_end.lsn;
+    local->measured = after_whole_search;
+    measure_start(local);
 }

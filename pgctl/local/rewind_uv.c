@@ -537,6 +537,11 @@ static void connect_to_source(struct local *local)
     step_connect_there(local, action_rewind_user(local), ask_source);
 }
 
+static void keep_lost(struct local *local)
+{
+    lost_keep(local, connect_to_source);
+}
+
 void action_rewind(struct local *local)
 {
     local->rewind_restores = local->rewind_recovered = local->rewind_has_marked = false;
@@ -556,5 +561,5 @@ void action_rewind(struct local *local)
     if (check_holds_up(local, action_rewind)) {
         return; /* With a parameter that PostgreSQL refuses, the recovery would fail. */
     }
-    lost_keep(local, connect_to_source);
+    measure_confirm(local, keep_lost);
 }

@@ -384,35 +384,6 @@ static void write_files(struct local *local)
 
 /* --- 1. What is known. --- */
 
-static void after_whole_search(struct local *local)
-{
-    if (local->facts.wal_end.lsn < local->measure.told_lsn) {
-        local_fail(local, "its WAL cannot be read from the last checkpoint to the end");
-    } else {
-        write_files(local);
-    }
-}
-
-/*
- * Rule 34. Crash recovery takes damaged WAL for the end, and the primary would write on from there.
- * The search for the end may have begun behind the damage. After a failure the node is started as a
- * standby, and replay tells what it has.
- */
-static void check_wal(struct local *local)
-{
-    if (local->facts.wal_end.timeline > local->control.timeline) {
-        local_fail(
-            local, "it has had no checkpoint since its promotion, so it replays as a standby");
-    } else if (local->measure.least_lsn != 0 || local->measure.running) {
-        local->measured = after_whole_search;
-        local->measure.told_lsn = local->facts.wal_end.lsn;
-        local->facts.wal_end.lsn = 0; /* If the search fails, nobody knows it. */
-        measure_start(local);
-    } else {
-        write_files(local);
-    }
-}
-
 static void begin_start(struct local *local)
 {
     if (local->facts.data != PG_DATA_VALID) {
@@ -431,10 +402,13 @@ static void begin_start(struct local *local)
     if (check_holds_up(local, begin_start)) {
         return; /* With a parameter that it refuses it would not start. */
     }
-    if (local->control_known && is_writable_start(local) && measure_was_primary(local)) {
-        check_wal(local);
+    if (local->control_known && is_writable_start(local) && measure_was_primary(local) &&
+        local->facts.wal_end.timeline > local->control.timeline) {
+        /* No search reads the timeline before, and crash recovery would end at a damage there. */
+        local_fail(
+            local, "it has had no checkpoint since its promotion, so it replays as a standby");
     } else if (local->control_known) {
-        write_files(local);
+        measure_confirm(local, write_files);
     } else {
         local->measured = write_files;
         measure_start(local);

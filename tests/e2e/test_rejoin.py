@@ -265,6 +265,44 @@ def test_the_primary_is_not_built_anew(lab):
     assert (status, text) == (503, "I am the leader, can not reinitialize")
 
 
+def write_after_checkpoint(lab, old):
+    """Returns where the WAL of the table `kept` begins."""
+    lab.sql(old, "CHECKPOINT")
+    [(segment, offset)] = lab.sql(
+        old, "SELECT * FROM pg_walfile_name_offset(pg_current_wal_insert_lsn())")
+    lab.sql(old, "CREATE TABLE kept AS SELECT generate_series(1, 10000)")
+    lab.sql(old, "SELECT pg_switch_wal()")
+    lab.sql(old, "CREATE TABLE more AS SELECT generate_series(1, 10000)")
+    return segment, offset
+
+
+def damage_wal(lab, old, segment, offset):
+    [(end,)] = lab.sql(old, "SELECT pg_current_wal_flush_lsn() - '0/0'")
+    lab.wait_for(lambda: lab.rest(old, "/patroni")[1]["xlog"]["location"] >= end, "a status")
+    with open(lab.node(old).data / "pg_wal" / segment, "r+b") as file:
+        file.seek(offset + 4096)
+        file.write(bytes(4096))
+
+
+def test_a_primary_with_damaged_wal_is_not_rewound():
+    with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        damage_wal(lab, old, *write_after_checkpoint(lab, old))
+        for name in lab.replicas():
+            lab.net.cut_port(old, name, POSTGRES_PORT)
+        lab.try_sql(old, "SET synchronous_commit = local; CREATE TABLE own ()")
+        lab.signal_daemon(old, signal.SIGSTOP)  # So it learns of the end and the successor at once.
+        lab.kill_postmaster(old)
+        lab.wait_for_another_primary(old)
+        lab.net.heal()
+        lab.signal_daemon(old, signal.SIGCONT)
+        log = lab.node(old).log
+        lab.wait_for(lambda: re.search('has lost WAL|"rewind" done', log.read_text()), "a verdict")
+        assert '"rewind" done' not in log.read_text()
+
+
 @pytest.mark.parametrize("is_before_promotion", [False, True])
 def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion):
     """The search for the end of its WAL begins behind the damage, and recovery would end there."""
@@ -274,12 +312,7 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
         lab.wait_until_healthy()
         old, other = lab.primary(), lab.replicas()[0]
         lab.wait_for(lambda: lab.status(other, "/quorum") == 200, "a synchronous standby")
-        lab.sql(old, "CHECKPOINT")
-        [(segment, offset)] = lab.sql(
-            old, "SELECT * FROM pg_walfile_name_offset(pg_current_wal_insert_lsn())")
-        lab.sql(old, "CREATE TABLE kept AS SELECT generate_series(1, 10000)")
-        lab.sql(old, "SELECT pg_switch_wal()")
-        lab.sql(old, "CREATE TABLE more AS SELECT generate_series(1, 10000)")
+        place = write_after_checkpoint(lab, old)
         if is_before_promotion:
             query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
             os.kill(lab.sql(other, query)[0][0], signal.SIGSTOP)
@@ -287,11 +320,7 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
             old, other = lab.wait_for_another_primary(old), old
             lab.wait_until_healthy()
         lab.wait_until_replicated(replayed=True)
-        [(end,)] = lab.sql(old, "SELECT pg_current_wal_flush_lsn() - '0/0'")
-        lab.wait_for(lambda: lab.rest(old, "/patroni")[1]["xlog"]["location"] >= end, "a status")
-        with open(lab.node(old).data / "pg_wal" / segment, "r+b") as file:
-            file.seek(offset + 4096)
-            file.write(bytes(4096))
+        damage_wal(lab, old, *place)
         epoch = lab.epoch()
         lab.kill_postmaster(other)
         lab.kill_postmaster(old)
