@@ -223,7 +223,8 @@ static void add(
     candidate->strayed = is_of_another_era(cluster, status->marker_epoch) ||
                          (input->moment == CHOOSE_STOPPED && has_later_timeline(ha, status));
     /* What the last primary had after the backup may be on a node that is not heard now. */
-    candidate->unproven = input->moment == CHOOSE_REVOKED && !ha->dynamic.standby_cluster &&
+    candidate->unproven = input->moment == CHOOSE_REVOKED &&
+                          (!ha->dynamic.standby_cluster || cluster->sync_count > 0) &&
                           (status->restored || status->was_reset || !sync_has_everything(ha, node));
     candidate->marker_epoch = status->marker_epoch;
     candidate->position =

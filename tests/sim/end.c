@@ -129,6 +129,15 @@ static void use_fork(struct world *world)
     }
 }
 
+static void ask_for_failover(struct sim_node *leader, uint64_t to)
+{
+    faults_ask(
+        leader,
+        &(struct command){
+            .kind = COMMAND_REQUEST_SET, .request = {.kind = CLUSTER_REQUEST_FAILOVER, .to = to}
+    });
+}
+
 /* Where nobody may be chosen because all lag too much, an operator has to say who. */
 static void help(struct world *world)
 {
@@ -164,11 +173,7 @@ static void help(struct world *world)
         pg_model_crash_server(&sim_find(world, lost)->pg, clock_ms(sim_find(world, lost)));
     }
     if (leader != NULL && best != NULL) {
-        faults_ask(
-            leader, &(struct command){
-                        .kind = COMMAND_REQUEST_SET,
-                        .request = {.kind = CLUSTER_REQUEST_FAILOVER, .to = best->id}
-        });
+        ask_for_failover(leader, best->id);
     }
 }
 
@@ -251,16 +256,40 @@ static const char *standby_is_wrong(struct world *world, const struct sim_node *
     return NULL;
 }
 
+/* The first one needs a proof, as a primary does, or the word of an operator. */
+static void name_standby_leader(struct world *world)
+{
+    struct sim_node *leader = NULL;
+    uint64_t pledged = 0;
+
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        struct sim_node *node = &world->nodes[i];
+
+        if (sim_is_awake(node) && !node->ended) {
+            leader = strstr(node->ha->no_grant_reason, "may lack") != NULL ? node : leader;
+            pledged = node->ha->pledged_epoch == ha_cluster(node->ha)->epoch ? node->id : pledged;
+        }
+    }
+    if (leader != NULL && pledged != 0) {
+        ask_for_failover(leader, pledged);
+    }
+}
+
 /* If the faults have left a standby cluster, it works, and is promoted then. */
 static void await_standby(struct world *world)
 {
     const uint64_t end_us = world->now_us + RECOVERY_US;
     const struct sim_node *who = NULL;
     const char *wrong = "";
+    uint64_t help_us = world->now_us + HELP_EVERY_US;
 
     while (wrong != NULL) {
         const struct sim_node *leader = NULL;
 
+        if (world->now_us >= help_us) {
+            name_standby_leader(world);
+            help_us = world->now_us + HELP_EVERY_US;
+        }
         end_pause(world, true);
         world_run_to(world, world->now_us + SECOND / 4);
         for (uint32_t i = 0; i < world->node_count; i++) {

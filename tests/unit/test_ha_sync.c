@@ -1788,6 +1788,24 @@ static void test_the_leader_hands_over_to_no_replica_with_a_later_timeline(void 
     }
 }
 
+/* The other site has never answered, so it does not have these commits either. */
+static void test_a_demotion_that_has_not_begun_does_not_replace_the_proof(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, true);
+    lab->outside.cut = lab->dynamic.standby_cluster = true;
+    configure();
+    lab_node(lab, 2)->ha->settings.nofailover = true;
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, TTL_MS / 4);
+    lab_power_off(lab, 1);
+    lab_run(lab, 10 * TTL_MS);
+    assert_int_equal(lab_cluster(lab)->last.epoch, 1);
+    lab_power_on(lab, 1);
+    lab_until(lab, second_epoch_is_granted, 10 * TTL_MS);
+    assert_int_equal(lab_cluster(lab)->last.node, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1873,6 +1891,7 @@ int main(void)
         TEST(test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork),
         TEST(test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice),
         TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline),
+        TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
