@@ -65,16 +65,22 @@ def order(versions, lists):
 
 
 def unseen(versions, lists):
-    """Acknowledged appends that no read shows come last. They are lost if a later read lacks them."""
+    """Committed appends that no read shows come last. They are lost if a later read lacks them."""
+
+    def has_committed(transaction):
+        return transaction.is_ok or transaction.operation.type == "info" and any(
+            value in present.get(key, ())
+            for key, values in transaction.writes.items() for value in values)
+
     present = {key: set(elements) for key, elements in lists.longest.items()}
-    for transaction in filter(lambda t: t.is_ok, versions.transactions):
+    for transaction in filter(has_committed, versions.transactions):
         for key, values in transaction.writes.items():
             for value in values if key in present else ():
                 if value in present[key]:
                     continue
                 last = lists.longest[key][-1] if lists.longest[key] else None
                 versions.add_unordered(key, last, value)
-                if transaction.operation.end < lists.last_read[key]:
+                if transaction.is_ok and transaction.operation.end < lists.last_read[key]:
                     yield "lost-write", f"{transaction.operation}: {key} lacks {value}"
 
 

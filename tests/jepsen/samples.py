@@ -102,6 +102,11 @@ def a_transaction_reads_its_own_appends():
     return history(t(a("x", 1), r("x", 1), a("x", 2), r("x", 1, 2)))
 
 
+@bad("list-append", "G-single")
+def half_of_an_unknown_transaction_is_there():
+    return history(info(a("x", 1), a("y", 1)), t(r("x", 1), r("y")))
+
+
 @good("list-append")
 def an_unknown_append_is_there():
     return history(info(a("x", 1)), t(r("x", 1)))
