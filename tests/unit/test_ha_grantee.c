@@ -383,6 +383,48 @@ static void test_a_grantee_that_leaves_does_not_start_again_what_it_has_stopped(
     assert_true(candidate->left && lab_somebody_serves(lab));
 }
 
+/* --- Before a grantee becomes writable. --- */
+
+static bool next_epoch_is_granted(const struct lab *any)
+{
+    return lab_cluster(any)->last.epoch == 2;
+}
+
+/* Rule 14: it has lost power before SERVING was on its own disk. */
+static void test_a_grantee_is_not_promoted_if_a_voter_says_that_its_epoch_has_served(void **state)
+{
+    struct lab_node *grantee = lab_node(lab, CANDIDATE);
+    const struct ha_message answer = {
+        .kind = HA_MESSAGE_ANSWER, .from = 2, .round.epoch = 2, .served = true};
+
+    (void)state;
+    lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
+    lab_until(lab, next_epoch_is_granted, TTL_MS);
+    rounds_answer(grantee->ha, &answer);
+    lab_run(lab, TTL_MS / 2);
+    assert_true(grantee_has_lease(grantee->ha));
+    assert_true(grantee->pg.facts.in_recovery);
+}
+
+/* Rule 16: with failsafe_mode the lease of the old primary may run on its answer. */
+static void test_a_grantee_takes_no_lease_before_its_own_wait_is_over(void **state)
+{
+    struct lab_node *grantee;
+
+    (void)state;
+    lab = lab_new(5); /* The others are a majority without it. */
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run(lab, 2 * TTL_MS);
+    lab_power_off(lab, PRIMARY);
+    lab_until(lab, next_epoch_is_granted, 2 * TTL_MS);
+    grantee = lab_node(lab, lab_cluster(lab)->last.node);
+    lab_daemon_dies(lab, grantee->id); /* Now it does not know what it has answered. */
+    lab_daemon_starts(lab, grantee->id);
+    lab_run(lab, TTL_MS / 2);
+    assert_false(grantee_has_lease(grantee->ha));
+    lab_until(lab, lab_somebody_serves, 2 * TTL_MS);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -404,6 +446,8 @@ int main(void)
         TEST(test_a_new_primary_knows_how_far_subscribers_may_have_read),
         TEST(test_a_primary_serves_with_every_kill_budget),
         TEST(test_a_grantee_that_leaves_does_not_start_again_what_it_has_stopped),
+        TEST(test_a_grantee_is_not_promoted_if_a_voter_says_that_its_epoch_has_served),
+        TEST(test_a_grantee_takes_no_lease_before_its_own_wait_is_over),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
