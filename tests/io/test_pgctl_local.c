@@ -4230,6 +4230,9 @@ static void test_a_restore_command_that_ends_a_standby_is_left_out(void **state)
     configure(a, "{\"postgresql\": {\"parameters\": {\"restore_command\": \"env no-such %f\"}}}");
     expect_ok(a, &start);
     do_towards(a, PG_ACTION_FOLLOW, b);
+    /* It streams first, and asks the archive when the stream ends. */
+    WAIT_FOR(a, a->facts.restores_wal || a->facts.why_ended[0] != '\0');
+    sql(b, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication", NULL, 0);
     WAIT_FOR(a, a->facts.why_ended[0] != '\0');
     assert_false(a->facts.files_at_fault);
     WAIT_FOR(a, a->facts.control_end.lsn != 0);
