@@ -228,7 +228,7 @@ void edits_watch(struct local *local)
         (edits->conf_wall_ms != local->memory.conf_load_wall_ms && is_settled(local));
     struct err err;
 
-    if (edits->running || !is_due || local->is_locked) {
+    if (edits->running || !is_due || local->is_locked || watch_is_recovered_by_hand(local)) {
         return;
     }
     if (!local->closely && !local->busy &&

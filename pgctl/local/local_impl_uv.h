@@ -938,6 +938,9 @@ void old_copy_watch(struct local *local);
 const char *watch_words_of_server(const char *why);
 bool watch_is_up(const struct local *local);
 bool watch_is_gone(const struct local *local);
+/* The primary of a paused cluster is in recovery. New configuration files would take its
+ * restore_command away, and so end that recovery too early. */
+bool watch_is_recovered_by_hand(const struct local *local);
 
 /*
  * True if the data directory has WAL of an epoch of this cluster. Before that, a server that we

@@ -252,7 +252,8 @@ void watch_keep_signals(struct local *local)
 
     /* A promotion needs the name that is blocked, and removes the file of a standby. */
     if (local->keeps_signals || !watch_is_managed(local) ||
-        !(facts->in_recovery || facts->writable) || promote_is_under_way(local)) {
+        !(facts->in_recovery || facts->writable) || promote_is_under_way(local) ||
+        watch_is_recovered_by_hand(local)) {
         return;
     }
     local->keeps_signals = true;

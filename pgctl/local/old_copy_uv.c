@@ -45,7 +45,7 @@ void old_copy_watch(struct local *local)
     struct err err;
 
     /* A copy from before the pause has standby.signal, so it may come up as a standby first. */
-    if (local->is_free && facts->in_recovery) {
+    if (watch_is_recovered_by_hand(local)) {
         return;
     }
     /* The pause may have ended before we see what was started in it. */

@@ -340,7 +340,8 @@ static void ask_open_session(struct local *local)
 /* While a server starts or is promoted its files are being written anyway. */
 static bool is_in_the_way(const struct local *local)
 {
-    return local->busy && local->action.kind != PG_ACTION_PREPARE_STOP;
+    return (local->busy && local->action.kind != PG_ACTION_PREPARE_STOP) ||
+           watch_is_recovered_by_hand(local);
 }
 
 void sync_tend(struct local *local)

@@ -35,6 +35,11 @@ bool watch_is_up(const struct local *local)
     return local->facts.run == PG_RUN_UP && local->watch_up;
 }
 
+bool watch_is_recovered_by_hand(const struct local *local)
+{
+    return local->is_free && local->facts.in_recovery;
+}
+
 bool watch_is_gone(const struct local *local)
 {
     return local->facts.guard_ok && local->adopt_tried && local->status.server_pid == 0 &&

@@ -134,3 +134,27 @@ def test_a_replica_streams_past_a_promotion_before_it_asks_the_archive():
         way = re.search("epoch 2: action: follow.*?streaming [^\n]* on timeline 2", log.read_text(), re.S)
         assert "\nthe archive is asked" not in way[0]
         lab.wait_for(lambda: lab.sql(replica, "SHOW restore_command") != [("",)], "the archive")
+
+
+def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():
+    with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        primary = lab.primary()
+        data, gate = lab.node(primary).data, lab.dir / "archive-is-slow"
+        lab.ctl("pause", "--wait")
+        lab.pg_ctl(primary, "stop")
+        gate.touch()
+        (data / "recovery.signal").touch()
+        own_by_postgres(data / "recovery.signal")
+        # Once it takes connections, the command waits. A backup may have any names of standbys.
+        (data / "postgresql.auto.conf").write_text(
+            "synchronous_standby_names = 'former'\n"
+            "restore_command = 'sleep 0.2; while grep -q ready postmaster.pid"
+            f" && test -e {gate}; do sleep 0.1; done; false'\n")
+        lab.pg_ctl(primary, "start")
+        query = "SELECT pg_is_in_recovery() AND current_setting('restore_command') <> ''"
+        lab.wait_while(lambda: lab.sql(primary, query) == [(True,)], 4, "its recovery")
+        gate.unlink()
+        lab.wait_for(lambda: lab.sql(primary, "SHOW synchronous_standby_names") != [("former",)],
+                     "the names of the daemon")
