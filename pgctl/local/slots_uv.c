@@ -109,7 +109,8 @@ static void add_unneeded(const struct local *local, struct text *sql)
             }
         }
         text_add(sql, "]::pg_catalog.text[]) OR name OPERATOR(pg_catalog.<>) ALL (");
-        add_wanted(local, true, sql);
+        /* In a standby cluster nobody would move the permanent slots from before. */
+        add_wanted(local, !(local->following && local->upstream.unproven), sql);
         text_add(sql, ")");
         return;
     }

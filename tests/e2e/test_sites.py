@@ -168,6 +168,9 @@ def test_sites_that_began_a_timeline_at_the_same_position_are_not_joined_by_a_re
 def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab = sites
     primary = lab.primary()
+    slot = "SELECT 1 FROM pg_replication_slots WHERE slot_name = 'site_b'"
+    lab.patch_config({"slots": {"site_b": {"type": "physical"}}})
+    lab.wait_for(lambda: lab.sql(primary, slot), "a permanent slot")
     lab.sql(primary, "CREATE TABLE rows (id int)")
     start_other_site(lab)
 
@@ -182,6 +185,7 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab.wait_for(lambda: "would lack the last commits" in lab.ctl("list").stdout, "a refusal")
     lab.net.heal()
     lab.wait_for(lambda: lab.members()[primary]["role"] == "standby_leader", "the demotion")
+    lab.wait_for(lambda: all(lab.try_sql(name, slot) == [] for name in SITE_A), "the slot's end")
     go_to_other_site(lab)
     lab.wait_for(lambda: count(lab) == 2 * [[(5,)]], "all rows on site B")
 
