@@ -104,7 +104,8 @@ static void explain_change(const struct ha *ha, struct text *out)
         if (cluster->last.standby && grantee != NULL && grantee->why_failed[0] != '\0') {
             text_addf(
                 out, ", but cannot follow the other site: %s; correct this%s", grantee->why_failed,
-                grantee->data == PG_DATA_VALID ? ", or run `" CTL_NAME " promote-cluster`" : "");
+                grantee->data == PG_DATA_VALID ? ", or run `" CTL_NAME " promote-cluster` here"
+                                               : "");
         }
         return;
     case CLUSTER_SERVING:
