@@ -318,8 +318,9 @@ static void on_shown(void *owner, const struct sql_result *result)
     char wanted[PG_SYNC_SIZE];
 
     print_names(local, wanted);
-    if (ends_holding(local) && result->failure == SQL_FAILURE_NONE && result->row_count == 1 &&
-        text_equal(sql_cell(result, 0, 0), wanted)) {
+    /* While a wrong line becomes a comment, this session may take a reload that others refused. */
+    if (ends_holding(local) && !local->edits.running && result->failure == SQL_FAILURE_NONE &&
+        result->row_count == 1 && text_equal(sql_cell(result, 0, 0), wanted)) {
         finish(local, 0);
     }
 }
