@@ -272,12 +272,22 @@ def archived():
         yield lab
 
 
-def test_a_site_follows_an_archive_alone(archived):
-    lab = archived
-    lab.sql("a1", "CREATE TABLE rows (id int)")
+def make_backup(lab):
     lab.run_program(
         "a1", "pg_basebackup", f"--pgdata={lab.dir / 'backup'}", "--username=replicator",
         f"--host={lab.node('a1').address}", "--checkpoint=fast")
+
+
+def archive_ten_rows(lab):
+    write(lab, 10)
+    segment = lab.sql("a1", "SELECT pg_walfile_name(pg_switch_wal())")[0][0]
+    lab.wait_for((lab.dir / "archive" / segment).exists, "the last rows in the archive")
+
+
+def test_a_site_follows_an_archive_alone(archived):
+    lab = archived
+    lab.sql("a1", "CREATE TABLE rows (id int)")
+    make_backup(lab)
     write(lab, 100)
     lab.sql("a1", "SELECT pg_switch_wal()")
 
@@ -293,9 +303,7 @@ def test_a_site_follows_an_archive_alone(archived):
         lab.sql(name, "SELECT pg_wal_replay_pause()")
     go_to_other_site(lab)
     for _ in range(3):
-        write(lab, 10)
-        segment = lab.sql("a1", "SELECT pg_walfile_name(pg_switch_wal())")[0][0]
-        lab.wait_for((lab.dir / "archive" / segment).exists, "the last rows in the archive")
+        archive_ten_rows(lab)
     lab.kill_node("a1")
     go_to_other_site(lab)
     lab.ctl("promote-cluster", "--force")
@@ -315,9 +323,7 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
     join(lab, SITE_B, {"postgresql": {"parameters": {
         "archive_mode": "on", "archive_command": archive_command(archive)}}})
     lab.sql("a1", "CREATE TABLE rows (id int)")
-    lab.run_program(
-        "a1", "pg_basebackup", f"--pgdata={lab.dir / 'backup'}", "--username=replicator",
-        f"--host={lab.node('a1').address}", "--checkpoint=fast")
+    make_backup(lab)
     write(lab, 1)
     if not is_clean:  # A session that does not end makes the stop an immediate one.
         session = lab.connect("a1")
@@ -346,9 +352,7 @@ def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promo
     lab.sql("a1", "CREATE TABLE rows (id int)")
     session = lab.connect("a1")
     session.cursor().execute("BEGIN;" + 80 * "SAVEPOINT s; INSERT INTO rows VALUES (0);")
-    lab.run_program(
-        "a1", "pg_basebackup", f"--pgdata={lab.dir / 'backup'}", "--username=replicator",
-        f"--host={lab.node('a1').address}", "--checkpoint=fast")
+    make_backup(lab)
     write(lab, 1)
     go_to_other_site(lab)
     lab.start()
@@ -357,9 +361,7 @@ def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promo
     go_to_other_site(lab)
     for name in SITE_B:
         lab.net.cut_port("a1", name, POSTGRES_PORT)
-    write(lab, 10)
-    segment = lab.sql("a1", "SELECT pg_walfile_name(pg_switch_wal())")[0][0]
-    lab.wait_for((lab.dir / "archive" / segment).exists, "the last rows in the archive")
+    archive_ten_rows(lab)
     lab.kill_node("a1")
     go_to_other_site(lab)
     lab.ctl("promote-cluster", "--force")
