@@ -959,15 +959,6 @@ bool files_running_postmaster(const struct files *files, pid_t *pid)
 
 #define STATE_IN_PRODUCTION 6
 
-bool files_has_left_replay(const struct files *files)
-{
-    char path[FILES_PATH_SIZE];
-    struct err err;
-
-    return files_path(path, files->data_dir, "standby.signal", &err) == STATUS_OK &&
-           !file_exists(path);
-}
-
 bool files_is_in_production(const struct files *files)
 {
     struct control_head head = {.state = 0};
@@ -986,6 +977,15 @@ bool files_is_in_production(const struct files *files)
     length = read(fd, &head, sizeof head);
     (void)close(fd); /* Was only read. */
     return length == (ssize_t)sizeof head && head.state == STATE_IN_PRODUCTION;
+}
+
+bool files_has_left_replay(const struct files *files)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    return files_path(path, files->data_dir, "standby.signal", &err) == STATUS_OK &&
+           !file_exists(path);
 }
 
 /* Lines of postmaster.pid, from 0. A server that is starting leaves the last one out, or says so.

@@ -4,7 +4,7 @@
  * depends on it, because another primary would most likely have the same command.
  *
  * Two sites may know each other only by an archive. What that needs is here too, and so is the
- * watch over a restore_command that hangs.
+ * watch over restore_command. It is left out if it hangs, and on the way to a new timeline.
  */
 #include <signal.h>
 #include <stdio.h>

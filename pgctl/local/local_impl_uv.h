@@ -403,15 +403,16 @@ struct local {
     const struct node *dynamic_parameters;
     struct tree tree; /* For values that are made from the settings and then printed. */
     void *tree_memory;
-    struct files files;  /* They are set once. A change of these paths needs a restart. */
-    bool warn;           /* The next look at the parameters logs what is wrong with them. */
-    bool following;      /* `upstream` goes into the files. */
-    bool holds_writes;   /* Clients are read only for now, see promote_hold_writes(). */
-    bool hurry;          /* The server is about to be promoted, so nothing may delay replay. */
-    bool restore_ends;   /* Its restore_command has ended the server, and is left out. */
-    uint64_t put_off_ms; /* It is left out, and WAL last came at this time; 0: it is not. */
-    uint64_t
-        put_off_sum;    /* Of the received and the replayed position then. See archive_put_off(). */
+    struct files files; /* They are set once. A change of these paths needs a restart. */
+    bool warn;          /* The next look at the parameters logs what is wrong with them. */
+    bool following;     /* `upstream` goes into the files. */
+    bool holds_writes;  /* Clients are read only for now, see promote_hold_writes(). */
+    bool hurry;         /* The server is about to be promoted, so nothing may delay replay. */
+    bool restore_ends;  /* Its restore_command has ended the server, and is left out. */
+    /* While archive_put_off() leaves restore_command out: when WAL last came, and the sum of the
+     * received and the replayed position then. The time is 0 if the command is not left out. */
+    uint64_t put_off_ms;
+    uint64_t put_off_sum;
     bool restore_hangs; /* Its restore_command has held up a change of primary, and is left out. */
     char *rest_command; /* Reads the archive of the site that we have followed; see promote_uv.c. */
     struct pg_upstream upstream;
