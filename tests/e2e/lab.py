@@ -538,6 +538,14 @@ class Lab:
     def wait_until_healthy(self):
         self.wait_for(self.is_healthy, "a primary and all others streaming")
 
+    def wait_until_synchronous(self):
+        """With `quorum`: commits wait for all replicas. Before that, none of them may take over."""
+        self.wait_until_healthy()
+        self.wait_for(
+            lambda: all(self.status(name, "/quorum") == 200 for name in self.replicas()),
+            "synchronous standbys",
+        )
+
     def wait_for_primary(self):
         return self.wait_for(self.primary, "a primary")
 

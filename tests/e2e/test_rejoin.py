@@ -265,6 +265,10 @@ def test_the_primary_is_not_built_anew(lab):
     assert (status, text) == (503, "I am the leader, can not reinitialize")
 
 
+# Without strictness, a primary whose standbys are cut off soon writes alone. Then none takes over.
+STRICT = {"synchronous_mode": "quorum", "synchronous_mode_strict": True}
+
+
 def write_after_checkpoint(lab, old):
     """Returns where the WAL of the table `kept` begins."""
     lab.sql(old, "CHECKPOINT")
@@ -285,9 +289,9 @@ def damage_wal(lab, old, segment, offset):
 
 
 def test_a_primary_with_damaged_wal_is_not_rewound():
-    with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
+    with Lab(dcs=STRICT) as lab:
         lab.start()
-        lab.wait_until_healthy()
+        lab.wait_until_synchronous()
         old = lab.primary()
         damage_wal(lab, old, *write_after_checkpoint(lab, old))
         for name in lab.replicas():
@@ -306,12 +310,10 @@ def test_a_primary_with_damaged_wal_is_not_rewound():
 @pytest.mark.parametrize("is_before_promotion", [False, True])
 def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion):
     """The search for the end of its WAL begins behind the damage, and recovery would end there."""
-    strict = {"synchronous_mode": "quorum", "synchronous_mode_strict": True}
-    with Lab(names=("n1", "n2"), dcs=strict) as lab:
+    with Lab(names=("n1", "n2"), dcs=STRICT) as lab:
         lab.start()
-        lab.wait_until_healthy()
+        lab.wait_until_synchronous()
         old, other = lab.primary(), lab.replicas()[0]
-        lab.wait_for(lambda: lab.status(other, "/quorum") == 200, "a synchronous standby")
         place = write_after_checkpoint(lab, old)
         if is_before_promotion:
             query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
