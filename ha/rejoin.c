@@ -209,3 +209,27 @@ enum rejoin rejoin_decide(
                ? REJOIN_CLONE
                : rejoin;
 }
+
+struct pg_forks rejoin_find_forks(
+    const struct cluster *cluster, uint32_t primary_timeline, uint32_t own_timeline)
+{
+    struct pg_forks forks = {.count = 0};
+    const struct cluster_grant *grant = &cluster->last;
+    uint32_t timeline = primary_timeline;
+
+    while (grant != NULL && !grant->standby && forks.count < PG_FORKS_MAX) {
+        const struct cluster_grant *parent = cluster_parent_of(cluster, grant);
+        /* The promotion of a standby cluster reads on in the archive after its grant. */
+        const struct pg_position fork = {
+            .timeline = grant->start.timeline,
+            .lsn = parent != NULL && parent->standby ? grant->served_at.lsn : grant->start.lsn};
+
+        if (fork.lsn != 0 && fork.timeline != 0 && fork.timeline >= own_timeline &&
+            fork.timeline < timeline) {
+            forks.items[forks.count++] = fork;
+            timeline = fork.timeline;
+        }
+        grant = parent;
+    }
+    return forks;
+}

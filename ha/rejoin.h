@@ -33,4 +33,12 @@ enum rejoin rejoin_decide(
     const struct cluster *cluster, uint32_t primary_timeline, const struct pg_record *record,
     struct pg_position end);
 
+/*
+ * Where the line of `cluster->last` has left `own_timeline` and the timelines after it. A primary
+ * that was replaced may have written more there, and may have archived it. If there are too many
+ * such places, the oldest are left out.
+ */
+struct pg_forks rejoin_find_forks(
+    const struct cluster *cluster, uint32_t primary_timeline, uint32_t own_timeline);
+
 #endif

@@ -664,6 +664,7 @@ static void follow_now(struct ha *ha, const struct pg_upstream *upstream)
         .system_identifier = ha->cluster.system_identifier,
     };
 
+    action.forks = rejoin_find_forks(&ha->cluster, upstream->timeline, action.end.timeline);
     action.upstream.end_is_open = !upstream->remote && is_end_open(ha, upstream);
     action_start(
         ha, action,

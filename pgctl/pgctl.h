@@ -330,6 +330,14 @@ static inline bool pg_follows_standby(const struct pg_upstream *upstream)
     return upstream->is_standby || (upstream->unproven && !upstream->remote);
 }
 
+#define PG_FORKS_MAX 8
+
+/* Where a line of WAL has left its earlier timelines, newest first. */
+struct pg_forks {
+    uint32_t count;
+    struct pg_position items[PG_FORKS_MAX];
+};
+
 struct pg_action {
     enum pg_action_kind kind;
     uint64_t id; /* From 1, growing. */
@@ -360,6 +368,7 @@ struct pg_action {
     /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`
      * does. */
     struct pg_position end;
+    struct pg_forks forks; /* FOLLOW: those between `end` and the timeline of `upstream`. */
     uint64_t shared_lsn; /* CLONE, REWIND: only this node has the WAL behind it; 0: it has none. */
     struct pg_upstream upstream;
     uint64_t system_identifier; /* CLONE, FOLLOW: refuse another one. */

@@ -4,13 +4,14 @@
  * depends on it, because another primary would most likely have the same command.
  *
  * Two sites may know each other only by an archive. What that needs is here too, and so is the
- * watch over restore_command. It is left out if it hangs, and on the way to a new timeline.
+ * watch over restore_command. It is left out if it hangs, and limited on the way to a new timeline.
  */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -20,12 +21,15 @@
 #include "pgctl/proc_sys.h"
 #include "pgctl/programs_sys.h"
 #include "pgctl/quote.h"
+#include "pgctl/settings.h"
 
 #define EVERY_MS   10000
 #define COMMAND_MS 30000
 #define HANG_MS    4000 /* Less than a cut may take. */
 #define STREAM_MS  2000 /* Then the upstream may not have this WAL any more. */
 #define NEWER_MAX  16   /* So many timelines after ours are looked at. */
+
+#define REFUSAL_SIZE 100 /* Of the words before restore_command, for one fork. */
 
 /*
  * One row if this server archives: whether it fails, and the command. The archiver counts most
@@ -198,11 +202,8 @@ bool archive_has_restore(const struct local *local)
            tree_child_nocase(local->pg.parameters, "restore_command") != NULL;
 }
 
-/*
- * PostgreSQL asks the archive first. If the new timeline is not there yet, it takes the segment of
- * the old one, and replays what the old primary wrote behind the fork. Besides, commits may wait
- * for this standby, and the archive may be slow, or lost with the old primary.
- */
+/* PostgreSQL asks the archive first. But commits may wait for this standby, and the archive may be
+ * slow, or lost with the old primary. */
 void archive_put_off(struct local *local)
 {
     const struct pg_action *action = &local->action;
@@ -210,6 +211,36 @@ void archive_put_off(struct local *local)
     const bool is_behind = action->end.timeline < action->upstream.timeline;
 
     local->put_off_ms = archive_has_restore(local) && streams && is_behind ? clock_boot_ms() : 0;
+    local->forks = archive_has_restore(local) ? action->forks : (struct pg_forks){.count = 0};
+}
+
+/*
+ * If the archive does not have the new timeline yet, PostgreSQL takes the segment of the old one,
+ * and replays what the old primary wrote behind the fork. It never needs that segment, because the
+ * first one of the new timeline begins with a copy of it.
+ */
+void archive_add_restore(const struct local *local, const char *command, struct text *out)
+{
+    const struct wal_shape shape = {
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    const bool is_limited = local->following && command[0] != '\0' && shape.segment_bytes != 0;
+    const size_t size = (size_t)PG_FORKS_MAX * REFUSAL_SIZE + strlen(command) + 1;
+    char *line = malloc(size);
+    struct text text;
+
+    ASSERT(line != NULL);
+    text_init(&text, line, size);
+    for (uint32_t i = 0; is_limited && i < local->forks.count; i++) {
+        const struct pg_position fork = local->forks.items[i];
+        char segment[WAL_SEGMENT_NAME_SIZE];
+
+        wal_segment_print(fork.timeline, fork.lsn, shape, segment);
+        text_addf(
+            &text, "case %%f in %.8s0*) test %s \\> %%f || exit 1;; esac; ", segment, segment);
+    }
+    text_add(&text, command);
+    settings_add(out, "restore_command", line);
+    free(line);
 }
 
 static void after_files(struct local *local, struct job *job)
@@ -226,18 +257,20 @@ static void bring_back_restore(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
     const uint64_t sum = facts->received_lsn + facts->replayed_lsn;
-    const bool has_arrived = facts->record.marker_epoch == local->upstream.epoch &&
-                             facts->position.timeline >= local->upstream.timeline &&
-                             facts->received_lsn >= local->upstream.marker_lsn;
+    const bool has_arrived = facts->position.timeline >= local->upstream.timeline &&
+                             facts->position.lsn >= local->upstream.marker_lsn;
+    const bool is_put_off = local->put_off_ms != 0;
 
-    if (local->put_off_ms == 0 || !local->following || local->busy) {
+    if (!local->following || local->busy || (!is_put_off && local->forks.count == 0)) {
         return;
     }
-    if (sum != local->put_off_sum) {
+    if (is_put_off && sum != local->put_off_sum) {
         local->put_off_sum = sum;
         local->put_off_ms = clock_boot_ms();
     }
-    if (has_arrived || time_since(clock_boot_ms(), local->put_off_ms) >= STREAM_MS) {
+    if (has_arrived ||
+        (is_put_off && time_since(clock_boot_ms(), local->put_off_ms) >= STREAM_MS)) {
+        local->forks.count = has_arrived ? 0 : local->forks.count;
         local->put_off_ms = 0;
         local_write_files(local, after_files);
     }

@@ -587,7 +587,11 @@ static bool add_recovery(
         }
         has_restore = has_restore || is_restore;
         restores = restores || (is_restore && param->value[0] != '\0');
-        settings_add(out, param->name, param->value);
+        if (is_restore) {
+            archive_add_restore(local, param->value, out);
+        } else {
+            settings_add(out, param->name, param->value);
+        }
     }
     if (!has_restore) {
         settings_add(out, "restore_command", promote_reads_rest(local) ? local->rest_command : "");

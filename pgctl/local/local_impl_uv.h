@@ -413,6 +413,7 @@ struct local {
      * received and the replayed position then. The time is 0 if the command is not left out. */
     uint64_t put_off_ms;
     uint64_t put_off_sum;
+    struct pg_forks forks; /* Those that this standby has still to pass. */
     bool restore_hangs; /* Its restore_command has held up a change of primary, and is left out. */
     char *rest_command; /* Reads the archive of the site that we have followed; see promote_uv.c. */
     struct pg_upstream upstream;
@@ -1039,6 +1040,9 @@ void archive_watch(struct local *local);
 bool archive_has_restore(const struct local *local);
 /* For the action FOLLOW: leaves restore_command out while the stream brings a new timeline. */
 void archive_put_off(struct local *local);
+/* Adds the setting restore_command. Until this standby is on the timeline of its upstream, the
+ * command refuses the segments in which an earlier primary went on alone. */
+void archive_add_restore(const struct local *local, const char *command, struct text *out);
 /* Watches restore_command. It needs no session, and is called with each tick. */
 void archive_tick(struct local *local);
 /* A former primary that is to follow an archive first puts its last segment there. The action goes

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from lab import Lab, own_by_postgres
+from lab import Lab, POSTGRES_PORT, own_by_postgres
 
 
 def make_dir(path):
@@ -134,6 +134,45 @@ def test_a_replica_streams_past_a_promotion_before_it_asks_the_archive():
         way = re.search("epoch 2: action: follow.*?streaming [^\n]* on timeline 2", log.read_text(), re.S)
         assert "\nthe archive is asked" not in way[0]
         lab.wait_for(lambda: lab.sql(replica, "SHOW restore_command") != [("",)], "the archive")
+
+
+@pytest.mark.parametrize("has_tag", [True, False])
+def test_a_replica_without_a_stream_replays_nothing_that_the_old_primary_wrote_alone(has_tag):
+    with Lab() as lab:
+        archive, gate = make_dir(lab.dir / "archive"), lab.dir / "archive-is-open"
+        restore = f"echo asks for %f >&2; test -e {gate} && cp {archive}/%f %p"
+        for node in lab.nodes.values():
+            node.change_settings({"postgresql": {
+                "parameters": {"archive_mode": "on", "archive_command": archive_command(archive)},
+                "recovery_conf": {"restore_command": restore}}})
+        lab.start()
+        lab.wait_until_healthy()
+        old, (new, replica) = lab.primary(), lab.replicas()
+        lab.sql(old, "CREATE TABLE story AS SELECT 1 AS i")
+        lab.wait_until_replicated()
+        lab.node(replica).change_settings({"tags": {"nofailover": True, "nostream": has_tag}})
+        lab.ctl("reload", "demo", replica, "--force")
+        lab.wait_for(lambda: "nofailover" in lab.members()[replica].get("tags", {}), "its tags")
+        for source, name in ((old, new), (old, replica), (new, replica)):
+            lab.net.cut_port(source, name, POSTGRES_PORT)
+        lab.patch_config({"maximum_lag_on_failover": 1 << 30})
+        lab.sql(old, "INSERT INTO story VALUES (0)")
+        segment = lab.sql(old, "SELECT pg_walfile_name(pg_switch_wal())")[0][0]
+        lab.wait_for((archive / segment).exists, "the row that will be lost in the archive")
+        lab.kill_node(old)
+        assert lab.wait_for_another_primary(old) == new
+
+        log = lab.node(replica).log
+        lab.wait_for(lambda: "epoch 2: action: follow" in log.read_text(), "its new upstream")
+        gate.touch()
+        asked = log.read_text().count("asks for")
+        lab.wait_for(lambda: log.read_text().count("asks for") > asked + 5, "some attempts")
+        assert lab.sql(replica, "SELECT i FROM story") == [(1,)]
+        lab.sql(new, "INSERT INTO story VALUES (2)")
+        lab.sql(new, "SELECT pg_switch_wal()")
+        lab.wait_for(lambda: is_restored(lab, replica), "the row of the new primary")
+        lab.wait_for(lambda: lab.sql(replica, "SHOW restore_command") == [(restore,)], "its command")
+        assert "diverged" not in log.read_text()
 
 
 def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():

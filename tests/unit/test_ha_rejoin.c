@@ -519,6 +519,33 @@ static void test_a_failed_promotion_is_not_taken_for_wal_from_outside(void **sta
     assert_int_equal(rejoin_decide(&cluster, 9, &record, end), REJOIN_REWIND);
 }
 
+static void test_the_forks_of_a_line_are_told_from_the_timeline_of_a_node_on(void **state)
+{
+    struct pg_forks forks;
+
+    (void)state;
+    grant(1, A, 0, 100, 1);
+    grant(2, B, 1, 200, 2);
+    grant(3, B, 2, 300, 2); /* It was started again in place. */
+    grant(4, C, 3, 350, 3); /* A branch that was given up. */
+    grant(5, A, 3, 400, 4);
+    forks = rejoin_find_forks(&cluster, 4, 1);
+    assert_int_equal(forks.count, 2);
+    assert_true(forks.items[0].timeline == 2 && forks.items[0].lsn == 400);
+    assert_true(forks.items[1].timeline == 1 && forks.items[1].lsn == 200);
+    assert_int_equal(rejoin_find_forks(&cluster, 4, 2).count, 1);
+    assert_int_equal(rejoin_find_forks(&cluster, 4, 4).count, 0);
+
+    cluster.history[0].standby = true;
+    assert_int_equal(rejoin_find_forks(&cluster, 4, 1).items[1].lsn, 208);
+    for (uint32_t i = 0; i < PG_FORKS_MAX; i++) {
+        grant(6 + i, i % 2 == 0 ? B : A, 5 + i, 500 + i, 5 + i);
+    }
+    forks = rejoin_find_forks(&cluster, cluster.last.served_at.timeline, 1);
+    assert_int_equal(forks.count, PG_FORKS_MAX);
+    assert_int_equal(forks.items[0].lsn, cluster.last.start.lsn);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -552,6 +579,7 @@ int main(void)
         TEST(test_a_long_line_holds_everywhere),
         cmocka_unit_test_setup(test_a_replica_follows_a_cluster_that_was_begun_anew, set_up),
         TEST(test_a_failed_promotion_is_not_taken_for_wal_from_outside),
+        TEST(test_the_forks_of_a_line_are_told_from_the_timeline_of_a_node_on),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
