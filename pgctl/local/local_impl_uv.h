@@ -591,10 +591,11 @@ struct local {
     uint32_t record_jobs;        /* How many jobs write the record. */
     struct pg_record old_record; /* Before a rewind or clone. */
     bool rewind_writes; /* pg_rewind has said what it will copy. It writes nothing before that. */
-    bool rewind_has_marked;  /* The directory is marked as partial. */
-    bool rewind_recovered;   /* Recovery before it has written a checkpoint of its own. */
-    bool rewind_restores;    /* pg_rewind may fetch WAL by the restore_command. */
-    char rewind_failed[256]; /* Why it ended before. */
+    bool rewind_has_marked;   /* The directory is marked as partial. */
+    bool rewind_recovered;    /* Recovery before it has written a checkpoint of its own. */
+    uint32_t rewind_timeline; /* That recovery has to end on this timeline. */
+    bool rewind_restores;     /* pg_rewind may fetch WAL by the restore_command. */
+    char rewind_failed[256];  /* Why it ended before. */
 
     /* For which epoch the guard was told that this node has the addresses of the primary; 0: it has
      * none. */
@@ -1079,6 +1080,9 @@ void locales_watch(struct local *local);
 
 /* True if the directory was last a primary's. Then it can go on as one, on the same timeline. */
 bool measure_was_primary(const struct local *local);
+
+/* Fills in the command that prints the control file. */
+void measure_control_spec(const struct local *local, struct run_spec *spec);
 
 void measure_start(struct local *local);
 /* A step before any recovery (rules 34 and 35). Recovery takes damaged WAL for the end, and the

@@ -354,14 +354,19 @@ static void on_control(void *owner, const struct run_result *result)
     local_unhold(local);
 }
 
+void measure_control_spec(const struct local *local, struct run_spec *spec)
+{
+    local_spec(local, spec, LOCAL_PROGRAM_MS);
+    local_program(local, local->pg.bin_name.pg_controldata, "pg_controldata", spec);
+    run_spec_arg(spec, "%s", local->files.data_dir);
+}
+
 static void read_control(struct local *local)
 {
     static const struct run_events events = {.done = on_control};
     struct run_spec spec;
 
-    local_spec(local, &spec, LOCAL_PROGRAM_MS);
-    local_program(local, local->pg.bin_name.pg_controldata, "pg_controldata", &spec);
-    run_spec_arg(&spec, "%s", local->files.data_dir);
+    measure_control_spec(local, &spec);
     run(local, &spec, &events);
 }
 

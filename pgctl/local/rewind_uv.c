@@ -102,11 +102,17 @@ static enum status work_check(struct job *job, struct err *err)
 
 static void run_rewind(struct local *local);
 
+/* The directory has its mark already. */
+static void give_up_for_clone(struct local *local, const char *why)
+{
+    local->facts.data = PG_DATA_PARTIAL;
+    local_fail(local, "it needs a clone after all: %.120s", why);
+}
+
 static void after_check(struct local *local, struct job *job)
 {
     if (job->status != STATUS_OK) {
-        local->facts.data = PG_DATA_PARTIAL;
-        local_fail(local, "it needs a clone after all: %.120s", job->err.text);
+        give_up_for_clone(local, job->err.text);
     } else if (job->record_at.lsn != 0) {
         run_rewind(local);
     } else {
@@ -322,12 +328,51 @@ static void prepare(struct local *local)
 
 /* --- 4. Recovery. --- */
 
+/* Where recovery without standby.signal ends: it takes up no timeline that the control file does
+ * not name. */
+static uint32_t own_timeline(const struct local *local)
+{
+    return (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);
+}
+
+static enum status work_spoil(struct job *job, struct err *err)
+{
+    return files_set_partial(&job->files, err);
+}
+
+static void after_spoil(struct local *local, struct job *job)
+{
+    (void)job;
+    give_up_for_clone(local, "its WAL is damaged before its last promotion");
+}
+
+/*
+ * Rule 35. measure_confirm() has read only the WAL of the last timeline. If an earlier one is
+ * damaged, recovery ends there without an error. The tables keep the later changes, and pg_rewind
+ * would not find them.
+ */
+static void after_control(struct local *local, const struct run_result *result)
+{
+    struct controldata control;
+    struct err err;
+
+    if (!run_succeeded(result) || controldata_parse(result->output, &control, &err) != STATUS_OK) {
+        local_fail(local, "pg_controldata does not tell where the recovery before pg_rewind ended");
+    } else if (control.timeline < local->rewind_timeline) {
+        job_submit_action(job_new(local, work_spoil, after_spoil));
+    } else {
+        prepare(local);
+    }
+}
+
 static void after_recovery(struct local *local, const struct run_result *result)
 {
+    struct run_spec spec;
     char why[256];
 
     if (run_succeeded(result)) {
-        prepare(local);
+        measure_control_spec(local, &spec);
+        step_run(local, &spec, after_control);
         return;
     }
     run_explain(result, why, sizeof why);
@@ -389,6 +434,7 @@ static void recover(struct local *local)
     }
     local->following = false;
     local->rewind_recovered = true;
+    local->rewind_timeline = own_timeline(local);
     job = job_new(local, work_record, begin_recovery);
     job->record = local->record;
     job->record.forked = job->record.forked || !measure_was_primary(local);
@@ -397,13 +443,6 @@ static void recover(struct local *local)
 }
 
 /* --- 3. Whether pg_rewind can see where the WAL parts (rule 32). --- */
-
-/* Where recovery without standby.signal ends: it takes up no timeline that the control file does
- * not name. */
-static uint32_t own_timeline(const struct local *local)
-{
-    return (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);
-}
 
 static enum status work_compare(struct job *job, struct err *err)
 {

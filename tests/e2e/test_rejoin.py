@@ -288,12 +288,30 @@ def damage_wal(lab, old, segment, offset):
         file.write(bytes(4096))
 
 
-def test_a_primary_with_damaged_wal_is_not_rewound():
+def promote_without_checkpoint(lab, old):
+    """Returns the next primary. Its newest checkpoint stays on the timeline of `old`."""
+    query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
+    checkpointers = {name: lab.sql(name, query)[0][0] for name in lab.replicas()}
+    for pid in checkpointers.values():
+        os.kill(pid, signal.SIGSTOP)
+    lab.kill_postmaster(old)
+    new = lab.wait_for_another_primary(old)
+    for name in checkpointers.keys() - {new}:
+        os.kill(checkpointers[name], signal.SIGCONT)
+    lab.wait_until_synchronous()
+    return new
+
+
+@pytest.mark.parametrize("is_before_promotion", [False, True])
+def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
     with Lab(dcs=STRICT) as lab:
         lab.start()
         lab.wait_until_synchronous()
         old = lab.primary()
-        damage_wal(lab, old, *write_after_checkpoint(lab, old))
+        place = write_after_checkpoint(lab, old)
+        if is_before_promotion:
+            old = promote_without_checkpoint(lab, old)
+        damage_wal(lab, old, *place)
         for name in lab.replicas():
             lab.net.cut_port(old, name, POSTGRES_PORT)
         lab.try_sql(old, "SET synchronous_commit = local; CREATE TABLE own ()")
@@ -302,8 +320,8 @@ def test_a_primary_with_damaged_wal_is_not_rewound():
         lab.wait_for_another_primary(old)
         lab.net.heal()
         lab.signal_daemon(old, signal.SIGCONT)
-        log = lab.node(old).log
-        lab.wait_for(lambda: re.search('has lost WAL|"rewind" done', log.read_text()), "a verdict")
+        log, verdict = lab.node(old).log, 'has lost WAL|WAL is damaged|"rewind" done'
+        lab.wait_for(lambda: re.search(verdict, log.read_text()), "a verdict")
         assert '"rewind" done' not in log.read_text()
 
 
@@ -316,11 +334,7 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
         old, other = lab.primary(), lab.replicas()[0]
         place = write_after_checkpoint(lab, old)
         if is_before_promotion:
-            query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
-            os.kill(lab.sql(other, query)[0][0], signal.SIGSTOP)
-            lab.kill_postmaster(old)
-            old, other = lab.wait_for_another_primary(old), old
-            lab.wait_until_healthy()
+            old, other = promote_without_checkpoint(lab, old), old
         lab.wait_until_replicated(replayed=True)
         damage_wal(lab, old, *place)
         epoch = lab.epoch()
