@@ -101,6 +101,7 @@ static enum status work_check(struct job *job, struct err *err)
 }
 
 static void run_rewind(struct local *local);
+static void undo(struct local *local);
 
 /* The directory has its mark already. */
 static void give_up_for_clone(struct local *local, const char *why)
@@ -111,12 +112,17 @@ static void give_up_for_clone(struct local *local, const char *why)
 
 static void after_check(struct local *local, struct job *job)
 {
-    if (job->status != STATUS_OK) {
-        give_up_for_clone(local, job->err.text);
-    } else if (job->record_at.lsn != 0) {
+    const bool is_before = job->record_at.lsn != 0;
+
+    if (job->status == STATUS_OK && is_before) {
         run_rewind(local);
-    } else {
+    } else if (job->status == STATUS_OK) {
         finish_rewind(local, true);
+    } else if (is_before && job->status != STATUS_REFUSED) { /* The directory is still whole. */
+        text_copy_cut(local->rewind_failed, sizeof local->rewind_failed, job->err.text);
+        undo(local);
+    } else {
+        give_up_for_clone(local, job->err.text);
     }
 }
 
@@ -173,8 +179,6 @@ static void after_question(struct local *local, const struct sql_result *result)
     }
     refuse(local, "pg_rewind could not begin", local->rewind_failed);
 }
-
-static void undo(struct local *local);
 
 static enum status work_undo(struct job *job, struct err *err)
 {

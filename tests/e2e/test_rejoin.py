@@ -344,6 +344,27 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
         assert lab.sql(lab.wait_for_primary(), "SELECT count(*) FROM kept") == [(10000,)]
 
 
+def test_a_read_error_before_a_rewind_costs_no_data_directory():
+    with Lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        for name in lab.replicas():
+            lab.net.cut_port(old, name, POSTGRES_PORT)
+        lab.sql(old, "CREATE TABLE own ()")
+        lab.kill_node(old)
+        lab.wait_for_another_primary(old)
+        unreadable = lab.node(old).data / "pg_wal" / "000000010000000100000000"
+        unreadable.mkdir()
+        lab.start(old)
+        log = lab.node(old).log
+        lab.wait_for(lambda: "action failed: rewind" in log.read_text(), "the error")
+        assert unreadable.name in log.read_text() and "needs a clone" not in log.read_text()
+        unreadable.rmdir()
+        lab.wait_until_healthy()
+        assert "action: clone" not in log.read_text().split("action failed: rewind", 1)[1]
+
+
 def test_lost_transactions_of_two_timelines_are_reported():
     with Lab() as lab:
         lab.start()
