@@ -205,8 +205,14 @@ static void fill_in(struct conf_dynamic *dynamic)
 /* libpq would take "10.1.0.1:5432" for a name. An IPv6 address has several colons. */
 static void check_hosts(const struct conf_dynamic *dynamic, struct problems *problems)
 {
-    const char *at = dynamic->standby_cluster.host;
+    const struct conf_standby_cluster *standby = &dynamic->standby_cluster;
+    const char *at = standby->host;
 
+    if (standby->active && standby->host == NULL && standby->restore_command == NULL) {
+        problem_error(
+            problems, tree_get(dynamic->root, "standby_cluster.port"),
+            "a port alone names nothing to follow; give standby_cluster.host too");
+    }
     while (at != NULL && *at != '\0') {
         const size_t length = strcspn(at, ",");
         const char *colon = memchr(at, ':', length);

@@ -145,6 +145,7 @@ static void test_a_change_may_bring_no_setting_that_is_unknown(void **state)
         {"bootstrap: {dcs: {ttl: 5}}",                  "give its settings without it"                  },
         {"standby_cluster: {host: 'a,10.1.0.1:5432'}",
          "has a port; give it in standby_cluster.port"                                                  },
+        {"standby_cluster: {port: 5433}",               "a port alone names nothing to follow"          },
         {"standby_cluster: {host: 'a, b'}",             "leave out the blank"                           },
         {"standby_cluster: {host: '10.1.0.1,fe80::1'}", NULL                                            },
         {"postgresql: {parameters: {a: [b, c]}}",       "give one text, with commas between its items"  },
