@@ -10,10 +10,13 @@
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
+#include "cli/place_sys.h"
 #include "cli/prompt_sys.h"
+#include "conf/value.h"
 
 #define POLL_SECONDS 1.0
 #define WAITING_SIZE 1024
+#define HOST_SIZE    256
 
 struct change {
     bool demotes;
@@ -115,6 +118,21 @@ static int wait_for_role(struct ctl *ctl, const struct change *change)
     }
 }
 
+/* Names are compared by their addresses. Each node would take "localhost" for itself. */
+static bool is_host_of(const struct node *member, const char *host)
+{
+    char address[HOST_SIZE];
+    char its_address[HOST_SIZE];
+
+    if (text_equal(host, member_field(member, "host"))) {
+        return true;
+    }
+    return place_find_address(host, address, sizeof address) &&
+           place_find_address(member_field(member, "host"), its_address, sizeof its_address) &&
+           (text_equal(address, its_address) ||
+            (value_is_loopback(address) && !value_is_loopback(its_address)));
+}
+
 /* A node of this cluster that it is to follow; NULL: none. Nobody could write then, anywhere. */
 static const struct node *find_own(const struct node *cluster, const struct change *change)
 {
@@ -122,12 +140,12 @@ static const struct node *find_own(const struct node *cluster, const struct chan
     const char *port = change->port == NULL ? "5432" : change->port;
 
     for (const char *at = change->host; at != NULL && members != NULL; at = strchr(at, ',')) {
-        at += *at == ',';
-        for (const struct node *member = members->first; member != NULL; member = member->next) {
-            const char *host = member_field(member, "host");
+        char host[HOST_SIZE];
 
-            if (host[0] != '\0' && strcspn(at, ",") == strlen(host) && text_starts_with(at, host) &&
-                text_equal(member_field(member, "port"), port)) {
+        at += *at == ',';
+        (void)snprintf(host, sizeof host, "%.*s", (int)strcspn(at, ","), at);
+        for (const struct node *member = members->first; member != NULL; member = member->next) {
+            if (text_equal(member_field(member, "port"), port) && is_host_of(member, host)) {
                 return member;
             }
         }

@@ -88,8 +88,10 @@ def test_a_site_takes_over_and_gives_back(sites):
     lab.start()
     lab.wait_until_healthy()
     write(lab, 3)
-    itself = ("demote-cluster", "--force", "--host", lab.node(SITE_A[0]).address)
-    assert "a1 is a node of this cluster" in lab.ctl(*itself, check=False).stderr
+    own = lab.node(SITE_A[0]).address
+    for host in (own, own.replace(".0.", "."), "localhost"):  # 10.77.1 is short for 10.77.0.1.
+        said = lab.ctl("demote-cluster", "--force", "--host", host, check=False).stderr
+        assert "a1 is a node of this cluster" in said
     lab.ctl("demote-cluster", "--force", "--host", follow(lab, SITE_B)["host"])
     lab.wait_for(lambda: is_standby(lab), "site A behind site B")
     lab.wait_for(lambda: count(lab) == 2 * [[(120,)]], "the rows of site B on site A")
