@@ -43,13 +43,20 @@
 
 /* --- The slots of the settings. --- */
 
+/* A demotion may be refused, and then the cluster goes on with its primary. */
+static bool is_in_standby_cluster(const struct local *local)
+{
+    return local->dynamic.standby_cluster.active &&
+           (local->following ? local->upstream.unproven : !local->facts.writable_start);
+}
+
 bool logical_is_kept(const struct local *local, const struct conf_slot *slot)
 {
     const bool elsewhere =
         slot->cluster_type != NULL && !text_equal_nocase(slot->cluster_type, "primary");
 
     return slot->type == CONF_SLOT_LOGICAL && !elsewhere && local->pg.use_slots &&
-           !local->dynamic.standby_cluster.active;
+           !is_in_standby_cluster(local);
 }
 
 struct logical_slot *logical_find(struct logical *logical, const char *name)

@@ -192,6 +192,25 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(5,)]], "all rows on site B")
 
 
+def test_a_demotion_that_is_refused_costs_no_logical_slot():
+    with Lab(names=SITE_A, dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
+        def has_slot(name, slot):
+            query = "SELECT 1 FROM pg_replication_slots WHERE slot_name = %s"
+            return bool(lab.try_sql(name, query, slot))
+
+        lab.start()
+        lab.wait_until_healthy()
+        [replica] = lab.replicas()
+        feed = {"type": "logical", "database": "postgres", "plugin": "pgoutput"}
+        lab.patch_config({"slots": {"feed": feed, "spare": {"type": "physical"}}})
+        lab.wait_for(lambda: has_slot(replica, "feed") and has_slot(replica, "spare"), "the slots")
+        nobody = {"host": lab.net.addresses["client"], "port": "1"}
+        lab.patch_config({"standby_cluster": nobody, "slots": {"spare": None, "late": feed}})
+        lab.wait_for(lambda: not has_slot(replica, "spare"), "a look at the slots")
+        lab.wait_for(lambda: has_slot(replica, "feed") and has_slot(replica, "late"), "both slots")
+        assert "cannot follow the other site" in lab.ctl("list").stdout
+
+
 def demote_while_the_line_stands_still(lab):
     """Returns the WAL receivers of site B, which are stopped."""
     primary = lab.primary()
