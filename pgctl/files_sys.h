@@ -486,6 +486,15 @@ MUST_CHECK enum status files_forget_unreached(
 MUST_CHECK enum status files_archive_skipped(
     const struct files *files, uint32_t own, bool *is_refused, struct err *err);
 
+/* `name` is the segment in which the WAL of a former primary ends. It becomes the oldest segment or
+ * history file that is not archived yet; "": all are. */
+MUST_CHECK enum status files_find_unarchived(
+    const struct files *files, char name[WAL_SEGMENT_NAME_SIZE], struct err *err);
+
+/* Tells PostgreSQL that the archive has this file. */
+MUST_CHECK enum status files_mark_archived(
+    const struct files *files, const char *name, struct err *err);
+
 /*
  * STATUS_REFUSED if the WAL behind `from_lsn` tells of a copy of a database's files. Then a rewind
  * gives other data than the source has. `from_lsn` is 0 for the WAL that pg_rewind has copied. WAL

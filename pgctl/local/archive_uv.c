@@ -55,6 +55,12 @@ static const char query[] =
     "SELECT FROM pg_catalog.pg_ls_archive_statusdir()"
     " WHERE name OPERATOR(pg_catalog.~) '^[0-9A-F]{24}[.]ready$'))";
 
+static struct wal_shape shape_of(const struct local *local)
+{
+    return (struct wal_shape){
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+}
+
 static void explain(bool fails, const char *command, char fault[PG_TEXT_SIZE])
 {
     const char *path = getenv("PATH");
@@ -221,8 +227,7 @@ void archive_put_off(struct local *local)
  */
 void archive_add_restore(const struct local *local, const char *command, struct text *out)
 {
-    const struct wal_shape shape = {
-        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    const struct wal_shape shape = shape_of(local);
     const bool is_limited = local->following && command[0] != '\0' && shape.segment_bytes != 0;
     const size_t size = (size_t)PG_FORKS_MAX * REFUSAL_SIZE + strlen(command) + 1;
     char *line = malloc(size);
@@ -309,32 +314,47 @@ void archive_watch(struct local *local)
     job_submit_aside(job);
 }
 
-/* --- The last segment. --- */
+/* --- The last WAL of a primary. --- */
 
+static void find_waiting(struct local *local);
+
+static enum status work_mark(struct job *job, struct err *err)
+{
+    return files_mark_archived(&job->files, job->segment, err);
+}
+
+static void after_mark(struct local *local, struct job *job)
+{
+    (void)job;
+    find_waiting(local);
+}
+
+/* People may correct the settings, and the next attempt takes the command from there. */
 static void after_command(struct local *local, const struct run_result *result)
 {
     char why[PG_TEXT_SIZE];
+    struct job *job;
 
-    if (!run_succeeded(result)) {
+    local->archive_has_failed = !run_succeeded(result);
+    if (local->archive_has_failed) {
         run_explain(result, why, sizeof why);
-        log_warning("the last WAL was not archived, so this site will need a rewind: %s", why);
+        local_fail(
+            local, "archive_command fails, so a promotion there would lose commits: %.90s", why);
+        return;
     }
-    local->remote_next(local);
+    job = job_new(local, work_mark, after_mark);
+    memcpy(job->segment, local->archived, sizeof job->segment);
+    job_submit_action(job);
 }
 
-static void run_command(struct local *local, const char *command)
+static void run_command(struct local *local)
 {
-    const struct pg_position end = local->action.end;
-    const struct wal_shape shape = {
-        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
-    char segment[WAL_SEGMENT_NAME_SIZE];
     char line[RUN_STRINGS_SIZE]; /* run_start() refuses one that was cut. */
     struct run_spec spec;
     struct text text;
 
-    wal_segment_print(end.timeline, end.lsn - 1, shape, segment);
     text_init(&text, line, sizeof line);
-    quote_archive_command(&text, command, segment);
+    quote_archive_command(&text, local->archive_command, local->archived);
     local_script_spec(local, &spec);
     spec.limit_ms = COMMAND_MS;
     run_spec_env(&spec, "PGDATA=%s", local->files.data_dir);
@@ -343,22 +363,65 @@ static void run_command(struct local *local, const char *command)
     step_run(local, &spec, after_command);
 }
 
-/*
- * PostgreSQL does not archive the segment in which it stops or is killed. The other site would be
- * promoted without its commits, and this one could never follow. Nobody writes into that segment
- * again, because only a promotion ends a standby cluster.
- */
-void archive_last_segment(struct local *local, local_step *next)
+static enum status work_find(struct job *job, struct err *err)
 {
-    char *command = local->archive_command;
+    return files_find_unarchived(&job->files, job->segment, err);
+}
 
+static void forget_command(struct local *local)
+{
+    free(local->archive_command);
     local->archive_command = NULL;
-    if (command == NULL || !local->action.upstream.remote || remote_has_server(local) ||
-        local->action.end.lsn == 0) {
-        next(local);
+    local->archive_has_failed = false;
+}
+
+static void after_find(struct local *local, struct job *job)
+{
+    memcpy(local->archived, job->segment, sizeof local->archived);
+    if (local->archived[0] != '\0') {
+        run_command(local);
     } else {
-        local->remote_next = next;
-        run_command(local, command);
+        forget_command(local);
+        local->remote_next(local);
     }
-    free(command);
+}
+
+static void find_waiting(struct local *local)
+{
+    const struct pg_position end = local->action.end;
+    struct job *job = job_new(local, work_find, after_find);
+
+    wal_segment_print(end.timeline, end.lsn - 1, shape_of(local), job->segment);
+    job_submit_action(job);
+}
+
+static void take_corrected_command(struct local *local)
+{
+    const struct node *node = tree_child_nocase(local->pg.parameters, "archive_command");
+    char *command = node == NULL || node_text(node) == NULL ? NULL : strdup(node_text(node));
+
+    if (command != NULL) {
+        free(local->archive_command);
+        local->archive_command = command;
+    }
+}
+
+/*
+ * PostgreSQL does not archive the segment in which it stops, nor those that still wait when it is
+ * killed. The other site would be promoted without their commits, and this one could never follow.
+ * Nobody writes into the last segment again, because only a promotion ends a standby cluster.
+ */
+void archive_last_wal(struct local *local, local_step *next)
+{
+    if (local->archive_command == NULL || !local->action.upstream.remote ||
+        remote_has_server(local) || local->action.end.lsn == 0) {
+        forget_command(local);
+        next(local);
+        return;
+    }
+    if (local->archive_has_failed) {
+        take_corrected_command(local);
+    }
+    local->remote_next = next;
+    find_waiting(local);
 }

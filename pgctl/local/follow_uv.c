@@ -85,7 +85,7 @@ void action_follow(struct local *local)
             "system identifier %" PRIu64 " is another cluster's", local->facts.system_identifier);
         return;
     }
-    archive_last_segment(local, ask_upstream);
+    archive_last_wal(local, ask_upstream);
 }
 
 static void follow(struct local *local)

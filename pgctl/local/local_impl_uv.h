@@ -86,8 +86,9 @@ struct job {
     uint32_t set_aside; /* See files_set_aside_wal(). */
     struct files_timelines timelines;
     struct files_history history;
-    bool is_refused; /* See files_archive_skipped(). */
-    char *text;      /* Freed with the job. */
+    char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
+    bool is_refused;                     /* See files_archive_skipped(). */
+    char *text;                          /* Freed with the job. */
     char why[PG_TEXT_SIZE];
     struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
     bool writes_record;      /* record_begin() sets it. */
@@ -496,7 +497,9 @@ struct local {
     uint64_t archive_ms;   /* When we last looked whether WAL is archived. */
     struct told restore;   /* The restore_command that runs, and since when. */
     char *archive_command; /* Of the last primary on this node, until it follows another server. */
-    uint64_t locales_ms;   /* When we last looked whether a locale is missing; 0: not yet. */
+    bool archive_has_failed;              /* The daemon has run this command in vain. */
+    char archived[WAL_SEGMENT_NAME_SIZE]; /* It runs for this file. */
+    uint64_t locales_ms; /* When we last looked whether a locale is missing; 0: not yet. */
     struct {
         struct pg_high_water written; /* What the file has. */
         bool is_running;              /* The file is being written. */
@@ -1046,9 +1049,9 @@ void archive_put_off(struct local *local);
 void archive_add_restore(const struct local *local, const char *command, struct text *out);
 /* Watches restore_command. It needs no session, and is called with each tick. */
 void archive_tick(struct local *local);
-/* A former primary that is to follow an archive first puts its last segment there. The action goes
- * on with `next` in any case. */
-void archive_last_segment(struct local *local, local_step *next);
+/* A former primary that is to follow an archive first puts its last WAL there. Then the action goes
+ * on with `next`, or it fails. */
+void archive_last_wal(struct local *local, local_step *next);
 /* PostgreSQL has refused something that a superuser may do. */
 void libraries_tell_no_superuser(struct local *local);
 /* Call this when the server is gone, or when the daemon ends. */

@@ -367,6 +367,25 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
         lab.wait_for(lambda: "diverged from timeline 2" in lab.ctl("list").stdout, "a word about it")
 
 
+def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
+    lab = archived
+    archive = lab.dir / "archive"
+    lab.sql("a1", "CREATE TABLE rows (id int)")
+    make_backup(lab)
+    archive.chmod(0o500)
+    for _ in range(3):
+        write(lab, 1)
+        lab.sql("a1", "SELECT pg_switch_wal()")
+    write(lab, 1)
+    lab.patch_config({"standby_cluster": {"restore_command": f"cp {archive}/%f %p"}})
+    lab.wait_for(lambda: "a promotion there would lose" in lab.ctl("list").stdout, "a warning")
+    archive.chmod(0o700)
+    lab.wait_for(lambda: lab.members()["a1"]["role"] == "standby_leader", "the demotion")
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: count(lab) == 2 * [[(4,)]], "all rows on site B")
+
+
 def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promotion(archived):
     lab = archived
     join(lab, SITE_B, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, SITE_A[:1])}}})
