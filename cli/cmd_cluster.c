@@ -203,6 +203,10 @@ static int run(struct ctl *ctl, const char *name, const struct change *change)
     if (member_flag(cluster, "pause")) {
         return ctl_error("the cluster is paused; run `" CTL_NAME " resume` first");
     }
+    if (!change->demotes && member_field(leader, "problem")[0] != '\0') {
+        (void)printf(
+            "Warning: %s: %s\n", member_field(leader, "name"), member_field(leader, "problem"));
+    }
     (void)snprintf(
         question, sizeof question, "Are you sure you want to %s cluster %s?",
         change->demotes ? "demote" : "promote", member_field(cluster, "scope"));

@@ -252,6 +252,21 @@ static bool should_stream(const struct ha *ha)
            time_since(ha->now_ms, ha->phase_since_ms) >= STREAM_MS;
 }
 
+/* An archive can be asked nothing. That the other site goes on from the WAL of this one shows only
+ * when a timeline of that site arrives. */
+static bool is_on_own_timeline(const struct ha *ha, const struct ha_status *status)
+{
+    for (uint32_t i = 0; i < ha->cluster.history_count; i++) {
+        const struct cluster_grant *grant = &ha->cluster.history[i];
+
+        if (!grant->standby && grant->served &&
+            grant->served_at.timeline == status->position.timeline) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void explain_standby(
     const struct ha *ha, const struct ha_member_view *member, struct text *out)
 {
@@ -272,6 +287,13 @@ static void explain_standby(
         text_add(
             out, "gets no WAL from the other site: if no site has a primary, run `" CTL_NAME
                  " promote-cluster` on one of them; otherwise look at its log");
+    } else if (
+        !status->streaming && status->restores_wal && member->leader && ha->cluster.last.standby &&
+        status->why_failed[0] == '\0' && status->trouble[0] == '\0' &&
+        is_on_own_timeline(ha, status)) {
+        text_add(
+            out, "has got no WAL from the other site since its demotion: promote that site; if it "
+                 "has a primary already and this lasts, build this site anew");
     } else if (
         should_stream(ha) && !status->streaming &&
         (!status->restores_wal || status->why_failed[0] != '\0')) {

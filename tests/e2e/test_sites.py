@@ -362,9 +362,23 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
     go_to_other_site(lab)
     if is_planned:
         lab.wait_for(lambda: count(lab) == [[(3,)]], "all rows on site A")
+        lab.wait_for(lambda: "has got no WAL" not in lab.ctl("list").stdout, "the end of the warning")
     else:
         demote()
         lab.wait_for(lambda: "diverged from timeline 2" in lab.ctl("list").stdout, "a word about it")
+
+
+def test_a_site_that_was_promoted_for_a_test_says_that_it_follows_no_more(archived):
+    lab = archived
+    make_backup(lab)
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: all(lab.try_sql(name, "SELECT 1") for name in SITE_B), "site B")
+    lab.ctl("promote-cluster", "--force")
+    lab.wait_until_healthy()
+    lab.ctl("demote-cluster", "--force", "--restore-command", f"cp {lab.dir}/archive/%f %p")
+    lab.wait_for(lambda: "build this site anew" in lab.ctl("list").stdout, "a word about it")
+    assert "has got no WAL from the other site" in lab.ctl("promote-cluster", "--force").stdout
 
 
 def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
