@@ -39,10 +39,14 @@ static bool is_named(const struct ha *ha)
     return request->kind == CLUSTER_REQUEST_FAILOVER && request->to == ha->self;
 }
 
-/* Rule 33. It may have acknowledged commits after the leader chose it, and then lost power. */
+/* Rule 33. It may have acknowledged commits after the leader chose it, and then lost power. Or
+ * its promotion has ended too early, and it lacks more than an asynchronous failover may lose. */
 static bool has_lost_commits(const struct ha *ha, uint64_t end_lsn)
 {
-    return ha->cluster.sync_count > 0 && !is_named(ha) && postgres_has_had_more(ha, end_lsn);
+    const bool is_damaged = ha->facts.high_water.lsn == PG_OUT_OF_REACH_LSN;
+
+    return (ha->cluster.sync_count > 0 || is_damaged) && !is_named(ha) &&
+           postgres_has_had_more(ha, end_lsn);
 }
 
 /* A primary would write at once. As a standby under no grant it replays, and then tells. */

@@ -82,6 +82,9 @@ struct pg_high_water {
     uint32_t timeline; /* 0: not known. */
 };
 
+/* The mark of files that are known to have lost WAL, in every mode. */
+#define PG_OUT_OF_REACH_LSN (UINT64_MAX / 2)
+
 struct pg_replica {
     char application_name[PG_NAME_SIZE];
     char user_name[PG_NAME_SIZE];

@@ -11,8 +11,6 @@
 
 #define EVERY_MS 1000
 
-#define OUT_OF_REACH_LSN (UINT64_MAX / 2)
-
 static enum status work_write(struct job *job, struct err *err)
 {
     return files_write_high_water(&job->files, job->look.high_water, err);
@@ -29,20 +27,29 @@ static void after_write(struct local *local, struct job *job)
         local->high_water.written = job->look.high_water;
     }
     /* That happened during this write. No status query may come soon, because the server ends. */
-    if (local->facts.high_water.lsn == OUT_OF_REACH_LSN &&
-        job->look.high_water.lsn != OUT_OF_REACH_LSN && !local->closing) {
+    if (local->facts.high_water.lsn == PG_OUT_OF_REACH_LSN &&
+        job->look.high_water.lsn != PG_OUT_OF_REACH_LSN && !local->closing) {
         high_water_put_out_of_reach(local);
     }
 }
 
-/* Only a proof needs it, so an asynchronous cluster is spared these writes. So is an idle one. */
+/*
+ * Only a proof needs it, so an asynchronous cluster is spared these writes. A daemon that has just
+ * started has the default mode, until it has read its log. So it keeps the mark that it finds.
+ */
+static bool is_wanted(const struct local *local)
+{
+    return local->dynamic.synchronous_mode != CONF_SYNC_OFF ||
+           (local->sync.wanted.id == 0 && local->facts.high_water.lsn != 0);
+}
+
 void high_water_watch(struct local *local)
 {
     struct pg_high_water *mark = &local->facts.high_water;
     const struct pg_high_water *written = &local->high_water.written;
     struct job *job;
 
-    record_raise_high_water(mark, &local->facts, local->dynamic.synchronous_mode != CONF_SYNC_OFF);
+    record_raise_high_water(mark, &local->facts, is_wanted(local));
     if (local->high_water.is_running ||
         time_since(clock_boot_ms(), local->high_water.written_ms) < EVERY_MS ||
         (mark->lsn == 0 && written->lsn == 0) ||
@@ -62,7 +69,7 @@ void high_water_put_out_of_reach(struct local *local)
     local->facts.high_water = (struct pg_high_water){
         .data_dir_id = local->facts.record.data_dir_id,
         .marker_epoch = local->facts.record.marker_epoch,
-        .lsn = OUT_OF_REACH_LSN,
+        .lsn = PG_OUT_OF_REACH_LSN,
     };
     local->high_water.written_ms = 0;
     high_water_watch(local);
@@ -89,15 +96,13 @@ static void after_history(struct local *local, struct job *job)
     local->high_water.judged(local);
 }
 
-/* The mode is not known yet after a start. But only a synchronous one leaves a mark. */
 void high_water_judge_promotion(struct local *local, local_step *next)
 {
-    const uint64_t mark_lsn = local->facts.high_water.lsn;
     struct job *job;
 
     if (local->record.promised_lsn <= local->kept_lsn ||
-        !controldata_is_primarys(&local->control) || mark_lsn == 0 ||
-        mark_lsn == OUT_OF_REACH_LSN) {
+        !controldata_is_primarys(&local->control) ||
+        local->facts.high_water.lsn == PG_OUT_OF_REACH_LSN) {
         next(local);
         return;
     }

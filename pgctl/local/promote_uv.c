@@ -334,9 +334,7 @@ static bool ends_too_early(struct local *local, const char *replayed_text)
         return false;
     }
     (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT); /* It may have ended already. */
-    if (local->dynamic.synchronous_mode != CONF_SYNC_OFF) {
-        high_water_put_out_of_reach(local);
-    }
+    high_water_put_out_of_reach(local);
     pg_lsn_print(promised_lsn, whole);
     local_fail(
         local, "its WAL is damaged: replay ends at %s, and it had received up to %s", replayed_text,

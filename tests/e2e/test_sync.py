@@ -161,10 +161,35 @@ def daemon_comes_back_after_the_fence(lab, name):
     lab.start(name)
 
 
-@pytest.mark.parametrize(
-    "promotion", [is_watched, daemon_comes_back_at_once, daemon_comes_back_after_the_fence])
+def daemon_comes_back_and_hears_nobody(lab, name):
+    """So it does not learn the synchronous mode before the fence."""
+    lose_daemon_in_promotion(lab, name)
+    lab.net.cut(name)
+    lab.start(name)
+    lab.wait_for(lambda: lab.node(name).postmaster() is None, "the fence")
+    lab.net.heal()
+
+
+@pytest.mark.parametrize("promotion", [
+    is_watched, daemon_comes_back_at_once, daemon_comes_back_after_the_fence,
+    daemon_comes_back_and_hears_nobody])
 def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab, promotion):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    promote_with_damaged_wal(lab, promotion)
+    assert lab.primary() is None
+    lab.recover()
+    assert lab.sql(lab.primary(), "SELECT count(*) FROM unreplayed") == [(5001,)]
+
+
+def test_it_does_not_take_over_in_an_asynchronous_cluster_either():
+    with Lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        promote_with_damaged_wal(lab, daemon_comes_back_after_the_fence)
+        assert lab.sql(lab.wait_for_primary(), "SELECT count(*) FROM unreplayed") == [(5000,)]
+
+
+def promote_with_damaged_wal(lab, promotion):
     primary, (damaged, behind) = lab.primary(), lab.replicas()
     lab.sql(primary, "DROP TABLE IF EXISTS being_read, unreplayed;"
             " CREATE TABLE being_read (n int); CREATE TABLE unreplayed (n int)")
@@ -188,10 +213,7 @@ def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab
             lab.wait_for(lambda: lab.sql(damaged, WAL_ENDS_WITH_PAGE) == [(True,)], "the segment")
         lab.kill_node(primary)
         promotion(lab, damaged)
-        lab.wait_for(lambda: "has less WAL" in lab.ctl("list").stdout, "a word about it")
-    assert lab.primary() is None
-    lab.recover()
-    assert lab.sql(lab.primary(), "SELECT count(*) FROM unreplayed") == [(5001,)]
+        lab.wait_for(lambda: re.search("has less WAL|has lost WAL", lab.ctl("list").stdout), "a word")
 
 
 def test_a_promotion_that_nobody_saw_to_its_end_is_not_taken_for_a_loss_of_wal(lab):
