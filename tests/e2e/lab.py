@@ -345,7 +345,10 @@ class Lab:
         Lab.current = self
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, failure, *_):
+        # A lab of a single test is gone before pytest reports. It shows what the test has printed.
+        for name, lines in self.logs() if failure else []:
+            print(f"--- {name} ---\n{lines}")
         self.close()
 
     def close(self):
