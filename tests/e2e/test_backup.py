@@ -183,15 +183,18 @@ def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():
         data, gate = lab.node(primary).data, lab.dir / "archive-is-slow"
         lab.ctl("pause", "--wait")
         lab.pg_ctl(primary, "stop")
+        lab.wait_for(lambda: lab.node(primary).postmaster() is None, "the stop")
         gate.touch()
         (data / "recovery.signal").touch()
         own_by_postgres(data / "recovery.signal")
-        # Once it takes connections, the command waits. A backup may have any names of standbys.
+        # PostgreSQL looks for a later timeline at its start, and again at the end of its recovery.
+        # The second time the command waits. A backup may have any names of standbys.
         (data / "postgresql.auto.conf").write_text(
             "synchronous_standby_names = 'former'\n"
-            "restore_command = 'sleep 0.2; while grep -q ready postmaster.pid"
-            f" && test -e {gate}; do sleep 0.1; done; false'\n")
+            "restore_command = 'test %f = 00000002.history && ! mkdir ../asked &&"
+            f" while test -e {gate}; do sleep 0.1; done; false'\n")
         lab.pg_ctl(primary, "start")
+        lab.wait_for(lambda: lab.try_sql(primary, "SELECT 1"), "the start")
         query = "SELECT pg_is_in_recovery() AND current_setting('restore_command') <> ''"
         lab.wait_while(lambda: lab.sql(primary, query) == [(True,)], 4, "its recovery")
         gate.unlink()
