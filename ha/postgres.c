@@ -165,7 +165,9 @@ static void forgive_failures(struct ha *ha)
         ha->refused_epoch = 0;
         ha->failed_in_a_row = 0;
     }
+    /* A fork may stream as if all were well. */
     if (ha->failures == 0 && ha->failed_in_a_row == 0 && ha->facts.run == PG_RUN_UP &&
+        !ha->facts.record.forked &&
         (ha->facts.writable || text_equal(ha->facts.receiver_state, "streaming"))) {
         ha->why_failed[0] = '\0';
     }

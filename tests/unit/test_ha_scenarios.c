@@ -2145,8 +2145,10 @@ static void test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended(void *
     assert_int_equal(node->pg.clone_count, 0);
     lab->dynamic.clone_without_wal = node->ha->dynamic.clone_without_wal = true;
     node->pg.facts.record.forked = node->pg.facts.record.fork_has_data = true; /* It streams. */
+    node->noted[HA_NOTE_ACTION_FAILED] = 0;
     lab_run(lab, 5000);
     assert_int_equal(node->pg.clone_count, 0);
+    assert_int_equal(node->noted[HA_NOTE_ACTION_FAILED], 1);
     node->pg.facts.record.fork_has_data = false;
     lab_until(lab, all_is_well_without_a_fork, 60000);
     assert_int_equal(node->pg.clone_count, 1);
