@@ -87,6 +87,7 @@ static void explain_change(const struct ha *ha, struct text *out)
 {
     const struct cluster *cluster = &ha->cluster;
     const struct ha_status *grantee = ha_fresh_status(ha, cluster->last.node);
+    const uint64_t taken_ms = time_since(ha->now_ms, ha->granted_ms);
 
     switch (cluster->phase) {
     case CLUSTER_NONE:
@@ -106,6 +107,12 @@ static void explain_change(const struct ha *ha, struct text *out)
                 out, ", but cannot follow the other site: %s; correct this%s", grantee->why_failed,
                 grantee->data == PG_DATA_VALID ? ", or run `" CTL_NAME " promote-cluster` here"
                                                : "");
+        } else if (!cluster->last.standby && cluster->served.epoch != 0 && taken_ms >= STEP_MS) {
+            text_addf(
+                out,
+                ", and has needed %llu s so far: look at its log; if it hangs, stop its daemon, or "
+                "wait for primary_start_timeout",
+                (unsigned long long)(taken_ms / 1000));
         }
         return;
     case CLUSTER_SERVING:

@@ -396,6 +396,19 @@ static void test_while_the_primary_changes_the_sentence_says_how_far_it_is(void 
     assert_int_equal(step + 1, ARRAY_SIZE(steps));
 }
 
+static void test_a_promotion_that_hangs_gets_advice(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    lab_node(lab, 2)->pg.promote_ms = lab_node(lab, 3)->pg.promote_ms = 100000;
+    lab_power_off(lab, 1);
+    lab_run(lab, 15000);
+    ha_view(lab_node(lab, 2)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.problem, "is taking over, and has needed 1"));
+    assert_non_null(strstr(view.problem, "if it hangs, stop its daemon"));
+}
+
 /* --- Why a member does not run as it should. --- */
 
 static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void **state)
@@ -673,6 +686,7 @@ int main(void)
         TEST(test_a_member_that_fell_silent_is_known_and_not_fresh),
         TEST(test_without_a_primary_the_lag_is_measured_from_the_last_one),
         TEST(test_while_the_primary_changes_the_sentence_says_how_far_it_is),
+        TEST(test_a_promotion_that_hangs_gets_advice),
         TEST(test_a_member_that_does_not_run_as_it_should_has_one_sentence),
         TEST(test_a_disk_that_is_not_mounted_is_named_by_every_node),
         TEST(test_settings_that_fail_only_after_a_failover_are_told_before),
