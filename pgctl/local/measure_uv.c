@@ -22,6 +22,9 @@
 /* Reading WAL goes at some 500 MB/s; whoever has more than this to replay needs not know. */
 #define SCAN_LIMIT_MS 20000
 
+/* But a rewind needs the end for its report, and no client waits for it. */
+#define REWIND_LIMIT_MS 600000
+
 /* Some record begins in so many bytes, unless the last one is huge. */
 #define NEAR_BYTES 65536
 
@@ -202,6 +205,7 @@ static void scan(struct local *local)
     const struct measure *measure = &local->measure;
     const uint64_t lsn =
         measure->least_lsn != 0 ? measure->least_lsn - NEAR_BYTES : measure->start.lsn;
+    const bool rewinds = local->busy && local->action.kind == PG_ACTION_REWIND;
     char first[WAL_SEGMENT_NAME_SIZE];
     char last[WAL_SEGMENT_NAME_SIZE];
     char start[PG_LSN_TEXT_SIZE];
@@ -210,7 +214,7 @@ static void scan(struct local *local)
     wal_segment_print(measure->start.timeline, lsn, measure->shape, first);
     wal_segment_print(measure->start.timeline, measure->end_lsn - 1, measure->shape, last);
     pg_lsn_print(lsn, start);
-    local_spec(local, &spec, SCAN_LIMIT_MS);
+    local_spec(local, &spec, rewinds ? REWIND_LIMIT_MS : SCAN_LIMIT_MS);
     local_program(local, NULL, "pg_waldump", &spec);
     run_spec_arg(&spec, "--path=%s/pg_wal", local->files.data_dir);
     run_spec_arg(&spec, "--start=%s", start);
