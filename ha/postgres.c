@@ -765,6 +765,11 @@ static void keep_slots(struct ha *ha)
     if (grantee == 0 || (grantee == ha->self && ha->ready_epoch != ha->cluster.epoch)) {
         return; /* Between two epochs the slots stay: the same node may go on. */
     }
+    /* After a start it may have older settings yet, which do not name every slot that has to stay.
+     */
+    if (ha->slots_told_ms == 0 && (ha->tail_count > 0 || !ha_settled(ha))) {
+        return;
+    }
     list_slots(ha, &slots);
     if (grantee != ha->self && !ha->settings.nofailover && ha_known_status(ha, grantee) != NULL) {
         list_permanent(ha_known_status(ha, grantee)->permanent_slots, &slots);

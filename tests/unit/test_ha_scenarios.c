@@ -1622,6 +1622,27 @@ static void test_a_standby_keeps_wal_for_the_readers_of_permanent_slots(void **s
     assert_int_equal(lab_node(lab, 1)->ha->slots.count, 2);
 }
 
+/* Older settings may not name a slot that has to stay. */
+static void test_a_daemon_that_starts_touches_no_slot_before_it_has_read_its_log(void **state)
+{
+    struct lab_node *node;
+
+    (void)state;
+    running(3);
+    lab_switchover(lab, 2, 1, 2, 7);
+    settle();
+    node = lab_node(lab, 3);
+    node->applies_slowly = true;
+    lab_daemon_dies(lab, 3);
+    lab_daemon_starts(lab, 3);
+    while (node->applied_count < node->log_count) {
+        assert_int_equal(node->ha->slots.count, 0);
+        lab_step(lab);
+    }
+    lab_run(lab, 100);
+    assert_int_equal(node->ha->slots.count, 2);
+}
+
 static uint64_t slot_absent_ms(uint64_t at, const char *member)
 {
     const struct pg_slots *slots = &lab_node(lab, at)->ha->slots;
@@ -4100,6 +4121,7 @@ int main(void)
         TEST(test_the_ttl_changes_in_two_steps),
         TEST(test_a_shorter_ttl_stands_alone_only_when_no_longer_lease_can_run),
         TEST(test_a_standby_keeps_wal_for_the_readers_of_permanent_slots),
+        TEST(test_a_daemon_that_starts_touches_no_slot_before_it_has_read_its_log),
         TEST(test_the_cluster_counts_for_how_long_a_member_is_absent),
         TEST(test_a_grantee_that_lost_wal_refuses),
         TEST(test_a_grantee_with_another_data_directory_refuses),
