@@ -130,9 +130,14 @@ static int switch_over(struct ctl *ctl, const struct node *leader)
     if (tree_full(&ctl->tree)) {
         return ctl_error("out of memory");
     }
-    return each_send_one(ctl, leader, &call) == CTL_OK
-               ? wait_until_it_streams(ctl, leader, &pending)
-               : CTL_FAILED;
+    if (each_send_one(ctl, leader, &call) != CTL_OK ||
+        wait_until_it_streams(ctl, leader, &pending) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return pending ? ctl_error("a restart is still pending: replicas can take a lower value only "
+                               "after their primary, so a switchover does not help; run `" CTL_NAME
+                               " restart --pending` without --switchover")
+                   : CTL_OK;
 }
 
 static int restart_all(

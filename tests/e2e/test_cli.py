@@ -744,6 +744,14 @@ def test_restart_can_switch_over_in_place_of_restarting_the_leader(cluster):
     assert out.endswith("Success: switchover and restart on member n1\n")
 
 
+def test_restart_with_a_switchover_says_if_a_lower_value_is_still_pending(cluster):
+    cluster.answer_all("POST /restart", 200, "restarted successfully")
+    cluster.answer_all("POST /switchover", 200, "Successfully switched over")
+    cluster.answer_all("GET /patroni", 200, STREAMING | {"pending_restart": True})
+    refused(cluster.ctl("restart", "demo", "--switchover", "--force"),
+            "still pending", "without --switchover")
+
+
 def test_restart_with_a_switchover_refuses_what_leaves_no_replica(cluster):
     def is_refused(*words):
         refused(cluster.ctl("restart", "demo", "--switchover", "--force"), *words)
