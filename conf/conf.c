@@ -746,22 +746,23 @@ static void check(
     }
 }
 
+/* A tag that rules a node out, and the priority that says the same with 0. The first one wins. */
 static void settle_priority(
-    const struct conf *conf, struct conf_tags *tags, struct problems *problems)
+    const struct conf *conf, const char *flag_key, bool *is_out, const char *priority_key,
+    int64_t *priority, struct problems *problems)
 {
-    const struct node *flag = tree_get(conf->root, "tags.nofailover");
+    const struct node *flag = tree_get(conf->root, flag_key);
 
     if (flag == NULL) {
-        tags->nofailover = tags->failover_priority <= 0;
+        *is_out = *priority <= 0;
         return;
     }
-    if (is_given(conf, "tags.failover_priority") &&
-        tags->nofailover != (tags->failover_priority <= 0)) {
-        problem_warning(problems, flag, "contradicts tags.failover_priority and wins");
-        tags->failover_priority = 1;
+    if (is_given(conf, priority_key) && *is_out != (*priority <= 0)) {
+        problem_warning(problems, flag, "contradicts %s and wins", priority_key);
+        *priority = 1;
     }
-    if (tags->nofailover) {
-        tags->failover_priority = 0;
+    if (*is_out) {
+        *priority = 0;
     }
 }
 
@@ -873,7 +874,11 @@ static void fill_in(struct conf *conf, struct tree *tree, struct problems *probl
     }
     conf->bootstrap.post_bootstrap =
         or_else(conf->bootstrap.post_bootstrap, conf->bootstrap.post_init);
-    settle_priority(conf, tags, problems);
+    settle_priority(
+        conf, "tags.nofailover", &tags->nofailover, "tags.failover_priority",
+        &tags->failover_priority, problems);
+    settle_priority(
+        conf, "tags.nosync", &tags->nosync, "tags.sync_priority", &tags->sync_priority, problems);
     check_tag_names(tags->all, problems);
     tags->all = published_tags(tree, tags->all);
 }

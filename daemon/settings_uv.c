@@ -102,7 +102,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     settings->nofailover = conf->tags.nofailover || conf->tags.novote;
     settings->failover_priority = (int32_t)conf->tags.failover_priority;
     settings->noloadbalance = conf->tags.noloadbalance;
-    settings->nosync = conf->tags.nosync || conf->tags.sync_priority <= 0;
+    settings->nosync = conf->tags.nosync;
     settings->sync_priority = (int32_t)conf->tags.sync_priority;
     settings->nostream = conf->tags.nostream;
     settings->clonefrom = conf->tags.clonefrom;

@@ -297,6 +297,10 @@ static void test_what_is_unknown_is_warned_of_and_told_where_it_belongs(void **s
         {"thread_pool_size: 9",                             "thread_pool_size: has no effect here"                      },
         {"tags: {nofailover: true, failover_priority: 5}",
          "tags.nofailover: contradicts tags.failover_priority and wins"                                                 },
+        {"tags: {nosync: true, sync_priority: 5}",
+         "tags.nosync: contradicts tags.sync_priority and wins"                                                         },
+        {"tags: {nosync: false, sync_priority: 0}",
+         "tags.nosync: contradicts tags.sync_priority and wins"                                                         },
     };
 
     (void)state;
