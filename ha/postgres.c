@@ -247,6 +247,10 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         if (ha->action.upstream.unproven) {
             ha->rewound_epoch = 0; /* If the primary outside changes, another one may help. */
         }
+        /* It may only read an archive from now on, so no stream would end an old reason. */
+        if (ha->action.upstream.remote && !ha->followed.remote) {
+            ha->why_failed[0] = '\0';
+        }
         ha->started_end.lsn = 0; /* Its timeline counts until the server has got WAL. */
         ha->followed_ms = ha->now_ms;
         ha->followed_epoch = ha->action.epoch;

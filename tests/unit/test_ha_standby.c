@@ -90,6 +90,27 @@ static void test_a_cluster_is_made_from_the_primary_outside(void **state)
     assert_false(health.primary);
 }
 
+/* With an archive it never streams, so the reason would stay for ever. */
+static void test_a_new_leader_forgets_why_it_could_not_follow_the_last_one(void **state)
+{
+    const uint64_t old = lab_standby_leader(lab);
+
+    (void)state;
+    lab_power_off(lab, old);
+    for (uint32_t i = 0; i < lab->node_count; i++) {
+        lab->nodes[i].pg.gets_no_wal = true;
+    }
+    lab_run(lab, 500);
+    for (uint32_t i = 0; i < lab->node_count; i++) {
+        if (lab->nodes[i].up) {
+            strcpy(lab->nodes[i].ha->why_failed, "connection refused");
+        }
+    }
+    lab_run(lab, 5 * TTL_MS);
+    assert_int_not_equal(lab_cluster(lab)->last.node, old);
+    assert_string_equal(lab_node(lab, lab_cluster(lab)->last.node)->ha->why_failed, "");
+}
+
 /* Nothing is there yet that could be promoted. */
 static void test_a_site_that_is_lost_during_the_first_copy_is_no_reason_to_promote(void **state)
 {
@@ -564,6 +585,8 @@ int main(void)
         cmocka_unit_test_setup(
             test_a_replica_that_followed_before_it_knew_its_end_asks_again, begin_as_standby),
         cmocka_unit_test(test_a_standby_leader_that_never_served_fences_nothing),
+        cmocka_unit_test_setup(
+            test_a_new_leader_forgets_why_it_could_not_follow_the_last_one, begin_as_standby),
         cmocka_unit_test_setup(
             test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere, begin_as_standby),
         cmocka_unit_test_setup(
