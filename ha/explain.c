@@ -141,7 +141,7 @@ void explain_cluster(const struct ha *ha, uint64_t now_ms, char *sentence, size_
         text_addf(
             &text,
             "no cluster is formed, because two nodes have the same %s: change it on one of them, "
-            "and restart its daemon",
+            "and restart its daemon; upper and lower case count as the same",
             ha->raft.shared_setting);
     } else if (why[0] != '\0' && !has_leader) {
         text_add(&text, why); /* Perhaps the others have a primary. */
@@ -350,8 +350,8 @@ static void explain_sync(const struct ha *ha, struct text *out)
     } else if (sync_waits_for_nobody(ha)) {
         text_add(
             out, "no synchronous replica is there, so commits wait for none; if this node is "
-                 "lost, no other one takes over by itself: repair a replica, or take the tag "
-                 "nosync or sync_priority: 0 from one");
+                 "lost, no other one takes over by itself: if this lasts, repair a replica, "
+                 "or look at the tags nosync and sync_priority");
     } else if (!sync_is_wanted(ha) || ha->cluster.phase != CLUSTER_SERVING) {
         return;
     } else if (!sync_covers_all(ha)) {
@@ -362,7 +362,7 @@ static void explain_sync(const struct ha *ha, struct text *out)
         text_addf(
             out,
             "commits wait for only %u of the %u replicas that synchronous_node_count asks for: "
-            "repair or add a replica, or lower it",
+            "repair or add a replica without the tag nosync, or lower it",
             newest->wanted, ha->dynamic.sync_node_count);
     }
 }

@@ -20,12 +20,12 @@ enum basis {
     BASIS_PROOF, /* The old primary can acknowledge no commit any more. */
 };
 
-static bool are_all_heard(const struct ha *ha)
+static bool are_others_heard(const struct ha *ha, uint64_t node)
 {
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const uint64_t id = ha->cluster.members[i].id;
 
-        if (id != 0 && ha_fresh_status(ha, id) == NULL) {
+        if (id != 0 && id != node && ha_fresh_status(ha, id) == NULL) {
             return false;
         }
     }
@@ -57,7 +57,8 @@ static void add_what_helps(
     }
     text_addf(
         text, "%s: ",
-        nearest->why_not == CHOOSE_UNPROVEN && are_all_heard(ha)
+        nearest->why_not == CHOOSE_UNPROVEN &&
+                are_others_heard(ha, served == NULL ? 0 : served->node)
             ? "name a candidate in a failover"
             : choose_why_not_help(nearest->why_not));
 }

@@ -459,6 +459,7 @@ static void lose_primary_and_a_standby(void)
     assert_non_null(strstr(
         lab_node(lab, lab->leader)->ha->no_grant_reason,
         "\"n2\" may lack commits that were acknowledged"));
+    assert_null(strstr(lab_node(lab, lab->leader)->ha->no_grant_reason, "start the other nodes"));
 }
 
 static bool third_node_is_cloned(const struct lab *any)
