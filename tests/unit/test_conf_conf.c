@@ -782,6 +782,16 @@ static void test_tags_agree_whichever_way_they_are_written(void **state)
     }
 }
 
+static void test_nosync_wins_over_sync_priority(void **state)
+{
+    (void)state;
+    assert_false(read_yaml(settings_new(), GOOD).tags.nosync);
+    assert_true(read_yaml(settings_new(), GOOD "tags: {sync_priority: 0}").tags.nosync);
+    assert_true(read_yaml(settings_new(), GOOD "tags: {nosync: on, sync_priority: 5}").tags.nosync);
+    assert_false(
+        read_yaml(settings_new(), GOOD "tags: {nosync: no, sync_priority: 0}").tags.nosync);
+}
+
 static void test_words_may_be_one_text_with_commas(void **state)
 {
     struct settings *settings = settings_new();
@@ -1102,6 +1112,7 @@ int main(void)
         cmocka_unit_test(test_an_empty_log_format_means_the_usual_one),
         cmocka_unit_test(test_a_witness_needs_no_postgresql),
         cmocka_unit_test(test_tags_agree_whichever_way_they_are_written),
+        cmocka_unit_test(test_nosync_wins_over_sync_priority),
         cmocka_unit_test(test_words_may_be_one_text_with_commas),
         cmocka_unit_test(test_addresses_may_lack_a_port_and_partners_have_the_node_itself),
         cmocka_unit_test(test_more_partners_than_there_is_room_for_are_refused),
