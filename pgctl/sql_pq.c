@@ -82,6 +82,15 @@ static bool mentions(const char *message, int cause)
     return strstr(message, strerror(cause)) != NULL;
 }
 
+/* It was dropped or closed, or was made with an encoding that has no conversion to UTF8, or with a
+ * locale that this machine lacks. The last error has no SQLSTATE of its own. */
+static bool is_about_database(const char *sqlstate, const char *message)
+{
+    return text_starts_with(sqlstate, "3D000") || text_starts_with(sqlstate, "55000") ||
+           text_starts_with(sqlstate, "0A000") ||
+           (text_starts_with(sqlstate, "XX000") && strstr(message, "setlocale()") != NULL);
+}
+
 static enum sql_failure failure_of_connect(const PGconn *conn, const char *message)
 {
     const char *sqlstate = find_sqlstate(message);
@@ -89,8 +98,8 @@ static enum sql_failure failure_of_connect(const PGconn *conn, const char *messa
     if (sqlstate != NULL) {
         const enum sql_failure failure = failure_of_sqlstate(sqlstate);
 
-        if (strncmp(sqlstate, "3D000", 5) == 0 || strncmp(sqlstate, "55000", 5) == 0) {
-            return SQL_FAILURE_DATABASE; /* Dropped, or ALLOW_CONNECTIONS false. */
+        if (is_about_database(sqlstate, message)) {
+            return SQL_FAILURE_DATABASE;
         }
         /* There was no statement yet: a bad start-up option, for example. */
         return failure == SQL_FAILURE_STATEMENT ? SQL_FAILURE_OTHER : failure;

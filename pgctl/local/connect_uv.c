@@ -7,7 +7,8 @@
  * way, and then only to the very process that the guard holds. Local programs may listen at the
  * port while PostgreSQL is down. If both ways are refused, see let_in_uv.c.
  *
- * If the database of the settings was dropped or takes no sessions, template1 takes its place.
+ * If the database of the settings was dropped or takes no session of ours, template1 takes its
+ * place.
  */
 #include <stdio.h>
 

@@ -2599,6 +2599,26 @@ static void test_a_database_that_is_closed_is_replaced(void **state)
     reload_with(b, "{}");
 }
 
+static void test_a_database_that_no_session_of_ours_can_use_is_replaced(void **state)
+{
+    static const char *const spoilers[] = {
+        "encoding = pg_char_to_encoding('MULE_INTERNAL')", "datcollate = 'gone_XX'"};
+    char query[200];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(spoilers); i++) {
+        sql(b, "CREATE DATABASE odd TEMPLATE template0", NULL, 0);
+        (void)snprintf(
+            query, sizeof query, "UPDATE pg_database SET %s WHERE datname = 'odd'", spoilers[i]);
+        sql(b, query, NULL, 0);
+        restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"odd\"}}");
+        WAIT_FOR(b, b->has_facts && b->facts.sql_ok);
+        assert_int_not_equal(b->local->template_ms, 0);
+        sql(b, "DROP DATABASE odd", NULL, 0);
+    }
+    reload_with(b, "{}");
+}
+
 static void test_a_database_that_is_open_again_is_used_even_if_template1_is_closed(void **state)
 {
     (void)state;
@@ -4626,6 +4646,7 @@ int main(void)
         cmocka_unit_test(test_a_server_without_a_session_is_known_by_its_files),
         cmocka_unit_test(test_a_database_that_is_gone_is_replaced),
         cmocka_unit_test(test_a_database_that_is_closed_is_replaced),
+        cmocka_unit_test(test_a_database_that_no_session_of_ours_can_use_is_replaced),
         cmocka_unit_test(test_a_database_that_is_open_again_is_used_even_if_template1_is_closed),
         cmocka_unit_test(test_a_database_can_be_made_while_that_of_the_settings_is_gone),
         cmocka_unit_test(test_a_password_file_that_was_swept_away_is_written_again),
