@@ -129,12 +129,13 @@ bool held_is_deaf(struct told *told, pid_t first)
     return first != 0 && time_since(clock_boot_ms(), told->since_ms) >= DEAF_MS;
 }
 
-static void kill_if_deaf(struct told *told, pid_t first)
+static void kill_if_deaf(struct local *local, struct told *told, pid_t first)
 {
     if (held_is_deaf(told, first)) {
         log_error(
             "a session does not end, so it is killed, and PostgreSQL ends with it: pid=%ld",
             (long)first);
+        shut_out_begin(local);
         (void)proc_signal(first, SIGKILL);
     }
 }
@@ -149,7 +150,7 @@ void held_end(struct local *local, const struct sql_result *result, const char *
             (long)first);
     }
     signal_all(result, SIGTERM);
-    kill_if_deaf(&local->held.told, first);
+    kill_if_deaf(local, &local->held.told, first);
 }
 
 void held_end_all(struct local *local, struct told *told, const char *why)
@@ -160,7 +161,7 @@ void held_end_all(struct local *local, struct told *told, const char *why)
     if (oldest != 0 && oldest != told->pid) {
         log_warning("all clients are ended, because %s: pid=%ld", why, (long)oldest);
     }
-    kill_if_deaf(told, oldest);
+    kill_if_deaf(local, told, oldest);
 }
 
 /* --- Clients that read nothing. --- */
@@ -198,7 +199,7 @@ static void after_end_unread(struct local *local, struct job *job)
             "pid=%ld",
             (long)job->pid);
     }
-    kill_if_deaf(&held->unread, job->pid);
+    kill_if_deaf(local, &held->unread, job->pid);
 }
 
 void held_watch_standby(struct local *local)
@@ -279,7 +280,7 @@ static void on_holders(void *owner, const struct sql_result *result)
             "prepared transactions have them: raise max_locks_per_transaction, restart PostgreSQL, "
             "and roll them back");
         kill_if_deaf(
-            &local->held.told,
+            local, &local->held.told,
             proc_end_clients(
                 (pid_t)local->status.server_pid, local->conf->scope, local_superuser(local)));
         return;

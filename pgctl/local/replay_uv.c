@@ -239,7 +239,7 @@ void replay_end_logins(struct local *local)
 
 /* --- The last resort, which needs no SQL. --- */
 
-static bool keeps_next_primary(const struct local *local)
+bool replay_keeps_next_primary(const struct local *local)
 {
     return !local->facts.writable && (promote_is_under_way(local) || keeps_pledge(local) ||
                                       keeps_commits(local) || (local->cut && local->is_locked));
@@ -269,7 +269,7 @@ void replay_end_clients(struct local *local)
 {
     struct replay *replay = &local->replay;
     const uint64_t passed_ms = time_since(clock_boot_ms(), replay->looked_ms);
-    const bool is_urgent = keeps_next_primary(local);
+    const bool is_urgent = replay_keeps_next_primary(local);
 
     if (passed_ms < LOOK_MS) {
         return;

@@ -5,13 +5,14 @@ import os
 import pathlib
 import pwd
 import re
+import signal
 import subprocess
 import sys
 
 import pytest
 
 from lab import (
-    PASSWORD, POSTGRES_PORT, POSTGRES_PROGRAMS, ROOT, USER, clean_environment, own_by_postgres,
+    PASSWORD, POSTGRES_PORT, POSTGRES_PROGRAMS, ROOT, USER, Lab, clean_environment, own_by_postgres,
 )
 
 VERSION = subprocess.run([POSTGRES_PROGRAMS / "postgres", "--version"], capture_output=True).stdout
@@ -332,3 +333,22 @@ def test_a_tenant_neither_becomes_superuser_nor_stops_a_failover(trapped):
     lab.wait_for_another_primary(new)
     lab.wait_until_healthy()
     assert not caught(lab)
+
+
+def test_a_standby_that_was_killed_for_a_session_lets_clients_in_when_it_is_promoted():
+    with Lab(dcs={"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        lab.sql(old, "CREATE TABLE rows (id int)")
+        lab.wait_until_replicated(replayed=True)
+        readers = [lab.connect(name) for name in lab.replicas()]
+        for reader in readers:
+            execute(reader, "BEGIN; TABLE rows")
+            os.kill(reader.get_backend_pid(), signal.SIGSTOP)  # As if it computed for hours.
+        lab.sql(old, "TRUNCATE rows")
+        lab.wait_until_replicated()
+        lab.kill_node(old)
+        new = lab.wait_for_another_primary(old)
+        assert "clients cannot log in here" in lab.node(new).log.read_text()
+        lab.sql(new, "INSERT INTO rows VALUES (1)")

@@ -2858,9 +2858,13 @@ static void test_a_session_that_does_not_end_holds_up_a_promotion_once(void **st
     assert_int_equal(run_action(b, &promote), PG_RESULT_FAILED);
     assert_int_equal(count_in_log("does not end, so it is killed"), 1);
     WAIT_FOR(b, b->facts.run == PG_RUN_STOPPED && has_ended(reader, &result));
+    assert_false(b->facts.crashed);
     do_simple(b, PG_ACTION_START_STANDBY, 0);
+    WAIT_FOR(b, strstr(b->facts.login_fault, "until it has caught up") != NULL);
     do_towards(b, PG_ACTION_FOLLOW, a);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
+    WAIT_FOR(b, b->facts.login_fault[0] == '\0');
+    assert_sql(b, "SELECT 1", "1");
 }
 
 struct hidden {

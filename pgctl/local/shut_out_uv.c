@@ -1,0 +1,76 @@
+/*
+ * A standby that lets no clients in, because it had to be killed for one of them.
+ *
+ * It replays from its last restart point, and PostgreSQL lets clients in long before that is done.
+ * The same client would hold up replay again, and no standby would ever be promoted.
+ *
+ * So each session is told to load a library that does not exist. A user cannot override that, and
+ * our own sessions do, see session.c. Lines in pg_hba.conf would do the same, but that file may be
+ * the user's, while we write this one anew at each change of role and after each start of the
+ * daemon.
+ */
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/time.h"
+#include "pgctl/local/local_impl_uv.h"
+
+/* If no node can be the primary, clients are to read here at last. */
+#define STANDSTILL_MS 30000
+
+void shut_out_begin(struct local *local)
+{
+    if (local->facts.in_recovery) {
+        local->shut_out = (struct shut_out){.lasts = true, .start_id = local->facts.start_id};
+        log_warning("clients cannot log in here until this standby is promoted or follows again");
+    }
+}
+
+bool shut_out_has_killed(const struct local *local)
+{
+    return local->shut_out.lasts && local->shut_out.start_id == local->facts.start_id;
+}
+
+bool shut_out_end(struct local *local)
+{
+    const bool lasted = local->shut_out.lasts;
+
+    if (lasted) {
+        log_info("clients can log in again");
+        libraries_forget(local);
+    }
+    local->shut_out.lasts = false;
+    return lasted;
+}
+
+static void after_files(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text); /* The next log-in that fails tries it again. */
+        return;
+    }
+    edits_reload(local);
+}
+
+void shut_out_open(struct local *local)
+{
+    (void)shut_out_end(local);
+    local_write_files(local, after_files);
+}
+
+void shut_out_watch(struct local *local)
+{
+    struct shut_out *shut_out = &local->shut_out;
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (!shut_out->lasts || local->busy || shut_out_has_killed(local)) {
+        return;
+    }
+    if (shut_out->moved_ms == 0 || shut_out->lsn != local->facts.replayed_lsn) {
+        shut_out->lsn = local->facts.replayed_lsn;
+        shut_out->moved_ms = now_ms;
+    }
+    if (!local->facts.in_recovery || (local->following && !replay_keeps_next_primary(local)) ||
+        time_since(now_ms, shut_out->moved_ms) >= STANDSTILL_MS) {
+        shut_out_open(local);
+    }
+}
