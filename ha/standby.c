@@ -654,6 +654,16 @@ static bool is_end_open(const struct ha *ha, const struct pg_upstream *upstream)
            end_to_follow_from(ha).timeline != upstream->timeline;
 }
 
+static enum pg_demotion find_demotion(const struct ha *ha, const struct pg_upstream *upstream)
+{
+    const struct cluster_grant *served = cluster_last_served(&ha->cluster);
+
+    if (!upstream->remote || served == NULL || served->standby) {
+        return PG_DEMOTION_NONE;
+    }
+    return postgres_was_granted_here(ha, served) ? PG_DEMOTION_OWN : PG_DEMOTION_TAKEN_OVER;
+}
+
 static void follow_now(struct ha *ha, const struct pg_upstream *upstream)
 {
     struct pg_action action = {
@@ -661,6 +671,7 @@ static void follow_now(struct ha *ha, const struct pg_upstream *upstream)
         .epoch = upstream->epoch,
         .end = end_to_follow_from(ha),
         .upstream = *upstream,
+        .demotion = find_demotion(ha, upstream),
         .system_identifier = ha->cluster.system_identifier,
     };
 

@@ -341,6 +341,14 @@ struct pg_forks {
     struct pg_position items[PG_FORKS_MAX];
 };
 
+/* Whether a demotion of the cluster ends when this node follows the other site. That site has to
+ * get all WAL first, because people promote it next. */
+enum pg_demotion {
+    PG_DEMOTION_NONE,
+    PG_DEMOTION_OWN,       /* These files were the last primary's. */
+    PG_DEMOTION_TAKEN_OVER /* The last primary was lost before it had followed. */
+};
+
 struct pg_action {
     enum pg_action_kind kind;
     uint64_t id; /* From 1, growing. */
@@ -366,8 +374,9 @@ struct pg_action {
     bool renews_id; /* START_STANDBY: the data directory first gets another data_dir_id. */
     bool prepared;  /* STOP: PREPARE_STOP came before, so do not run before_stop again. */
     bool restarts; /* PREPARE_STOP: the same server starts again. REFUSED: its files forbid that. */
-    bool is_replaced;     /* TAKE_BACK: another node is the primary already. */
-    bool basebackup_only; /* CLONE: use no other method of the settings. */
+    bool is_replaced;          /* TAKE_BACK: another node is the primary already. */
+    bool basebackup_only;      /* CLONE: use no other method of the settings. */
+    enum pg_demotion demotion; /* FOLLOW the other site. */
     /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`
      * does. */
     struct pg_position end;

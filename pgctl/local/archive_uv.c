@@ -108,10 +108,6 @@ static void on_archiver(void *owner, const struct sql_result *result)
     } else if (result->row_count > 0) {
         explain(text_equal(sql_cell(result, 0, 0), "t"), sql_cell(result, 0, 1), fault);
     }
-    if (!local->facts.in_recovery) {
-        free(local->archive_command);
-        local->archive_command = result->row_count > 0 ? strdup(sql_cell(result, 0, 1)) : NULL;
-    }
     tell(local, fault);
 }
 
@@ -335,8 +331,7 @@ static void after_command(struct local *local, const struct run_result *result)
     char why[PG_TEXT_SIZE];
     struct job *job;
 
-    local->archive_has_failed = !run_succeeded(result);
-    if (local->archive_has_failed) {
+    if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
         local_fail(
             local, "archive_command fails, so a promotion there would lose commits: %.90s", why);
@@ -368,20 +363,12 @@ static enum status work_find(struct job *job, struct err *err)
     return files_find_unarchived(&job->files, job->segment, err);
 }
 
-static void forget_command(struct local *local)
-{
-    free(local->archive_command);
-    local->archive_command = NULL;
-    local->archive_has_failed = false;
-}
-
 static void after_find(struct local *local, struct job *job)
 {
     memcpy(local->archived, job->segment, sizeof local->archived);
     if (local->archived[0] != '\0') {
         run_command(local);
     } else {
-        forget_command(local);
         local->remote_next(local);
     }
 }
@@ -395,14 +382,46 @@ static void find_waiting(struct local *local)
     job_submit_action(job);
 }
 
-static void take_corrected_command(struct local *local)
+/* `found` is the command of the server as it runs now. The settings may have another one for a
+ * primary. */
+static void take_command(struct local *local, const char *found)
 {
-    const struct node *node = tree_child_nocase(local->pg.parameters, "archive_command");
-    char *command = node == NULL || node_text(node) == NULL ? NULL : strdup(node_text(node));
+    struct pgparams *pgparams = calloc(1, sizeof *pgparams);
+    const size_t used = local->tree.used;
+    const char *command;
 
-    if (command != NULL) {
-        free(local->archive_command);
-        local->archive_command = command;
+    ASSERT(pgparams != NULL);
+    local_conf_params(local, NULL, PGPARAMS_ROLE_PRIMARY, &local->refused, pgparams);
+    command = pgparams_find(pgparams, "archive_command");
+    free(local->archive_command);
+    local->archive_command = strdup(command != NULL ? command : found);
+    ASSERT(local->archive_command != NULL);
+    free(pgparams);
+    local->tree.used = used;
+}
+
+static void on_command(struct local *local, const struct sql_result *result)
+{
+    if (result->failure != SQL_FAILURE_NONE) {
+        local_fail(local, "it is not known whether the archive has all WAL: %s", result->text);
+        return;
+    }
+    if (result->row_count == 0) {
+        local->remote_next(local); /* This site archives nothing. */
+        return;
+    }
+    /* A replica takes all WAL that it receives for archived. */
+    if (local->action.demotion == PG_DEMOTION_TAKEN_OVER) {
+        local_fail(
+            local, "the primary was lost, and the archive may lack its last commits: run "
+                   "promote-cluster here, then demote-cluster again");
+        return;
+    }
+    take_command(local, sql_cell(result, 0, 0));
+    if (local->archive_command[0] == '\0') {
+        local->remote_next(local); /* Only PostgreSQL can call an archive_library. */
+    } else {
+        find_waiting(local);
     }
 }
 
@@ -413,15 +432,15 @@ static void take_corrected_command(struct local *local)
  */
 void archive_last_wal(struct local *local, local_step *next)
 {
-    if (local->archive_command == NULL || !local->action.upstream.remote ||
-        remote_has_server(local) || local->action.end.lsn == 0) {
-        forget_command(local);
+    if (local->action.demotion == PG_DEMOTION_NONE || remote_has_server(local) ||
+        local->action.end.lsn == 0) {
         next(local);
         return;
     }
-    if (local->archive_has_failed) {
-        take_corrected_command(local);
-    }
     local->remote_next = next;
-    find_waiting(local);
+    step_sql(
+        local, local->watch,
+        "SELECT pg_catalog.current_setting('archive_command')"
+        " WHERE pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.<>) 'off'",
+        LOCAL_QUERY_MS, on_command);
 }

@@ -503,10 +503,9 @@ struct local {
     struct libraries libraries;
     struct edits edits;
     struct unconfirmed unconfirmed;
-    uint64_t archive_ms;   /* When we last looked whether WAL is archived. */
-    struct told restore;   /* The restore_command that runs, and since when. */
-    char *archive_command; /* Of the last primary on this node, until it follows another server. */
-    bool archive_has_failed;              /* The daemon has run this command in vain. */
+    uint64_t archive_ms;                  /* When we last looked whether WAL is archived. */
+    struct told restore;                  /* The restore_command that runs, and since when. */
+    char *archive_command;                /* The one that archive_last_wal() runs. */
     char archived[WAL_SEGMENT_NAME_SIZE]; /* It runs for this file. */
     uint64_t locales_ms; /* When we last looked whether a locale is missing; 0: not yet. */
     struct {
@@ -760,6 +759,9 @@ void step_cancel(struct local *local);
 bool remote_has_server(const struct local *local);
 /* Fills in the host of an action whose upstream is outside of the cluster. */
 void remote_choose(struct local *local);
+/* Asks a server whether it is a standby, even in a session for replication. The answer is "on" or
+ * "off". */
+const char *remote_standby_question(const struct local *local);
 /* The action continues with `next` if the WAL of its upstream goes on from that of this node, or if
  * nobody has to ask. Otherwise the action ends. */
 void remote_ask(struct local *local, local_step *next);
@@ -1076,8 +1078,8 @@ void archive_put_off(struct local *local);
 void archive_add_restore(const struct local *local, const char *command, struct text *out);
 /* Watches restore_command. It needs no session, and is called with each tick. */
 void archive_tick(struct local *local);
-/* A former primary that is to follow an archive first puts its last WAL there. Then the action goes
- * on with `next`, or it fails. */
+/* A former primary that is to follow an archive first puts its last WAL there. No other node can do
+ * that in its place. Then the action goes on with `next`, or it fails. */
 void archive_last_wal(struct local *local, local_step *next);
 /* PostgreSQL has refused something that a superuser may do. */
 void libraries_tell_no_superuser(struct local *local);

@@ -216,6 +216,20 @@ static bool is_ahead(struct local *local)
     return missing->need.lsn > missing->end_lsn;
 }
 
+/* A standby of the other site may lag, and get the same WAL later. */
+static void on_role(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
+        give_up(local, result->text);
+    } else if (text_equal(sql_cell(result, 0, 0), "on")) {
+        give_up(local, "it is a standby with less WAL, so a promotion there would lose commits");
+    } else {
+        note_ahead(local);
+    }
+}
+
 static void on_system(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -230,9 +244,11 @@ static void on_system(void *owner, const struct sql_result *result)
     if (pg_lsn_parse(sql_cell(result, 0, 2), &missing->end_lsn) && is_ahead(local)) {
         if (local->upstream.is_standby) {
             hang_up(local); /* The primary has it. */
-            return;
+        } else if (local->upstream.remote) {
+            ask(local, remote_standby_question(local), on_role);
+        } else {
+            note_ahead(local);
         }
-        note_ahead(local);
         return;
     }
     missing->newest = (uint32_t)strtoul(sql_cell(result, 0, 1), NULL, 10);

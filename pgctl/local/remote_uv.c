@@ -69,14 +69,15 @@ void remote_choose(struct local *local)
     upstream->port = (uint16_t)strtoul(port, NULL, 10);
 }
 
-/* The answer is "on" or "off". A session for replication takes no query. */
+const char *remote_standby_question(const struct local *local)
+{
+    return pg_says_that_it_is_standby(local->data_version) ? "SHOW in_hot_standby"
+                                                           : "SHOW transaction_read_only";
+}
+
 static void ask_if_standby(struct local *local, sql_next *next)
 {
-    step_sql(
-        local, local->work,
-        pg_says_that_it_is_standby(local->data_version) ? "SHOW in_hot_standby"
-                                                        : "SHOW transaction_read_only",
-        LOCAL_QUERY_MS, next);
+    step_sql(local, local->work, remote_standby_question(local), LOCAL_QUERY_MS, next);
 }
 
 /* --- Whether its WAL goes on from ours. --- */
@@ -124,14 +125,13 @@ static void on_read_only(struct local *local, const struct sql_result *result)
     }
 }
 
-/* These files were the primary's until now, and its stop has not brought all WAL to the other site.
- * The demotion must not look complete, because people promote that site next. */
+/* The last primary has not brought all its WAL to the other site, so the demotion is not complete.
+ */
 static bool lacks_last_wal(const struct local *local, uint64_t its_lsn)
 {
     const struct pg_action *action = &local->action;
 
-    return action->upstream.remote && local->record.marker_epoch != 0 &&
-           local->record.follow_epoch == 0 && local->remote_timeline == action->end.timeline &&
+    return action->demotion != PG_DEMOTION_NONE && local->remote_timeline == action->end.timeline &&
            its_lsn + WAL_HEADER_BYTES_MAX < action->end.lsn;
 }
 

@@ -242,6 +242,48 @@ def test_a_demotion_does_not_succeed_while_the_other_site_lacks_commits(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(300000,)]], "all rows on site A")
 
 
+def test_the_successor_of_a_primary_that_is_lost_in_a_demotion_makes_the_same_check():
+    with Lab(names=("a1", "a2", "a3"), outsiders=SITE_B) as lab:
+        site_a = tuple(lab.nodes)
+        join(lab, SITE_B, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, site_a)}}})
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        lab.sql(old, "CREATE TABLE rows (id int)")
+        start_other_site(lab)
+        go_to_other_site(lab)
+        for name in SITE_B:
+            for other in site_a:
+                lab.net.cut_port(other, name, POSTGRES_PORT)
+        write(lab, 100)
+        lab.wait_until_replicated()
+        lab.patch_config({"standby_cluster": follow(lab, SITE_B)})
+        lab.kill_node(old)
+        lab.wait_for(lambda: "lacks the last" in lab.ctl("list").stdout, "a warning")
+        lab.net.heal()
+        lab.ctl("promote-cluster", "--force")
+        go_to_other_site(lab)
+        lab.wait_for(lambda: count(lab) == 2 * [[(100,)]], "all rows on site B")
+
+
+def test_a_standby_leader_that_is_ahead_of_a_standby_of_the_other_site_has_not_diverged():
+    with Lab(names=SITE_A, outsiders=("b1",)) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        primary, [lagging] = lab.primary(), lab.replicas()
+        join(lab, ("b1",), {"bootstrap": {"dcs": {"standby_cluster": follow(lab, [primary])}}})
+        lab.start("b1")
+        lab.net.cut_port(primary, lagging, POSTGRES_PORT)
+        lab.sql(primary, "CREATE TABLE rows AS SELECT 1")
+        go_to_other_site(lab)
+        lab.wait_for(lambda: lab.try_sql("b1", "TABLE rows"), "the table on site B")
+        hosts = follow(lab, [lagging, lagging])["host"]
+        lab.ctl("edit-config", "--force", "-s", f"standby_cluster.host={hosts}")
+        log = lab.node("b1").log
+        lab.wait_for(lambda: re.search("with less WAL|diverged", log.read_text()), "a verdict")
+        assert "diverged" not in log.read_text()
+
+
 def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
     lab = sites
     primary = lab.primary()
@@ -393,8 +435,10 @@ def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
     write(lab, 1)
     lab.patch_config({"standby_cluster": {"restore_command": f"cp {archive}/%f %p"}})
     lab.wait_for(lambda: "a promotion there would lose" in lab.ctl("list").stdout, "a warning")
+    lab.kill_daemon("a1")  # The next one knows that the work is not done.
     archive.chmod(0o700)
-    lab.wait_for(lambda: lab.members()["a1"]["role"] == "standby_leader", "the demotion")
+    lab.start("a1")
+    lab.wait_for(lambda: lab.members().get("a1", {}).get("role") == "standby_leader", "its role")
     go_to_other_site(lab)
     lab.start()
     lab.wait_for(lambda: count(lab) == 2 * [[(4,)]], "all rows on site B")
@@ -421,3 +465,19 @@ def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promo
     lab.ctl("promote-cluster", "--force")
     assert lab.sql(lab.primary(), "SELECT count(*) FROM rows") == [(11,)]
     assert not any("somebody else started" in node.log.read_text() for node in lab.nodes.values())
+
+
+def test_a_demotion_to_an_archive_does_not_end_without_the_primary():
+    with Lab() as lab:
+        archive = make_dir(lab.dir / "archive")
+        for node in lab.nodes.values():
+            node.change_settings({"postgresql": {"before_stop": "sleep 60", "parameters": {
+                "archive_mode": "on", "archive_command": archive_command(archive)}}})
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        lab.patch_config({"standby_cluster": {"restore_command": f"cp {archive}/%f %p"}})
+        lab.kill_node(old)
+        lab.wait_for(lambda: "may lack its last commits" in lab.ctl("list").stdout, "a warning")
+        assert all(member["role"] != "standby_leader" for member in lab.members().values())
+        lab.ctl("promote-cluster", "--force")
