@@ -24,6 +24,7 @@
  * any longer. */
 #define START_MS 60000
 
+#define MINUTE_MS      60000
 #define PAUSE_FIRST_MS 60000
 #define PAUSE_MOST_MS  3600000
 #define FORGET_MS      (UINT64_C(24) * PAUSE_MOST_MS)
@@ -59,23 +60,38 @@ static bool lacks_wal_for_ever(const struct ha *ha)
                                ha->facts.run == PG_RUN_STARTING));
 }
 
+static uint64_t pause_left_ms(const struct ha *ha)
+{
+    const uint64_t pause_ms = time_pause(PAUSE_FIRST_MS, ha->supply.clone_count, PAUSE_MOST_MS);
+
+    return time_since(pause_ms, time_since(ha->now_ms, ha->supply.cloned_ms));
+}
+
 static bool wants_clone(const struct ha *ha)
 {
     return (lacks_wal_for_ever(ha) || damage_is_found(ha)) && ha->dynamic.clone_without_wal &&
-           time_since(ha->now_ms, ha->supply.cloned_ms) >=
-               time_pause(PAUSE_FIRST_MS, ha->supply.clone_count, PAUSE_MOST_MS);
+           pause_left_ms(ha) == 0;
 }
 
 /* People read it as long as the replica does not stream. */
 static void explain(struct ha *ha)
 {
-    if (lacks_wal_for_ever(ha)) {
-        text_copy_cut(
-            ha->why_failed, sizeof ha->why_failed,
-            ha->dynamic.clone_without_wal
-                ? "the primary has removed WAL that it needs; it waits to be cloned"
-                : "the primary has removed WAL that it needs; `pgbatonctl reinit` rebuilds the "
-                  "node");
+    struct text text;
+
+    if (!lacks_wal_for_ever(ha)) {
+        return;
+    }
+    text_init(&text, ha->why_failed, sizeof ha->why_failed);
+    text_add(&text, "the primary has removed WAL that it needs; ");
+    if (!ha->dynamic.clone_without_wal) {
+        text_add(&text, "`pgbatonctl reinit` rebuilds the node");
+    } else if (pause_left_ms(ha) > 0) {
+        text_addf(
+            &text,
+            "it was cloned a short time ago, so it waits up to %u min, or for `pgbatonctl reinit`",
+            (unsigned)((pause_left_ms(ha) - 1) / MINUTE_MS + 1));
+    } else {
+        text_add(&text, "it waits to be cloned");
     }
 }
 

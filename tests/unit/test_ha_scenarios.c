@@ -1968,6 +1968,7 @@ static void test_a_replica_without_wal_is_not_cloned_in_a_circle(void **state)
         lose_wal(id); /* It is removed faster than it can be copied. */
     }
     assert_in_range(lab_node(lab, id)->pg.clone_count, 3, 6);
+    assert_non_null(strstr(lab_node(lab, id)->ha->why_failed, "min, or for `pgbatonctl reinit`"));
 }
 
 static void test_a_replica_without_wal_is_left_alone_if_the_settings_say_so(void **state)
