@@ -197,6 +197,8 @@ MUTANTS = [
      "ha/grantee.c", "postgres_was_reset(ha) && !is_named(ha)", "false"),
     ("rule-33-mark-timeline", "the high-water mark is forgotten at a start in place",
      "pgctl/record.c", "(mark->timeline == 0 ||", "(true ||"),
+    ("rule-33-damaged-async", "an asynchronous grantee whose promotion ended too early tries it again",
+     "ha/grantee.c", "(ha->cluster.sync_count > 0 || is_damaged)", "(ha->cluster.sync_count > 0 || (is_damaged && false))"),
     ("rule-32-namesake", "a replica follows the other site before it knows where its WAL ends",
      "ha/standby.c", "(!follows && may_hide_namesake(ha, upstream))", "false"),
     ("rule-35-torn", "a primary that has lost WAL follows the next one with its tables",

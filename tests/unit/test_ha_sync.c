@@ -1224,6 +1224,24 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
+/* Such a cluster has a mark only after a promotion that ended too early. */
+static void test_an_asynchronous_grantee_with_damaged_wal_does_not_start_again(void **state)
+{
+    struct lab_pg *grantee;
+
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    grantee = &lab_node(lab, 2)->pg;
+    lab_power_off(lab, 1);
+    lab_until(lab, second_is_granted, 10 * TTL_MS);
+    lab_power_off(lab, 2);
+    grantee->facts.high_water = (struct pg_high_water){
+        .data_dir_id = grantee->facts.record.data_dir_id, .lsn = PG_OUT_OF_REACH_LSN};
+    lab_power_on(lab, 2);
+    lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 3);
+}
+
 static void test_nobody_is_rebuilt_while_the_primary_of_a_paused_cluster_is_lost(void **state)
 {
     (void)state;
@@ -1866,6 +1884,7 @@ int main(void)
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
+        cmocka_unit_test(test_an_asynchronous_grantee_with_damaged_wal_does_not_start_again),
         cmocka_unit_test(test_nobody_is_rebuilt_while_the_primary_of_a_paused_cluster_is_lost),
         cmocka_unit_test(test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_another),
         cmocka_unit_test(test_people_are_told_to_wait_for_a_last_primary_that_recovers),
