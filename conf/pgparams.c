@@ -641,6 +641,23 @@ bool pgparams_is_daemons(const char *name)
            text_equal_nocase(name, "ident_file");
 }
 
+/* With this parameter a synchronous_mode does not keep its promise. */
+static bool risks_commits(const struct node *node)
+{
+    bool is_on = true;
+    const bool is_off = node_bool(node, &is_on) && !is_on;
+
+    if (text_equal_nocase(node->key, "synchronous_commit")) {
+        return is_off || (node->text != NULL && text_equal_nocase(node->text, "local"));
+    }
+    return text_equal_nocase(node->key, "fsync") && is_off;
+}
+
+static bool is_sync_setting(const char *name)
+{
+    return text_starts_with(name, "synchronous_mode") || text_equal(name, "synchronous_node_count");
+}
+
 void pgparams_check_names(
     const struct node *parameters, bool for_primary, bool is_synchronous, struct problems *problems)
 {
@@ -650,6 +667,18 @@ void pgparams_check_names(
 
         if (why != NULL) {
             problem_error(problems, at, "%s", why);
+        } else if (is_synchronous && risks_commits(at)) {
+            problem_warning(
+                problems, at,
+                "with \"%s\" acknowledged commits can be lost in spite of synchronous_mode; give "
+                "\"on\"",
+                at->text);
+        } else if (is_sync_setting(at->key)) {
+            problem_warning(
+                problems, at,
+                "has no effect here, because it is no parameter of PostgreSQL; put it beside ttl, "
+                "in "
+                "bootstrap.dcs or with `pgbatonctl edit-config -s`");
         }
     }
 }

@@ -127,7 +127,8 @@ void pgparams_check_local(
 
 /*
  * Adds an error for each parameter that would keep PostgreSQL from starting, from serving, or from
- * being managed, whoever gives it. `for_primary` is true for those that only a primary has.
+ * being managed, whoever gives it, and a warning for each that undoes `synchronous_mode`.
+ * `for_primary` is true for those that only a primary has.
  */
 void pgparams_check_names(
     const struct node *parameters, bool for_primary, bool is_synchronous,
