@@ -203,7 +203,9 @@ static int run(struct ctl *ctl, const char *name, const struct change *change)
     if (member_flag(cluster, "pause")) {
         return ctl_error("the cluster is paused; run `" CTL_NAME " resume` first");
     }
-    if (!change->demotes && member_field(leader, "problem")[0] != '\0') {
+    /* In each planned change of the site, the leader asks for this very command. */
+    if (!change->demotes && member_field(leader, "problem")[0] != '\0' &&
+        !text_starts_with(member_field(leader, "problem"), "gets no WAL from the other site")) {
         (void)printf(
             "Warning: %s: %s\n", member_field(leader, "name"), member_field(leader, "problem"));
     }
