@@ -43,7 +43,20 @@ static bool is_in_circle(const struct ha *ha, const struct cluster_member *above
     return false;
 }
 
-/* Why a tag of this node has no effect, until somebody changes it; nothing if it has. */
+/* Nobody can be asked whether the archive has a gap, or only gets no segment of an idle primary. */
+static bool waits_for_archive(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool is_behind = facts->run == PG_RUN_UP && facts->restores_wal &&
+                           facts->position.timeline < ha->cluster.last.served_at.timeline;
+
+    return ha->settings.nostream && ha->followed_epoch == ha->cluster.epoch &&
+           time_since(ha->now_ms, ha->followed_ms) >= STARVED_MS &&
+           (is_behind || (facts->run == PG_RUN_STARTING &&
+                          time_since(ha->now_ms, facts->progress_ms) >= STARVED_MS));
+}
+
+/* Why a tag of this node has no effect, or keeps WAL from it; nothing if all is well. */
 void cascade_explain(const struct ha *ha, struct text *out)
 {
     const char *name = ha->settings.replicatefrom;
@@ -65,6 +78,10 @@ void cascade_explain(const struct ha *ha, struct text *out)
         ha->settings.nostream && !ha->facts.restores_wal &&
         text_equal(ha->facts.receiver_state, "streaming")) {
         text_add(out, "it streams in spite of its tag nostream: there is no restore_command");
+    } else if (waits_for_archive(ha)) {
+        text_add(
+            out, "it waits for WAL of this primary in the archive: run SELECT pg_switch_wal() "
+                 "there; if that does not help, the archive has a gap: reinit it");
     }
 }
 

@@ -99,6 +99,23 @@ static void test_a_replica_that_gets_nothing_goes_back_to_the_primary(void **sta
     assert_int_equal(lab_node(lab, 3)->pg.clone_count, 1); /* Its first copy. */
 }
 
+static void test_a_replica_without_a_stream_says_that_it_waits_for_the_archive(void **state)
+{
+    struct ha *ha;
+    char trouble[PG_TEXT_SIZE];
+
+    (void)state;
+    running(3);
+    lab_run(lab, 12000);
+    ha = lab_node(lab, 3)->ha;
+    ha->settings.nostream = ha->facts.restores_wal = true;
+    trouble_tell(ha, trouble, sizeof trouble);
+    assert_string_equal(trouble, "");
+    ha->cluster.last.served_at.timeline++;
+    trouble_tell(ha, trouble, sizeof trouble);
+    assert_non_null(strstr(trouble, "the archive has a gap: reinit it"));
+}
+
 static void test_a_tag_that_cannot_be_followed_is_explained(void **state)
 {
     static const struct {
@@ -245,6 +262,7 @@ int main(void)
         cmocka_unit_test(test_a_tagged_replica_streams_from_the_other_one),
         cmocka_unit_test(test_without_the_other_one_it_streams_from_the_primary),
         cmocka_unit_test(test_a_replica_that_gets_nothing_goes_back_to_the_primary),
+        cmocka_unit_test(test_a_replica_without_a_stream_says_that_it_waits_for_the_archive),
         cmocka_unit_test(test_a_tag_that_cannot_be_followed_is_explained),
         cmocka_unit_test(test_a_replica_that_streams_for_want_of_an_archive_says_so),
         cmocka_unit_test(test_a_tagged_replica_can_take_over),
