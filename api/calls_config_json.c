@@ -55,10 +55,38 @@ static bool is_valid(
     return valid;
 }
 
+static bool pauses(const struct node *config)
+{
+    bool pause = false;
+
+    return node_bool(tree_child(config, "pause"), &pause) && pause;
+}
+
+/* A replica would take over, with all that this recovery was to undo. False if the caller was told
+ * so. */
+static bool may_resume(struct exchange *exchange, const struct ha_view *view)
+{
+    for (uint32_t i = 0; i < view->member_count; i++) {
+        const struct ha_member_view *member = &view->members[i];
+
+        if (member->leader && member->fresh && member->status.left_alone &&
+            member->status.replay_paused) {
+            answer_sentence(
+                exchange, 409,
+                "the recovery of the primary is paused, and the end of the pause would undo it; to "
+                "keep its data, first run SELECT pg_wal_replay_resume() there; to give them up, "
+                "first stop its PostgreSQL, and reinit it afterwards");
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Has `wanted` decided in place of the version that is there; the answer is the new text. */
 static void set_config(
-    struct exchange *exchange, const struct cluster *cluster, const struct node *wanted)
+    struct exchange *exchange, const struct ha_view *view, const struct node *wanted)
 {
+    const struct cluster *cluster = view->cluster;
     struct command *command = &exchange->action->command;
     struct node *before = NULL;
     struct text text;
@@ -71,7 +99,8 @@ static void set_config(
         answer_sentence(exchange, 503, err.text);
         return;
     }
-    if (!is_valid(exchange, wanted, before)) {
+    if (!is_valid(exchange, wanted, before) ||
+        (pauses(before) && !pauses(wanted) && !may_resume(exchange, view))) {
         return;
     }
     config = calls_allocate(CLUSTER_CONFIG_SIZE);
@@ -124,7 +153,7 @@ void call_config_put(struct exchange *exchange)
     const struct show show = calls_look(exchange->api);
 
     if (is_newest(exchange, show.view)) {
-        set_config(exchange, show.view->cluster, exchange->body);
+        set_config(exchange, show.view, exchange->body);
     }
 }
 
@@ -148,7 +177,7 @@ void call_config_patch(struct exchange *exchange)
         return;
     }
     if (tree_merge(exchange->tree, config, exchange->body)) {
-        set_config(exchange, cluster, config);
+        set_config(exchange, show.view, config);
         return;
     }
     /* After a start it may look so, although others have changed it meanwhile. */

@@ -93,25 +93,6 @@ static enum status ask_wanted(struct ctl *ctl, bool *pause, struct err *err)
     return status;
 }
 
-/* A replica would take over, with all that this recovery was to undo. */
-static int check_recovery(struct ctl *ctl, const struct node *cluster)
-{
-    const struct node *leader = member_find_leader(cluster);
-    struct node *status = NULL;
-    struct err err;
-
-    if (leader == NULL || !text_equal(member_field(leader, "role"), "leader") ||
-        ctl_get_from(ctl, leader, "/patroni", &status, &err) != STATUS_OK ||
-        !member_flag(tree_child(status, "xlog"), "paused")) {
-        return CTL_OK;
-    }
-    return ctl_error(
-        "the recovery of the primary \"%s\" is paused, and the end of the pause would undo it; to "
-        "keep its data, first run SELECT pg_wal_replay_resume() there; to give them up, first stop "
-        "its PostgreSQL, and reinit it afterwards",
-        member_field(leader, "name"));
-}
-
 static int change_pause(struct ctl *ctl, int argc, char **argv, bool pause)
 {
     bool wait = false;
@@ -141,8 +122,7 @@ static int change_pause(struct ctl *ctl, int argc, char **argv, bool pause)
     if (paused == pause) {
         return ctl_error("Cluster is %s paused", pause ? "already" : "not");
     }
-    status = pause ? CTL_OK : check_recovery(ctl, cluster);
-    status = status != CTL_OK ? status : send_pause(ctl, pause);
+    status = send_pause(ctl, pause);
     return status != CTL_OK || !wait ? status : wait_for_members(ctl, cluster, pause);
 }
 

@@ -941,16 +941,6 @@ def test_pause_and_resume_change_the_configuration(cluster):
     refused(cluster.ctl("resume"), "503")
 
 
-def test_resume_does_not_undo_a_recovery_that_waits_at_its_target(cluster):
-    cluster.view["pause"] = True
-    cluster["n1"].answers["PATCH /config"] = (200, {})
-    cluster["n1"].answers["GET /patroni"] = (200, {"xlog": {"paused": True}})
-    refused(cluster.ctl("resume"), "would undo it", "pg_wal_replay_resume()")
-    assert cluster.changes == []
-    cluster.view["members"][0]["role"] = "standby_leader"
-    well(cluster.ctl("resume"))
-
-
 def test_pause_waits_for_all_members(cluster):
     cluster["n1"].answers["PATCH /config"] = (200, {})
     cluster.answer_all("GET /config", 200, {"loop_wait": 1})

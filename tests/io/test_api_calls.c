@@ -416,6 +416,26 @@ static void test_a_patch_that_changes_nothing_is_done(void **state)
     assert_string_equal(answer.etag, "\"1\"");
 }
 
+static void test_a_pause_does_not_end_while_a_recovery_waits_at_its_target(void **state)
+{
+    struct ha_member_view *primary = &node.view.members[0];
+
+    (void)state;
+    (void)strcpy(node.cluster.config, "{\"pause\": true}");
+    node.cluster.config_size = (uint32_t)strlen(node.cluster.config);
+    primary->status.left_alone = primary->status.replay_paused = true;
+    call("PATCH", "/config", "{\"pause\": null}");
+    expect_code(409);
+    assert_non_null(strstr(answer.body, "pg_wal_replay_resume()"));
+    call("PUT", "/config", "{\"ttl\": 5}");
+    expect_code(409);
+    call("PATCH", "/config", "{\"ttl\": 5}");
+    expect_asks(COMMAND_CONFIG_SET);
+    primary->status.replay_paused = false;
+    call("PATCH", "/config", "{\"pause\": null}");
+    expect_asks(COMMAND_CONFIG_SET);
+}
+
 /* A daemon that has just started, or that hears nobody. */
 static void test_a_node_that_may_have_an_old_configuration_changes_nothing(void **state)
 {
@@ -606,6 +626,7 @@ int main(void)
         TEST(test_a_member_is_removed_by_its_name),
         TEST(test_a_patch_is_merged_into_what_is_there),
         TEST(test_a_patch_that_changes_nothing_is_done),
+        TEST(test_a_pause_does_not_end_while_a_recovery_waits_at_its_target),
         TEST(test_a_node_that_may_have_an_old_configuration_changes_nothing),
         TEST(test_a_wrong_value_is_refused_with_the_reason),
         TEST(test_unknown_maps_are_kept_and_misspelt_settings_refused),
