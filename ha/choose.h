@@ -116,7 +116,7 @@ struct choose_input {
     uint64_t maximum_lag_bytes; /* UINT64_MAX: no limit. */
     bool covered;               /* REVOKED: all commits were synchronous, so a lag loses none. */
     bool streams_refused;       /* SERVING: no replica could log in at the next primary. */
-    bool prefers_old;           /* REVOKED: the last primary did not fail. */
+    bool prefers_old;           /* REVOKED: the cluster is promoted or demoted. */
     bool clean_end;             /* STOPPED: it shut down cleanly, so no node can have more WAL. */
 };
 

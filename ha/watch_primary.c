@@ -321,7 +321,9 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         judge_again(ha) == CHOOSE_ELIGIBLE && ha->dynamic.primary_start_timeout_ms > 0;
     const uint64_t named =
         request_named(ha) == 0 ? 0 : find_complete(ha, stopped, request_named(ha));
-    const uint64_t complete = named != 0 ? named : find_complete(ha, stopped, 0);
+    /* Only this node can bring its last WAL into the archive of a cluster that is demoted. */
+    const bool stays = in_place && ha_is_changing_kind(ha);
+    const uint64_t complete = named != 0 || stays ? named : find_complete(ha, stopped, 0);
     /* A start in place needs to know the end as well. */
     const uint64_t patience_ms =
         (in_place && files == FILES_UNKNOWN) || (stopped->end_final && somebody_fetches(ha))

@@ -332,6 +332,22 @@ static void test_the_primary_stops_in_order_and_follows(void **state)
     assert_int_equal(lab_count(lab, COMMAND_REVOKE), 1); /* Of the first epoch. */
 }
 
+/* No other node could bring its last WAL into an archive. */
+static void test_a_primary_that_dies_in_a_demotion_ends_it_itself(void **state)
+{
+    const uint64_t primary = lab_primary(lab);
+
+    (void)state;
+    lab->outside.cut = true;
+    configure(true);
+    lab_run(lab, TTL_MS);
+    lab->outside.cut = false;
+    lab->outside.pg.lsn = lab_node(lab, primary)->pg.lsn + 1000000;
+    lab_postgres_dies(lab, primary);
+    lab_until(lab, lab_all_follow_outside, 15000);
+    assert_int_equal(lab_standby_leader(lab), primary);
+}
+
 /* Somebody has mistyped its name. */
 static void test_the_primary_stays_while_the_other_site_does_not_answer(void **state)
 {
@@ -571,6 +587,8 @@ int main(void)
             test_what_is_left_of_a_killed_standby_leader_is_ended, begin_as_standby),
         cmocka_unit_test_setup(test_a_daemon_that_leaves_lets_another_node_lead, begin_as_standby),
         cmocka_unit_test_setup(test_the_primary_stops_in_order_and_follows, begin_as_primary),
+        cmocka_unit_test_setup(
+            test_a_primary_that_dies_in_a_demotion_ends_it_itself, begin_as_primary),
         cmocka_unit_test_setup(
             test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end, begin_as_primary),
         cmocka_unit_test_setup(
