@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "pgctl/position.h"
 
 const char *member_field(const struct node *member, const char *key)
 {
@@ -113,8 +114,18 @@ static bool has_more_wal(const struct node *a, const struct node *b)
     const char *key = tree_child(a, "wal_epoch") != NULL ? "wal_epoch" : "timeline";
     const uint64_t of_a = member_number(a, key);
     const uint64_t of_b = member_number(b, key);
+    uint64_t a_lsn = 0;
+    uint64_t b_lsn = 0;
 
-    return of_a != of_b ? of_a > of_b : member_number(a, "lag") < member_number(b, "lag");
+    if (of_a != of_b) {
+        return of_a > of_b;
+    }
+    /* Each node with more than the last primary was known to have has a lag of 0. */
+    if (pg_lsn_parse(member_field(a, "lsn"), &a_lsn) &&
+        pg_lsn_parse(member_field(b, "lsn"), &b_lsn)) {
+        return a_lsn > b_lsn;
+    }
+    return member_number(a, "lag") < member_number(b, "lag");
 }
 
 const struct node *member_ahead_of(const struct node *cluster, const struct node *member)

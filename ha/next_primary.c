@@ -45,9 +45,11 @@ static bool is_coming(const struct ha *ha, uint64_t node)
 /* The last primary has all the data, unless the cluster went on without it. Beside that, the node
  * that is nearest to being chosen tells what helps. */
 static void add_what_helps(
-    const struct ha *ha, const struct choose_candidate *nearest, struct text *text)
+    const struct ha *ha, const struct choose_input *input, const struct choose_candidate *nearest,
+    struct text *text)
 {
     const struct cluster_grant *served = cluster_last_served(&ha->cluster);
+    const struct choose_candidate *ahead = choose_ahead_of(input, nearest->node);
 
     if (served != NULL && ha_is_voter(ha, served->node) &&
         ha_fresh_status(ha, served->node) == NULL) {
@@ -55,12 +57,16 @@ static void add_what_helps(
     } else if (served != NULL && is_coming(ha, served->node)) {
         text_addf(text, "wait for \"%.40s\", the last primary; if it fails, ", served->name);
     }
-    text_addf(
-        text, "%s: ",
-        nearest->why_not == CHOOSE_UNPROVEN &&
-                are_others_heard(ha, served == NULL ? 0 : served->node)
-            ? "name a candidate in a failover"
-            : choose_why_not_help(nearest->why_not));
+    if (nearest->why_not != CHOOSE_UNPROVEN ||
+        !are_others_heard(ha, served == NULL ? 0 : served->node)) {
+        text_addf(text, "%s: ", choose_why_not_help(nearest->why_not));
+    } else if (ahead != NULL && ahead->pledged) {
+        text_addf(
+            text,
+            "name \"%.40s\", which has the most WAL, in a failover: ", ha_name(ha, ahead->node));
+    } else {
+        text_add(text, "name a candidate in a failover: ");
+    }
 }
 
 static void add_reason(
@@ -94,7 +100,7 @@ static void explain_no_candidate(struct ha *ha, const struct choose_input *input
                 continue;
             }
             if (reason[0] == '\0') {
-                add_what_helps(ha, candidate, &text);
+                add_what_helps(ha, input, candidate, &text);
             } else {
                 text_add(&text, "; ");
             }
@@ -244,7 +250,9 @@ static bool is_replaceable(
 {
     const struct cluster_grant *last = &ha->cluster.last;
 
-    if (last->epoch == 0 || old->stopped.epoch != last->epoch || !old->stopped.end_final) {
+    /* Only the old primary can bring its last WAL into the archive of a cluster that is demoted. */
+    if (last->epoch == 0 || old->stopped.epoch != last->epoch || !old->stopped.end_final ||
+        input->prefers_old) {
         return false;
     }
     for (uint32_t i = 0; i < input->count; i++) {

@@ -695,6 +695,10 @@ def test_a_failover_names_a_node_that_has_more(cluster):
     assert '"n2" has more WAL than "n3"' in well(
         cluster.ctl("failover", "--candidate", "n3", "--force"))
     assert "more WAL" not in well(cluster.ctl("failover", "--candidate", "n2", "--force"))
+    for member, lsn in zip(cluster.view["members"][1:], ("0/401D4D8", "0/401D5E0")):
+        member.update(lag=0, lsn=lsn)  # Both have more than the primary has last told.
+    assert '"n3" has more WAL than "n2"' in well(
+        cluster.ctl("failover", "--candidate", "n2", "--force"))
 
 
 STREAMING = {"state": "running", "replication_state": "streaming"}

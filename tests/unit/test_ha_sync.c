@@ -266,6 +266,20 @@ static void test_a_node_that_is_tagged_nosync_is_not_waited_for(void **state)
     assert_names(1, "ANY 1 (\"n3\")");
 }
 
+static void test_an_operator_is_told_which_node_has_the_commits(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_QUORUM, true);
+    lab_node(lab, 3)->ha->settings.nofailover = true;
+    lab_node(lab, 2)->pg.gets_no_wal = true;
+    lab_node(lab, 1)->pg.lsn += 1000;
+    lab_run(lab, 500);
+    lab_power_off(lab, 1);
+    lab_run(lab, 5 * TTL_MS);
+    assert_non_null(strstr(
+        lab_node(lab, lab->leader)->ha->no_grant_reason, "name \"n3\", which has the most WAL"));
+}
+
 static void give_priority(uint64_t id, int32_t priority)
 {
     lab_node(lab, id)->settings.sync_priority = priority;
@@ -1838,6 +1852,7 @@ int main(void)
         TEST(test_the_next_primary_does_not_wait_for_a_standby_that_hangs),
         TEST(test_commits_wait_for_a_standby_that_replays),
         TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
+        TEST(test_an_operator_is_told_which_node_has_the_commits),
         TEST(test_a_node_that_is_tagged_nosync_is_not_waited_for),
         TEST(test_commits_wait_for_the_standby_with_the_highest_priority),
         TEST(test_the_old_rule_stays_until_the_new_standby_has_everything),
