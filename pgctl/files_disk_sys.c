@@ -18,6 +18,7 @@
 #define RESERVE_BYTES ((size_t)128 * 1024)
 #define ROOMY_BYTES   (UINT64_C(32) << 20) /* With less room the reserve is not made. */
 #define ROOMY_INODES  100
+#define FEW_INODES    4
 
 /* --- Room for the daemon's own files. --- */
 
@@ -34,7 +35,8 @@ bool files_lacks_room(const char *dir, uint64_t wanted_bytes)
     struct statvfs volume;
 
     return statvfs(dir, &volume) == 0 && volume.f_blocks != 0 &&
-           volume.f_bavail < wanted_bytes / volume.f_frsize;
+           (volume.f_bavail < wanted_bytes / volume.f_frsize ||
+            (volume.f_files != 0 && volume.f_favail < FEW_INODES));
 }
 
 bool files_wal_lacks_room(const struct files *files, uint64_t wanted_bytes)

@@ -20,10 +20,11 @@
 #include "pgctl/files_impl_sys.h"
 #include "pgctl/lost.h"
 
-#define REPORT_NAME "report"
-#define LIST_NAME   "transactions"
-#define BLOCK_BYTES 32768
-#define LIST_BYTES  (UINT64_C(1) << 20) /* Some thousand transactions. */
+#define REPORT_NAME    "report"
+#define LIST_NAME      "transactions"
+#define BLOCK_BYTES    32768
+#define LIST_BYTES_MAX (8 << 20) /* A list is larger than its WAL, and stays when that goes. */
+#define LIST_BYTES     (UINT64_C(1) << 20) /* Some thousand transactions. */
 
 static enum status root_path(
     const struct files *files, bool is_spare, char path[FILES_PATH_SIZE], struct err *err)
@@ -287,9 +288,23 @@ enum status files_begin_lost(const struct files *files, struct files_lost *lost,
     return begin(files, lost, err);
 }
 
+static void cut_list(FILE *lines, long size, const char *path)
+{
+    if (ftruncate(fileno(lines), size) == -1 || fseek(lines, size, SEEK_SET) == -1 ||
+        fputs(
+            "The list is too long, and ends here. The report counts all transactions.\n", lines) ==
+            EOF ||
+        fflush(lines) == EOF) {
+        log_warning("cannot shorten \"%s\": %s", path, strerror(errno));
+    }
+}
+
 static enum status count_transactions(struct files_lost *lost, struct err *err)
 {
-    FILE *lines = fopen(lost->list, "re");
+    FILE *lines = fopen(lost->list, "r+e");
+    long read_bytes = 0;
+    long kept_bytes = 0;
+    ssize_t length;
     struct lost_own own = {0};
     char *line = NULL;
     size_t size = 0;
@@ -297,10 +312,15 @@ static enum status count_transactions(struct files_lost *lost, struct err *err)
     if (lines == NULL) {
         return files_sys_err(err, "open", lost->list);
     }
-    while (getline(&line, &size, lines) != -1) {
+    while ((length = getline(&line, &size, lines)) != -1) {
         lost_count_line(&lost->report, &own, line);
+        read_bytes += length;
+        kept_bytes = read_bytes <= LIST_BYTES_MAX ? read_bytes : kept_bytes;
     }
     free(line);
+    if (kept_bytes < read_bytes) {
+        cut_list(lines, kept_bytes, lost->list);
+    }
     /* pg_waldump does not sync its list, and the WAL may be gone soon. The count is still good. */
     if (fsync(fileno(lines)) == -1) {
         log_warning("cannot sync \"%s\": %s", lost->list, strerror(errno));

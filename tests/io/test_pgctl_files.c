@@ -1105,6 +1105,46 @@ static void test_the_list_of_lost_transactions_is_synced(void **state)
     assert_int_equal(unsynced_inode, 0);
 }
 
+static void test_a_long_list_of_lost_transactions_is_counted_and_cut(void **state)
+{
+    struct world *world = *state;
+    struct files_lost lost = {0};
+    struct stat about;
+    FILE *list;
+
+    make_dir(world, "report");
+    put(world, "report/list", "");
+    path_of(world, "report", lost.dir);
+    path_of(world, "report/list", lost.list);
+    list = fopen(lost.list, "we");
+    assert_non_null(list);
+    for (uint32_t i = 0; i < 200000; i++) {
+        assert_true(
+            fputs("rmgr: Transaction tx: 742, desc: COMMIT 2026-12-23 21:58:08 UTC\n", list) >= 0);
+    }
+    assert_int_equal(fclose(list), 0);
+    test_ok(files_finish_lost(&world->files, &lost, &world->err), &world->err);
+    assert_int_equal(lost.report.transactions, 200000);
+    assert_int_equal(stat(lost.list, &about), 0);
+    assert_in_range(about.st_size, 8000000, 9000000);
+}
+
+static void test_a_volume_without_inodes_has_no_room(void **state)
+{
+    struct world *world = *state;
+    char path[FILES_PATH_SIZE];
+    bool lacks_room;
+
+    make_dir(world, "pg_wal");
+    path_of(world, "pg_wal", path);
+    if (mount("none", path, "tmpfs", 0, "size=16m,nr_inodes=2") == -1) {
+        skip(); /* Only root may. */
+    }
+    lacks_room = files_wal_lacks_room(&world->files, 1);
+    assert_int_equal(umount(path), 0);
+    assert_true(lacks_room);
+}
+
 /* A standby would confirm commits with WAL that vanishes when somebody mounts the volume. */
 static void test_a_segment_below_a_mount_point_is_not_the_wal(void **state)
 {
@@ -1965,6 +2005,8 @@ int main(void)
         TEST(test_the_high_water_mark_is_known_after_a_restart),
         TEST(test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside),
         TEST(test_wal_that_could_not_be_listed_is_not_thrown_away),
+        TEST(test_a_long_list_of_lost_transactions_is_counted_and_cut),
+        TEST(test_a_volume_without_inodes_has_no_room),
         TEST(test_the_list_of_lost_transactions_is_synced),
         TEST(test_a_segment_below_a_mount_point_is_not_the_wal),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
