@@ -24,6 +24,7 @@
 #include "pgctl/settings.h"
 
 #define EVERY_MS   10000
+#define FOLLOWS_MS 2000 /* The same for a standby leader, whose site people may promote soon. */
 #define COMMAND_MS 30000
 #define HANG_MS    4000 /* Less than a cut may take. */
 #define STREAM_MS  2000 /* Then the upstream may not have this WAL any more. */
@@ -134,6 +135,7 @@ static enum status work_compare(struct job *job, struct err *err)
         status = files_read_history(&job->files, end.timeline + i, &newer, err);
         if (status == STATUS_OK && history_begin(newer) != 0) {
             job->timelines.next = end.timeline + i;
+            job->is_missing = history_begin(newer) > end.lsn + WAL_HEADER_BYTES_MAX;
             job->is_refused =
                 !history_continues(newer, end.timeline + i, job->text, end, &job->record_at.lsn);
         }
@@ -142,8 +144,23 @@ static enum status work_compare(struct job *job, struct err *err)
     return status;
 }
 
+/* Each status query may find PostgreSQL in its restore_command, and never idle. */
+static bool gets_nothing(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+
+    if (facts->position.lsn != local->archive_lsn || facts->replay_paused ||
+        facts->replay_delayed) {
+        local->archive_lsn = facts->position.lsn;
+        local->archive_moved_ms = clock_boot_ms();
+        return false;
+    }
+    return facts->replay_idle || time_since(clock_boot_ms(), local->archive_moved_ms) >= EVERY_MS;
+}
+
 static void after_compare(struct local *local, struct job *job)
 {
+    const bool stands_still = gets_nothing(local);
     char fault[PG_TEXT_SIZE];
 
     local->facts.archive_diverged = job->is_refused;
@@ -154,6 +171,14 @@ static void after_compare(struct local *local, struct job *job)
             fault, sizeof fault,
             "its WAL diverged from timeline %u in the archive, so it gets nothing of that: set "
             "standby_cluster.host for a rewind, or restore a new backup",
+            job->timelines.next);
+        tell(local, fault);
+    } else if (job->is_missing && stands_still && !remote_has_server(local)) {
+        /* A primary of the other site was lost before it had archived all. */
+        (void)snprintf(
+            fault, sizeof fault,
+            "the archive lacks WAL before timeline %u, so a promotion here loses commits; if this "
+            "lasts, set standby_cluster.host, or restore a new backup",
             job->timelines.next);
         tell(local, fault);
     } else if (watch_is_up(local)) {
@@ -288,9 +313,11 @@ void archive_tick(struct local *local)
 void archive_watch(struct local *local)
 {
     const struct pg_position end = local->facts.position;
+    const bool reads_archive =
+        local->following && local->upstream.remote && local->facts.restores_wal;
     struct job *job;
 
-    if (time_since(clock_boot_ms(), local->archive_ms) < EVERY_MS) {
+    if (time_since(clock_boot_ms(), local->archive_ms) < (reads_archive ? FOLLOWS_MS : EVERY_MS)) {
         return;
     }
     local->archive_ms = clock_boot_ms();
@@ -300,7 +327,7 @@ void archive_watch(struct local *local)
                    "or remove the command and restart this node");
         return;
     }
-    if (!local->following || !local->upstream.remote || !local->facts.restores_wal) {
+    if (!reads_archive) {
         local->facts.archive_diverged = false;
         ask_archiver(local);
         return;

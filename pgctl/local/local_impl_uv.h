@@ -296,6 +296,7 @@ struct libraries {
     struct sql *sql;      /* NULL: none is under way. */
     int64_t conf_wall_ms; /* With the settings that were read then it was last tried; 0: never. */
     uint64_t asked_ms;
+    uint32_t timeouts;            /* Of the last log-ins, in a row. */
     const struct conf_user *user; /* A replica logs in at the primary as this one. */
     bool locked_out;              /* It was the log-in of the daemon itself that failed. */
     bool took_back;               /* What ALTER SYSTEM had set, and that is not in effect yet. */
@@ -504,6 +505,8 @@ struct local {
     struct edits edits;
     struct unconfirmed unconfirmed;
     uint64_t archive_ms;                  /* When we last looked whether WAL is archived. */
+    uint64_t archive_lsn;                 /* The WAL of a standby leader ends here ... */
+    uint64_t archive_moved_ms;            /* ... since then. */
     struct told restore;                  /* The restore_command that runs, and since when. */
     char *archive_command;                /* The one that archive_last_wal() runs. */
     char archived[WAL_SEGMENT_NAME_SIZE]; /* It runs for this file. */

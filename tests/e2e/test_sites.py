@@ -481,3 +481,18 @@ def test_a_demotion_to_an_archive_does_not_end_without_the_primary():
         lab.wait_for(lambda: "may lack its last commits" in lab.ctl("list").stdout, "a warning")
         assert all(member["role"] != "standby_leader" for member in lab.members().values())
         lab.ctl("promote-cluster", "--force")
+
+
+def test_a_site_that_stands_before_a_gap_in_the_archive_says_so(archived):
+    lab = archived
+    lab.sql("a1", "CREATE TABLE rows (id int)")
+    make_backup(lab)
+    write(lab, 1)
+    # The next primary of site A has archived its history, and the one before not its last WAL.
+    end = lab.sql("a1", "SELECT pg_current_wal_lsn()")[0][0]
+    (lab.dir / "archive" / "00000002.history").write_text(f"1\t{end}\tfailover\n")
+    lab.kill_node("a1")
+    go_to_other_site(lab)
+    lab.start()
+    lab.wait_for(lambda: "lacks WAL before timeline 2" in lab.ctl("list", check=False).stdout, "it")
+    assert "a promotion here loses commits" in lab.ctl("promote-cluster", "--force").stdout
