@@ -659,6 +659,7 @@ struct local {
         bool has_nobody;     /* None of them does. */
         bool tries_disk;     /* See facts.disk_in_doubt. */
         uint64_t alone_lsn;  /* What enough of them have, or are to have next. */
+        struct told stale;   /* A WAL sender that goes by other names. */
         uint32_t apply_xid;  /* A commit that waits although they do; 0: none does. */
         uint64_t apply_ms;   /* Since when. */
         uint64_t forged_lsn; /* The most that somebody has confirmed in the name of a standby. */

@@ -11,6 +11,7 @@
  * A standby that is about to be promoted needs less than that, see ends_holding().
  */
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -175,6 +176,20 @@ static bool release(struct local *local)
     return true;
 }
 
+/* A sender that keeps its old priority may keep the place of the new synchronous standby. Then no
+ * commit ends. Its standby connects again by itself. */
+static void end_if_it_hangs(struct local *local, pid_t sender)
+{
+    if (held_is_deaf(&local->sync.stale, sender)) {
+        log_warning(
+            "a WAL sender does not take the new synchronous_standby_names, and is ended: pid=%ld",
+            (long)sender);
+        local->sync.stale.since_ms = clock_boot_ms();
+        (void)proc_signal(sender, SIGTERM); /* It may have ended already. */
+        (void)proc_signal(sender, SIGCONT);
+    }
+}
+
 static void on_names(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -224,10 +239,12 @@ static void on_names(void *owner, const struct sql_result *result)
         }
         return;
     }
-    if (wanted[0] != '\0' && text_equal(sql_cell(result, 0, 1), "t")) {
+    if (wanted[0] != '\0' && sql_cell(result, 0, 1) != NULL) {
+        end_if_it_hangs(local, (pid_t)strtol(sql_cell(result, 0, 1), NULL, 10));
         drop(local); /* Asked again soon. */
         return;
     }
+    local->sync.stale = (struct told){.pid = 0};
     if (local->sync.was_off && wanted[0] != '\0') {
         if (sql_query(local->sync.sql, "CHECKPOINT", 0, on_checkpoint, local, &err) != STATUS_OK) {
             log_warning("%s", err.text);
@@ -268,7 +285,7 @@ static const struct sql_events events = {
     .closed = on_closed,
 };
 
-/* The names, whether a WAL sender goes by other names, and then the position. Such a sender
+/* The names, the pid of a WAL sender that goes by other names, and then the position. Such a sender
  * acknowledges for a standby that is not among them, or not for one that is. PostgreSQL compares
  * names without regard to case. */
 static const char question[] =
@@ -276,7 +293,7 @@ static const char question[] =
     "SELECT pg_catalog.current_setting('synchronous_standby_names') AS names,"
     " pg_catalog.pg_is_in_recovery() AS in_recovery),"
     " sender AS MATERIALIZED ("
-    "SELECT s.state, s.sync_priority OPERATOR(pg_catalog.>) 0 AS counts,"
+    "SELECT s.pid, s.state, s.sync_priority OPERATOR(pg_catalog.>) 0 AS counts,"
     " pg_catalog.strpos(pg_catalog.lower(names), pg_catalog.lower(pg_catalog.concat('\"',"
     " pg_catalog.replace(a.application_name, '\"', '\"\"'), '\"'))) OPERATOR(pg_catalog.>) 0"
     " AS is_named"
@@ -284,7 +301,8 @@ static const char question[] =
     " JOIN pg_catalog.pg_stat_get_activity(NULL) a ON a.pid OPERATOR(pg_catalog.=) s.pid"
     " WHERE NOT in_recovery)"
     " SELECT names,"
-    " EXISTS (SELECT FROM sender WHERE CASE WHEN state OPERATOR(pg_catalog.=) 'streaming'"
+    " (SELECT pg_catalog.min(pid) FROM sender WHERE CASE WHEN state OPERATOR(pg_catalog.=) "
+    "'streaming'"
     " THEN counts OPERATOR(pg_catalog.<>) is_named ELSE counts AND NOT is_named END),"
     " CASE WHEN in_recovery THEN '0/0'::pg_catalog.pg_lsn"
     " ELSE pg_catalog.pg_current_wal_flush_lsn() END"
@@ -518,8 +536,12 @@ const char *sync_explain(struct local *local)
                "directory fails or hangs: repair it";
     }
     if (waits_for_replay(local)) {
-        return "commits with synchronous_commit = remote_apply wait for the replay on the "
-               "synchronous standbys: end its pause or delay there, or set synchronous_commit: on";
+        return local->sync.stale.pid != 0
+                   ? "commits wait for a WAL sender that hangs: look at the disk of the data "
+                     "directory"
+                   : "commits with synchronous_commit = remote_apply wait for the replay on the "
+                     "synchronous standbys: end its pause or delay there, or set "
+                     "synchronous_commit: on";
     }
     if (!facts->commits_wait) {
         return "";
@@ -649,6 +671,7 @@ void sync_forget(struct local *local)
     local->sync.is_bypassed = local->sync.was_holding = local->sync.login_hangs = false;
     local->sync.alone_ms = local->sync.alone_lsn = local->sync.forged_lsn = 0;
     local->sync.apply_xid = 0;
+    local->sync.stale = (struct told){.pid = 0};
     local->facts.has_sync_option = false;
     local->sync.has_nobody = local->facts.disk_in_doubt = false;
     local->sync.why_failed[0] = '\0';

@@ -1933,9 +1933,9 @@ static void test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect(void **st
     shown_ms = clock_boot_ms();
     WAIT_FOR(a, time_since(clock_boot_ms(), shown_ms) >= 300); /* It has been asked by now. */
     assert_int_not_equal(a->facts.sync_id, sync.id);
-    assert_int_equal(kill(sender, SIGCONT), 0);
-    WAIT_FOR(a, a->facts.sync_id == sync.id);
+    WAIT_FOR(a, a->facts.sync_id == sync.id && kill(sender, 0) == -1); /* The daemon ends it. */
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
+    WAIT_SQL(a, "SELECT state FROM pg_stat_replication", "streaming");
 }
 
 static void test_a_commit_that_waits_already_is_released_by_the_new_names(void **state)
