@@ -22,6 +22,7 @@
 #define FAULTY_MS 15000 /* People wait for it, but each try is a line in the log. */
 #define AGAIN_MS  1000
 #define LET_IN_MS 3000
+#define TIMEOUTS  3 /* In a row. A busy machine may cause one. */
 
 #define NEW_STREAM "a new stream"
 #define NO_CLIENTS "clients cannot log in"
@@ -142,6 +143,14 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         tries_again = connect_other_way(local, local->libraries.sql, failure, err->text);
     }
     hang_up(local);
+    local->libraries.timeouts = failure == SQL_FAILURE_TIMEOUT ? local->libraries.timeouts + 1 : 0;
+    /* Replay keeps a lock until its transaction ends, even if the primary has released it. */
+    if (local->libraries.timeouts >= TIMEOUTS && local->facts.in_recovery && local->following) {
+        set_fault(
+            local, NO_CLIENTS " in time; they may wait for a lock on the catalogue: end the oldest "
+                              "transactions on the primary");
+        return;
+    }
     if (tries_again || !watch_is_up(local) || (is_locked_out && waits_for_line(local)) ||
         (!is_locked_out && !is_about_libraries(failure))) {
         local->libraries.conf_wall_ms = 0; /* Nothing is known: it is tried again. */
@@ -285,6 +294,7 @@ static void on_connected(void *owner)
         libraries->locked_out || text_starts_with(local->facts.login_fault, NO_CLIENTS);
 
     libraries->locked_out = false;
+    libraries->timeouts = 0;
     if (streams_here(local)) {
         hang_up(local);
         try_upstream(local, &local->pg.replication);
