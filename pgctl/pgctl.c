@@ -146,6 +146,24 @@ static void add_standby_name(struct text *out, const char *name)
     text_add(out, "\"");
 }
 
+bool pg_has_namesakes(const struct pg_facts *facts, const char *name)
+{
+    const char *address = NULL;
+
+    for (uint32_t i = 0; i < facts->replica_count; i++) {
+        const struct pg_replica *replica = &facts->replicas[i];
+
+        if (replica->flushed_lsn == 0 || !text_equal_nocase(replica->application_name, name)) {
+            continue;
+        }
+        if (address != NULL && !text_equal(address, replica->client_address)) {
+            return true;
+        }
+        address = replica->client_address;
+    }
+    return false;
+}
+
 void pg_sync_names(const struct pg_sync *sync, struct text *out)
 {
     if (sync->holds) {

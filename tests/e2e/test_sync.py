@@ -9,7 +9,7 @@ import signal
 import psycopg2.extras
 import pytest
 
-from lab import Lab, dsn, now
+from lab import POSTGRES_PROGRAMS, Lab, dsn, now
 
 WAL_ENDS_WITH_PAGE = "SELECT mod(pg_last_wal_receive_lsn() - '0/0', 8192) = 0"
 
@@ -33,6 +33,25 @@ def wait_for_roles(lab, *wanted):
 def wait_for_checks(lab, name, wanted):
     """A node may learn of its role later than the one that told of it."""
     lab.wait_for(lambda: {path: lab.status(name, path) for path in wanted} == wanted, wanted)
+
+
+def test_commits_do_not_wait_for_a_name_that_another_machine_uses_too(lab):
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    primary, (twin, other) = lab.primary(), lab.replicas()
+    folder = lab.dir / "namesake"
+    folder.mkdir()
+    source = f"{dsn(lab.node(primary).address)} user=replicator password=lab-replication"
+    source += f" application_name={twin}"
+    receiver = lab.net.popen("client", [
+        POSTGRES_PROGRAMS / "pg_receivewal", "--synchronous", "--no-loop", "-D", folder, "-d", source])
+    try:
+        only_other = [(f'ANY 1 ("{other}")',)]
+        lab.wait_for(lambda: lab.sql(primary, "SHOW synchronous_standby_names") == only_other, "it")
+        lab.wait_for(lambda: "two machines stream" in lab.ctl("list").stdout, "a word about it")
+    finally:
+        receiver.kill()
+        receiver.wait()
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
 
 
 def test_a_lost_node_costs_no_row(lab):
