@@ -114,6 +114,11 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
     const bool lease =
         serving && !ha->raft.retired && (has_lease || (pause_stands(ha) && pause_is_free(ha)));
     const bool fit = !unfit_is_known(ha, now_ms);
+    const bool cluster_known =
+        time_since(now_ms, u64_max(ha->seen_ms, ha->start_ms)) < ha_ttl(ha) ||
+        ha->raft.leader_id != 0;
+    /* A standby that is cut off does not hear that commits wait for another one. */
+    const bool is_waited_for = cluster_known && sync_waits_for(ha, ha->self);
 
     *health = (struct ha_health){
         .lease = lease,
@@ -126,8 +131,8 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .replica = fit && facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
                    ha->action.kind != PG_ACTION_PROMOTE,
         .streaming = text_equal(facts->receiver_state, "streaming"),
-        .sync_standby = sync_waits_for(ha, ha->self) && !sync_is_quorum(ha),
-        .quorum_standby = sync_waits_for(ha, ha->self) && sync_is_quorum(ha),
+        .sync_standby = is_waited_for && !sync_is_quorum(ha),
+        .quorum_standby = is_waited_for && sync_is_quorum(ha),
         .cut_off = supply_is_cut_off(ha, now_ms),
         .noloadbalance = ha->settings.noloadbalance,
         /* A daemon that has just started has not applied its log yet. */
@@ -135,8 +140,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .paused = ha->cluster.pause_index != 0 &&
                   (!serving || facts->run != PG_RUN_UP || pause_is_free(ha) ||
                    (pause_is_guarded(ha) && !(ha->dynamic.pause && ha->free_refusals > 0))),
-        .cluster_known = time_since(now_ms, u64_max(ha->seen_ms, ha->start_ms)) < ha_ttl(ha) ||
-                         ha->raft.leader_id != 0,
+        .cluster_known = cluster_known,
         .unlocked = ha->cluster.phase != CLUSTER_SERVING,
         .witness = ha->settings.witness,
         .failsafe = lease && ha->holder.by_failsafe,

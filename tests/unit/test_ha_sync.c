@@ -280,6 +280,20 @@ static void test_an_operator_is_told_which_node_has_the_commits(void **state)
         lab_node(lab, lab->leader)->ha->no_grant_reason, "name \"n3\", which has the most WAL"));
 }
 
+static void test_a_standby_that_is_cut_off_does_not_call_itself_synchronous(void **state)
+{
+    struct ha_health health;
+
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    ha_health(lab_node(lab, 2)->ha, lab->now_ms, &health);
+    assert_true(health.sync_standby);
+    lab_node(lab, 2)->cut = true;
+    lab_run(lab, 3 * TTL_MS);
+    ha_health(lab_node(lab, 2)->ha, lab->now_ms, &health);
+    assert_false(health.sync_standby);
+}
+
 static void give_priority(uint64_t id, int32_t priority)
 {
     lab_node(lab, id)->settings.sync_priority = priority;
@@ -1853,6 +1867,7 @@ int main(void)
         TEST(test_commits_wait_for_a_standby_that_replays),
         TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
         TEST(test_an_operator_is_told_which_node_has_the_commits),
+        TEST(test_a_standby_that_is_cut_off_does_not_call_itself_synchronous),
         TEST(test_a_node_that_is_tagged_nosync_is_not_waited_for),
         TEST(test_commits_wait_for_the_standby_with_the_highest_priority),
         TEST(test_the_old_rule_stays_until_the_new_standby_has_everything),
