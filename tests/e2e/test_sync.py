@@ -67,6 +67,25 @@ def test_a_lost_node_costs_no_row(lab):
     lab.assert_nothing_lost(probe)
 
 
+def test_a_replica_says_that_its_log_ins_wait_for_a_lock_that_the_primary_has_released(lab):
+    wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+    replica = lab.replicas()[0]
+    lock = "SELECT 1 FROM pg_lock_status() WHERE relation = 1260 AND mode = 'AccessExclusiveLock'"
+    with contextlib.ExitStack() as stack:
+        session, watcher = (stack.enter_context(contextlib.closing(lab.connect(name))).cursor()
+                            for name in (lab.primary(), replica))
+        watcher.execute(f"PREPARE lock AS {lock}; EXECUTE lock; SELECT pg_wal_replay_resume()")
+        session.execute("BEGIN; LOCK pg_authid; SELECT pg_switch_wal()")
+        lab.wait_for(lambda: watcher.execute("EXECUTE lock") or watcher.fetchall(), "the lock")
+        watcher.execute("SELECT pg_wal_replay_pause()")  # A tenant has other means to keep it.
+        session.execute("ROLLBACK")
+        watcher.execute("SELECT pg_reload_conf()")  # The daemon then tries a log-in at once.
+        log = lab.node(replica).log
+        lab.wait_for(lambda: "end the oldest transactions" in log.read_text(), "a word about it")
+        watcher.execute("SELECT pg_wal_replay_resume()")
+    lab.wait_until_healthy()
+
+
 @pytest.mark.parametrize(("table", "new_daemons"), [("pg_authid", False), ("pg_cast", True)])
 def test_a_primary_that_is_lost_while_it_has_locked_the_catalogue_is_replaced(lab, table, new_daemons):
     """As in VACUUM FULL. The replicas have the lock too, until a promotion.
