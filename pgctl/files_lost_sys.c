@@ -115,6 +115,7 @@ static enum status copy_bytes(int from, int to, const char *path, struct err *er
         if (got == 0) {
             return fsync(to) == -1 ? files_sys_err(err, "sync", path) : STATUS_OK;
         }
+        errno = got == -1 ? errno : ENOSPC; /* A write that ends early does not say why. */
         if (got == -1 || write(to, block, (size_t)got) != got) {
             return files_sys_err(err, "copy WAL to", path);
         }
