@@ -636,8 +636,8 @@ static void add_conf(const struct local *local, const struct pgparams *pgparams,
     if (local->holds_writes) {
         settings_add(out, "default_transaction_read_only", "on");
     }
-    if (local->shut_out.lasts) {
-        settings_add(out, "session_preload_libraries", "\"" SHUT_OUT_LIBRARY "\"");
+    if (local->keep_out.lasts) {
+        settings_add(out, "session_preload_libraries", "\"" KEEP_OUT_LIBRARY "\"");
     }
     text_add(out, SETTINGS_END);
 }

@@ -135,7 +135,7 @@ static void kill_if_deaf(struct local *local, struct told *told, pid_t first)
         log_error(
             "a session does not end, so it is killed, and PostgreSQL ends with it: pid=%ld",
             (long)first);
-        shut_out_begin(local);
+        keep_out_begin(local);
         (void)proc_signal(first, SIGKILL);
     }
 }

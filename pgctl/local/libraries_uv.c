@@ -161,13 +161,13 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
             local, err->text, is_locked_out ? "authentication.superuser" : "postgresql.database");
         return;
     }
-    if (strstr(err->text, SHUT_OUT_LIBRARY) != NULL) {
-        if (local->shut_out.lasts) {
+    if (strstr(err->text, KEEP_OUT_LIBRARY) != NULL) {
+        if (local->keep_out.lasts) {
             set_fault(
                 local, NO_CLIENTS " until it has caught up, because one held up its replay; "
                                   "its log names the pid");
         } else if (!local->busy) {
-            shut_out_open(local); /* The daemon before this one may have left it so. */
+            keep_out_open(local); /* The daemon before this one may have left it so. */
         }
         return;
     }

@@ -262,8 +262,8 @@ struct replay {
     struct told told;
 };
 
-/* A standby that lets no clients in; see shut_out_uv.c. */
-struct shut_out {
+/* A standby that lets no clients in; see keep_out_uv.c. */
+struct keep_out {
     bool lasts;
     uint64_t start_id; /* The server of this start was killed. */
     uint64_t lsn;      /* Replay of the next one stands here ... */
@@ -494,7 +494,7 @@ struct local {
     struct missing missing;
     struct held held;
     struct replay replay;
-    struct shut_out shut_out;
+    struct keep_out keep_out;
     uint64_t mute_ms;       /* For mute_uv.c: since when nothing is left to replay; 0: something
                              * is ... */
     uint64_t mute_lsn;      /* ... and the segment that was replayed last. */
@@ -1051,21 +1051,21 @@ void replay_end_clients(struct local *local);
 /* A promotion, a pledge or the commits of a new primary wait for the replay of this standby. */
 bool replay_keeps_next_primary(const struct local *local);
 
-/* --- shut_out_uv.c --- */
+/* --- keep_out_uv.c --- */
 
 /* The name of the library that keeps clients out. They see it in their error. */
-#define SHUT_OUT_LIBRARY "pgbaton lets no clients in while this standby catches up"
+#define KEEP_OUT_LIBRARY "pgbaton lets no clients in while this standby catches up"
 
 /* A session is being killed. If this is a standby, it lets no clients in after its next start. */
-void shut_out_begin(struct local *local);
+void keep_out_begin(struct local *local);
 /* True if the last server that was started is such a standby. Its end is no crash. */
-bool shut_out_has_killed(const struct local *local);
+bool keep_out_has_killed(const struct local *local);
 /* Ends it. If the result is true, the caller has to write the files and reload. */
-bool shut_out_end(struct local *local);
+bool keep_out_end(struct local *local);
 /* Ends it, writes the files and reloads. */
-void shut_out_open(struct local *local);
+void keep_out_open(struct local *local);
 /* With each answer to the status query: it lets clients in if nobody waits for replay any more. */
-void shut_out_watch(struct local *local);
+void keep_out_watch(struct local *local);
 
 /* --- libraries_uv.c, archive_uv.c --- */
 

@@ -232,7 +232,7 @@ static void release_writes(struct local *local)
     struct err err;
     struct job *job;
 
-    if (!shut_out_end(local) && !local->holds_writes) {
+    if (!keep_out_end(local) && !local->holds_writes) {
         write_marker(local);
         return;
     }

@@ -379,7 +379,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     pause_watch(local);
     held_watch(local);
     replay_watch(local);
-    shut_out_watch(local);
+    keep_out_watch(local);
     missing_watch(local);
     edits_watch(local);
     archive_watch(local);
@@ -817,7 +817,7 @@ static void note_stopped(struct local *local, bool was_running)
         status->fenced_epoch != 0 && status->fenced_epoch == local->facts.start_epoch;
 
     forget_server(local);
-    local->facts.crashed = was_running && !fenced && !shut_out_has_killed(local);
+    local->facts.crashed = was_running && !fenced && !keep_out_has_killed(local);
     local->facts.ended_from_outside = was_ended_from_outside(status);
     local->facts.stopped_since_ms = status->gone_ms != 0 ? status->gone_ms : clock_boot_ms();
     local->following = false; /* A standby starts without upstream. */

@@ -17,28 +17,28 @@
 /* If no node can be the primary, clients are to read here at last. */
 #define STANDSTILL_MS 30000
 
-void shut_out_begin(struct local *local)
+void keep_out_begin(struct local *local)
 {
     if (local->facts.in_recovery) {
-        local->shut_out = (struct shut_out){.lasts = true, .start_id = local->facts.start_id};
+        local->keep_out = (struct keep_out){.lasts = true, .start_id = local->facts.start_id};
         log_warning("clients cannot log in here until this standby is promoted or follows again");
     }
 }
 
-bool shut_out_has_killed(const struct local *local)
+bool keep_out_has_killed(const struct local *local)
 {
-    return local->shut_out.lasts && local->shut_out.start_id == local->facts.start_id;
+    return local->keep_out.lasts && local->keep_out.start_id == local->facts.start_id;
 }
 
-bool shut_out_end(struct local *local)
+bool keep_out_end(struct local *local)
 {
-    const bool lasted = local->shut_out.lasts;
+    const bool lasted = local->keep_out.lasts;
 
     if (lasted) {
         log_info("clients can log in again");
         libraries_forget(local);
     }
-    local->shut_out.lasts = false;
+    local->keep_out.lasts = false;
     return lasted;
 }
 
@@ -51,26 +51,26 @@ static void after_files(struct local *local, struct job *job)
     edits_reload(local);
 }
 
-void shut_out_open(struct local *local)
+void keep_out_open(struct local *local)
 {
-    (void)shut_out_end(local);
+    (void)keep_out_end(local);
     local_write_files(local, after_files);
 }
 
-void shut_out_watch(struct local *local)
+void keep_out_watch(struct local *local)
 {
-    struct shut_out *shut_out = &local->shut_out;
+    struct keep_out *keep_out = &local->keep_out;
     const uint64_t now_ms = clock_boot_ms();
 
-    if (!shut_out->lasts || local->busy || shut_out_has_killed(local)) {
+    if (!keep_out->lasts || local->busy || keep_out_has_killed(local)) {
         return;
     }
-    if (shut_out->moved_ms == 0 || shut_out->lsn != local->facts.replayed_lsn) {
-        shut_out->lsn = local->facts.replayed_lsn;
-        shut_out->moved_ms = now_ms;
+    if (keep_out->moved_ms == 0 || keep_out->lsn != local->facts.replayed_lsn) {
+        keep_out->lsn = local->facts.replayed_lsn;
+        keep_out->moved_ms = now_ms;
     }
     if (!local->facts.in_recovery || (local->following && !replay_keeps_next_primary(local)) ||
-        time_since(now_ms, shut_out->moved_ms) >= STANDSTILL_MS) {
-        shut_out_open(local);
+        time_since(now_ms, keep_out->moved_ms) >= STANDSTILL_MS) {
+        keep_out_open(local);
     }
 }
