@@ -129,7 +129,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
             lease && ha->cluster.last.standby && facts->run == PG_RUN_UP && facts->in_recovery,
         .running = facts->run == PG_RUN_UP && !facts->mute && ha->action.kind != PG_ACTION_STOP,
         .replica = fit && facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
-                   ha->action.kind != PG_ACTION_PROMOTE,
+                   !facts->keeps_clients_out && ha->action.kind != PG_ACTION_PROMOTE,
         .streaming = text_equal(facts->receiver_state, "streaming"),
         .sync_standby = is_waited_for && !sync_is_quorum(ha),
         .quorum_standby = is_waited_for && sync_is_quorum(ha),

@@ -151,6 +151,7 @@ struct pg_facts {
     uint64_t wal_stood_ms;
     bool mute; /* A standby that lets nobody in yet, not even the daemon. Its files and the titles
                 * of its processes tell what SQL would. */
+    bool keeps_clients_out; /* A standby that was killed for a session lets only the daemon in. */
     bool in_recovery;
     bool in_production; /* While it is up and SQL fails: the control file says that it can write. */
     bool writable;      /* Not in recovery and the marker of start_epoch is written. */

@@ -636,7 +636,7 @@ static void add_conf(const struct local *local, const struct pgparams *pgparams,
     if (local->holds_writes) {
         settings_add(out, "default_transaction_read_only", "on");
     }
-    if (local->keep_out.lasts) {
+    if (local->facts.keeps_clients_out) {
         settings_add(out, "session_preload_libraries", "\"" KEEP_OUT_LIBRARY "\"");
     }
     text_add(out, SETTINGS_END);

@@ -20,25 +20,26 @@
 void keep_out_begin(struct local *local)
 {
     if (local->facts.in_recovery) {
-        local->keep_out = (struct keep_out){.lasts = true, .start_id = local->facts.start_id};
+        local->keep_out = (struct keep_out){.start_id = local->facts.start_id};
+        local->facts.keeps_clients_out = true;
         log_warning("clients cannot log in here until this standby is promoted or follows again");
     }
 }
 
 bool keep_out_has_killed(const struct local *local)
 {
-    return local->keep_out.lasts && local->keep_out.start_id == local->facts.start_id;
+    return local->facts.keeps_clients_out && local->keep_out.start_id == local->facts.start_id;
 }
 
 bool keep_out_end(struct local *local)
 {
-    const bool lasted = local->keep_out.lasts;
+    const bool lasted = local->facts.keeps_clients_out;
 
     if (lasted) {
         log_info("clients can log in again");
         libraries_forget(local);
     }
-    local->keep_out.lasts = false;
+    local->facts.keeps_clients_out = false;
     return lasted;
 }
 
@@ -62,7 +63,7 @@ void keep_out_watch(struct local *local)
     struct keep_out *keep_out = &local->keep_out;
     const uint64_t now_ms = clock_boot_ms();
 
-    if (!keep_out->lasts || local->busy || keep_out_has_killed(local)) {
+    if (!local->facts.keeps_clients_out || local->busy || keep_out_has_killed(local)) {
         return;
     }
     if (keep_out->moved_ms == 0 || keep_out->lsn != local->facts.replayed_lsn) {

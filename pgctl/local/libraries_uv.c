@@ -162,7 +162,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         return;
     }
     if (strstr(err->text, KEEP_OUT_LIBRARY) != NULL) {
-        if (local->keep_out.lasts) {
+        if (local->facts.keeps_clients_out) {
             set_fault(
                 local, NO_CLIENTS " until it has caught up, because one held up its replay; "
                                   "its log names the pid");

@@ -264,7 +264,6 @@ struct replay {
 
 /* A standby that lets no clients in; see keep_out_uv.c. */
 struct keep_out {
-    bool lasts;
     uint64_t start_id; /* The server of this start was killed. */
     uint64_t lsn;      /* Replay of the next one stands here ... */
     uint64_t moved_ms; /* ... since then. */

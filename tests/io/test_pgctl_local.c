@@ -2861,6 +2861,7 @@ static void test_a_session_that_does_not_end_holds_up_a_promotion_once(void **st
     assert_false(b->facts.crashed);
     do_simple(b, PG_ACTION_START_STANDBY, 0);
     WAIT_FOR(b, strstr(b->facts.login_fault, "until it has caught up") != NULL);
+    assert_true(b->facts.keeps_clients_out);
     do_towards(b, PG_ACTION_FOLLOW, a);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
     WAIT_FOR(b, b->facts.login_fault[0] == '\0');

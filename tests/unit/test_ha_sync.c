@@ -294,6 +294,17 @@ static void test_a_standby_that_is_cut_off_does_not_call_itself_synchronous(void
     assert_false(health.sync_standby);
 }
 
+static void test_a_standby_that_keeps_clients_out_takes_no_reads(void **state)
+{
+    struct ha_health health;
+
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    lab_node(lab, 2)->ha->facts.keeps_clients_out = true;
+    ha_health(lab_node(lab, 2)->ha, lab->now_ms, &health);
+    assert_true(health.running && !health.replica);
+}
+
 static void give_priority(uint64_t id, int32_t priority)
 {
     lab_node(lab, id)->settings.sync_priority = priority;
@@ -1867,6 +1878,7 @@ int main(void)
         TEST(test_commits_wait_for_a_standby_that_replays),
         TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
         TEST(test_an_operator_is_told_which_node_has_the_commits),
+        TEST(test_a_standby_that_keeps_clients_out_takes_no_reads),
         TEST(test_a_standby_that_is_cut_off_does_not_call_itself_synchronous),
         TEST(test_a_node_that_is_tagged_nosync_is_not_waited_for),
         TEST(test_commits_wait_for_the_standby_with_the_highest_priority),
