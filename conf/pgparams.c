@@ -677,8 +677,7 @@ void pgparams_check_names(
             problem_warning(
                 problems, at,
                 "has no effect here, because it is no parameter of PostgreSQL; put it beside ttl, "
-                "in "
-                "bootstrap.dcs or with `pgbatonctl edit-config -s`");
+                "in bootstrap.dcs or with `pgbatonctl edit-config -s`");
         }
     }
 }

@@ -91,7 +91,7 @@ static bool can_be_waited_for(
     }
     /* PostgreSQL would take the word of the other one, which may be a node of another site. */
     if (serves) {
-        return keeps_up(ha, status, node) && !pg_has_namesakes(&ha->facts, member->name);
+        return keeps_up(ha, status, node) && !pg_has_twins(&ha->facts, member->name);
     }
     /* While its replay is paused, a standby does not connect to another primary. */
     return status->run == PG_RUN_UP && status->in_recovery && !status->replay_paused;

@@ -78,12 +78,12 @@ static void tell_faults(const struct ha *ha, struct text *out)
 /* --- What puts commits at risk. --- */
 
 /* A member for which commits cannot wait, see can_be_waited_for() in sync.c; NULL: none. */
-static const char *find_namesake(const struct ha *ha)
+static const char *find_twin(const struct ha *ha)
 {
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX && ha->facts.writable && sync_is_wanted(ha); i++) {
         const struct cluster_member *member = &ha->cluster.members[i];
 
-        if (member->id != 0 && pg_has_namesakes(&ha->facts, member->name)) {
+        if (member->id != 0 && pg_has_twins(&ha->facts, member->name)) {
             return member->name;
         }
     }
@@ -93,7 +93,7 @@ static const char *find_namesake(const struct ha *ha)
 static void tell_dangers(const struct ha *ha, struct text *out)
 {
     const struct pg_facts *facts = &ha->facts;
-    const char *namesake = find_namesake(ha);
+    const char *twin = find_twin(ha);
     const bool is_up = facts->run == PG_RUN_UP;
 
     if (facts->fsync_off) {
@@ -113,12 +113,12 @@ static void tell_dangers(const struct ha *ha, struct text *out)
         text_add(
             out, "with its synchronous_commit, commits wait for no replica, and a failover may "
                  "lose them in spite of synchronous_mode: set it to on");
-    } else if (namesake != NULL) {
+    } else if (twin != NULL) {
         text_addf(
             out,
             "two machines stream under the name \"%.30s\", so it is no synchronous standby: rename "
             "the copy, or the node of the other site",
-            namesake);
+            twin);
     } else if (facts->wal_lacks_room && is_up) {
         text_add(
             out, "the volume of its pg_wal is nearly full, and a primary needs room there: enlarge "

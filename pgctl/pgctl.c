@@ -146,7 +146,7 @@ static void add_standby_name(struct text *out, const char *name)
     text_add(out, "\"");
 }
 
-bool pg_has_namesakes(const struct pg_facts *facts, const char *name)
+bool pg_has_twins(const struct pg_facts *facts, const char *name)
 {
     const char *address = NULL;
 

@@ -434,7 +434,7 @@ enum pg_callback {
 };
 
 /* True if two machines confirm WAL to this server under this application_name. */
-bool pg_has_namesakes(const struct pg_facts *facts, const char *name);
+bool pg_has_twins(const struct pg_facts *facts, const char *name);
 
 /* Makes the value of synchronous_standby_names. */
 void pg_sync_names(const struct pg_sync *sync, struct text *out);

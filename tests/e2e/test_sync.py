@@ -38,7 +38,7 @@ def wait_for_checks(lab, name, wanted):
 def test_commits_do_not_wait_for_a_name_that_another_machine_uses_too(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     primary, (twin, other) = lab.primary(), lab.replicas()
-    folder = lab.dir / "namesake"
+    folder = lab.dir / "twin"
     folder.mkdir()
     source = f"{dsn(lab.node(primary).address)} user=replicator password=lab-replication"
     source += f" application_name={twin}"
