@@ -258,6 +258,7 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
         write_marker(pg, action->epoch);
         return PG_RESULT_OK;
     case PG_ACTION_FOLLOW:
+        pg->demotion = action->demotion != PG_DEMOTION_NONE ? action->demotion : pg->demotion;
         if (action->upstream.unproven && (upstream == 0 || server_at(lab, upstream)->cut)) {
             return PG_RESULT_FAILED;
         }
@@ -455,6 +456,14 @@ static void list_senders(const struct lab *lab, struct lab_node *node)
                 replica->application_name, sizeof replica->application_name,
                 to->settings.member.name);
             text_copy_cut(replica->state, sizeof replica->state, "streaming");
+            replica->flushed_lsn = to->pg.has_twin ? to->pg.lsn : 0;
+            replica->client_address[0] = '\0';
+            if (to->pg.has_twin) {
+                struct pg_replica *twin = &facts->replicas[facts->replica_count++];
+
+                *twin = *replica;
+                text_copy_cut(twin->client_address, sizeof twin->client_address, "elsewhere");
+            }
         }
     }
 }

@@ -60,12 +60,14 @@ struct lab_pg {
     struct pg_sync sync;   /* The standbys for which its commits wait. */
 
     /* What the test wants. */
-    bool ignores_sync; /* It follows no newer rule for its commits. */
-    bool stalled;      /* It is connected but receives nothing, so it stays behind. */
-    bool reconnects;   /* Its connection has ended, and it has not noticed yet. */
-    bool gets_no_wal;  /* It finds no upstream, and nobody knows why ... */
-    bool wal_removed;  /* ... or because the upstream has removed what it lacks, until it is cloned.
-                        */
+    bool ignores_sync;         /* It follows no newer rule for its commits. */
+    bool stalled;              /* It is connected but receives nothing, so it stays behind. */
+    bool reconnects;           /* Its connection has ended, and it has not noticed yet. */
+    bool has_twin;             /* Another machine streams from its upstream under its name. */
+    enum pg_demotion demotion; /* The last one that a FOLLOW has had, if it had any. */
+    bool gets_no_wal;          /* It finds no upstream, and nobody knows why ... */
+    bool wal_removed; /* ... or because the upstream has removed what it lacks, until it is cloned.
+                       */
     bool brings_branch;    /* A clone of it gets WAL of a branch that was given up. */
     bool is_damaged;       /* It ends as soon as it follows, until it is cloned. */
     bool machine_at_fault; /* It ends too, and a clone does not help. */

@@ -346,6 +346,40 @@ static void test_a_primary_that_dies_in_a_demotion_ends_it_itself(void **state)
     lab_postgres_dies(lab, primary);
     lab_until(lab, lab_all_follow_outside, 15000);
     assert_int_equal(lab_standby_leader(lab), primary);
+    assert_int_equal(lab_node(lab, primary)->pg.demotion, PG_DEMOTION_OWN);
+}
+
+/* Returns the primary, whose machine is off. */
+static uint64_t lose_primary_in_a_demotion(void)
+{
+    const uint64_t primary = lab_primary(lab);
+
+    lab->outside.cut = true;
+    configure(true);
+    lab_run(lab, TTL_MS);
+    lab_power_off(lab, primary);
+    lab->outside.cut = false;
+    lab->outside.pg.lsn = lab_node(lab, primary)->pg.lsn + 1000000;
+    return primary;
+}
+
+static void test_so_does_one_that_is_back_before_the_next_grant(void **state)
+{
+    const uint64_t primary = lose_primary_in_a_demotion();
+
+    (void)state;
+    lab_until(lab, is_revoked, 10 * TTL_MS);
+    lab_power_on(lab, primary);
+    lab_until(lab, lab_all_follow_outside, 15000);
+    assert_int_equal(lab_standby_leader(lab), primary);
+}
+
+static void test_the_successor_of_one_that_is_lost_knows_that_it_was_not_the_primary(void **state)
+{
+    (void)state;
+    (void)lose_primary_in_a_demotion();
+    lab_until(lab, lab_all_follow_outside, 15000);
+    assert_int_equal(lab_node(lab, lab_standby_leader(lab))->pg.demotion, PG_DEMOTION_TAKEN_OVER);
 }
 
 /* Somebody has mistyped its name. */
@@ -589,6 +623,11 @@ int main(void)
         cmocka_unit_test_setup(test_the_primary_stops_in_order_and_follows, begin_as_primary),
         cmocka_unit_test_setup(
             test_a_primary_that_dies_in_a_demotion_ends_it_itself, begin_as_primary),
+        cmocka_unit_test_setup(
+            test_so_does_one_that_is_back_before_the_next_grant, begin_as_primary),
+        cmocka_unit_test_setup(
+            test_the_successor_of_one_that_is_lost_knows_that_it_was_not_the_primary,
+            begin_as_primary),
         cmocka_unit_test_setup(
             test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end, begin_as_primary),
         cmocka_unit_test_setup(

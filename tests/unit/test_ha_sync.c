@@ -305,6 +305,18 @@ static void test_a_standby_that_keeps_clients_out_takes_no_reads(void **state)
     assert_true(health.running && !health.replica);
 }
 
+static void test_commits_do_not_wait_for_a_standby_that_has_a_twin(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    lab_node(lab, 2)->pg.has_twin = true;
+    lab_run(lab, 3 * TTL_MS);
+    assert_names(1, "ANY 1 (\"n3\")");
+    lab_node(lab, 2)->pg.has_twin = false;
+    lab_run(lab, 3 * TTL_MS);
+    assert_names(1, "ANY 1 (\"n2\",\"n3\")");
+}
+
 static void give_priority(uint64_t id, int32_t priority)
 {
     lab_node(lab, id)->settings.sync_priority = priority;
@@ -1877,6 +1889,7 @@ int main(void)
         TEST(test_the_next_primary_does_not_wait_for_a_standby_that_hangs),
         TEST(test_commits_wait_for_a_standby_that_replays),
         TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
+        TEST(test_commits_do_not_wait_for_a_standby_that_has_a_twin),
         TEST(test_an_operator_is_told_which_node_has_the_commits),
         TEST(test_a_standby_that_keeps_clients_out_takes_no_reads),
         TEST(test_a_standby_that_is_cut_off_does_not_call_itself_synchronous),
