@@ -122,6 +122,7 @@ static const struct field status_fields[] = {
     FIELD_TEXT("pending.reason", struct ha_status, pending_restart_reason),
     FIELD_TEXT("settings.refused", struct ha_status, settings_refused),
     FIELD_TEXT("slots", struct ha_status, permanent_slots),
+    FIELDS_POSITION("unarchived.", struct ha_status, unarchived),
     FIELD_BOOL("slots.wait", struct ha_status, slots_wait),
     FIELD_BOOL("slots.unready", struct ha_status, slots_unready),
     FIELD_BOOL("stream_refused", struct ha_status, stream_refused),

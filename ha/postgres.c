@@ -750,7 +750,8 @@ static void list_permanent(const char *places, struct pg_slots *slots)
 
 static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
 {
-    bool same = a->count == b->count;
+    bool same = a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
+                a->unarchived.lsn == b->unarchived.lsn;
 
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
@@ -764,6 +765,7 @@ static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
 static void keep_slots(struct ha *ha)
 {
     struct pg_slots slots;
+    const struct ha_status *primary;
     const uint64_t grantee = cluster_grantee(&ha->cluster);
 
     if (grantee == 0 || (grantee == ha->self && ha->ready_epoch != ha->cluster.epoch)) {
@@ -775,8 +777,10 @@ static void keep_slots(struct ha *ha)
         return;
     }
     list_slots(ha, &slots);
-    if (grantee != ha->self && !ha->settings.nofailover && ha_known_status(ha, grantee) != NULL) {
-        list_permanent(ha_known_status(ha, grantee)->permanent_slots, &slots);
+    primary = grantee == ha->self ? NULL : ha_known_status(ha, grantee);
+    slots.unarchived = primary != NULL ? primary->unarchived : (struct pg_position){0};
+    if (primary != NULL && !ha->settings.nofailover) {
+        list_permanent(primary->permanent_slots, &slots);
     }
     if (!same_slots(&slots, &ha->slots) ||
         time_since(ha->now_ms, ha->slots_told_ms) >= SLOTS_EVERY_MS) {

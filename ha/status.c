@@ -161,6 +161,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     text_copy_cut(
         status->permanent_slots, sizeof status->permanent_slots,
         facts->writable ? facts->permanent_slots : "");
+    status->unarchived = facts->writable ? facts->unarchived : (struct pg_position){0};
     status->replay_stands = stall_holds_replay(ha);
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;

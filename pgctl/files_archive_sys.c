@@ -2,7 +2,10 @@
  * Which files wait for archive_command. PostgreSQL notes this in pg_wal/archive_status: an empty
  * file "<name>.ready" becomes "<name>.done".
  */
+#include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/file_sys.h"
@@ -12,6 +15,7 @@
 #define STATUS_DIR "pg_wal/archive_status"
 #define READY      ".ready"
 #define DONE       ".done"
+#define NOTE_SIZE  64
 
 /* Longer names are those of partial segments and of backups. Replay asks for neither. */
 static enum status keep_oldest(
@@ -61,21 +65,133 @@ enum status files_find_unarchived(
     return status;
 }
 
-enum status files_mark_archived(const struct files *files, const char *name, struct err *err)
+static enum status mark(const struct files *files, const char *name, struct err *err)
 {
     char path[FILES_PATH_SIZE];
     enum status status = state_path(files, name, DONE, path, err);
 
-    files_act_begin(files);
-    if (status == STATUS_OK) {
+    if (status == STATUS_OK && !file_exists(path)) {
         status = file_replace(path, "", 0, 0600, err);
     }
     if (status == STATUS_OK) {
         status = state_path(files, name, READY, path, err);
     }
     if (status == STATUS_OK) {
-        status = file_remove(path, err);
+        status = file_exists(path) ? file_remove(path, err) : STATUS_OK;
     }
+    return status;
+}
+
+enum status files_mark_archived(const struct files *files, const char *name, struct err *err)
+{
+    enum status status;
+
+    files_act_begin(files);
+    status = mark(files, name, err);
     files_act_end(files);
     return status;
+}
+
+struct before {
+    const struct files *files;
+    const char *name;
+};
+
+static enum status mark_if_before(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    const struct before *before = context;
+    uint32_t timeline;
+
+    (void)path;
+    return wal_segment_timeline(name, &timeline) && strcmp(name, before->name) < 0
+               ? mark(before->files, name, err)
+               : STATUS_OK;
+}
+
+enum status files_mark_archived_before(const struct files *files, const char *name, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, "pg_wal", err);
+
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = files_each(path, mark_if_before, &(struct before){files, name}, err);
+        files_act_end(files);
+    }
+    return status;
+}
+
+enum status files_look_at_wal(
+    const struct files *files, const char *name, enum files_wal_file *found, struct err *err)
+{
+    char below[64];
+    char path[FILES_PATH_SIZE];
+    char ready[FILES_PATH_SIZE];
+    enum status status = state_path(files, name, READY, ready, err);
+
+    (void)snprintf(below, sizeof below, "pg_wal/%.24s", name);
+    if (status == STATUS_OK) {
+        status = files_path(path, files->data_dir, below, err);
+    }
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        *found = !file_exists(path)   ? FILES_WAL_REMOVED
+                 : file_exists(ready) ? FILES_WAL_WAITS
+                                      : FILES_WAL_THERE;
+        files_act_end(files);
+    }
+    return status;
+}
+
+static enum status give_up(const char *path, const char *name, const void *context, struct err *err)
+{
+    char done[FILES_PATH_SIZE];
+
+    (void)context;
+    if (!text_ends_with(name, READY) || strlen(name) - strlen(READY) >= WAL_SEGMENT_NAME_SIZE) {
+        return STATUS_OK;
+    }
+    (void)snprintf(done, sizeof done, "%.*s" DONE, (int)(strlen(path) - strlen(READY)), path);
+    return rename(path, done) == 0 || errno == ENOENT ? STATUS_OK
+                                                      : files_sys_err(err, "rename", path);
+}
+
+enum status files_give_up_archiving(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, STATUS_DIR, err);
+
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = files_each(path, give_up, NULL, err);
+        files_act_end(files);
+    }
+    return status;
+}
+
+enum status files_write_unarchived(
+    const struct files *files, uint64_t data_dir_id, struct pg_position oldest, struct err *err)
+{
+    char text[NOTE_SIZE];
+    const int length = snprintf(
+        text, sizeof text, "%016" PRIx64 " %" PRIx32 " %" PRIx64 "\n", data_dir_id, oldest.timeline,
+        oldest.lsn);
+
+    return file_replace(files->unarchived_path, text, (size_t)length, 0600, err);
+}
+
+enum status files_read_unarchived(
+    const struct files *files, uint64_t data_dir_id, struct pg_position *oldest, struct err *err)
+{
+    char text[NOTE_SIZE];
+    char *rest = text;
+    const enum status status = file_read(files->unarchived_path, text, sizeof text, NULL, err);
+
+    *oldest = (struct pg_position){0};
+    if (status == STATUS_OK && strtoull(rest, &rest, 16) == data_dir_id) {
+        oldest->timeline = (uint32_t)strtoul(rest, &rest, 16);
+        oldest->lsn = strtoull(rest, &rest, 16);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

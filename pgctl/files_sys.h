@@ -35,6 +35,7 @@ struct files {
     char places_path[FILES_PATH_SIZE]; /* The same, see files_keep_places(). */
     char volume_path[FILES_PATH_SIZE]; /* The same for the volume of the data directory itself. */
     char high_water_path[FILES_PATH_SIZE]; /* The same, see files_write_high_water(). */
+    char unarchived_path[FILES_PATH_SIZE]; /* The same, see files_write_unarchived(). */
     char spare_lost_dir[FILES_PATH_SIZE];  /* For reports, if there can be no "<data_dir>.lost". */
     char passfile_path[FILES_PATH_SIZE];
     char trial_dir[FILES_PATH_SIZE]; /* See trial.h. It is outside of the data directory. */
@@ -491,8 +492,31 @@ MUST_CHECK enum status files_archive_skipped(
 MUST_CHECK enum status files_find_unarchived(
     const struct files *files, char name[WAL_SEGMENT_NAME_SIZE], struct err *err);
 
+/* The note of pg_facts.unarchived. The timeline that is read is 0 if there is no note, or if it is
+ * about another data directory. */
+MUST_CHECK enum status files_write_unarchived(
+    const struct files *files, uint64_t data_dir_id, struct pg_position oldest, struct err *err);
+MUST_CHECK enum status files_read_unarchived(
+    const struct files *files, uint64_t data_dir_id, struct pg_position *oldest, struct err *err);
+
+enum files_wal_file {
+    FILES_WAL_THERE,
+    FILES_WAL_WAITS, /* For PostgreSQL's archiver. */
+    FILES_WAL_REMOVED,
+};
+
+/* Looks for a segment or a history file in pg_wal. */
+MUST_CHECK enum status files_look_at_wal(
+    const struct files *files, const char *name, enum files_wal_file *found, struct err *err);
+
+/* For a standby that was a primary: no file waits for its archiver any more. */
+MUST_CHECK enum status files_give_up_archiving(const struct files *files, struct err *err);
+
 /* Tells PostgreSQL that the archive has this file. */
 MUST_CHECK enum status files_mark_archived(
+    const struct files *files, const char *name, struct err *err);
+/* The same for all segments whose names sort before this one. */
+MUST_CHECK enum status files_mark_archived_before(
     const struct files *files, const char *name, struct err *err);
 
 /*

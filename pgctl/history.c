@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "base/text.h"
 
 /* One timeline, where it was left, and the name of the one that began there; 0: it has none. */
@@ -65,6 +66,30 @@ bool history_ends_briefly(const char *text, uint32_t segment_bytes, struct pg_po
         *end = (struct pg_position){.timeline = part.timeline, .lsn = part.end_lsn};
     }
     return begin_lsn != 0 && begin_lsn / segment_bytes == end->lsn / segment_bytes;
+}
+
+bool history_next_file(const char *text, uint32_t segment_bytes, struct pg_position *file)
+{
+    struct part part;
+    uint64_t begin_lsn = segment_bytes; /* PostgreSQL leaves out the segment with the number 0. */
+
+    while (next_part(&text, &part)) {
+        const uint64_t end_lsn = part.end_lsn - part.end_lsn % segment_bytes;
+
+        if (part.timeline > file->timeline) {
+            *file = (struct pg_position){.timeline = part.timeline};
+        }
+        if (part.timeline == file->timeline) {
+            const bool is_history = file->lsn == 0 && file->timeline > 1;
+
+            file->lsn = is_history ? 0 : u64_max(file->lsn, begin_lsn);
+            if (is_history || file->lsn < end_lsn) {
+                return true;
+            }
+        }
+        begin_lsn = end_lsn;
+    }
+    return false;
 }
 
 /* The same as next_part(), with the timeline itself as the last one. */

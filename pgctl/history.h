@@ -27,6 +27,14 @@ MUST_CHECK bool history_ends_briefly(
     const char *text, uint32_t segment_bytes, struct pg_position *end);
 
 /*
+ * Moves `file` to the first file from there on that an archive needs of the timelines in this
+ * history. It is a whole segment, or with the LSN 0 the history of a timeline. False: there is
+ * none.
+ */
+MUST_CHECK bool history_next_file(
+    const char *text, uint32_t segment_bytes, struct pg_position *file);
+
+/*
  * True if a server with `theirs`, the history of its timeline, continues WAL that ends at `end` and
  * has the history `ours`. Otherwise `fork_lsn` is where the WAL of both parts. The texts are
  * NUL-terminated. "" is the history of timeline 1, or one that is not known.

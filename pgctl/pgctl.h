@@ -208,6 +208,9 @@ struct pg_facts {
     bool stream_refused; /* It streams, but its upstream would not let it log in again. */
     char address_fault[PG_TEXT_SIZE]; /* Why `vip` is not here; "" if it is, or need not be. */
     char archive_fault[PG_TEXT_SIZE]; /* Why WAL is not archived; "" if it is, or need not be. */
+    /* The oldest file that the archive of this cluster may lack, as in wal_file_print(). The
+     * timeline is 0 if that is not known. */
+    struct pg_position unarchived;
     bool archive_diverged; /* The archive of the other site goes on without our last WAL. */
     char locale_fault[PG_TEXT_SIZE]; /* Which locale of a database is missing; "" if none is. */
     char unreadable[PG_NAME_SIZE];   /* Of a primary; see files_find_unreadable(). */
@@ -421,6 +424,7 @@ struct pg_slot {
 struct pg_slots {
     uint32_t count;
     struct pg_slot items[PG_SLOTS_MAX];
+    struct pg_position unarchived; /* For a standby: what the facts of its primary say. */
 };
 
 /* Callbacks of the settings: on_start, on_stop, on_restart, on_reload, on_role_change. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "pgctl/position.h"
 
 /* Headers of a WAL page and of the first page of a segment; the same since 9.3. */
@@ -131,6 +132,28 @@ static uint32_t page_header_bytes(uint64_t page_lsn, struct wal_shape shape)
 uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape)
 {
     return end_lsn + (end_lsn % shape.page_bytes == 0 ? page_header_bytes(end_lsn, shape) : 0);
+}
+
+bool wal_file_parse(const char *name, struct wal_shape shape, uint32_t *timeline, uint64_t *lsn)
+{
+    char segment[WAL_SEGMENT_NAME_SIZE];
+
+    if (parse_hex8(name, timeline) && text_starts_with(&name[8], ".history")) {
+        *lsn = 0;
+        return true;
+    }
+    (void)snprintf(segment, sizeof segment, "%.*s", SEGMENT_NAME_LENGTH, name);
+    return wal_segment_parse(segment, shape, timeline, lsn);
+}
+
+void wal_file_print(
+    uint32_t timeline, uint64_t lsn, struct wal_shape shape, char name[WAL_SEGMENT_NAME_SIZE])
+{
+    if (lsn == 0) {
+        (void)snprintf(name, WAL_SEGMENT_NAME_SIZE, "%08" PRIX32 ".history", timeline);
+    } else {
+        wal_segment_print(timeline, lsn, shape, name);
+    }
 }
 
 uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape)

@@ -43,6 +43,13 @@ uint64_t wal_history_begin(const char *history);
 void wal_segment_print(
     uint32_t timeline, uint64_t lsn, struct wal_shape shape, char name[WAL_SEGMENT_NAME_SIZE]);
 
+/* The same two for any file that replay needs. The LSN 0 stands for the history of the timeline.
+ * Behind the name there may be a suffix. */
+MUST_CHECK bool wal_file_parse(
+    const char *name, struct wal_shape shape, uint32_t *timeline, uint64_t *lsn);
+void wal_file_print(
+    uint32_t timeline, uint64_t lsn, struct wal_shape shape, char name[WAL_SEGMENT_NAME_SIZE]);
+
 /*
  * The LSN after a record that begins at `lsn` and is `total_bytes` long. A record may cross pages,
  * each page begins with a header, and the end is padded to 8 bytes.

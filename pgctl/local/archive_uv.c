@@ -37,7 +37,7 @@
  * failures. If the shell does not find a program it ends, and nothing is counted, but WAL waits.
  *
  * With archive_mode=on a standby archives nothing. There is a row, with a true at its end, only if
- * WAL waits from when it was the primary. Its successor takes this WAL for archived.
+ * WAL waits from when it was the primary. That is for its successor, see backlog_uv.c.
  */
 static const char query[] =
     "SELECT coalesce(last_failed_time OPERATOR(pg_catalog.>) archived, false)"
@@ -56,7 +56,7 @@ static const char query[] =
     "SELECT FROM pg_catalog.pg_ls_archive_statusdir()"
     " WHERE name OPERATOR(pg_catalog.~) '^[0-9A-F]{24}[.]ready$'))";
 
-static struct wal_shape shape_of(const struct local *local)
+struct wal_shape archive_shape(const struct local *local)
 {
     return (struct wal_shape){
         .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
@@ -92,22 +92,47 @@ static void tell(struct local *local, const char *fault)
     }
 }
 
+static enum status work_give_up(struct job *job, struct err *err)
+{
+    return files_give_up_archiving(&job->files, err);
+}
+
+static void after_give_up(struct local *local, struct job *job)
+{
+    (void)local;
+    if (job->status != STATUS_OK) {
+        log_warning("%s", job->err.text);
+    }
+}
+
 static void on_archiver(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
+    const bool was_primary = result->failure == SQL_FAILURE_NONE && result->row_count > 0 &&
+                             text_equal(sql_cell(result, 0, 2), "t");
     char fault[PG_TEXT_SIZE] = "";
 
     if (result->failure != SQL_FAILURE_NONE) {
         log_debug("it is not known whether WAL is archived: %s", result->text);
         return;
     }
-    if (result->row_count > 0 && text_equal(sql_cell(result, 0, 2), "t")) {
+    if (was_primary && local->backlog.has_successor && local->following) {
+        /* As a primary it would offer these files again, and the archive might refuse them. */
+        job_submit(job_new(local, work_give_up, after_give_up));
+    } else if (was_primary) {
         text_copy_cut(
             fault, sizeof fault,
             "WAL from when it was the primary was not archived: make a new backup, because older "
             "ones cannot be recovered past this gap");
     } else if (result->row_count > 0) {
         explain(text_equal(sql_cell(result, 0, 0), "t"), sql_cell(result, 0, 1), fault);
+    }
+    if (fault[0] == '\0' && local->backlog.gap[0] != '\0') {
+        (void)snprintf(
+            fault, sizeof fault,
+            "the archive may lack WAL of an earlier primary up to %s: make a new backup, because "
+            "older ones cannot be recovered past a gap",
+            local->backlog.gap);
     }
     tell(local, fault);
 }
@@ -248,7 +273,7 @@ void archive_put_off(struct local *local)
  */
 void archive_add_restore(const struct local *local, const char *command, struct text *out)
 {
-    const struct wal_shape shape = shape_of(local);
+    const struct wal_shape shape = archive_shape(local);
     const bool is_limited = local->following && command[0] != '\0' && shape.segment_bytes != 0;
     const size_t size = (size_t)PG_FORKS_MAX * REFUSAL_SIZE + strlen(command) + 1;
     char *line = malloc(size);
@@ -369,19 +394,26 @@ static void after_command(struct local *local, const struct run_result *result)
     job_submit_action(job);
 }
 
-static void run_command(struct local *local)
+void archive_make_spec(
+    struct local *local, const char *command, const char *name, struct run_spec *spec)
 {
     char line[RUN_STRINGS_SIZE]; /* run_start() refuses one that was cut. */
-    struct run_spec spec;
     struct text text;
 
     text_init(&text, line, sizeof line);
-    quote_archive_command(&text, local->archive_command, local->archived);
-    local_script_spec(local, &spec);
-    spec.limit_ms = COMMAND_MS;
-    run_spec_env(&spec, "PGDATA=%s", local->files.data_dir);
-    run_spec_shell(&spec, "cd \"$PGDATA\" && exec /bin/sh -c");
-    run_spec_arg(&spec, "%s", line);
+    quote_archive_command(&text, command, name);
+    local_script_spec(local, spec);
+    spec->limit_ms = COMMAND_MS;
+    run_spec_env(spec, "PGDATA=%s", local->files.data_dir);
+    run_spec_shell(spec, "cd \"$PGDATA\" && exec /bin/sh -c");
+    run_spec_arg(spec, "%s", line);
+}
+
+static void run_command(struct local *local)
+{
+    struct run_spec spec;
+
+    archive_make_spec(local, local->archive_command, local->archived, &spec);
     step_run(local, &spec, after_command);
 }
 
@@ -405,7 +437,7 @@ static void find_waiting(struct local *local)
     const struct pg_position end = local->action.end;
     struct job *job = job_new(local, work_find, after_find);
 
-    wal_segment_print(end.timeline, end.lsn - 1, shape_of(local), job->segment);
+    wal_segment_print(end.timeline, end.lsn - 1, archive_shape(local), job->segment);
     job_submit_action(job);
 }
 

@@ -85,7 +85,10 @@ static enum status set_paths(struct local *local, struct err *err)
     text_addf(&volume, "%s/volume", or_default(local->conf->raft.data_dir, "."));
     text_init(&high_water, files->high_water_path, sizeof files->high_water_path);
     text_addf(&high_water, "%s/high-water", or_default(local->conf->raft.data_dir, "."));
-    /* It fits if the others do, whose names are longer. */
+    /* These fit if the others do, whose names are not shorter. */
+    (void)snprintf(
+        files->unarchived_path, sizeof files->unarchived_path, "%s/unarchived",
+        or_default(local->conf->raft.data_dir, "."));
     (void)snprintf(
         files->spare_lost_dir, sizeof files->spare_lost_dir, "%s/lost",
         or_default(local->conf->raft.data_dir, "."));

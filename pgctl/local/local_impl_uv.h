@@ -87,8 +87,9 @@ struct job {
     struct files_timelines timelines;
     struct files_history history;
     char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
-    bool is_refused;                     /* See files_archive_skipped(). */
-    char *text;                          /* Freed with the job. */
+    enum files_wal_file wal_file;
+    bool is_refused; /* See files_archive_skipped(). */
+    char *text;      /* Freed with the job. */
     char why[PG_TEXT_SIZE];
     struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
     bool writes_record;      /* record_begin() sets it. */
@@ -288,6 +289,26 @@ struct unconfirmed {
     uint64_t commits; /* From there on, in the last answer. */
     uint64_t asked_ms;
     uint64_t warned_ms;
+};
+
+/* WAL that an earlier primary has not archived; see backlog_uv.c. */
+struct backlog {
+    uint64_t data_dir_id;       /* facts.unarchived is about this one. */
+    struct pg_position written; /* What the note on disk says. */
+    bool has_successor;         /* Another node is the primary, and looks after the backlog. */
+    bool is_running;            /* A question, a job or the command. */
+    uint64_t asked_ms;
+    bool is_unused;                /* This server archives nothing, or not by a command. */
+    bool archiver_works;           /* Its last attempt has succeeded. */
+    struct pg_position own_oldest; /* The oldest file that it has not archived. */
+    char *command;
+    struct run *run;
+    struct pg_position file; /* The command runs for this one. */
+    char name[WAL_SEGMENT_NAME_SIZE];
+    uint32_t refusals;               /* In a row. */
+    uint32_t done_timeline;          /* Nothing is left of the timelines before it; 0: not known. */
+    char gap[WAL_SEGMENT_NAME_SIZE]; /* The newest file that was not there any more; "": none. */
+    local_step *next;                /* See backlog_await(). */
 };
 
 /* The log-in that loads libraries; see libraries_uv.c. */
@@ -503,6 +524,7 @@ struct local {
     struct libraries libraries;
     struct edits edits;
     struct unconfirmed unconfirmed;
+    struct backlog backlog;
     uint64_t archive_ms;                  /* When we last looked whether WAL is archived. */
     uint64_t archive_lsn;                 /* The WAL of a standby leader ends here ... */
     uint64_t archive_moved_ms;            /* ... since then. */
@@ -1066,7 +1088,23 @@ void keep_out_open(struct local *local);
 /* With each answer to the status query: it lets clients in if nobody waits for replay any more. */
 void keep_out_watch(struct local *local);
 
+/* --- backlog_uv.c --- */
+
+/* Keeps facts.unarchived, and has a primary archive the backlog. It is called with each answer to
+ * the status query. */
+void backlog_watch(struct local *local);
+/* `oldest` is what the primary says; its timeline is 0 if it says nothing. */
+void backlog_take(struct local *local, struct pg_position oldest);
+/* The action of a primary goes on with `next` when the backlog is archived, or it fails. */
+void backlog_await(struct local *local, local_step *next);
+void backlog_close(struct local *local);
+
 /* --- libraries_uv.c, archive_uv.c --- */
+
+struct wal_shape archive_shape(const struct local *local);
+/* To run this archive_command for the file `name` as PostgreSQL would, but with a time limit. */
+void archive_make_spec(
+    struct local *local, const char *command, const char *name, struct run_spec *spec);
 
 /* These keep facts.login_fault and facts.archive_fault. They are called with each answer to the
  * status query. */

@@ -24,6 +24,7 @@ static void finish_close(struct local *local)
     logical_free(local);
     free(local->rest_command);
     free(local->archive_command);
+    free(local->backlog.command);
     free(local->tree_memory);
     free(local);
     events->closed(owner);
@@ -431,6 +432,7 @@ void local_close(struct local *local)
     local->closing = true;
     step_cancel(local);
     callbacks_close(local);
+    backlog_close(local);
     if (local->measure.run != NULL) {
         run_kill(local->measure.run);
     }

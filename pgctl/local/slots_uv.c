@@ -371,6 +371,7 @@ void local_set_slots(struct local *local, const struct pg_slots *slots)
     }
     local->slots = *slots;
     local->slots_known = true;
+    backlog_take(local, slots->unarchived);
     if (is_news) {
         local->slots_ms = 0; /* Look at once. */
     }

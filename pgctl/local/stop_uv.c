@@ -668,14 +668,15 @@ static void look_at_standby(struct local *local)
 
 static void try_upstream(struct local *local)
 {
-    remote_try(local, local->facts.in_recovery ? look_at_standby : look_at_files);
+    if (local->action.upstream.remote && !remote_has_server(local) && local->facts.writable) {
+        backlog_await(local, look_at_files);
+    } else {
+        remote_try(local, local->facts.in_recovery ? look_at_standby : look_at_files);
+    }
 }
 
 void action_prepare_stop(struct local *local)
 {
-    if (local->action.upstream.remote) {
-        local->archive_ms = 0; /* archive_last_segment() needs the command that is in effect. */
-    }
     if (local->action.restarts) {
         check_again(local);
     }

@@ -382,6 +382,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     keep_out_watch(local);
     missing_watch(local);
     edits_watch(local);
+    backlog_watch(local);
     archive_watch(local);
     if (!local_is_in_haste(local)) {
         libraries_watch(local);

@@ -323,6 +323,7 @@ static void some_status(struct ha_status *status)
     some_text(status->pending_restart_reason, sizeof status->pending_restart_reason);
     some_text(status->settings_refused, sizeof status->settings_refused);
     some_text(status->permanent_slots, sizeof status->permanent_slots);
+    status->unarchived = some_position();
     some_text(status->trouble, sizeof status->trouble);
     some_text(status->tags, sizeof status->tags);
     some_text(status->version, sizeof status->version);

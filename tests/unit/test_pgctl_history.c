@@ -92,12 +92,42 @@ static void test_the_line_behind_an_empty_one_is_read_once(void **state)
     assert_true(history_ends_briefly(TWO "\n2\t0/3000100\tx\n", 16 << 20, &end));
 }
 
+static void test_an_archive_needs_the_whole_segments_and_the_histories_of_the_line(void **state)
+{
+    /* Timeline 3 was a side branch, and timeline 4 ended in its first segment. */
+    static const char history[] = "1\t0/3000100\tx\n2\t0/5000000\tx\n4\t0/5000200\tx\n";
+    static const struct {
+        struct pg_position from, next;
+    } cases[] = {
+        {{1, 0},         {1, 0x1000000}},
+        {{1, 0x2000000}, {1, 0x2000000}},
+        {{1, 0x3000000}, {2, 0}        },
+        {{1, 0x9000000}, {2, 0}        },
+        {{2, 0x1000000}, {2, 0x3000000}},
+        {{2, 0x4000000}, {2, 0x4000000}},
+        {{2, 0x5000000}, {4, 0}        },
+        {{3, 0x4000000}, {4, 0}        },
+        {{4, 0x1000000}, {0, 0}        },
+        {{5, 0},         {0, 0}        },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct pg_position file = cases[i].from;
+        const bool is_found = history_next_file(history, 16 << 20, &file);
+
+        assert_int_equal(is_found ? file.timeline : 0, cases[i].next.timeline);
+        assert_int_equal(is_found ? file.lsn : 0, cases[i].next.lsn);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_server_continues_what_it_has_in_its_history),
         cmocka_unit_test(test_what_is_no_history_continues_nothing),
         cmocka_unit_test(test_the_line_behind_an_empty_one_is_read_once),
+        cmocka_unit_test(test_an_archive_needs_the_whole_segments_and_the_histories_of_the_line),
         cmocka_unit_test(test_twins_have_one_number_one_beginning_and_two_names),
     };
 

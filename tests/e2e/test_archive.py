@@ -1,0 +1,78 @@
+"""The archive has no gap after a failover, even if the old primary was behind with it."""
+
+import pytest
+
+from lab import Lab
+from test_backup import archive_command, make_dir
+
+
+@pytest.fixture(scope="module")
+def lab():
+    """As in the manual of PostgreSQL, the command refuses a file that the archive has."""
+    with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
+        archive = make_dir(lab.dir / "archive")
+        command = f"test ! -f {lab.dir}/down && test ! -f {archive}/%f && "
+        for node in lab.nodes.values():
+            node.change_settings({"postgresql": {"parameters": {
+                "archive_mode": "on", "archive_command": command + archive_command(archive)}}})
+        lab.start()
+        lab.wait_until_synchronous()
+        lab.sql(lab.primary(), "CREATE TABLE rows (i int)")
+        yield lab
+
+
+def fill_segment(lab):
+    lab.sql(lab.primary(), "INSERT INTO rows VALUES (1)")
+    name = lab.sql(lab.primary(), "SELECT pg_walfile_name(pg_switch_wal() - 1)")[0][0]
+    lab.sql(lab.primary(), "INSERT INTO rows VALUES (2)")
+    return name
+
+
+def wait_until_archived(lab, *names):
+    lab.wait_for(lambda: all((lab.dir / "archive" / name).exists() for name in names), f"{names}")
+
+
+def lose_primary_with_backlog(lab):
+    """Returns its name, and the two segments that it could not archive."""
+    wait_until_archived(lab, fill_segment(lab))
+    notes = [node.raft / "unarchived" for node in lab.nodes.values()]
+    lab.wait_for(lambda: all(n.exists() for n in notes), "the notes")
+    (lab.dir / "down").touch()
+    old, segments = lab.primary(), [fill_segment(lab), fill_segment(lab)]
+    lab.kill_node(old)
+    lab.wait_for_another_primary(old)
+    return old, segments
+
+
+def test_the_next_primary_archives_what_the_old_one_has_left(lab):
+    old, segments = lose_primary_with_backlog(lab)
+    lab.start(old)
+    lab.wait_until_healthy()
+    # The backlog passes on, with the history that the second primary could not archive either.
+    timeline = lab.members()[lab.primary()]["timeline"]
+    segments += [f"{timeline:08X}.history", fill_segment(lab)]
+    waiting = lab.nodes[old].data / "pg_wal" / "archive_status"
+    lab.wait_for(lambda: not list(waiting.glob("????????????????????????.ready")), "a hand-over")
+    lab.ctl("switchover", "--candidate", old, "--force")
+    (lab.dir / "down").unlink()
+    wait_until_archived(lab, fill_segment(lab), *segments)
+    lab.wait_until_healthy()
+    lab.wait_for(lambda: "archiv" not in lab.ctl("list").stdout, "no warning")
+
+
+def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_backup(lab):
+    old, segments = lose_primary_with_backlog(lab)
+    primary = lab.primary()
+    (lab.nodes[primary].data / "pg_wal" / segments[0]).unlink()
+    (lab.dir / "down").unlink()
+    wait_until_archived(lab, fill_segment(lab), segments[1])
+    lab.wait_for(lambda: f"up to {segments[0]}: make a new backup" in lab.ctl("list").stdout, "it")
+    lab.patch_config({"standby_cluster": {"restore_command": f"cp {lab.dir}/archive/%f %p"}})
+    lab.wait_for(lambda: "the other site would lose commits" in lab.ctl("list").stdout, "a refusal")
+    lab.sql(primary, "INSERT INTO rows VALUES (3)")
+    lab.run_program(
+        primary, "pg_basebackup", f"--pgdata={make_dir(lab.dir / 'backup')}", "--no-sync",
+        "--username=replicator", f"--host={lab.nodes[primary].address}", "--wal-method=none",
+        "--checkpoint=fast",
+    )
+    lab.wait_for(lambda: any(m["role"] == "standby_leader" for m in lab.members().values()), "it")
