@@ -23,6 +23,8 @@
 
 /* Patroni's marker in pg_stat_replication for "no synchronous standby". */
 #define RESERVED_NAME "__patroni_strict_sync_replica_placeholder__"
+/* Ours, see pg_sync_names(). A node of this name would confirm commits of a former primary. */
+#define NOBODY_NAME "not_primary"
 
 static const char unknown[] = "is ignored, because there is no such setting; parameters of "
                               "PostgreSQL belong into postgresql.parameters";
@@ -124,9 +126,13 @@ static void check_name(
     }
     if (strlen(value) >= CONF_NAME_MAX) {
         problem_error(problems, node, "too long; give at most %d bytes", CONF_NAME_MAX - 1);
-    } else if (strpbrk(value, forbidden) != NULL || text_equal(value, RESERVED_NAME)) {
+    } else if (
+        strpbrk(value, forbidden) != NULL || text_equal(value, RESERVED_NAME) ||
+        text_equal_nocase(value, NOBODY_NAME)) {
         problem_error(
-            problems, node, "\"%s\" cannot be a name; use letters, digits and - _ .", value);
+            problems, node, "\"%s\" cannot be a name; %s", value,
+            strpbrk(value, forbidden) != NULL ? "use letters, digits and - _ ."
+                                              : "it is reserved, so choose another one");
     }
 }
 

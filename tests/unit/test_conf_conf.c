@@ -159,6 +159,7 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
         {"scope: s\nname: 'a b'\n" API RAFT POSTGRESQL,                                                  "name: \"a b\" cannot be a name"                             },
         {"scope: s\nname: '*'\n" API RAFT POSTGRESQL,                                                    "name: \"*\" cannot be a name"                               },
         {"scope: s\nname: $(hostname)\n" API RAFT POSTGRESQL,                                            "cannot be a name"                                           },
+        {"scope: s\nname: Not_Primary\n" API RAFT POSTGRESQL,                                            "it is reserved"                                             },
         {"scope: s\nname: <node>\n" API RAFT POSTGRESQL,                                                 "cannot be a name"                                           },
         {"scope: s\nname: n\xc3\xb6\n" API RAFT POSTGRESQL,                                              "use letters from a to z"                                    },
         {"scope: s\nname: __patroni_strict_sync_replica_placeholder__\n" API RAFT POSTGRESQL,
