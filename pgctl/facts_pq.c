@@ -73,7 +73,9 @@ static const char status_query[] =
     " SELECT server.*, sender.* FROM server LEFT JOIN ("
     "SELECT p.application_name, pg_catalog.pg_get_userbyid(p.usesysid),"
     " pg_catalog.host(p.client_addr), s.state, s.sync_state, s.sync_priority,"
-    " s.flush_lsn"
+    " s.flush_lsn, CASE WHEN s.sync_priority OPERATOR(pg_catalog.>) 0 THEN"
+    " (SELECT pg_catalog.min(slot_name::pg_catalog.text)"
+    " FROM pg_catalog.pg_get_replication_slots() WHERE active_pid OPERATOR(pg_catalog.=) s.pid) END"
     " FROM pg_catalog.pg_stat_get_wal_senders() s"
     " JOIN process p ON p.pid OPERATOR(pg_catalog.=) s.pid"
     " ORDER BY s.state OPERATOR(pg_catalog.<>) 'streaming', p.application_name, s.pid)"
@@ -193,6 +195,7 @@ enum column {
     COLUMN_REPLICA_SYNC_STATE,
     COLUMN_REPLICA_SYNC_PRIORITY,
     COLUMN_REPLICA_FLUSH_LSN,
+    COLUMN_REPLICA_SLOT,
     COLUMN_COUNT,
 };
 
@@ -404,6 +407,7 @@ static void read_replica(struct reader *reader, struct pg_replica *replica)
     read_text(reader, COLUMN_REPLICA_SYNC_STATE, replica->sync_state, sizeof replica->sync_state);
     replica->sync_priority = (int)read_number(reader, COLUMN_REPLICA_SYNC_PRIORITY, 0, INT32_MAX);
     replica->flushed_lsn = read_lsn(reader, COLUMN_REPLICA_FLUSH_LSN);
+    read_text(reader, COLUMN_REPLICA_SLOT, replica->slot, sizeof replica->slot);
 }
 
 static void read_replicas(struct reader *reader, struct pg_facts *facts)

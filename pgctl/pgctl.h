@@ -92,7 +92,8 @@ struct pg_replica {
     char state[16];
     char sync_state[16];
     int sync_priority;
-    uint64_t flushed_lsn; /* It has told that it has this on disk. */
+    uint64_t flushed_lsn;    /* It has told that it has this on disk. */
+    char slot[PG_NAME_SIZE]; /* "" if it has none, or if no commit waits for its name. */
 };
 
 #define PG_REPLICAS_MAX   16

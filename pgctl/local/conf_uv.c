@@ -439,6 +439,23 @@ void local_conf_params(
     free(problems);
 }
 
+/*
+ * Two sites that were made from the same files have the same names, and both are synchronous. The
+ * other site must not take our word for that of its own member. No member has a slash in its name.
+ * Without synchronous_mode, people may name this node there in synchronous_standby_names.
+ */
+static void add_application_name(const struct local *local, struct text *conninfo)
+{
+    const bool has_site =
+        local->upstream.remote && local->dynamic.synchronous_mode != CONF_SYNC_OFF;
+    char name[PG_NAME_SIZE];
+
+    (void)snprintf(
+        name, sizeof name, "%.20s%s%.*s", has_site ? local->conf->scope : "", has_site ? "/" : "",
+        has_site ? 42 : PG_NAME_SIZE - 1, or_default(local->upstream.own_name, local->conf->name));
+    quote_conninfo(conninfo, "application_name", name);
+}
+
 /* A replica with the tag nostream has only the archive, if there is one. */
 static void add_upstream(const struct local *local, bool restores, struct text *out)
 {
@@ -460,8 +477,7 @@ static void add_upstream(const struct local *local, bool restores, struct text *
     if (pg_has_require_auth(local->data_version)) {
         quote_conninfo(&text, "require_auth", login_require_auth(&local->pg.replication));
     }
-    quote_conninfo(
-        &text, "application_name", or_default(local->upstream.own_name, local->conf->name));
+    add_application_name(local, &text);
     if (pg_follows_standby(&local->upstream) && pg_says_that_it_is_standby(local->data_version)) {
         /* If somebody makes it writable by hand, what it writes is not to come here. */
         quote_conninfo(&text, "target_session_attrs", "standby");

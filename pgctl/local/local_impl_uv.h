@@ -684,7 +684,8 @@ struct local {
         uint32_t apply_xid;  /* A commit that waits although they do; 0: none does. */
         uint64_t apply_ms;   /* Since when. */
         uint64_t forged_lsn; /* The most that somebody has confirmed in the name of a standby. */
-    } sync;                  /* sync_uv.c */
+        char why_forged[PG_TEXT_SIZE];
+    } sync; /* sync_uv.c */
 
     struct {
         uv_timer_t timer; /* It runs until all processes have their usual priority again. */
@@ -1388,6 +1389,8 @@ void checkpoint_watch(struct local *local);
 /* --- slots_uv.c --- */
 
 void slots_tend(struct local *local);
+/* On a primary: true if this is the slot of a member. */
+bool slots_is_members(const struct local *local, const char *name);
 
 /* --- logical_uv.c --- */
 

@@ -358,6 +358,11 @@ static const struct pg_slot *find_slot(const struct pg_slots *slots, const char 
     return NULL;
 }
 
+bool slots_is_members(const struct local *local, const char *name)
+{
+    return find_slot(&local->slots, name) != NULL;
+}
+
 void local_set_slots(struct local *local, const struct pg_slots *slots)
 {
     bool is_news = !local->slots_known || slots->count != local->slots.count;

@@ -11,6 +11,7 @@
  * A standby that is about to be promoted needs less than that, see ends_holding().
  */
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -430,22 +431,33 @@ static bool has_twin(const struct pg_facts *facts, const struct pg_replica *repl
     return false;
 }
 
+/* This shows a stranger even while the member with its name is away. */
+static bool lacks_slot(const struct local *local, const struct pg_replica *replica)
+{
+    char usual[PG_NAME_SIZE];
+
+    pg_slot_name(replica->application_name, usual, sizeof usual);
+    return local->pg.use_slots && replica->sync_priority > 0 && replica->flushed_lsn != 0 &&
+           text_equal(replica->state, "streaming") && !text_equal(replica->slot, usual) &&
+           !slots_is_members(local, replica->slot);
+}
+
 /* PostgreSQL takes the word of every WAL sender whose client calls itself like a standby. A
  * subscription does so if it has the name of a node, and so may any role with REPLICATION. The
  * word counts until the server ends, even if it is about WAL that is not written yet. */
-static bool note_impostors(struct local *local)
+static const struct pg_replica *note_impostors(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
-    bool found = false;
+    const struct pg_replica *found = NULL;
 
     for (uint32_t i = 0; i < facts->replica_count; i++) {
         const struct pg_replica *replica = &facts->replicas[i];
 
         if (is_named(&local->sync.wanted, replica->application_name) &&
             (!text_equal(replica->user_name, local->pg.replication.username) ||
-             has_twin(facts, replica))) {
+             has_twin(facts, replica) || lacks_slot(local, replica))) {
             local->sync.forged_lsn = u64_max(local->sync.forged_lsn, replica->flushed_lsn);
-            found = true;
+            found = found == NULL || lacks_slot(local, replica) ? replica : found;
         }
     }
     facts->bypassed_lsn = u64_max(facts->bypassed_lsn, local->sync.forged_lsn);
@@ -500,7 +512,7 @@ const char *sync_explain(struct local *local)
     /* Of the status before: within one status, a true confirmation may be newer than the position.
      */
     const bool is_forged = facts->writable && local->sync.forged_lsn > facts->position.lsn;
-    const bool has_impostor = facts->writable && note_impostors(local);
+    const struct pg_replica *impostor = facts->writable ? note_impostors(local) : NULL;
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < facts->replica_count; i++) {
@@ -525,9 +537,14 @@ const char *sync_explain(struct local *local)
         return "commits may be lost: a program with the application_name of a node has confirmed "
                "WAL that is not written yet: end it, then restart PostgreSQL";
     }
-    if (has_impostor) {
-        return "commits may be lost: a program of another role, or a copy of a replica, confirms "
-               "them with the application_name of a node: end it, or rename it";
+    if (impostor != NULL) {
+        (void)snprintf(
+            local->sync.why_forged, sizeof local->sync.why_forged,
+            "commits may be lost: a stranger confirms them with the application_name of a node: "
+            "end or rename \"%.20s\" from %.30s",
+            impostor->application_name,
+            impostor->client_address[0] != '\0' ? impostor->client_address : "this machine");
+        return local->sync.why_forged;
     }
     if ((facts->disk_in_doubt && time_since(clock_boot_ms(), local->sync.alone_ms) >= ALONE_MS) ||
         (facts->writable && local->sync.writes &&

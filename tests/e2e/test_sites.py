@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from lab import Lab, POSTGRES_PORT
+from lab import Lab, POSTGRES_PORT, dsn
 from test_backup import archive_command, make_dir
 
 SITE_A = ("a1", "a2")
@@ -496,3 +496,12 @@ def test_a_site_that_stands_before_a_gap_in_the_archive_says_so(archived):
     lab.start()
     lab.wait_for(lambda: "lacks WAL before timeline 2" in lab.ctl("list", check=False).stdout, "it")
     assert "a promotion here loses commits" in lab.ctl("promote-cluster", "--force").stdout
+
+
+def test_the_leader_of_a_synchronous_site_has_a_name_there_that_no_member_can_have(sites):
+    lab = sites
+    primary = dsn(lab.node(lab.primary()).address)
+    start_other_site(lab)
+    lab.ctl("edit-config", "-s", "synchronous_mode=quorum", "--force")
+    names = "SELECT application_name FROM pg_stat_replication WHERE application_name ~ 'b.$'"
+    lab.wait_for(lambda: lab.sql(primary, names) in ([("demo/b1",)], [("demo/b2",)]), "its name")

@@ -1,6 +1,7 @@
 """Synchronous replication: no acknowledged row is lost, whatever happens to the primary."""
 
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -9,7 +10,8 @@ import signal
 import psycopg2.extras
 import pytest
 
-from lab import POSTGRES_PROGRAMS, Lab, dsn, now
+from lab import POSTGRES_PORT, POSTGRES_PROGRAMS, Lab, dsn, now
+from test_backup import make_dir
 
 WAL_ENDS_WITH_PAGE = "SELECT mod(pg_last_wal_receive_lsn() - '0/0', 8192) = 0"
 
@@ -52,6 +54,33 @@ def test_commits_do_not_wait_for_a_name_that_another_machine_uses_too(lab):
         receiver.kill()
         receiver.wait()
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
+
+
+def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up():
+    with Lab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
+        lab.start()
+        lab.wait_until_synchronous()
+        primary, replicas = lab.primary(), lab.replicas()
+        for name in replicas:
+            lab.net.cut_port(primary, name, POSTGRES_PORT)
+        lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        source = f"{dsn(lab.node(primary).address)} user=replicator password=lab-replication"
+        receiver = lab.net.popen("client", [
+            POSTGRES_PROGRAMS / "pg_receivewal", "--synchronous", "--no-loop", "-D",
+            make_dir(lab.dir / "stranger"), "-d", f"{source} application_name={replicas[0]}"])
+        try:
+            lab.sql(primary, "CREATE TABLE confirmed ()")
+            told = f'end or rename "{replicas[0]}" from'
+            lab.wait_for(lambda: all(told in json.dumps(lab.rest(name, "/cluster")).replace("\\", "")
+                                     for name in replicas), "a warning on all nodes")
+            lab.kill_node(primary)
+        finally:
+            receiver.kill()
+            receiver.wait()
+        lab.wait_for(lambda: "may lack commits" in lab.ctl("list", check=False).stdout, "no proof")
+        lab.net.heal()
+        lab.start(primary)
+        lab.sql(lab.wait_for_primary(), "TABLE confirmed")
 
 
 def test_a_lost_node_costs_no_row(lab):

@@ -637,7 +637,7 @@ static void test_settings_that_harm_only_a_later_standby_are_told(void **state)
 
 /* --- On rows made up here, in the order of the query's columns --- */
 
-#define COLUMNS 26
+#define COLUMNS 27
 
 static const char *const standby_row[COLUMNS] = {
     "t",
