@@ -52,10 +52,12 @@ static void after_files(struct local *local, struct job *job)
     edits_reload(local);
 }
 
-void keep_out_open(struct local *local)
+void keep_out_take_over(struct local *local)
 {
-    (void)keep_out_end(local);
-    local_write_files(local, after_files);
+    if (!local->facts.keeps_clients_out) {
+        local->keep_out = (struct keep_out){.start_id = 0};
+        local->facts.keeps_clients_out = true;
+    }
 }
 
 void keep_out_watch(struct local *local)
@@ -63,7 +65,9 @@ void keep_out_watch(struct local *local)
     struct keep_out *keep_out = &local->keep_out;
     const uint64_t now_ms = clock_boot_ms();
 
-    if (!local->facts.keeps_clients_out || local->busy || keep_out_has_killed(local)) {
+    /* Until it is told the first rule, a new daemon does not have the settings of the cluster. */
+    if (!local->facts.keeps_clients_out || local->busy || keep_out_has_killed(local) ||
+        local->sync.wanted.id == 0) {
         return;
     }
     if (keep_out->moved_ms == 0 || keep_out->lsn != local->facts.replayed_lsn) {
@@ -72,6 +76,7 @@ void keep_out_watch(struct local *local)
     }
     if (!local->facts.in_recovery || (local->following && !replay_keeps_next_primary(local)) ||
         time_since(now_ms, keep_out->moved_ms) >= STANDSTILL_MS) {
-        keep_out_open(local);
+        (void)keep_out_end(local);
+        local_write_files(local, after_files);
     }
 }

@@ -162,12 +162,13 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         return;
     }
     if (strstr(err->text, KEEP_OUT_LIBRARY) != NULL) {
+        if (!local->busy) {
+            keep_out_take_over(local);
+        }
         if (local->facts.keeps_clients_out) {
             set_fault(
                 local, NO_CLIENTS " until it has caught up, because one held up its replay; "
                                   "its log names the pid");
-        } else if (!local->busy) {
-            keep_out_open(local); /* The daemon before this one may have left it so. */
         }
         return;
     }

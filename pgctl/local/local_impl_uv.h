@@ -1084,8 +1084,8 @@ void keep_out_begin(struct local *local);
 bool keep_out_has_killed(const struct local *local);
 /* Ends it. If the result is true, the caller has to write the files and reload. */
 bool keep_out_end(struct local *local);
-/* Ends it, writes the files and reloads. */
-void keep_out_open(struct local *local);
+/* The daemon before this one has left the server so. */
+void keep_out_take_over(struct local *local);
 /* With each answer to the status query: it lets clients in if nobody waits for replay any more. */
 void keep_out_watch(struct local *local);
 

@@ -335,8 +335,10 @@ def test_a_tenant_neither_becomes_superuser_nor_stops_a_failover(trapped):
     assert not caught(lab)
 
 
-def test_a_standby_that_was_killed_for_a_session_lets_clients_in_when_it_is_promoted():
-    with Lab(dcs={"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}}) as lab:
+@pytest.mark.parametrize("new_daemon", [False, True])
+def test_a_standby_that_was_killed_for_a_session_lets_clients_in_when_it_is_promoted(new_daemon):
+    parameters = {"max_standby_streaming_delay": -1, "work_mem": "5MB"}
+    with Lab(dcs={"postgresql": {"parameters": parameters}}) as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.primary()
@@ -349,6 +351,13 @@ def test_a_standby_that_was_killed_for_a_session_lets_clients_in_when_it_is_prom
         lab.sql(old, "TRUNCATE rows")
         lab.wait_until_replicated()
         lab.kill_node(old)
+        if new_daemon:
+            closed = lab.wait_for(lambda: [
+                name for name, node in lab.nodes.items() if name != old and node.postmaster()
+                and "lets no clients in" in (node.data / "postgresql.conf").read_text()], "it")[0]
+            lab.kill_daemon(closed)
+            lab.start(closed)
         new = lab.wait_for_another_primary(old)
         assert "clients cannot log in here" in lab.node(new).log.read_text()
+        assert not any('"work_mem" removed' in node.log.read_text() for node in lab.nodes.values())
         lab.sql(new, "INSERT INTO rows VALUES (1)")
