@@ -194,6 +194,26 @@ static void finish_cut(struct local *local)
     }
 }
 
+/* This standby may be the only one that has all commits. They are on its disk, so the next start
+ * finds them. A process that waits for its disk would not end any sooner. */
+static bool kill_what_hangs(const struct local *local)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+    const pid_t pid =
+        proc_is_stopped(server) ? server : proc_find_child(server, "walreceiver", NULL);
+
+    /* A receiver that ends, and comes back again and again, has another pid by now. */
+    return (pid == server || pid == local->cut_receiver) && !proc_waits_for_disk(pid) &&
+           proc_signal(pid, SIGKILL);
+}
+
+static void give_up_cut(struct local *local, const char *why)
+{
+    local_fail(
+        local, "%s",
+        kill_what_hangs(local) ? "its postmaster or WAL receiver hangs, and is killed" : why);
+}
+
 static void look_for_receiver(struct local *local)
 {
     const uint32_t wanted = watch_is_up(local) ? CUT_QUIET
@@ -208,7 +228,7 @@ static void look_for_receiver(struct local *local)
     if (local->attempt >= wanted) {
         finish_cut(local);
     } else if (time_since(clock_boot_ms(), local->step_ms) > CUT_LIMIT_MS) {
-        local_fail(local, "a WAL receiver or restore_command does not end");
+        give_up_cut(local, "a WAL receiver or restore_command does not end: look at its disk");
     } else {
         step_poll(local, LOCAL_POLL_MS, look_for_receiver);
     }
@@ -228,11 +248,10 @@ static void on_settings(struct local *local, const struct sql_result *result)
         local->attempt = 0;
         look_for_receiver(local);
     } else if (time_since(clock_boot_ms(), local->step_ms) > CUT_LIMIT_MS) {
-        local_fail(
-            local, "%s",
-            result->failure != SQL_FAILURE_NONE
-                ? result->text
-                : "primary_conninfo is still set; is it given on the command line?");
+        give_up_cut(
+            local, result->failure != SQL_FAILURE_NONE
+                       ? result->text
+                       : "primary_conninfo is still set; is it given on the command line?");
     } else {
         step_poll(local, LOCAL_POLL_MS / 2, ask_settings);
     }
@@ -252,6 +271,7 @@ static void after_cut_files(struct local *local, struct job *job)
 {
     (void)job;
     local->step_ms = clock_boot_ms();
+    local->cut_receiver = proc_find_child((pid_t)local->status.server_pid, "walreceiver", NULL);
     edits_reload(local);
     if (watch_is_up(local)) {
         ask_settings(local);

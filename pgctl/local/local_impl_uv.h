@@ -509,6 +509,7 @@ struct local {
     uint64_t left_ms;       /* When our session was closed for that. */
     bool stop_asked;
     bool cut;               /* No receiver may run: after a CUT, or before the first FOLLOW. */
+    pid_t cut_receiver;     /* The one that ran when the last CUT began. */
     int32_t stale_receiver; /* Pid of a receiver from before the last FOLLOW. */
     uint64_t query_ms;      /* When the last status query succeeded. */
     struct missing missing;

@@ -83,6 +83,25 @@ def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up
         lab.sql(lab.wait_for_primary(), "TABLE confirmed")
 
 
+def pid_of(lab, name, kind):
+    if kind == "postmaster":
+        return lab.node(name).postmaster()
+    return lab.sql(name, "SELECT pid FROM pg_stat_activity WHERE backend_type = %s", kind)[0][0]
+
+
+@pytest.mark.parametrize("kind", ["walreceiver", "postmaster"])
+def test_a_process_that_hangs_on_the_only_replica_with_all_commits_is_killed(lab, kind):
+    lab.wait_until_synchronous()
+    old, (ahead, behind) = lab.primary(), lab.replicas()
+    pid = pid_of(lab, ahead, kind)
+    lab.net.cut_port(old, behind, POSTGRES_PORT)
+    lab.sql(old, f"CREATE TABLE {kind} ()")
+    os.kill(pid, signal.SIGSTOP)
+    lab.kill_node(old)
+    lab.sql(lab.wait_for_another_primary(old), f"TABLE {kind}")
+    lab.recover()
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
