@@ -464,10 +464,10 @@ static const struct pg_replica *note_impostors(struct local *local)
     return found;
 }
 
-/* While enough standbys get WAL, only the replay can keep a commit waiting. */
-static bool waits_for_replay(struct local *local)
+/* True if a commit waits although enough standbys get WAL. */
+static bool waits_in_vain(struct local *local)
 {
-    const bool waits = local->facts.writable && local->sync.wanted.wanted > 0 &&
+    const bool waits = local->facts.writable && !local->sync.wanted.holds &&
                        local->sync.alone_ms == 0 && local->memory.waiting_xid != 0;
 
     if (!waits || local->sync.apply_xid != local->memory.waiting_xid) {
@@ -475,6 +475,24 @@ static bool waits_for_replay(struct local *local)
         local->sync.apply_ms = clock_boot_ms();
     }
     return waits && time_since(clock_boot_ms(), local->sync.apply_ms) >= APPLY_MS;
+}
+
+static const char *explain_wait(const struct local *local)
+{
+    if (local->sync.stale.pid != 0) {
+        return "commits wait for a WAL sender that hangs: look at the disk of the data directory";
+    }
+    if (local->facts.sync_id != local->sync.wanted.id) {
+        return "commits wait, because PostgreSQL does not take the new synchronous_standby_names: "
+               "its postmaster may hang";
+    }
+    /* Only the checkpointer tells the sessions that there are no names any more. */
+    return local->sync.wanted.wanted == 0
+               ? "commits still wait for a replica, because the checkpointer hangs: look at the "
+                 "disks, or restart PostgreSQL"
+               : "commits with synchronous_commit = remote_apply wait for the replay on the "
+                 "synchronous standbys: end its pause or delay there, or set "
+                 "synchronous_commit: on";
 }
 
 static enum status work_try_disk(struct job *job, struct err *err)
@@ -552,16 +570,15 @@ const char *sync_explain(struct local *local)
         return "commits may wait for a replica that is gone, because the disk of the data "
                "directory fails or hangs: repair it";
     }
-    if (waits_for_replay(local)) {
-        return local->sync.stale.pid != 0
-                   ? "commits wait for a WAL sender that hangs: look at the disk of the data "
-                     "directory"
-                   : "commits with synchronous_commit = remote_apply wait for the replay on the "
-                     "synchronous standbys: end its pause or delay there, or set "
-                     "synchronous_commit: on";
+    if (waits_in_vain(local)) {
+        return explain_wait(local);
     }
     if (!facts->commits_wait) {
-        return "";
+        /* A slot lets only one WAL sender run. PostgreSQL counts senders, not machines. */
+        return facts->writable && rule->wanted > 1 && !local->pg.use_slots
+                   ? "a replica that has just rebooted may confirm a commit twice, so it is on too "
+                     "few nodes: set postgresql.use_slots: true"
+                   : "";
     }
     return rule->strict
                ? "every commit waits, because too few synchronous standbys get WAL: repair them, "

@@ -102,6 +102,30 @@ def test_a_process_that_hangs_on_the_only_replica_with_all_commits_is_killed(lab
     lab.recover()
 
 
+def test_two_confirmations_without_slots_are_told_as_unsafe(lab):
+    lab.patch_config({"synchronous_node_count": 2, "postgresql": {"use_slots": False}})
+    lab.wait_for(lambda: "may confirm a commit twice" in lab.ctl("list").stdout, "a warning")
+    lab.patch_config({"synchronous_node_count": None, "postgresql": {"use_slots": True}})
+    lab.wait_for(lambda: lab.ctl("list").stdout.count("commit") == 0, "no warning")
+
+
+def test_commits_that_wait_for_a_checkpointer_are_told(lab):
+    lab.wait_until_synchronous()
+    primary = lab.primary()
+    checkpointer = pid_of(lab, primary, "checkpointer")
+    os.kill(checkpointer, signal.SIGSTOP)
+    try:
+        for name in lab.replicas():
+            lab.net.cut_port(primary, name, POSTGRES_PORT)
+        client = lab.net.popen("client", [
+            POSTGRES_PROGRAMS / "psql", "-Xq", dsn(lab.node(primary).address), "-c", "CREATE TABLE waits ()"])
+        lab.wait_for(lambda: "the checkpointer hangs" in lab.ctl("list").stdout, "the reason")
+    finally:
+        os.kill(checkpointer, signal.SIGCONT)
+    assert client.wait(timeout=60) == 0
+    lab.recover()
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
