@@ -501,6 +501,34 @@ pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared)
     return end_clients(parent, cluster, has_other_role, spared);
 }
 
+static bool is_busy_in_other_role(pid_t pid, const char *client, const char *role)
+{
+    return has_other_role(pid, client, role) && !text_ends_with(client, " idle");
+}
+
+pid_t proc_end_busy(pid_t parent, const char *cluster, const char *spared)
+{
+    return end_clients(parent, cluster, is_busy_in_other_role, spared);
+}
+
+bool proc_role_waits(pid_t parent, const char *cluster, const char *role)
+{
+    char *list = read_children(parent);
+    char *rest = list;
+    char title[PROC_TITLE_SIZE];
+    bool waits = false;
+    pid_t pid;
+
+    while (!waits && list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
+        const char *client = read_title(pid, title) ? find_client(title, cluster) : NULL;
+
+        waits = client != NULL && !has_other_role(pid, client, role) &&
+                text_ends_with(client, " waiting");
+    }
+    free(list);
+    return waits;
+}
+
 /* PostgreSQL waits with epoll, and the kernel lists for what: "tfd: 9 events: 1c data: ...". */
 static bool waits_to_write(pid_t pid, const char *link, const void *unused)
 {

@@ -37,8 +37,14 @@ pid_t proc_find_child(pid_t parent, const char *kind, char title[PROC_TITLE_SIZE
  */
 pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared);
 
-/* The same for the sessions that wait until their client reads what they have sent. This looks at
- * all their open files, so call it on a worker thread. */
+/* The same, but it spares the sessions that are idle outside of a transaction, too. */
+pid_t proc_end_busy(pid_t parent, const char *cluster, const char *spared);
+
+/* True if a session of this role waits for a lock that pg_locks would show. */
+bool proc_role_waits(pid_t parent, const char *cluster, const char *role);
+
+/* The same as proc_end_clients() for the sessions that wait until their client reads what they have
+ * sent. This looks at all their open files, so call it on a worker thread. */
 pid_t proc_end_unread(pid_t parent, const char *cluster);
 
 /* Sends SIGTERM to the clients of this postmaster that are at this step of their log-in, as their

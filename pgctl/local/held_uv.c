@@ -37,6 +37,8 @@
 #define AGAIN_MS 60000
 #define DEAF_MS  3000 /* On a busy machine a session may take a while to end. */
 
+#define BLIND_MS 12000 /* Well before the cluster gives up a primary that does not answer. */
+
 #define LOOK_MS      250
 #define PROMOTION_MS 2000 /* A promotion sleeps for so long only if somebody is in its way. */
 #define SILENT_MS    5000 /* The same for a standby that answers no status query. */
@@ -265,6 +267,29 @@ void held_watch(struct local *local)
             local, &err) != STATUS_OK) {
         log_debug("%s", err.text);
     }
+}
+
+/* Many changes of the catalogue make all sessions read it again. Then our question waits too. */
+void held_watch_primary(struct local *local)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+    const char *scope = local->conf->scope;
+    pid_t oldest;
+
+    if (!local->facts.writable || local->dynamic.pause || local->query_ms == 0 ||
+        time_since(clock_boot_ms(), local->query_ms) < BLIND_MS ||
+        !proc_role_waits(server, scope, local_superuser(local))) {
+        local->held.busy = (struct told){.pid = 0};
+        return;
+    }
+    oldest = proc_end_busy(server, scope, local_superuser(local));
+    if (oldest != 0 && oldest != local->held.busy.pid) {
+        log_warning(
+            "all clients that are not idle are ended, because one has locked the catalogue, and "
+            "nobody can ask which one: pid=%ld",
+            (long)oldest);
+    }
+    kill_if_deaf(local, &local->held.busy, oldest);
 }
 
 /* --- All locks. --- */

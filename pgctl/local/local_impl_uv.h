@@ -247,6 +247,7 @@ struct held {
     uint64_t since_ms;     /* One waits for the catalogue since then; 0: none, as far as we know. */
     uint64_t signalled_ms; /* When we ended the last one, or its statement; 0: never. */
     struct told told;
+    struct told busy;   /* See held_watch_primary(). */
     struct told unread; /* See held_watch_standby(). */
     uint64_t unread_ms; /* When it last looked for them; TIME_NEVER: it looks now. */
 };
@@ -1017,6 +1018,9 @@ void probe_forget(struct local *local);
 /* Ends the wait of sessions that hold up all log-ins. It is called with each answer to the status
  * query. */
 void held_watch(struct local *local);
+
+/* At each tick: if a lock keeps a primary from answering us at all, its busy clients are ended. */
+void held_watch_primary(struct local *local);
 
 /* At each tick: if a standby stands still, the sessions whose clients read nothing are ended. */
 void held_watch_standby(struct local *local);

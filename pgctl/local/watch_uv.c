@@ -524,6 +524,7 @@ static void tend_server(struct local *local)
     replay_end_logins(local);
     replay_end_clients(local);
     held_watch_standby(local);
+    held_watch_primary(local);
     if (local->is_locked && !local->busy) {
         watch_leave_locked(local);
         mute_watch(local);
