@@ -646,6 +646,11 @@ static void find_own(const struct ha *ha, struct pg_sync *sync)
     sync->wanted = newest->wanted;
     sync->any = sync_is_quorum(ha);
     sync->strict = ha->dynamic.sync_strict;
+    for (uint32_t i = 0; i < ha->cluster.sync_count; i++) {
+        const struct cluster_sync *older = &ha->cluster.sync[i];
+
+        sync->begins = sync->begins || older->wanted == 0 || has_standby(older, ha->self);
+    }
     for (uint32_t i = 0; i < newest->count; i++) {
         struct pg_standby *standby = &sync->standbys[sync->count++];
 

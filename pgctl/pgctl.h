@@ -277,6 +277,7 @@ struct pg_sync {
     bool holds;      /* Every commit waits until there is another rule: this is a standby. */
     bool any;        /* Any `wanted` of them count. Otherwise all of them are wanted. */
     bool strict;     /* synchronous_mode_strict is why they wait for as long as it takes. */
+    bool begins;     /* By an older rule, which still counts, commits have waited for nobody. */
     uint32_t wanted; /* 0: no commit waits. */
     uint32_t count;
     struct pg_standby standbys[PG_STANDBYS_MAX];

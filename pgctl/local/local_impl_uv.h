@@ -668,6 +668,7 @@ struct local {
         uint64_t checked_id;           /* Of names that are checked again. */
         bool was_on;                   /* It was not empty at some time. */
         bool was_off;                  /* This server did not wait for a standby until now. */
+        bool has_checkpointed;         /* For that, since this daemon knows this server. */
         bool is_bypassed;              /* Names of somebody else may be in effect. */
         bool was_holding;              /* With the names in effect no commit is acknowledged. */
         bool login_hangs;              /* The last one did not come back, or found no place. */

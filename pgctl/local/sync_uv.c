@@ -148,6 +148,7 @@ static void on_checkpoint(void *owner, const struct sql_result *result)
         return;
     }
     local->sync.was_off = false;
+    local->sync.has_checkpointed = true;
     ask(local);
 }
 
@@ -189,6 +190,13 @@ static void end_if_it_hangs(struct local *local, pid_t sender)
         (void)proc_signal(sender, SIGTERM); /* It may have ended already. */
         (void)proc_signal(sender, SIGCONT);
     }
+}
+
+/* The daemon before this one may have ended while it waited for the checkpoint. */
+static bool needs_checkpoint(const struct local *local)
+{
+    return local->sync.was_off || (local->sync.wanted.begins && !local->facts.in_recovery &&
+                                   local->first_sync_id == 0 && !local->sync.has_checkpointed);
 }
 
 static void on_names(void *owner, const struct sql_result *result)
@@ -246,7 +254,7 @@ static void on_names(void *owner, const struct sql_result *result)
         return;
     }
     local->sync.stale = (struct told){.pid = 0};
-    if (local->sync.was_off && wanted[0] != '\0') {
+    if (needs_checkpoint(local) && wanted[0] != '\0') {
         if (sql_query(local->sync.sql, "CHECKPOINT", 0, on_checkpoint, local, &err) != STATUS_OK) {
             log_warning("%s", err.text);
             drop(local);
@@ -570,6 +578,11 @@ const char *sync_explain(struct local *local)
         return "commits may wait for a replica that is gone, because the disk of the data "
                "directory fails or hangs: repair it";
     }
+    if (facts->writable && rule->wanted > 0 && local->sync.sql != NULL && needs_checkpoint(local) &&
+        time_since(clock_boot_ms(), local->sync.tried_ms) >= ALONE_MS) {
+        return "commits may wait for no replica until a checkpoint has ended, so no other node "
+               "takes over by itself: if this lasts, look at the checkpointer";
+    }
     if (waits_in_vain(local)) {
         return explain_wait(local);
     }
@@ -710,6 +723,7 @@ void sync_forget(struct local *local)
     local->sync.has_nobody = local->facts.disk_in_doubt = false;
     local->sync.why_failed[0] = '\0';
     local->facts.sync_failed = false;
+    local->sync.has_checkpointed = false;
     local->sync.was_off = false; /* The next server reads the names when it starts. */
     if (local->sync.sql != NULL) {
         drop(local);

@@ -126,6 +126,23 @@ def test_commits_that_wait_for_a_checkpointer_are_told(lab):
     lab.recover()
 
 
+def test_a_new_daemon_does_not_count_on_names_that_the_checkpointer_has_not_read():
+    with Lab(dcs={"ttl": 10}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        primary = lab.primary()
+        checkpointer = pid_of(lab, primary, "checkpointer")
+        os.kill(checkpointer, signal.SIGSTOP)
+        lab.patch_config({"synchronous_mode": "quorum"})
+        lab.wait_for(lambda: lab.sql(primary, "SHOW synchronous_standby_names") != [("",)], "names")
+        lab.kill_daemon(primary)
+        lab.start(primary)
+        lab.wait_for(lambda: "until a checkpoint" in lab.ctl("list", check=False).stdout, "a word")
+        assert "quorum_standby" not in roles(lab)
+        os.kill(checkpointer, signal.SIGCONT)
+        lab.wait_until_synchronous()
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
