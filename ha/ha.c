@@ -522,6 +522,7 @@ static void take_raft(struct ha *ha, const struct ha_raft *raft)
         /* No failsafe quorum before has asked it: it waits for those leases as after a start. */
         ha->voter.start_ms = ha->now_ms;
     }
+    ha->was_removed = raft->leader_id == 0 && (ha->was_removed || raft->left_out);
     if (!raft->leader) {
         ha->no_grant_reason[0] = '\0'; /* Another one knows better. */
     }

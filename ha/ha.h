@@ -101,8 +101,9 @@ struct ha_raft {
     uint64_t leader_id; /* 0: unknown. */
     uint64_t term;
     bool position_checked;
-    bool member;  /* The newest membership of the log names this node with its present store. */
-    bool retired; /* The cluster went on without this node, and has another primary. */
+    bool member;   /* The newest membership of the log names this node with its present store. */
+    bool retired;  /* The cluster went on without this node, and has another primary. */
+    bool left_out; /* Another node has just said that this one is no member. */
     uint32_t member_count; /* Of the newest membership of the log. */
     struct ha_raft_member members[CLUSTER_MEMBERS_MAX];
     uint32_t decided_count; /* Of the last decided membership. Only failsafe_mode needs its ids. */

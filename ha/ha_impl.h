@@ -147,6 +147,7 @@ struct ha {
     uint64_t granted_ms;     /* When the newest GRANT or HANDOVER was applied here. */
 
     struct ha_raft raft;
+    bool was_removed;      /* It was left out, and has had no leader since. */
     uint64_t led_since_ms; /* Since when this node leads. It counts only while raft.leader. */
 
     /* Lease. */

@@ -1044,9 +1044,21 @@ static void remember_if_disowned(struct ha *ha)
     }
 }
 
+/* Another machine may have its name and its slot by now. Commits would take our word for its. */
+static void end_stream_of_removed(struct ha *ha)
+{
+    if (ha->facts.conninfo_set && ha->facts.run != PG_RUN_STOPPED && action_may_start(ha)) {
+        action_start(ha, (struct pg_action){.kind = PG_ACTION_CUT}, "this node was removed");
+    }
+}
+
 void standby_plan(struct ha *ha)
 {
     ASSERT(!ha_is_mine(ha) && !ha->settings.witness);
+    if (ha->was_removed) {
+        end_stream_of_removed(ha);
+        return;
+    }
     if (!ha_settled(ha)) {
         return; /* Rule 19: after a restart the log is applied anew, and old entries mean nothing.
                  */

@@ -42,6 +42,7 @@ void raft_view_fill(const struct raft *raft, struct ha_raft *view)
     view->position_checked = raft_position_checked(raft);
     view->membership_settled = config->index == decided->index && config->term == decided->term;
     view->retired = raft_is_retired(raft);
+    view->left_out = raft_is_left_out(raft) && !view->retired;
     view->member_count = config->count;
     for (uint32_t i = 0; i < config->count; i++) {
         view->member |= config->members[i].id == raft_self(raft) && !raft_is_retired(raft) &&

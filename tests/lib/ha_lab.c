@@ -567,6 +567,7 @@ static struct ha_raft raft_of(const struct lab *lab, uint64_t node)
         .position_checked = true,
         .member = !lab->nodes[node - 1].unnamed && !lab->nodes[node - 1].retired,
         .retired = lab->nodes[node - 1].retired,
+        .left_out = lab->nodes[node - 1].left_out,
         .member_count = lab->node_count,
         .decided_count = lab->node_count,
         .membership_settled = true,

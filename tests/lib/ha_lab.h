@@ -117,6 +117,7 @@ struct lab_node {
     bool started_apart;  /* Its daemon was started while it was cut off. */
     bool unnamed;        /* No membership in its log names its store. */
     bool retired;        /* The cluster went on without it. */
+    bool left_out;       /* The others say that it was removed. */
     bool old_version;    /* Its statuses have level 0. */
     bool gets_no_log;    /* It gets messages, but no entries. */
     bool syncs_no_log;   /* Its new entries do not come to its disk. */

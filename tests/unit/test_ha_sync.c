@@ -317,6 +317,22 @@ static void test_commits_do_not_wait_for_a_standby_that_has_a_twin(void **state)
     assert_names(1, "ANY 1 (\"n2\",\"n3\")");
 }
 
+static void test_a_node_that_was_removed_confirms_nothing(void **state)
+{
+    struct lab_node *node;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, true);
+    node = lab_node(lab, 3);
+    node->cut = node->left_out = true;
+    lab_run(lab, TTL_MS);
+    node->left_out = false; /* It hears nobody any more. */
+    lab_run(lab, 3 * TTL_MS);
+    assert_int_equal(node->pg.upstream, 0);
+    node->cut = false; /* A node that has a leader is a member. */
+    lab_until(lab, lab_all_is_well, 10000);
+}
+
 static void give_priority(uint64_t id, int32_t priority)
 {
     lab_node(lab, id)->settings.sync_priority = priority;
@@ -1890,6 +1906,7 @@ int main(void)
         TEST(test_commits_wait_for_a_standby_that_replays),
         TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
         TEST(test_commits_do_not_wait_for_a_standby_that_has_a_twin),
+        TEST(test_a_node_that_was_removed_confirms_nothing),
         TEST(test_an_operator_is_told_which_node_has_the_commits),
         TEST(test_a_standby_that_keeps_clients_out_takes_no_reads),
         TEST(test_a_standby_that_is_cut_off_does_not_call_itself_synchronous),
