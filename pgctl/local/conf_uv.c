@@ -487,10 +487,12 @@ static void add_upstream(const struct local *local, bool restores, struct text *
         &text, " connect_timeout=3 keepalives_idle=3 keepalives_interval=2 keepalives_count=3"
                " tcp_user_timeout=8000");
     /* So is a dead standby at the upstream's end: what is left of this connection holds our slot,
-     * and if half a message was its last, PostgreSQL waits for the rest without any timeout. */
+     * and if half a message was its last, PostgreSQL waits for the rest without any timeout. The
+     * kernel sends no keepalives while data are not acknowledged. */
     quote_conninfo(
         &text, "options",
-        "-c tcp_keepalives_idle=3 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3");
+        "-c tcp_keepalives_idle=3 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3"
+        " -c tcp_user_timeout=9000");
     settings_add(out, "primary_conninfo", conninfo);
     text_copy_cut(slot, sizeof slot, local->upstream.slot);
     if (slot[0] == '\0') {

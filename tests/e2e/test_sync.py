@@ -143,6 +143,19 @@ def test_a_new_daemon_does_not_count_on_names_that_the_checkpointer_has_not_read
         lab.wait_until_synchronous()
 
 
+def test_the_connection_of_a_replica_that_has_vanished_does_not_keep_its_slot(lab):
+    lab.patch_config({"postgresql": {"parameters": {"wal_sender_timeout": 0}}})
+    lab.wait_until_synchronous()
+    primary, gone = lab.primary(), lab.replicas()[0]
+    lab.wait_for(lambda: lab.sql(primary, "SHOW wal_sender_timeout") == [("0",)], "no timeout")
+    lab.net.cut_port(primary, gone, POSTGRES_PORT)
+    lab.sql(primary, "CREATE TABLE unheard ()")
+    active = "SELECT active FROM pg_replication_slots WHERE slot_name = %s"
+    lab.wait_for(lambda: lab.sql(primary, active, gone) == [(False,)], "a free slot")
+    lab.patch_config({"postgresql": {"parameters": {"wal_sender_timeout": None}}})
+    lab.recover()
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
