@@ -83,6 +83,10 @@ static bool find_news(const struct ha *ha, uint64_t node, struct cluster_member 
 
     if (status != NULL) {
         *member = status->member;
+        /* In a pause it streams on under its old name, and commits have to wait for that one. */
+        if (known != NULL && ha->cluster.pause_index != 0) {
+            memcpy(member->name, known->name, sizeof member->name);
+        }
         return known == NULL || !same_member(known, member);
     }
     if (known == NULL || known->absent_wall_ms != 0 || !ha_is_absent(ha, node) ||

@@ -333,6 +333,22 @@ static void test_a_node_that_was_removed_confirms_nothing(void **state)
     lab_until(lab, lab_all_is_well, 10000);
 }
 
+static void test_a_new_name_counts_only_after_a_pause(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    lab->dynamic.pause = true;
+    configure();
+    lab_run(lab, TTL_MS);
+    text_copy_cut(lab_node(lab, 2)->ha->settings.member.name, PG_NAME_SIZE, "db2");
+    lab_run(lab, 3 * TTL_MS);
+    assert_names(1, "\"n2\"");
+    lab->dynamic.pause = false;
+    configure();
+    lab_run(lab, 3 * TTL_MS);
+    assert_string_equal(cluster_find(lab_cluster(lab), 2)->name, "db2");
+}
+
 static void give_priority(uint64_t id, int32_t priority)
 {
     lab_node(lab, id)->settings.sync_priority = priority;
@@ -1906,6 +1922,7 @@ int main(void)
         TEST(test_commits_wait_for_a_standby_that_replays),
         TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
         TEST(test_commits_do_not_wait_for_a_standby_that_has_a_twin),
+        TEST(test_a_new_name_counts_only_after_a_pause),
         TEST(test_a_node_that_was_removed_confirms_nothing),
         TEST(test_an_operator_is_told_which_node_has_the_commits),
         TEST(test_a_standby_that_keeps_clients_out_takes_no_reads),
