@@ -288,6 +288,11 @@ enum status file_remove(const char *path, struct err *err)
     return file_sync_parent(path, err);
 }
 
+bool file_is_writable(const char *path)
+{
+    return faccessat(AT_FDCWD, path, W_OK, AT_EACCESS) == 0;
+}
+
 bool file_exists(const char *path)
 {
     struct stat info;

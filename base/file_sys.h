@@ -48,6 +48,7 @@ MUST_CHECK enum status file_remove(const char *path, struct err *err);
 MUST_CHECK enum status file_sync_parent(const char *path, struct err *err);
 
 bool file_exists(const char *path);
+bool file_is_writable(const char *path); /* It does not open the file. */
 
 /*
  * The next entry of a directory. NULL with errno 0 after the last one, and with another errno if

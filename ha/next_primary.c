@@ -60,6 +60,8 @@ static void add_what_helps(
     if (nearest->why_not != CHOOSE_UNPROVEN ||
         !are_others_heard(ha, served == NULL ? 0 : served->node)) {
         text_addf(text, "%s: ", choose_why_not_help(nearest->why_not));
+    } else if (ahead != NULL && ahead->pledged && (ahead->watchdog_failed || ahead->failed)) {
+        text_addf(text, "repair \"%.40s\", which has the most WAL: ", ha_name(ha, ahead->node));
     } else if (ahead != NULL && ahead->pledged) {
         text_addf(
             text,

@@ -97,6 +97,11 @@ static bool can_be_waited_for(
     return status->run == PG_RUN_UP && status->in_recovery && !status->replay_paused;
 }
 
+static bool never_takes_over(const struct ha_status *status)
+{
+    return status->nofailover || status->watchdog_failed;
+}
+
 /* True if commits should rather wait for `a`. Total, so that every leader chooses the same. */
 static bool is_better(const struct ha *ha, uint64_t a, uint64_t b)
 {
@@ -110,8 +115,8 @@ static bool is_better(const struct ha *ha, uint64_t a, uint64_t b)
         return ha_silent_ms(ha, b) >= SILENT_MS;
     }
     /* One that never takes over only keeps the others from it, if it has what they lack. */
-    if (one->nofailover != other->nofailover) {
-        return other->nofailover;
+    if (never_takes_over(one) != never_takes_over(other)) {
+        return never_takes_over(other);
     }
     /* One that hangs does not pledge, and would keep the commits of the next primary waiting. */
     if (ha->cluster.phase == CLUSTER_REVOKED && one->pledged_epoch != other->pledged_epoch) {
@@ -221,7 +226,7 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
     for (uint32_t i = 0; i < count; i++) {
         const struct ha_status *status = ha_known_status(ha, nodes[i]);
 
-        if (i < wanted || (any && !status->nofailover)) {
+        if (i < wanted || (any && !never_takes_over(status))) {
             add_standby(rule, nodes[i], status->member.data_dir_id);
         }
     }

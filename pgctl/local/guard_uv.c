@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "base/text.h"
@@ -35,6 +36,26 @@ static void spawn(struct local *local)
     }
 }
 
+static const char *watchdog_device(const struct local *local)
+{
+    return local->conf->watchdog.device != NULL ? local->conf->watchdog.device : "/dev/watchdog";
+}
+
+void local_guard_judge_watchdog(struct local *local)
+{
+    const struct guard_status *status = &local->status;
+    /* The guard opens it only for a primary, because that arms it. Then it would be too late. */
+    const bool has_failed = status->watchdog_mode == GUARD_WATCHDOG_REQUIRED &&
+                            (status->watchdog_state == GUARD_WATCHDOG_IS_OFF
+                                 ? !file_is_writable(watchdog_device(local))
+                                 : status->watchdog_state == GUARD_WATCHDOG_IS_FAILED);
+
+    if (has_failed != local->facts.watchdog_failed) {
+        local->facts.watchdog_failed = has_failed;
+        local_flush(local);
+    }
+}
+
 void local_guard_configure(struct local *local)
 {
     struct guard_watchdog watchdog = {
@@ -46,9 +67,7 @@ void local_guard_configure(struct local *local)
     watchdog.timeout_s = guard_watchdog_timeout_s(
         u64_max((uint64_t)local->dynamic.ttl_ms, local->lease_ms),
         local->conf->watchdog.safety_margin_ms);
-    text_copy_cut(
-        watchdog.device, sizeof watchdog.device,
-        local->conf->watchdog.device != NULL ? local->conf->watchdog.device : "/dev/watchdog");
+    text_copy_cut(watchdog.device, sizeof watchdog.device, watchdog_device(local));
     (void)guard_client_watchdog(&local->guard, &watchdog); /* Sent again when it comes up. */
     if (local->lease_ms != 0) {
         (void)guard_client_limit(&local->guard, local->lease_ms);

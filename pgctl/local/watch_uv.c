@@ -574,6 +574,7 @@ static void on_tick(uv_timer_t *timer)
     int rc;
 
     local_keep_passfile(local);
+    local_guard_judge_watchdog(local);
     watch_mark_left_behind(local);
     if (local->status.server_pid != 0) {
         tend_server(local);
@@ -878,8 +879,7 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
     facts->guard_epoch = status->armed_epoch;
     facts->guard_fenced = status->fenced_epoch;
     facts->guard_rings = status->rings;
-    facts->watchdog_failed = status->watchdog_mode == GUARD_WATCHDOG_REQUIRED &&
-                             status->watchdog_state == GUARD_WATCHDOG_IS_FAILED;
+    local_guard_judge_watchdog(local);
     facts->run = judge_run(local);
     if (facts->run == PG_RUN_STOPPED && before != PG_RUN_STOPPED) {
         note_stopped(local, was_running);

@@ -156,6 +156,19 @@ def test_the_connection_of_a_replica_that_has_vanished_does_not_keep_its_slot(la
     lab.recover()
 
 
+def test_commits_do_not_wait_for_a_replica_that_lacks_its_required_watchdog(lab):
+    lab.wait_until_synchronous()
+    primary, (lacking, other) = lab.primary(), lab.replicas()
+    lab.node(lacking).change_settings({"watchdog": {"mode": "required", "device": "/nonexistent"}})
+    lab.ctl("reload", "demo", lacking, "--force")
+    only_other = [(f'ANY 1 ("{other}")',)]
+    lab.wait_for(lambda: lab.sql(primary, "SHOW synchronous_standby_names") == only_other, "it")
+    assert "its watchdog is required and does not work" in lab.ctl("list").stdout
+    lab.node(lacking).change_settings({"watchdog": {"mode": "off"}})
+    lab.ctl("reload", "demo", lacking, "--force")
+    lab.wait_until_synchronous()
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()

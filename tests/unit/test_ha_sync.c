@@ -278,6 +278,9 @@ static void test_an_operator_is_told_which_node_has_the_commits(void **state)
     lab_run(lab, 5 * TTL_MS);
     assert_non_null(strstr(
         lab_node(lab, lab->leader)->ha->no_grant_reason, "name \"n3\", which has the most WAL"));
+    lab_node(lab, 3)->pg.facts.watchdog_failed = true;
+    lab_run(lab, 2 * TTL_MS);
+    assert_non_null(strstr(lab_node(lab, lab->leader)->ha->no_grant_reason, "repair \"n3\""));
 }
 
 static void test_a_standby_that_is_cut_off_does_not_call_itself_synchronous(void **state)
