@@ -72,12 +72,35 @@ static bool hears_majority(const struct ha *ha, uint64_t without)
     return heard > voters / 2;
 }
 
+/* One that does not stream may go, so that another machine can take its place. */
+static bool is_last_standby(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *status = ha_fresh_status(ha, node);
+
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct cluster_member *member = &ha->cluster.members[i];
+
+        if (member->id != 0 && !member->witness && member->id != node &&
+            member->id != ha->cluster.last.node) {
+            return false;
+        }
+    }
+    return status != NULL && status->streaming;
+}
+
 /* A membership counts at once. If too few of its voters are there, it cannot be decided, and nobody
  * can take it back. */
 static const char *why_keep(const struct ha *ha, uint64_t node)
 {
     if (node == ha->cluster.last.node) {
-        return "the primary cannot be removed";
+        return ha->cluster.phase != CLUSTER_REVOKED ? "the primary cannot be removed"
+                                                    : "the last primary cannot be removed before "
+                                                      "another node has taken over: `" CTL_NAME
+                                                      " list` says why none has, and what helps";
+    }
+    if (sync_is_wanted(ha) && ha->dynamic.sync_strict && is_last_standby(ha, node)) {
+        return "every commit would wait, because it is the only replica: first add another one, or "
+               "run edit-config -s synchronous_mode_strict=false";
     }
     if (ha->cluster.phase == CLUSTER_REVOKED && ha->no_grant_reason[0] != '\0') {
         return "a member is removed only while there is a primary: `" CTL_NAME

@@ -193,6 +193,21 @@ static void test_the_primary_is_not_removed(void **state)
     assert_reply(2, 7, 412, "the primary cannot be removed");
 }
 
+static void test_the_only_replica_of_a_strict_cluster_is_not_removed_while_it_streams(void **state)
+{
+    (void)state;
+    lab = lab_new(2);
+    lab->dynamic.sync_mode = HA_SYNC_ON;
+    lab->dynamic.sync_strict = true;
+    lab->dynamic.sync_node_count = 1;
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run(lab, 2000);
+    ask(2, (struct command){.kind = COMMAND_MEMBER_REMOVE, .node = 2, .id = 7});
+    lab_run(lab, 100);
+    assert_int_equal(lab_reply(lab, 2, 7)->code, 412);
+    assert_non_null(strstr(lab_reply(lab, 2, 7)->text, "every commit would wait"));
+}
+
 static void test_a_member_is_first_taken_out_of_raft(void **state)
 {
     const struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .node = 3, .id = 7};
@@ -445,6 +460,7 @@ int main(void)
         TEST(test_a_request_that_is_done_is_not_refused),
         TEST(test_a_scheduled_switchover_can_be_taken_back),
         TEST(test_the_primary_is_not_removed),
+        TEST(test_the_only_replica_of_a_strict_cluster_is_not_removed_while_it_streams),
         TEST(test_a_member_is_first_taken_out_of_raft),
         TEST(test_a_member_without_a_name_can_be_removed),
         TEST(test_a_member_stays_if_the_others_are_no_majority_without_it),
