@@ -274,15 +274,17 @@ static void send(struct ha *ha, struct ha_ask *ask)
     }
 }
 
+#define IF_LOST "; if they are lost for good, see `" CTL_NAME " recover --help`"
+
 static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
 {
     if (hears_majority(ha, 0)) {
         return "status unknown";
     }
     return ask->was_sent ? "status unknown: no majority of the voters is connected; start the "
-                           "nodes that are down, or repair the network"
+                           "nodes that are down, or repair the network" IF_LOST
                          : "nothing was changed: no majority of the voters is connected; start "
-                           "the nodes that are down, or repair the network";
+                           "the nodes that are down, or repair the network" IF_LOST;
 }
 
 void asks_tick(struct ha *ha)

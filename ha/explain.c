@@ -362,7 +362,7 @@ static void explain_sync(const struct ha *ha, struct text *out)
         text_addf(
             out,
             "commits wait for only %u of the %u replicas that synchronous_node_count asks for: "
-            "repair or add a replica without the tag nosync, or lower it",
+            "repair or add a replica without the tags nosync and replicatefrom, or lower it",
             newest->wanted, ha->dynamic.sync_node_count);
     }
 }

@@ -365,7 +365,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     } else {
         hand_over(
             ha, ha->cluster.last.node, stopped,
-            "PostgreSQL died; starting it again on the same node");
+            "PostgreSQL died, or ended with its lease; starting it again on the same node");
     }
 }
 

@@ -410,8 +410,9 @@ static void test_without_a_leader_the_one_who_asks_is_told_in_the_end(void **sta
     assert_reply(2, 7, 503, "status unknown");
 }
 
-#define NO_MAJORITY \
-    "no majority of the voters is connected; start the nodes that are down, or repair the network"
+#define NO_MAJORITY                                                                                \
+    "no majority of the voters is connected; start the nodes that are down, or repair the network" \
+    "; if they are lost for good, see `pgbatonctl recover --help`"
 
 static void test_without_a_majority_the_one_who_asks_is_told_so(void **state)
 {
