@@ -254,13 +254,14 @@ struct held {
 
 /* Sessions that hold up the replay of a standby; see replay_uv.c. */
 struct replay {
-    uint64_t lsn;       /* Replay stands here ... */
-    uint64_t since_ms;  /* ... since then, or it has a reason to. */
-    uint64_t freed_ms;  /* PROMOTE: when such sessions were last ended ... */
-    local_step *next;   /* ... and what comes after that. */
-    uint64_t logins_ms; /* When it was last looked for log-ins that hold it up. */
-    uint64_t looked_ms; /* When replay_end_clients() last looked. */
-    uint64_t held_ms;   /* For how long clients have held up this change of the primary. */
+    uint64_t lsn;         /* Replay stands here ... */
+    uint64_t since_ms;    /* ... since then, or it has a reason to. */
+    uint64_t freed_ms;    /* PROMOTE: when such sessions were last ended ... */
+    local_step *next;     /* ... and what comes after that. */
+    uint64_t streamed_ms; /* When it last had a WAL receiver. */
+    uint64_t logins_ms;   /* When it was last looked for log-ins that hold it up. */
+    uint64_t looked_ms;   /* When replay_end_clients() last looked. */
+    uint64_t held_ms;     /* For how long clients have held up this change of the primary. */
     struct told told;
 };
 

@@ -141,13 +141,17 @@ static bool keeps_pledge(const struct local *local)
     return local->cut && local->facts.received_lsn < local->facts.replayed_lsn;
 }
 
-/* It takes the timeline of a new primary only when replay has come to the end of the old one. The
- * commits of the new primary may wait for that. */
+/* It asks for a new stream only when replay has come to the end of its WAL. Commits may wait for
+ * that. If the primary is still the same, queries get some time to end by themselves. */
 static bool keeps_commits(const struct local *local)
 {
+    const bool has_lost_stream =
+        !local->conf->tags.nostream && !local->upstream.remote && local->replay.streamed_ms != 0 &&
+        time_since(clock_boot_ms(), local->replay.streamed_ms) >= PATIENCE_MS;
+
     return local->following && local->sync.wanted.holds && !local->conf->tags.nosync &&
            !local->facts.receiver_running &&
-           local->facts.position.timeline < local->upstream.timeline;
+           (has_lost_stream || local->facts.position.timeline < local->upstream.timeline);
 }
 
 static void on_pledge_held(void *owner, const struct sql_result *result)
@@ -155,7 +159,7 @@ static void on_pledge_held(void *owner, const struct sql_result *result)
     struct local *local = owner;
 
     if (result->failure == SQL_FAILURE_NONE && !local->busy) {
-        held_end(local, result, "replay waits for them, and the next primary waits for replay");
+        held_end(local, result, "replay waits for them, and the cluster waits for replay");
     }
 }
 
@@ -175,6 +179,9 @@ void replay_watch(struct local *local)
     char query[2000];
     struct err err;
 
+    if (local->facts.receiver_running || replay->streamed_ms == 0) {
+        replay->streamed_ms = now_ms;
+    }
     if (is_moving(local)) {
         replay->lsn = local->facts.replayed_lsn;
         replay->since_ms = now_ms;
@@ -284,7 +291,6 @@ void replay_end_clients(struct local *local)
     }
     replay->held_ms += u64_min(passed_ms, LOCAL_TICK_MS);
     if (replay->held_ms >= LAST_RESORT_MS) {
-        held_end_all(
-            local, &replay->told, "replay stands still, and the next primary waits for it");
+        held_end_all(local, &replay->told, "replay stands still, and the cluster waits for it");
     }
 }

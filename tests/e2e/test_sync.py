@@ -169,6 +169,23 @@ def test_commits_do_not_wait_for_a_replica_that_lacks_its_required_watchdog(lab)
     lab.wait_until_synchronous()
 
 
+def test_a_query_does_not_keep_a_replica_from_asking_for_a_new_stream(lab):
+    lab.patch_config({"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}})
+    lab.wait_until_synchronous()
+    primary, replica = lab.primary(), lab.replicas()[0]
+    lab.sql(primary, "CREATE TABLE read_for_long ()")
+    lab.wait_until_replicated(replayed=True)
+    lab.wait_for(lambda: lab.sql(replica, "SHOW max_standby_streaming_delay") == [("-1",)], "it")
+    with contextlib.closing(lab.connect(replica)) as reader:
+        reader.cursor().execute("BEGIN; TABLE read_for_long")
+        lab.sql(primary, "DROP TABLE read_for_long")
+        lab.wait_until_replicated()
+        os.kill(pid_of(lab, replica, "walreceiver"), signal.SIGTERM)
+        lab.wait_for(lambda: lab.members()[replica]["state"] != "streaming", "no stream")
+        lab.wait_until_synchronous()
+    lab.patch_config({"postgresql": {"parameters": {"max_standby_streaming_delay": None}}})
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
