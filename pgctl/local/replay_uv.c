@@ -138,7 +138,11 @@ static void on_stalled(void *owner, const struct sql_result *result)
 /* It is cut off for a pledge, and its WAL came from files. Only replay finds where that ends. */
 static bool keeps_pledge(const struct local *local)
 {
-    return local->cut && local->facts.received_lsn < local->facts.replayed_lsn;
+    /* The daemon before this one may have cut it off. */
+    const bool is_cut = local->cut || (!local->following && !local->facts.conninfo_set &&
+                                       local->sync.wanted.id != 0 && !local->dynamic.pause);
+
+    return is_cut && local->facts.received_lsn < local->facts.replayed_lsn;
 }
 
 /* It asks for a new stream only when replay has come to the end of its WAL. Commits may wait for
