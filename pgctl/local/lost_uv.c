@@ -90,18 +90,20 @@ static void after_finish(struct local *local, struct job *job)
 /* --- 2. Which transactions there are. --- */
 
 /* Lists the daemon's own messages, and then all ends of transactions. Before version 15 pg_waldump
- * takes only one kind of record at a time. A message of a user may be very long. */
-static const char list_script[] = "exec >\"$PGBATON_LIST\"; dump=$1; shift;"
-                                  " timeout 15 \"$dump\" --rmgr=LogicalMessage \"$@\" 2>/dev/null "
-                                  "| cut -c -300 | grep -F '" LOST_OWN_MESSAGE "';"
-                                  " exec \"$dump\" --rmgr=Transaction";
+ * takes only one kind of record at a time. A message of a user may be very long. pg_waldump ends
+ * with the code 1 where WAL ends, and it does not notice if the disk is full. */
+static const char list_script[] =
+    "exec >\"$PGBATON_LIST\"; dump=$1; shift;"
+    " timeout 15 \"$dump\" --rmgr=LogicalMessage \"$@\" 2>/dev/null "
+    "| cut -c -300 | grep -F '" LOST_OWN_MESSAGE "';"
+    " list() { { \"$dump\" \"$@\"; [ $? -le 1 ] || kill $$; } | cat; };"
+    " list --rmgr=Transaction";
 
 static void dump(struct local *local);
 
 static void after_dump(struct local *local, const struct run_result *result)
 {
-    /* Where WAL ends, it ends with the code 1. */
-    const bool has_failed = result->timed_out || result->exit_code > 1;
+    const bool has_failed = !run_succeeded(result);
     const bool is_first = !local->lost_wal.is_unlisted;
     struct job *job;
 
