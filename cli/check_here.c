@@ -175,8 +175,9 @@ static void check_data_dir(struct check *check, const struct here *here)
             check, CHECK_WARNING, "directory", "",
             "postgresql.data_dir: %s has a database that is not of this cluster", dir->path);
         check_help(
-            check, "only one node may bring data into a new cluster; on all others give a "
-                   "directory that does not exist yet");
+            check, "that is right if the nodes are to take over a primary and its replicas; "
+                   "otherwise only one node may bring data into a new cluster, so on all others "
+                   "give a directory that does not exist yet");
     }
 }
 

@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/proc_sys.h"
 
 #define EVERY_MS  60000
 #define LOCKED_MS 5000  /* A restart or a switchover waits for the end of it. */
@@ -146,9 +147,14 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     local->libraries.timeouts = failure == SQL_FAILURE_TIMEOUT ? local->libraries.timeouts + 1 : 0;
     /* Replay keeps a lock until its transaction ends, even if the primary has released it. */
     if (local->libraries.timeouts >= TIMEOUTS && local->facts.in_recovery && local->following) {
+        const pid_t server = (pid_t)local->status.server_pid;
+
         set_fault(
-            local, NO_CLIENTS " in time; they may wait for a lock on the catalogue: end the oldest "
-                              "transactions on the primary");
+            local, proc_is_stopped(server) || proc_waits_for_disk(server) ? NO_CLIENTS
+                       ", because its postmaster hangs: look at its disk, or restart it"
+                                                                          : NO_CLIENTS
+                       " in time; they may wait for a lock on the catalogue: end the "
+                       "oldest transactions on the primary");
         return;
     }
     if (tries_again || !watch_is_up(local) || (is_locked_out && waits_for_line(local)) ||
