@@ -1612,8 +1612,10 @@ static void test_a_standby_keeps_wal_for_the_readers_of_permanent_slots(void **s
     text_copy_cut(
         lab_node(lab, 1)->pg.facts.permanent_slots, PG_PERMANENT_SIZE,
         "barman 0/5000000,archive 1/60,backup 1/");
+    lab_node(lab, 1)->pg.facts.unarchived = (struct pg_position){.timeline = 1, .lsn = 0x4000000};
     lab_run(lab, 7000);
     slots = &lab_node(lab, 2)->ha->slots;
+    assert_int_equal(slots->unarchived.lsn, 0x4000000);
     assert_int_equal(slots->count, 4); /* Two members and two readers. */
     assert_string_equal(slots->items[2].name, "barman");
     assert_int_equal(slots->items[2].lsn, 0x5000000);

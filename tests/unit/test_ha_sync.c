@@ -352,6 +352,31 @@ static void test_a_new_name_counts_only_after_a_pause(void **state)
     assert_string_equal(cluster_find(lab_cluster(lab), 2)->name, "db2");
 }
 
+/* A new daemon cannot see whether the checkpointer has read the names. */
+static void test_postgresql_is_told_that_commits_only_begin_to_wait(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    lab->dynamic.sync_mode = HA_SYNC_ON;
+    configure();
+    lab_run(lab, TTL_MS);
+    assert_true(lab_node(lab, 1)->pg.sync.begins);
+    lab_until(lab, one_rule_is_left, 10000);
+    lab->dynamic.sync_mode = HA_SYNC_QUORUM;
+    configure();
+    lab_run(lab, TTL_MS);
+    assert_false(lab_node(lab, 1)->pg.sync.begins);
+}
+
+static void test_commits_rather_wait_for_a_standby_whose_watchdog_works(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    lab_node(lab, 2)->pg.facts.watchdog_failed = true;
+    lab_run(lab, 3 * TTL_MS);
+    assert_names(1, "\"n3\"");
+}
+
 static void give_priority(uint64_t id, int32_t priority)
 {
     lab_node(lab, id)->settings.sync_priority = priority;
@@ -1927,6 +1952,8 @@ int main(void)
         TEST(test_commits_do_not_wait_for_a_standby_that_has_a_twin),
         TEST(test_a_new_name_counts_only_after_a_pause),
         TEST(test_a_node_that_was_removed_confirms_nothing),
+        TEST(test_postgresql_is_told_that_commits_only_begin_to_wait),
+        TEST(test_commits_rather_wait_for_a_standby_whose_watchdog_works),
         TEST(test_an_operator_is_told_which_node_has_the_commits),
         TEST(test_a_standby_that_keeps_clients_out_takes_no_reads),
         TEST(test_a_standby_that_is_cut_off_does_not_call_itself_synchronous),
