@@ -354,7 +354,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 26
 #define CLUSTER_PADDING 907
-#define MESSAGE_PADDING 126
+#define MESSAGE_PADDING 130
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
