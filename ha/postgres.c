@@ -719,6 +719,9 @@ static void list_slots(const struct ha *ha, struct pg_slots *slots)
         slot = &slots->items[slots->count++];
         cluster_slot_name(&ha->cluster, member, slot->name);
         slot->elsewhere = find_upstream(ha, status) != ha->self;
+        slot->is_idle = status != NULL && !status->streaming && !status->shut_out &&
+                        (status->run == PG_RUN_UP || status->run == PG_RUN_STOPPED) &&
+                        ha_fresh_status(ha, member->id) != NULL;
         slot->absent_ms = absent_ms(ha, member);
         slot->lsn = status == NULL ? 0 : status->position.lsn;
     }
@@ -756,6 +759,7 @@ static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
                a->items[i].elsewhere == b->items[i].elsewhere &&
+               a->items[i].is_idle == b->items[i].is_idle &&
                text_equal(a->items[i].name, b->items[i].name);
     }
     return same;

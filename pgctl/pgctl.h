@@ -420,6 +420,7 @@ struct pg_slot {
     char name[PG_NAME_SIZE];
     uint64_t absent_ms; /* For how long the member is silent. See member_slots_ttl. */
     bool elsewhere;     /* Its member or reader does not stream from this server. */
+    bool is_idle;       /* Its member says that it has no stream. */
     uint64_t lsn;       /* On a standby the slot moves forward to here; 0: it does not move. */
 };
 

@@ -689,7 +689,8 @@ struct local {
         uint64_t apply_ms;   /* Since when. */
         uint64_t forged_lsn; /* The most that somebody has confirmed in the name of a standby. */
         char why_forged[PG_TEXT_SIZE];
-    } sync; /* sync_uv.c */
+        uint64_t passed_ms; /* See is_passed_for_long(); 0: no member is passed. */
+    } sync;                 /* sync_uv.c */
 
     struct {
         uv_timer_t timer; /* It runs until all processes have their usual priority again. */
@@ -1398,8 +1399,8 @@ void checkpoint_watch(struct local *local);
 /* --- slots_uv.c --- */
 
 void slots_tend(struct local *local);
-/* On a primary: true if this is the slot of a member. */
-bool slots_is_members(const struct local *local, const char *name);
+/* On a primary: NULL if this is not the slot of a member. */
+const struct pg_slot *slots_find(const struct local *local, const char *name);
 
 /* --- logical_uv.c --- */
 

@@ -358,9 +358,9 @@ static const struct pg_slot *find_slot(const struct pg_slots *slots, const char 
     return NULL;
 }
 
-bool slots_is_members(const struct local *local, const char *name)
+const struct pg_slot *slots_find(const struct local *local, const char *name)
 {
-    return find_slot(&local->slots, name) != NULL;
+    return find_slot(&local->slots, name);
 }
 
 void local_set_slots(struct local *local, const struct pg_slots *slots)

@@ -29,6 +29,7 @@
 #define EVERY_MS  100
 #define ALONE_MS  5000 /* By then a majority has decided whether they go on without standbys. */
 #define APPLY_MS  5000 /* A commit that just needed its time is done by then. */
+#define TOLD_MS   2500 /* By then a member has told what it does. */
 #define TRIES_MAX 20   /* In a row, with a new session each. */
 
 static void ask(struct local *local);
@@ -447,7 +448,29 @@ static bool lacks_slot(const struct local *local, const struct pg_replica *repli
     pg_slot_name(replica->application_name, usual, sizeof usual);
     return local->pg.use_slots && replica->sync_priority > 0 && replica->flushed_lsn != 0 &&
            text_equal(replica->state, "streaming") && !text_equal(replica->slot, usual) &&
-           !slots_is_members(local, replica->slot);
+           slots_find(local, replica->slot) == NULL;
+}
+
+/* A copy of a replica has its slot too. It confirms WAL which that member says it does not have. */
+static bool passes_member(const struct local *local, const struct pg_replica *replica)
+{
+    const struct pg_slot *slot = slots_find(local, replica->slot);
+
+    return slot != NULL && slot->is_idle && replica->flushed_lsn > slot->lsn;
+}
+
+/* A member that has just begun to stream has not said so yet. */
+static bool is_passed_for_long(struct local *local)
+{
+    bool is_passed = false;
+
+    for (uint32_t i = 0; i < local->facts.replica_count; i++) {
+        is_passed = is_passed || passes_member(local, &local->facts.replicas[i]);
+    }
+    if (!is_passed || local->sync.passed_ms == 0) {
+        local->sync.passed_ms = is_passed ? clock_boot_ms() : 0;
+    }
+    return is_passed && time_since(clock_boot_ms(), local->sync.passed_ms) >= TOLD_MS;
 }
 
 /* PostgreSQL takes the word of every WAL sender whose client calls itself like a standby. A
@@ -457,13 +480,15 @@ static const struct pg_replica *note_impostors(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
     const struct pg_replica *found = NULL;
+    const bool has_copy = is_passed_for_long(local);
 
     for (uint32_t i = 0; i < facts->replica_count; i++) {
         const struct pg_replica *replica = &facts->replicas[i];
 
         if (is_named(&local->sync.wanted, replica->application_name) &&
             (!text_equal(replica->user_name, local->pg.replication.username) ||
-             has_twin(facts, replica) || lacks_slot(local, replica))) {
+             has_twin(facts, replica) || lacks_slot(local, replica) ||
+             (has_copy && passes_member(local, replica)))) {
             local->sync.forged_lsn = u64_max(local->sync.forged_lsn, replica->flushed_lsn);
             found = found == NULL || lacks_slot(local, replica) ? replica : found;
         }

@@ -56,7 +56,8 @@ def test_commits_do_not_wait_for_a_name_that_another_machine_uses_too(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
 
 
-def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up():
+@pytest.mark.parametrize("has_slot", [False, True])
+def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up(has_slot):
     with Lab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
         lab.start()
         lab.wait_until_synchronous()
@@ -64,10 +65,12 @@ def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up
         for name in replicas:
             lab.net.cut_port(primary, name, POSTGRES_PORT)
         lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        lab.wait_for(lambda: not lab.sql(primary, "TABLE pg_stat_replication"), "free slots")
         source = f"{dsn(lab.node(primary).address)} user=replicator password=lab-replication"
         receiver = lab.net.popen("client", [
             POSTGRES_PROGRAMS / "pg_receivewal", "--synchronous", "--no-loop", "-D",
-            make_dir(lab.dir / "stranger"), "-d", f"{source} application_name={replicas[0]}"])
+            make_dir(lab.dir / "stranger"), "-d", f"{source} application_name={replicas[0]}",
+            *has_slot * [f"--slot={replicas[0]}"]])
         try:
             lab.sql(primary, "CREATE TABLE confirmed ()")
             told = f'end or rename "{replicas[0]}" from'
