@@ -526,6 +526,7 @@ struct local {
     uint64_t first_sync_id; /* The pg_sync with which the server was started. */
     struct libraries libraries;
     struct edits edits;
+    uint64_t reloaded_ms; /* When we last asked for a reload. */
     struct unconfirmed unconfirmed;
     struct backlog backlog;
     uint64_t archive_ms;                  /* When we last looked whether WAL is archived. */
@@ -689,8 +690,9 @@ struct local {
         uint64_t apply_ms;   /* Since when. */
         uint64_t forged_lsn; /* The most that somebody has confirmed in the name of a standby. */
         char why_forged[PG_TEXT_SIZE];
-        uint64_t passed_ms; /* See is_passed_for_long(); 0: no member is passed. */
-    } sync;                 /* sync_uv.c */
+        int64_t conf_wall_ms; /* When the files were read, as the last status has shown it. */
+        uint64_t passed_ms;   /* See is_passed_for_long(); 0: no member is passed. */
+    } sync;                   /* sync_uv.c */
 
     struct {
         uv_timer_t timer; /* It runs until all processes have their usual priority again. */
@@ -1364,7 +1366,7 @@ const struct conf_user *action_rewind_user(const struct local *local);
 void action_leave_sync(struct run_spec *spec);
 
 /* Sends SIGHUP to the postmaster. */
-void local_signal_reload(const struct local *local);
+void local_signal_reload(struct local *local);
 
 /* --- unconfirmed_uv.c --- */
 

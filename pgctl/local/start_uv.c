@@ -34,8 +34,9 @@ static bool is_writable_start(const struct local *local)
     return local->action.kind == PG_ACTION_START_PRIMARY;
 }
 
-void local_signal_reload(const struct local *local)
+void local_signal_reload(struct local *local)
 {
+    local->reloaded_ms = clock_boot_ms();
     if (local->status.server_pid != 0) {
         (void)proc_signal((pid_t)local->status.server_pid, SIGHUP);
     }

@@ -713,8 +713,26 @@ static void ask_roles(struct local *local)
     }
 }
 
+/* A script that frees waiting commits may empty the names, and have them back before we look. */
+static void doubt_reload(struct local *local)
+{
+    struct pg_facts *facts = &local->facts;
+    const bool is_foreign = local->sync.conf_wall_ms != local->memory.conf_load_wall_ms &&
+                            local->sync.conf_wall_ms != 0 &&
+                            time_since(clock_boot_ms(), local->reloaded_ms) >= TOLD_MS;
+
+    local->sync.conf_wall_ms = local->memory.conf_load_wall_ms;
+    if (is_foreign && facts->writable && local->sync.alone_ms != 0) {
+        log_warning(
+            "somebody has reloaded the settings while commits waited, and may have ended their "
+            "wait; only a replica that has all WAL until now takes over by itself");
+        facts->bypassed_lsn = u64_max(facts->bypassed_lsn, facts->position.lsn);
+    }
+}
+
 void sync_watch(struct local *local)
 {
+    doubt_reload(local);
     ask_roles(local);
     local->sync.is_bypassed = local->sync.is_bypassed || local->facts.has_sync_option;
     note_bypassed(local, local->facts.position.lsn);
@@ -743,6 +761,7 @@ void sync_forget(struct local *local)
     local->sync.is_bypassed = local->sync.was_holding = local->sync.login_hangs = false;
     local->sync.alone_ms = local->sync.alone_lsn = local->sync.forged_lsn = 0;
     local->sync.apply_xid = 0;
+    local->sync.conf_wall_ms = 0;
     local->sync.stale = (struct told){.pid = 0};
     local->facts.has_sync_option = false;
     local->sync.has_nobody = local->facts.disk_in_doubt = false;

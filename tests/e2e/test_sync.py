@@ -189,6 +189,23 @@ def test_a_query_does_not_keep_a_replica_from_asking_for_a_new_stream(lab):
     lab.patch_config({"postgresql": {"parameters": {"max_standby_streaming_delay": None}}})
 
 
+def test_names_that_were_empty_for_a_moment_while_commits_waited_end_the_proof():
+    with Lab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
+        lab.start()
+        lab.wait_until_synchronous()
+        primary = lab.primary()
+        for name in lab.replicas():
+            lab.net.cut_port(primary, name, POSTGRES_PORT)
+        lab.sql(primary, "SET synchronous_commit = local; CREATE TABLE freed ()")
+        log = lab.node(primary).log
+        # The daemon cannot tell this from two reloads, between which the names were empty.
+        lab.wait_for(lambda: lab.sql(primary, "SELECT pg_reload_conf()")
+                     and "while commits waited" in log.read_text(), "a doubt")
+        lab.wait_for(lambda: "every commit waits" in lab.ctl("list").stdout, "a later status")
+        lab.kill_node(primary)
+        lab.wait_for(lambda: "may lack commits" in lab.ctl("list", check=False).stdout, "no proof")
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
