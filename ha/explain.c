@@ -381,7 +381,7 @@ static void add_sync(const struct ha *ha, const struct ha_status *status, struct
         text_add(
             &text, "a role or a database has a lower synchronous_commit, or settings too long to "
                    "check, so a failover may lose its commits, and takes longer: \\drds in psql "
-                   "shows which");
+                   "shows which; a subscription has one by default, see \\dRs+");
     }
     if (text.length > 0) {
         text_addf(out, "%s%s", out->length == 0 ? "" : "; and ", sentence);

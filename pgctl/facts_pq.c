@@ -85,6 +85,8 @@ static const char status_query[] =
  * Any role may write itself a lower synchronous_commit into pg_db_role_setting. A value may have
  * hundreds of MB. So one that needs much room is not read, and counts as a lower one.
  *
+ * A subscription has `off` by default, and tells its publisher of rows that no standby has.
+ *
  * This is no part of the status query, because every user can make readers of a table wait.
  */
 static const char roles_query[] =
@@ -94,6 +96,8 @@ static const char roles_query[] =
     " THEN setconfig ELSE '{synchronous_commit=off}' END) AS setting"
     " WHERE CASE WHEN pg_catalog.octet_length(setting) OPERATOR(pg_catalog.<) 30"
     " THEN setting OPERATOR(pg_catalog.~*) '^synchronous_commit=(local|off|false|no|0)$' END"
+    " UNION ALL SELECT FROM pg_catalog.pg_subscription WHERE subenabled"
+    " AND subsynccommit OPERATOR(pg_catalog.~*) '^(local|off|false|no|0)$'"
     " LIMIT 1";
 
 /*

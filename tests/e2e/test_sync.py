@@ -206,6 +206,17 @@ def test_names_that_were_empty_for_a_moment_while_commits_waited_end_the_proof()
         lab.wait_for(lambda: "may lack commits" in lab.ctl("list", check=False).stdout, "no proof")
 
 
+def test_a_subscription_whose_commits_do_not_wait_is_told(lab):
+    lab.wait_until_synchronous()
+    for query in ("CREATE SUBSCRIPTION s CONNECTION 'port=1' PUBLICATION p WITH (connect = false)",
+                  "ALTER SUBSCRIPTION s ENABLE"):
+        lab.sql(lab.primary(), query)
+    lab.wait_for(lambda: "a subscription" in lab.ctl("list").stdout, "a warning")
+    lab.sql(lab.primary(), "ALTER SUBSCRIPTION s SET (synchronous_commit = on)")
+    lab.wait_for(lambda: "a subscription" not in lab.ctl("list").stdout, "no warning")
+    lab.sql(lab.primary(), "ALTER SUBSCRIPTION s DISABLE")
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
