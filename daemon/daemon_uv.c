@@ -321,6 +321,15 @@ static void release(struct daemon *daemon)
     conf_unload(&daemon->conf);
 }
 
+/* libpq prefers it to the password file, so no replica would stream. No thread reads it yet. */
+static void forget_password_variable(const struct conf *conf)
+{
+    if (getenv("PGPASSWORD") != NULL && conf->postgresql.replication.password != NULL) {
+        log_warning("PGPASSWORD is ignored, and not passed on: postgresql.authentication counts");
+        (void)unsetenv("PGPASSWORD"); /* It fails only for a wrong name. */
+    }
+}
+
 static enum status start(struct daemon *daemon, struct err *err)
 {
     enum status status;
@@ -348,6 +357,7 @@ static enum status start(struct daemon *daemon, struct err *err)
     if (status != STATUS_OK) {
         return status;
     }
+    forget_password_variable(&daemon->conf.conf);
     rc = uv_prepare_init(&daemon->loop, &daemon->before_wait);
     ASSERT(rc == 0);
     rc = uv_timer_init(&daemon->loop, &daemon->wake);

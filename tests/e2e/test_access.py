@@ -361,3 +361,10 @@ def test_a_standby_that_was_killed_for_a_session_lets_clients_in_when_it_is_prom
         assert "clients cannot log in here" in lab.node(new).log.read_text()
         assert not any('"work_mem" removed' in node.log.read_text() for node in lab.nodes.values())
         lab.sql(new, "INSERT INTO rows VALUES (1)")
+
+
+def test_a_password_in_the_environment_of_the_daemon_does_not_keep_replicas_out():
+    with Lab(names=("n1", "n2")) as lab:
+        lab.environment = {"PGPASSWORD": PASSWORD}
+        lab.start()
+        lab.wait_until_healthy()
