@@ -343,12 +343,13 @@ static bool ends_too_early(struct local *local, const char *replayed_text)
 }
 
 /* If the request comes while replay has just asked for another WAL receiver, replay first sleeps
- * for wal_retrieve_retry_interval. */
+ * for wal_retrieve_retry_interval. And somebody may have stopped it with a signal. */
 static void wake_replay(const struct local *local)
 {
     const pid_t startup = proc_find_child((pid_t)local->status.server_pid, "startup", NULL);
 
     (void)proc_signal(startup, SIGHUP); /* It may be done. */
+    (void)proc_signal(startup, SIGCONT);
 }
 
 static void on_recovery(struct local *local, const struct sql_result *result)

@@ -217,6 +217,15 @@ def test_a_subscription_whose_commits_do_not_wait_is_told(lab):
     lab.sql(lab.primary(), "ALTER SUBSCRIPTION s DISABLE")
 
 
+def test_a_replay_that_somebody_has_stopped_does_not_hold_up_a_switchover(lab):
+    lab.wait_until_synchronous()
+    candidate = lab.replicas()[0]
+    lab.wait_until_replicated(replayed=True)
+    os.kill(pid_of(lab, candidate, "startup"), signal.SIGSTOP)
+    lab.ctl("switchover", "--candidate", candidate, "--force")
+    lab.wait_until_synchronous()
+
+
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     old = lab.primary()
