@@ -41,7 +41,7 @@ groups:
       - alert: CommitsDidNotWait
         expr: increase(pgbaton_unconfirmed_commits[5m]) > 0
         annotations:
-          summary: "{{ $labels.name }} has acknowledged commits that no replica had. Somebody may have cancelled their wait."
+          summary: "{{ $labels.name }} has acknowledged commits that no replica had. Somebody may have cancelled their wait, unless they are those of autovacuum."
 
       - alert: NodeIsMissing # Also for an hour after you have removed a member.
         expr: pgbaton_raft_peers_up < max_over_time(pgbaton_raft_peers_up[1h])
