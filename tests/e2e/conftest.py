@@ -11,6 +11,15 @@ import pytest
 import net
 from lab import BUILD, POSTGRES_PROGRAMS, Lab
 
+# Workers take whole files. If a long one came last, the other workers would have nothing to do.
+LONGEST = ("sync", "sites", "backup", "rejoin", "network", "members", "slots", "major_upgrade")
+
+
+def pytest_collection_modifyitems(items):
+    ranks = {f"test_{name}": rank for rank, name in enumerate(LONGEST)}
+    items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))
+
+
 def pytest_sessionstart():
     # `timeout` ends us with SIGTERM: fixtures must still be torn down.
     signal.signal(signal.SIGTERM, lambda *_: pytest.exit("terminated"))
