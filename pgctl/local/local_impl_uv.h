@@ -690,6 +690,7 @@ struct local {
         uint64_t apply_ms;   /* Since when. */
         uint64_t forged_lsn; /* The most that somebody has confirmed in the name of a standby. */
         char why_forged[PG_TEXT_SIZE];
+        uint64_t watched_ms;  /* When the last status came. */
         int64_t conf_wall_ms; /* When the files were read, as the last status has shown it. */
         uint64_t passed_ms;   /* See is_passed_for_long(); 0: no member is passed. */
     } sync;                   /* sync_uv.c */

@@ -717,10 +717,12 @@ static void ask_roles(struct local *local)
 static void doubt_reload(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
-    const bool is_foreign = local->sync.conf_wall_ms != local->memory.conf_load_wall_ms &&
+    /* A new session has an older time. Our own reload shows in one of the next two answers. */
+    const bool is_foreign = local->memory.conf_load_wall_ms > local->sync.conf_wall_ms &&
                             local->sync.conf_wall_ms != 0 &&
-                            time_since(clock_boot_ms(), local->reloaded_ms) >= TOLD_MS;
+                            time_since(local->sync.watched_ms, local->reloaded_ms) >= LOCAL_TICK_MS;
 
+    local->sync.watched_ms = clock_boot_ms();
     local->sync.conf_wall_ms = local->memory.conf_load_wall_ms;
     if (is_foreign && facts->writable && local->sync.alone_ms != 0) {
         log_warning(
