@@ -19,8 +19,9 @@
 #include "pgctl/local/local_impl_uv.h"
 
 #define EVERY_MS   1000
-#define UNUSED_MS  60000 /* The same for a server that archives nothing. */
-#define DEMOTE_MS  15000 /* A demotion waits for this long, while clients can write. */
+#define UNUSED_MS  60000  /* The same for a server that archives nothing. */
+#define DEMOTE_MS  15000  /* A demotion waits for this long, while clients can write. */
+#define COMMAND_MS 600000 /* One that is killed may leave half a file in the archive. */
 #define POLL_MS    100
 #define REFUSALS   3   /* Then an archive that takes other files has this one already. */
 #define REFUSAL_TO 125 /* Higher exit codes come from the shell, or from a signal. */
@@ -157,8 +158,13 @@ static void on_command(void *owner, const struct run_result *result)
     } else if (has_it_already(backlog, result)) {
         log_info("the archive refuses %s, so it has this file already: %s", backlog->name, why);
         job = job_new(local, work_mark, after_mark);
+    } else if (backlog->refusals == 0 && !backlog->has_failed) {
+        log_warning(
+            "%s of an earlier primary is not archived, and is tried again: %s", backlog->name, why);
+        backlog->has_failed = true;
     }
     if (job != NULL) {
+        backlog->has_failed = false;
         memcpy(job->segment, backlog->name, sizeof job->segment);
         submit(local, job);
     }
@@ -172,6 +178,7 @@ static void run_command(struct local *local)
     struct run_spec spec;
 
     archive_make_spec(local, backlog->command, backlog->name, &spec);
+    spec.limit_ms = COMMAND_MS;
     local_hold(local);
     backlog->is_running = true;
     backlog->run = run_start(local->loop, &spec, &events, local);

@@ -307,6 +307,7 @@ struct backlog {
     struct run *run;
     struct pg_position file; /* The command runs for this one. */
     char name[WAL_SEGMENT_NAME_SIZE];
+    bool has_failed;                 /* The log has said so. */
     uint32_t refusals;               /* In a row. */
     uint32_t done_timeline;          /* Nothing is left of the timelines before it; 0: not known. */
     char gap[WAL_SEGMENT_NAME_SIZE]; /* The newest file that was not there any more; "": none. */
