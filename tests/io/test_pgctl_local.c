@@ -1851,7 +1851,7 @@ static void test_that_every_commit_waits_is_told(void **state)
     WAIT_FOR(a, a->facts.progress[0] == '\0');
     /* Somebody else who calls himself "b" would confirm commits, too. */
     sql(a, "ALTER ROLE repl RENAME TO stranger", NULL, 0);
-    WAIT_FOR(a, strstr(a->facts.progress, "a program of another role") != NULL);
+    WAIT_FOR(a, strstr(a->facts.progress, "a stranger confirms") != NULL);
     sql(a, "ALTER ROLE stranger RENAME TO repl", NULL, 0);
     WAIT_FOR(a, a->facts.progress[0] == '\0');
     /* One that hangs still counts as streaming. */
@@ -2067,7 +2067,7 @@ static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **sta
         _exit(1);
     }
     WAIT_FOR(a, a->facts.bypassed_lsn >= lsn);
-    assert_non_null(strstr(a->facts.progress, "a copy of a replica"));
+    assert_non_null(strstr(a->facts.progress, "a stranger confirms"));
     assert_int_equal(kill(twin, SIGKILL), 0);
     WAIT_FOR(a, has_ended(twin, &result));
     WAIT_FOR(a, a->facts.progress[0] == '\0');
