@@ -65,6 +65,7 @@ REACH_SECONDS = 1.5
 ANSWER_LATEST = 10.0
 
 POLL_SECONDS = 0.02
+SLOW_POLL_SECONDS = 0.2
 
 # `executed` is when the server did it, by the same clock; None if it was not acknowledged. The
 # probe may read the answer much later.
@@ -568,12 +569,16 @@ class Lab:
         return [name for name in self.nodes if name != primary]
 
     def wait_for(self, condition, what):
-        """The first true value of `condition`."""
-        end = time.monotonic() + PATIENCE
+        """The first true value of `condition`.
+
+        It asks less often as it waits longer: the questions take the processors from the nodes.
+        """
+        begun = time.monotonic()
         while not (value := condition()):
-            if time.monotonic() > end:
+            waited = time.monotonic() - begun
+            if waited > PATIENCE:
                 raise AssertionError(f"waited in vain for {what}; members: {self.members()}")
-            time.sleep(POLL_SECONDS)
+            time.sleep(min(POLL_SECONDS + waited / 8, SLOW_POLL_SECONDS))
         return value
 
     def wait_while(self, condition, seconds, what):
