@@ -65,9 +65,9 @@ void keep_out_watch(struct local *local)
     struct keep_out *keep_out = &local->keep_out;
     const uint64_t now_ms = clock_boot_ms();
 
-    /* Until it is told the first rule, a new daemon does not have the settings of the cluster. */
+    /* Until it is told an upstream or a rule, a new daemon lacks the settings of the cluster. */
     if (!local->facts.keeps_clients_out || local->busy || keep_out_has_killed(local) ||
-        local->sync.wanted.id == 0) {
+        (!local->following && local->sync.wanted.id == 0)) {
         return;
     }
     if (keep_out->moved_ms == 0 || keep_out->lsn != local->facts.replayed_lsn) {
