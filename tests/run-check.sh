@@ -133,7 +133,7 @@ rest() {
     step keys 600 $(make_ CC=gcc OUT=build/check/gcc keys)
     counted parsers 300 tests/fuzz/run.sh 0 build/check/clang
     step build-asan-rest 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-all)
-    counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=1000)
+    counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=2000)
 }
 
 lint() {

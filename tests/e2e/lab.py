@@ -312,6 +312,8 @@ class Lab:
     # What the daemons have freed is overwritten, so that its use shows.
     environment = {"MALLOC_PERTURB_": "165"}
 
+    primary_checks = 0
+
     def __init__(
         self,
         names=("n1", "n2", "n3"),
@@ -472,6 +474,7 @@ class Lab:
 
     def primary(self):
         """The node that says it is the primary, None if there is none. Two are a failure."""
+        self.primary_checks += 1
         found = [name for name in self.nodes if self.status(name, "/primary") == 200]
         if len(found) > 1:
             # The first ones may have handed over before the last one was asked.
@@ -572,13 +575,15 @@ class Lab:
         """The first true value of `condition`.
 
         It asks less often as it waits longer: the questions take the processors from the nodes.
+        But a condition that calls primary() also checks that there are not two, and keeps its pace.
         """
-        begun = time.monotonic()
+        begun, checks = time.monotonic(), self.primary_checks
         while not (value := condition()):
             waited = time.monotonic() - begun
             if waited > PATIENCE:
                 raise AssertionError(f"waited in vain for {what}; members: {self.members()}")
-            time.sleep(min(POLL_SECONDS + waited / 8, SLOW_POLL_SECONDS))
+            slow = min(POLL_SECONDS + waited / 8, SLOW_POLL_SECONDS)
+            time.sleep(slow if self.primary_checks == checks else POLL_SECONDS)
         return value
 
     def wait_while(self, condition, seconds, what):
