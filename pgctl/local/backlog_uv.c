@@ -23,19 +23,19 @@
 #define DEMOTE_MS  15000  /* A demotion waits for this long, while clients can write. */
 #define COMMAND_MS 600000 /* One that is killed may leave half a file in the archive. */
 #define POLL_MS    100
-#define REFUSALS   3   /* Then an archive that takes other files has this one already. */
 #define REFUSAL_TO 125 /* Higher exit codes come from the shell, or from a signal. */
 
 /*
  * One row if only the primary archives, and by a command: the command, the oldest file that waits,
- * whether the archiver's last attempt has succeeded, and the beginning of the newest backup.
+ * how many files are archived if the last attempt has succeeded, and the newest backup.
  */
 static const char query[] =
     "WITH file AS (SELECT name COLLATE pg_catalog.\"C\" AS name"
     " FROM pg_catalog.pg_ls_archive_statusdir())"
     " SELECT command, (SELECT pg_catalog.min(name) FROM file"
     " WHERE name OPERATOR(pg_catalog.~) '^[0-9A-F]+([.]history)?[.]ready$'),"
-    " last_archived_time OPERATOR(pg_catalog.>) coalesce(last_failed_time, '-infinity') IS TRUE,"
+    " CASE WHEN last_archived_time OPERATOR(pg_catalog.>) coalesce(last_failed_time, '-infinity')"
+    " THEN archived_count END,"
     " (SELECT pg_catalog.max(name) FROM file WHERE name OPERATOR(pg_catalog.~) '[.]backup[.]')"
     " FROM pg_catalog.pg_stat_get_archiver(),"
     " pg_catalog.current_setting('archive_command') AS command"
@@ -130,15 +130,16 @@ static void after_mark(struct local *local, struct job *job)
     }
 }
 
-/* An archiver goes in order. So the files that the archive has are the first ones, and only the
- * first of them needs several attempts. */
+/* An archive that is down refuses too. So it has to take a file of PostgreSQL between two refusals.
+ * An archiver goes in order, so the files that are refused right after that are there as well. */
 static bool has_it_already(struct backlog *backlog, const struct run_result *result)
 {
-    if (!backlog->archiver_works || result->timed_out || result->exit_code > REFUSAL_TO) {
-        backlog->refusals = 0;
-        return false;
+    if (result->timed_out || result->exit_code > REFUSAL_TO) {
+        backlog->refusal = BACKLOG_NO_REFUSAL;
+    } else if (backlog->refusal == BACKLOG_NO_REFUSAL) {
+        backlog->refusal = BACKLOG_REFUSED;
     }
-    return ++backlog->refusals >= REFUSALS;
+    return backlog->refusal == BACKLOG_ARCHIVE_WORKS;
 }
 
 static void on_command(void *owner, const struct run_result *result)
@@ -153,12 +154,12 @@ static void on_command(void *owner, const struct run_result *result)
     run_explain(result, why, sizeof why);
     if (run_succeeded(result)) {
         log_info("archived %s for an earlier primary", backlog->name);
-        backlog->refusals = 0;
+        backlog->refusal = BACKLOG_NO_REFUSAL;
         job = job_new(local, work_mark, after_mark);
     } else if (has_it_already(backlog, result)) {
         log_info("the archive refuses %s, so it has this file already: %s", backlog->name, why);
         job = job_new(local, work_mark, after_mark);
-    } else if (backlog->refusals == 0 && !backlog->has_failed) {
+    } else if (backlog->refusal == BACKLOG_NO_REFUSAL && !backlog->has_failed) {
         log_warning(
             "%s of an earlier primary is not archived, and is tried again: %s", backlog->name, why);
         backlog->has_failed = true;
@@ -256,6 +257,41 @@ static void find_next(struct local *local, job_work *work)
 
 /* --- What PostgreSQL's archiver has done. --- */
 
+static void on_switched(void *owner, const struct sql_result *result)
+{
+    (void)owner;
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("%s", result->text); /* It is asked for again with the next answer. */
+    }
+}
+
+static void try_archive(struct local *local, const struct sql_result *result)
+{
+    struct backlog *backlog = &local->backlog;
+    const char *cell = sql_cell(result, 0, 2);
+    const uint64_t count = cell == NULL ? 0 : strtoull(cell, NULL, 10);
+    struct err err;
+
+    if (backlog->refusal == BACKLOG_NO_REFUSAL) {
+        return;
+    }
+    if (backlog->refusal == BACKLOG_TRYING && count != 0 && count != backlog->archived_count) {
+        backlog->refusal = BACKLOG_ARCHIVE_WORKS;
+        return;
+    }
+    backlog->refusal = BACKLOG_TRYING;
+    backlog->archived_count = count;
+    /* An idle primary would give its archiver nothing to do. */
+    if (sql_cell(result, 0, 1) == NULL &&
+        sql_query(
+            local->watch,
+            "SELECT pg_catalog.pg_logical_emit_message(false, 'pgbaton', 'archive'),"
+            " pg_catalog.pg_switch_wal()",
+            LOCAL_QUERY_MS, on_switched, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
 static void take_row(struct local *local, const struct sql_result *result)
 {
     struct backlog *backlog = &local->backlog;
@@ -270,8 +306,6 @@ static void take_row(struct local *local, const struct sql_result *result)
         !wal_file_parse(waiting, archive_shape(local), &oldest->timeline, &oldest->lsn)) {
         *oldest = local->facts.unarchived;
     }
-    /* Until the history of its timeline is archived, its last success may be very old. */
-    backlog->archiver_works = text_equal(sql_cell(result, 0, 2), "t") && oldest->lsn != 0;
     if (backup != NULL && strcmp(backup, backlog->gap) > 0) {
         backlog->gap[0] = '\0';
     }
@@ -298,6 +332,7 @@ static void on_archiver(void *owner, const struct sql_result *result)
         backlog->done_timeline = own;
         set_oldest(local, backlog->own_oldest);
     } else {
+        try_archive(local, result);
         find_next(local, work_find_first);
     }
 }
@@ -337,7 +372,8 @@ void backlog_watch(struct local *local)
     }
     if (!facts->writable) {
         backlog->gap[0] = '\0';
-        backlog->done_timeline = backlog->refusals = 0;
+        backlog->done_timeline = 0;
+        backlog->refusal = BACKLOG_NO_REFUSAL;
         backlog->is_unused = false;
     }
     if (local->following && local->upstream.unproven && facts->unarchived.timeline != 0) {

@@ -301,14 +301,19 @@ struct backlog {
     bool is_running;            /* A question, a job or the command. */
     uint64_t asked_ms;
     bool is_unused;                /* This server archives nothing, or not by a command. */
-    bool archiver_works;           /* Its last attempt has succeeded. */
     struct pg_position own_oldest; /* The oldest file that it has not archived. */
     char *command;
     struct run *run;
     struct pg_position file; /* The command runs for this one. */
     char name[WAL_SEGMENT_NAME_SIZE];
-    bool has_failed;                 /* The log has said so. */
-    uint32_t refusals;               /* In a row. */
+    bool has_failed; /* The log has said so. */
+    enum backlog_refusal {
+        BACKLOG_NO_REFUSAL,
+        BACKLOG_REFUSED,
+        BACKLOG_TRYING,        /* We wait until PostgreSQL has more than `archived_count`. */
+        BACKLOG_ARCHIVE_WORKS, /* It has, since the last answer. */
+    } refusal;
+    uint64_t archived_count;
     uint32_t done_timeline;          /* Nothing is left of the timelines before it; 0: not known. */
     char gap[WAL_SEGMENT_NAME_SIZE]; /* The newest file that was not there any more; "": none. */
     local_step *next;                /* See backlog_await(). */

@@ -1,9 +1,14 @@
 """The archive has no gap after a failover, even if the old primary was behind with it."""
 
+import os
+import signal
+
 import pytest
 
 from lab import Lab
 from test_backup import archive_command, make_dir
+
+ARCHIVER = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'archiver'"
 
 
 @pytest.fixture(scope="module")
@@ -11,7 +16,8 @@ def lab():
     """As in the manual of PostgreSQL, the command refuses a file that the archive has."""
     with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
         archive = make_dir(lab.dir / "archive")
-        command = f"test ! -f {lab.dir}/down && test ! -f {archive}/%f && "
+        command = (f"echo %f >>{archive}/offers && test ! -f {lab.dir}/down"
+                   f" && test ! -f {lab.dir}/%f.down && test ! -f {archive}/%f && ")
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"parameters": {
                 "archive_mode": "on", "archive_command": command + archive_command(archive)}}})
@@ -58,6 +64,33 @@ def test_the_next_primary_archives_what_the_old_one_has_left(lab):
     wait_until_archived(lab, fill_segment(lab), *segments)
     lab.wait_until_healthy()
     lab.wait_for(lambda: "archiv" not in lab.ctl("list").stdout, "no warning")
+
+
+def count_offers(lab):
+    return len((lab.dir / "archive" / "offers").read_text().split())
+
+
+def test_an_archive_that_goes_down_is_not_taken_for_one_that_has_the_files(lab):
+    """It takes the first files of the new timeline, and then none while PostgreSQL is idle."""
+    lab.wait_until_synchronous()
+    old, segments = lose_primary_with_backlog(lab)
+    timeline = lab.sql(lab.primary(), "SELECT pg_walfile_name(pg_current_wal_lsn())")[0][0][:8]
+    current = int(segments[1][8:], 16) + 1
+    blocks = [lab.dir / f"{name}.down" for name in
+              segments + [f"{timeline}{current + i:016X}" for i in range(20)]]
+    for block in blocks:
+        block.touch()
+    (lab.dir / "down").unlink()
+    os.kill(lab.sql(lab.primary(), ARCHIVER)[0][0], signal.SIGHUP)  # It tries again at once.
+    wait_until_archived(lab, f"{timeline}.history")
+    before, log = count_offers(lab), lab.node(lab.primary()).log
+    lab.wait_for(lambda: count_offers(lab) > before + 12 or f"refuses {segments[0]}" in log.read_text(),
+                 "more attempts")
+    for block in blocks:
+        block.unlink()
+    wait_until_archived(lab, fill_segment(lab), *segments)
+    lab.start(old)
+    lab.wait_until_synchronous()
 
 
 def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_backup(lab):
