@@ -212,12 +212,16 @@ static enum status work_find(struct job *job, struct err *err)
 }
 
 /* A copy by pg_basebackup does not say that its last segment is archived. A primary would offer it
- * again, and if the archive refuses it, PostgreSQL archives nothing more. */
+ * again, and if the archive refuses it, PostgreSQL archives nothing more. The same holds for what
+ * still waits here from before the last timeline: another node may have archived it. The backlog
+ * goes by its note, so nothing is left out. */
 static enum status work_find_first(struct job *job, struct err *err)
 {
+    const struct pg_position last = {.timeline = job->timelines.own - 1};
+    const struct pg_position end = job->record_at.timeline < last.timeline ? last : job->record_at;
     enum status status;
 
-    wal_file_print(job->record_at.timeline, job->record_at.lsn, job->shape, job->segment);
+    wal_file_print(end.timeline, end.lsn, job->shape, job->segment);
     status = files_mark_archived_before(&job->files, job->segment, err);
     return status == STATUS_OK ? work_find(job, err) : status;
 }

@@ -1,6 +1,7 @@
 """The archive has no gap after a failover, even if the old primary was behind with it."""
 
 import os
+import shutil
 import signal
 
 import pytest
@@ -60,6 +61,9 @@ def test_the_next_primary_archives_what_the_old_one_has_left(lab):
     waiting = lab.nodes[old].data / "pg_wal" / "archive_status"
     lab.wait_for(lambda: not list(waiting.glob("????????????????????????.ready")), "a hand-over")
     lab.ctl("switchover", "--candidate", old, "--force")
+    # As if it were promoted before the hand-over, while the other daemon archives this segment.
+    (waiting / f"{segments[0]}.done").rename(waiting / f"{segments[0]}.ready")
+    shutil.copy(waiting.parent / segments[0], lab.dir / "archive")
     (lab.dir / "down").unlink()
     wait_until_archived(lab, fill_segment(lab), *segments)
     lab.wait_until_healthy()
