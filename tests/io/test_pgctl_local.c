@@ -2051,6 +2051,7 @@ static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **sta
 
     (void)state;
     set_sync(a, wait_for_standby("b"), "\"b\"");
+    a->local->pg.use_slots = false; /* Otherwise it is also known by the slot that it lacks. */
     test_path(dir, folder, "twin");
     assert_int_equal(mkdir(dir, 0700), 0);
     (void)snprintf(
@@ -2071,6 +2072,7 @@ static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **sta
     assert_int_equal(kill(twin, SIGKILL), 0);
     WAIT_FOR(a, has_ended(twin, &result));
     WAIT_FOR(a, a->facts.progress[0] == '\0');
+    a->local->pg.use_slots = true;
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
