@@ -101,9 +101,8 @@ int cmd_lost(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK && form == ROWS_PRETTY) {
         text_add(
             &ctl->text,
-            "The reports are on these members, usually in <data_dir>.lost, with the WAL if it fits "
-            "into\n"
-            "postgresql.lost_wal_keep_size.\n"
+            "The reports are on these members, usually in <data_dir>.lost, with the WAL\n"
+            "if it fits into postgresql.lost_wal_keep_size.\n"
             "Clients may have been told that these were committed, unless they still waited for a "
             "synchronous replica.\n");
         status = ctl_print(ctl);

@@ -129,6 +129,17 @@ static bool waits_for_line(const struct local *local)
     return local->let_in_ms != 0 && time_since(clock_boot_ms(), local->let_in_ms) < LET_IN_MS;
 }
 
+static const char *explain_timeouts(const struct local *local)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+
+    if (proc_is_stopped(server) || proc_waits_for_disk(server)) {
+        return NO_CLIENTS ", because its postmaster hangs: look at its disk, or restart it";
+    }
+    return NO_CLIENTS " in time; they may wait for a lock on the catalogue: end the oldest "
+                      "transactions on the primary";
+}
+
 static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
 {
     struct local *local = owner;
@@ -147,14 +158,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     local->libraries.timeouts = failure == SQL_FAILURE_TIMEOUT ? local->libraries.timeouts + 1 : 0;
     /* Replay keeps a lock until its transaction ends, even if the primary has released it. */
     if (local->libraries.timeouts >= TIMEOUTS && local->facts.in_recovery && local->following) {
-        const pid_t server = (pid_t)local->status.server_pid;
-
-        set_fault(
-            local, proc_is_stopped(server) || proc_waits_for_disk(server) ? NO_CLIENTS
-                       ", because its postmaster hangs: look at its disk, or restart it"
-                                                                          : NO_CLIENTS
-                       " in time; they may wait for a lock on the catalogue: end the "
-                       "oldest transactions on the primary");
+        set_fault(local, explain_timeouts(local));
         return;
     }
     if (tries_again || !watch_is_up(local) || (is_locked_out && waits_for_line(local)) ||
