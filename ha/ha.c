@@ -606,7 +606,7 @@ static uint64_t next_wake(const struct ha *ha)
      * statuses set the pace. */
     const uint64_t look_ms = ha_is_moving(ha) || is_busy(ha) ? 20 : ha_ttl(ha) / 8;
 
-    return u64_min(ha->now_ms + look_ms, rounds_wake(ha));
+    return u64_min(u64_min(ha->now_ms + look_ms, ha->status_wake_ms), rounds_wake(ha));
 }
 
 void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *update)

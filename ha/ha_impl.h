@@ -290,6 +290,7 @@ struct ha {
     /* Status. */
     uint64_t status_number;
     uint64_t status_sent_ms;
+    uint64_t status_wake_ms; /* When news may leave that came too soon after the last status. */
     struct ha_status status_sent;
 
     /* The role that the callbacks were told last. */
@@ -392,6 +393,8 @@ bool rounds_misses_some(const struct ha *ha);
 void rounds_look(struct ha *ha, const struct pg_facts *facts);
 uint64_t rounds_silent_ms(const struct ha *ha);
 uint64_t rounds_wait_left(const struct ha *ha);
+/* The same without the time that allows for drift. No grant may go by it. */
+uint64_t rounds_lease_left(const struct ha *ha);
 uint64_t rounds_wake(const struct ha *ha);
 /* True if the newest grantee has sent no round for so long that it may be suspected, whether its
  * rounds complete or not. */

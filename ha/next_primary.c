@@ -10,13 +10,12 @@
 #include "ha/ha_impl.h"
 
 #define PLEDGE_GRACE_MS      100 /* For the rest, when a majority has pledged. */
-#define WAIT_NEARLY_OVER_MS  20
 #define OLD_PRIMARY_AGAIN_MS 60000
 
 /* Why a grant does no harm to the lease before it. */
 enum basis {
     BASIS_GONE,  /* The old primary is gone, and so is everything that is older. */
-    BASIS_TIME,  /* The waits of the voters are nearly over, or it is the old primary again. */
+    BASIS_TIME,  /* The waits of the voters are over, or it is the old primary again. */
     BASIS_PROOF, /* The old primary can acknowledge no commit any more. */
 };
 
@@ -138,7 +137,7 @@ static void explain_no_majority(struct ha *ha)
 static bool is_about_to_fence(const struct ha *ha, uint64_t node, const struct ha_status *status)
 {
     return node == ha->cluster.last.node && status->log_epoch < ha->cluster.epoch &&
-           status->wait_left_ms > WAIT_NEARLY_OVER_MS;
+           status->wait_left_ms > 0;
 }
 
 static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *reason)
@@ -192,7 +191,7 @@ static bool old_is_lost(const struct ha *ha)
            (old == NULL || old->log_epoch < ha->cluster.epoch);
 }
 
-/* Counts the voters that have pledged and, among them, those whose own wait is nearly over. */
+/* Counts the voters that have pledged and, among them, those whose own wait is over. */
 static void count_voters(const struct ha *ha, uint32_t *voters, uint32_t *pledged, uint32_t *waited)
 {
     *voters = *pledged = *waited = 0;
@@ -205,7 +204,7 @@ static void count_voters(const struct ha *ha, uint32_t *voters, uint32_t *pledge
         (*voters)++;
         if (status != NULL && status->log_epoch >= ha->cluster.epoch) {
             (*pledged)++;
-            *waited += status->wait_left_ms <= WAIT_NEARLY_OVER_MS ? 1 : 0;
+            *waited += status->wait_left_ms == 0 ? 1 : 0;
         }
     }
 }

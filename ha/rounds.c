@@ -372,6 +372,12 @@ static uint64_t next_doubt_ms(const struct ha *ha)
 
 uint64_t rounds_wake(const struct ha *ha)
 {
+    if (ha->cluster.phase == CLUSTER_REVOKED && rounds_wait_left(ha) > 0) {
+        const uint64_t lease_ms = rounds_lease_left(ha);
+
+        /* First the pledge begins, and then the leader may grant. */
+        return ha->now_ms + (lease_ms > 0 ? lease_ms : rounds_wait_left(ha));
+    }
     if (!may_send(ha)) {
         return next_doubt_ms(ha);
     }
@@ -430,4 +436,11 @@ uint64_t rounds_wait_left(const struct ha *ha)
         &ha->voter, 0, ha_log_epoch(ha), false, cluster_ttl_max(&ha->cluster));
 
     return time_since(until_ms, ha->now_ms);
+}
+
+uint64_t rounds_lease_left(const struct ha *ha)
+{
+    const uint64_t for_drift_ms = time_lengthen(ha_ttl(ha)) - time_shorten(ha_ttl(ha));
+
+    return time_since(rounds_wait_left(ha), for_drift_ms);
 }

@@ -95,16 +95,16 @@ static bool is_the_only_one(const struct ha *ha)
 
 /*
  * With synchronous commits the receiver is stopped at once: what the old primary still writes it
- * cannot acknowledge without us. In asynchronous mode this waits until the old primary is gone or
- * this voter's own wait is over: what a primary that still serves commits until its fence would
- * otherwise be lost by us.
+ * cannot acknowledge without us. In asynchronous mode we would lose what a primary that still
+ * serves commits until its fence. So this waits until the old primary is gone, or its lease is
+ * over. Only a grant has to allow for drift too, and the pledge uses this time.
  */
 static bool may_cut(const struct ha *ha)
 {
     const struct cluster_grant *last = &ha->cluster.last;
     const struct ha_status *old = ha_known_status(ha, last->node);
 
-    if (last->epoch == 0 || rounds_wait_left(ha) == 0 || sync_standbys_prove(ha) ||
+    if (last->epoch == 0 || rounds_lease_left(ha) == 0 || sync_standbys_prove(ha) ||
         (last->standby && cluster_older_is_over(&ha->cluster))) {
         return true;
     }

@@ -484,9 +484,15 @@ void status_tick(struct ha *ha)
     own->heard_ms = ha->now_ms;
     own->status = status;
     remember_position(own, &status);
-    if (ha->status_sent_ms != 0 && age_ms < u64_min(STATUS_EVERY_MS, u64_max(ha_ttl(ha) / 5, 1)) &&
-        !(age_ms >= STATUS_GAP_MS && is_news(ha, &status))) {
-        return;
+    ha->status_wake_ms = TIME_NEVER;
+    if (ha->status_sent_ms != 0 && age_ms < u64_min(STATUS_EVERY_MS, u64_max(ha_ttl(ha) / 5, 1))) {
+        if (!is_news(ha, &status)) {
+            return;
+        }
+        if (age_ms < STATUS_GAP_MS) {
+            ha->status_wake_ms = ha->status_sent_ms + STATUS_GAP_MS;
+            return;
+        }
     }
     status.number = ++ha->status_number;
     ASSERT(own->id == ha->self);

@@ -302,6 +302,19 @@ static void test_a_status_is_sent_at_once_when_something_changes_and_only_then(v
     assert_int_equal(count_statuses(&settings, 20, true), 1);
 }
 
+static void test_news_that_comes_just_after_a_status_leaves_a_moment_later(void **state)
+{
+    struct ha_settings settings;
+
+    (void)state;
+    running(3);
+    settings = lab_node(lab, 2)->settings;
+    while (count_statuses(&settings, 1, false) == 0) {
+    }
+    assert_int_equal(count_statuses(&settings, 1, true), 0);
+    assert_in_range(lab_node(lab, 2)->update.wake_ms, lab->now_ms + 1, lab->now_ms + 5);
+}
+
 /* The daemon's newest status on its way to another node, with all messages of a step. */
 static struct ha_message catch_status(uint64_t from, uint64_t to)
 {
@@ -510,14 +523,38 @@ static void test_when_the_primarys_node_is_gone_nobody_is_granted_before_the_wai
     /* Till then they could still have got what it had written. */
     lab_until(lab, a_standby_is_cut, 2 * TTL_MS);
     assert_true(lab->now_ms >= old_deadline_ms);
+    assert_true(rounds_wait_left(lab_node(lab, 2)->ha) > 0); /* The pledge costs no extra time. */
     lab_until(lab, another_serves, TTL_MS + 500);
 
     assert_int_equal(epoch(), 2);
     assert_false(lab_cluster(lab)->last.fenced);
-    /* Suspicion after half a ttl, the grant when the waits are nearly over. */
+    /* Suspicion after half a ttl, the grant when the waits are over. */
     assert_true(lab_newest(lab, COMMAND_REVOKE)->at_ms >= gone_ms + TTL_MS / 2 - TTL_MS / 10);
     assert_true(lab_newest(lab, COMMAND_GRANT)->at_ms + 50 >= old_deadline_ms);
     assert_true(lab_node(lab, lab_primary(lab))->lease_from_ms >= old_deadline_ms);
+}
+
+static void test_a_voter_wakes_when_the_old_lease_ends_and_when_its_wait_ends(void **state)
+{
+    struct lab_node *node;
+    uint64_t lease_end_ms;
+    uint64_t wait_end_ms;
+    uint32_t hits = 0;
+
+    (void)state;
+    running(3);
+    lab_power_off(lab, 1);
+    lab_run(lab, TTL_MS * 3 / 4);
+    node = lab_node(lab, 2);
+    lease_end_ms = node->ha->now_ms + rounds_lease_left(node->ha);
+    wait_end_ms = node->ha->now_ms + rounds_wait_left(node->ha);
+    for (uint64_t at_ms = node->ha->now_ms + 3; at_ms <= wait_end_ms;
+         at_ms = node->update.wake_ms) {
+        hits += at_ms == lease_end_ms || at_ms == wait_end_ms ? 1 : 0;
+        ha_step(
+            node->ha, &(struct ha_event){.kind = HA_EVENT_TICK, .now_ms = at_ms}, &node->update);
+    }
+    assert_int_equal(hits, 2);
 }
 
 /* --- A writable server that no guard would end. --- */
@@ -4005,6 +4042,7 @@ int main(void)
         TEST(test_clusters_of_two_and_of_five_form),
         TEST(test_in_peace_nothing_is_written_to_the_log),
         TEST(test_a_status_is_sent_at_once_when_something_changes_and_only_then),
+        TEST(test_news_that_comes_just_after_a_status_leaves_a_moment_later),
         TEST(test_a_late_status_of_an_earlier_start_is_not_believed),
         TEST(test_a_daemon_whose_clock_was_set_back_is_heard_when_its_last_start_is_silent),
         TEST(test_data_of_another_cluster_is_left_alone),
@@ -4014,6 +4052,7 @@ int main(void)
         TEST(test_what_is_left_of_a_server_does_not_hold_up_the_first_epoch),
         TEST(test_a_primary_that_is_taken_over_is_never_called_a_replica),
         TEST(test_when_the_primarys_node_is_gone_nobody_is_granted_before_the_wait),
+        TEST(test_a_voter_wakes_when_the_old_lease_ends_and_when_its_wait_ends),
         TEST(test_a_primary_from_before_that_falls_silent_is_named),
         TEST(test_a_primary_from_before_is_waited_for_and_members_may_come),
         TEST(test_a_server_that_a_service_starts_after_a_power_cut_is_guarded_again),
