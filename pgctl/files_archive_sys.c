@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/file_sys.h"
 #include "base/text.h"
@@ -144,12 +145,68 @@ enum status files_look_at_wal(
     return status;
 }
 
+static bool have_same_bytes(FILE *a, FILE *b)
+{
+    char bytes_a[BUFSIZ];
+    char bytes_b[BUFSIZ];
+    size_t count;
+
+    do {
+        count = fread(bytes_a, 1, sizeof bytes_a, a);
+        if (fread(bytes_b, 1, sizeof bytes_b, b) != count || memcmp(bytes_a, bytes_b, count) != 0) {
+            return false;
+        }
+    } while (count > 0);
+    return ferror(a) == 0 && ferror(b) == 0;
+}
+
+static enum status compare(const char *own_path, const char *restored_path, struct err *err)
+{
+    FILE *own = fopen(own_path, "re");
+    FILE *restored = own != NULL ? fopen(restored_path, "re") : NULL;
+    enum status status = STATUS_OK;
+
+    if (restored == NULL) {
+        status = files_sys_err(err, "open", own == NULL ? own_path : restored_path);
+    } else {
+        if (!have_same_bytes(own, restored)) {
+            status = ERR(err, REFUSED, "the file in the archive has other contents");
+        }
+        (void)fclose(restored); /* Both were only read. */
+    }
+    if (own != NULL) {
+        (void)fclose(own);
+    }
+    return status;
+}
+
+enum status files_compare_restored(const struct files *files, const char *name, struct err *err)
+{
+    char below[64];
+    char own[FILES_PATH_SIZE];
+    char restored[FILES_PATH_SIZE];
+    enum status status = files_path(restored, files->data_dir, "pg_wal/" FILES_RESTORED, err);
+
+    (void)snprintf(below, sizeof below, "pg_wal/%.24s", name);
+    if (status == STATUS_OK) {
+        status = files_path(own, files->data_dir, below, err);
+    }
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = compare(own, restored, err);
+        (void)unlink(restored); /* If it stays, the next command replaces it. */
+        files_act_end(files);
+    }
+    return status;
+}
+
 static enum status give_up(const char *path, const char *name, const void *context, struct err *err)
 {
+    const char *end = context;
     char done[FILES_PATH_SIZE];
 
-    (void)context;
-    if (!text_ends_with(name, READY) || strlen(name) - strlen(READY) >= WAL_SEGMENT_NAME_SIZE) {
+    if (!text_ends_with(name, READY) || strlen(name) - strlen(READY) >= WAL_SEGMENT_NAME_SIZE ||
+        strcmp(name, end) >= 0) {
         return STATUS_OK;
     }
     (void)snprintf(done, sizeof done, "%.*s" DONE, (int)(strlen(path) - strlen(READY)), path);
@@ -157,14 +214,16 @@ static enum status give_up(const char *path, const char *name, const void *conte
                                                       : files_sys_err(err, "rename", path);
 }
 
-enum status files_give_up_archiving(const struct files *files, struct err *err)
+enum status files_give_up_archiving(const struct files *files, uint32_t timeline, struct err *err)
 {
+    char end[WAL_SEGMENT_NAME_SIZE];
     char path[FILES_PATH_SIZE];
     enum status status = files_path(path, files->data_dir, STATUS_DIR, err);
 
+    (void)snprintf(end, sizeof end, "%08" PRIX32, timeline);
     if (status == STATUS_OK) {
         files_act_begin(files);
-        status = files_each(path, give_up, NULL, err);
+        status = files_each(path, give_up, end, err);
         files_act_end(files);
     }
     return status;

@@ -509,8 +509,17 @@ enum files_wal_file {
 MUST_CHECK enum status files_look_at_wal(
     const struct files *files, const char *name, enum files_wal_file *found, struct err *err);
 
-/* For a standby that was a primary: no file waits for its archiver any more. */
-MUST_CHECK enum status files_give_up_archiving(const struct files *files, struct err *err);
+/* The file in pg_wal that a restore_command writes. After a crash PostgreSQL removes such names. */
+#define FILES_RESTORED "xlogtemp.pgbaton"
+
+/* Removes FILES_RESTORED. STATUS_REFUSED if it was not the same as the file `name` in pg_wal. */
+MUST_CHECK enum status files_compare_restored(
+    const struct files *files, const char *name, struct err *err);
+
+/* For a standby that was a primary: no file from before `timeline` waits for its archiver any
+ * more. */
+MUST_CHECK enum status files_give_up_archiving(
+    const struct files *files, uint32_t timeline, struct err *err);
 
 /* Tells PostgreSQL that the archive has this file. */
 MUST_CHECK enum status files_mark_archived(

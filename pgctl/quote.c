@@ -61,12 +61,19 @@ void quote_access(struct text *text, const char *value)
     text_add(text, "\"");
 }
 
-void quote_archive_command(struct text *text, const char *command, const char *segment)
+void quote_archive_command(
+    struct text *text, const char *command, const char *name, const char *target)
 {
     for (; *command != '\0'; command++) {
-        if (text_starts_with(command, "%p") || text_starts_with(command, "%f")) {
+        if (text_starts_with(command, "%f")) {
             command++;
-            text_addf(text, "%s%s", *command == 'p' ? "pg_wal/" : "", segment);
+            text_add(text, name);
+        } else if (text_starts_with(command, "%p")) {
+            command++;
+            text_addf(text, "pg_wal/%s", target != NULL ? target : name);
+        } else if (text_starts_with(command, "%r") && target != NULL) {
+            command++;
+            text_add(text, "000000000000000000000000"); /* The archive has to keep everything. */
         } else {
             command += text_starts_with(command, "%%") ? 1 : 0;
             text_add_bytes(text, command, 1);

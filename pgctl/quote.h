@@ -21,7 +21,9 @@ void quote_passfile(struct text *text, const char *value);
 /* Adds "value" in the form of pg_hba.conf and pg_ident.conf. */
 void quote_access(struct text *text, const char *value);
 
-/* Adds an archive_command as PostgreSQL would run it for this segment, in the data directory. */
-void quote_archive_command(struct text *text, const char *command, const char *segment);
+/* Adds an archive_command as PostgreSQL would run it for the file `name`, in the data directory.
+ * With a `target` it is a restore_command, which writes this file in pg_wal. */
+void quote_archive_command(
+    struct text *text, const char *command, const char *name, const char *target);
 
 #endif

@@ -94,7 +94,7 @@ static void tell(struct local *local, const char *fault)
 
 static enum status work_give_up(struct job *job, struct err *err)
 {
-    return files_give_up_archiving(&job->files, err);
+    return files_give_up_archiving(&job->files, UINT32_MAX, err);
 }
 
 static void after_give_up(struct local *local, struct job *job)
@@ -116,7 +116,10 @@ static void on_archiver(void *owner, const struct sql_result *result)
         log_debug("it is not known whether WAL is archived: %s", result->text);
         return;
     }
-    if (was_primary && local->backlog.has_successor && local->following) {
+    if (was_primary && !local->following) {
+        return; /* It is not known yet who will archive its files. */
+    }
+    if (was_primary && local->backlog.has_successor) {
         /* As a primary it would offer these files again, and the archive might refuse them. */
         job_submit(job_new(local, work_give_up, after_give_up));
     } else if (was_primary) {
@@ -252,6 +255,27 @@ bool archive_has_restore(const struct local *local)
 {
     return tree_child(local->pg.recovery_conf, "restore_command") != NULL ||
            tree_child_nocase(local->pg.parameters, "restore_command") != NULL;
+}
+
+char *archive_find_restore(struct local *local)
+{
+    struct pgparams *pgparams = calloc(1, sizeof *pgparams);
+    const size_t used = local->tree.used;
+    const char *found = NULL;
+    char *command;
+
+    ASSERT(pgparams != NULL);
+    local_conf_params(local, NULL, PGPARAMS_ROLE_REPLICA, &local->refused, pgparams);
+    for (uint32_t i = 0; i < pgparams->recovery_count; i++) {
+        if (text_equal_nocase(pgparams->recovery[i].name, "restore_command")) {
+            found = pgparams->recovery[i].value;
+        }
+    }
+    command = found != NULL ? strdup(found) : NULL;
+    ASSERT(found == NULL || command != NULL);
+    free(pgparams);
+    local->tree.used = used;
+    return command;
 }
 
 /* PostgreSQL asks the archive first. But commits may wait for this standby, and the archive may be
@@ -395,13 +419,14 @@ static void after_command(struct local *local, const struct run_result *result)
 }
 
 void archive_make_spec(
-    struct local *local, const char *command, const char *name, struct run_spec *spec)
+    struct local *local, const char *command, const char *name, const char *target,
+    struct run_spec *spec)
 {
     char line[RUN_STRINGS_SIZE]; /* run_start() refuses one that was cut. */
     struct text text;
 
     text_init(&text, line, sizeof line);
-    quote_archive_command(&text, command, name);
+    quote_archive_command(&text, command, name, target);
     local_script_spec(local, spec);
     spec->limit_ms = COMMAND_MS;
     run_spec_env(spec, "PGDATA=%s", local->files.data_dir);
@@ -413,7 +438,7 @@ static void run_command(struct local *local)
 {
     struct run_spec spec;
 
-    archive_make_spec(local, local->archive_command, local->archived, &spec);
+    archive_make_spec(local, local->archive_command, local->archived, NULL, &spec);
     step_run(local, &spec, after_command);
 }
 

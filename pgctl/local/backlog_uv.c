@@ -23,6 +23,7 @@
 #define DEMOTE_MS  15000  /* A demotion waits for this long, while clients can write. */
 #define COMMAND_MS 600000 /* One that is killed may leave half a file in the archive. */
 #define POLL_MS    100
+#define MISSES_MAX 3   /* Each one costs a segment, see try_archive(). */
 #define REFUSAL_TO 125 /* Higher exit codes come from the shell, or from a signal. */
 
 /*
@@ -142,12 +143,98 @@ static bool has_it_already(struct backlog *backlog, const struct run_result *res
     return backlog->refusal == BACKLOG_ARCHIVE_WORKS;
 }
 
-static void on_command(void *owner, const struct run_result *result)
+/* The files behind it may still serve a backup that began later. */
+static void note_gap(struct local *local, const char *why)
+{
+    struct backlog *backlog = &local->backlog;
+
+    if (backlog->gap[0] == '\0') {
+        log_warning("the archive may lack %s: %s", backlog->name, why);
+        local->archive_ms = 0; /* People are told at once. */
+    }
+    memcpy(backlog->gap, backlog->name, sizeof backlog->gap);
+}
+
+static void submit_for_file(struct local *local, job_work *work, job_next *next)
+{
+    struct job *job = job_new(local, work, next);
+
+    local->backlog.has_failed = false;
+    memcpy(job->segment, local->backlog.name, sizeof job->segment);
+    submit(local, job);
+}
+
+static void run_command(
+    struct local *local, const char *command, const char *target, const struct run_events *events)
+{
+    struct backlog *backlog = &local->backlog;
+    struct run_spec spec;
+
+    archive_make_spec(local, command, backlog->name, target, &spec);
+    spec.limit_ms = COMMAND_MS;
+    local_hold(local);
+    backlog->is_running = true;
+    backlog->run = run_start(local->loop, &spec, events, local);
+}
+
+static enum status work_compare(struct job *job, struct err *err)
+{
+    return files_compare_restored(&job->files, job->segment, err);
+}
+
+static void after_compare(struct local *local, struct job *job)
+{
+    if (job->status == STATUS_OK) {
+        log_info("the archive has %s already", local->backlog.name);
+    } else {
+        note_gap(local, job->err.text);
+    }
+    submit_for_file(local, work_mark, after_mark);
+}
+
+/* The archive may have gone down a moment ago. Then the file is offered again later. */
+static void on_restored(void *owner, const struct run_result *result)
+{
+    struct local *local = owner;
+    struct backlog *backlog = &local->backlog;
+
+    backlog->run = NULL;
+    backlog->is_running = false;
+    backlog->misses = run_succeeded(result) ? 0 : backlog->misses + 1;
+    if (backlog->misses == 0) {
+        submit_for_file(local, work_compare, after_compare);
+    } else if (backlog->misses < MISSES_MAX) {
+        backlog->refusal = BACKLOG_NO_REFUSAL;
+    } else {
+        note_gap(local, "archive_command refuses it, and restore_command does not bring it");
+        submit_for_file(local, work_mark, after_mark);
+    }
+    local_unhold(local);
+}
+
+/* A primary that died inside its command may have left half a file, which is refused too. */
+static void check_refused(struct local *local, const char *why)
+{
+    static const struct run_events events = {.done = on_restored};
+    char *command = archive_find_restore(local);
+
+    if (command != NULL && command[0] != '\0' && is_primary(local)) {
+        run_command(local, command, FILES_RESTORED, &events);
+    } else if (is_primary(local)) {
+        log_warning(
+            "the archive refuses %s, so it should have this file; with a restore_command the "
+            "daemon could check that: %s",
+            local->backlog.name, why);
+        submit_for_file(local, work_mark, after_mark);
+    }
+    free(command);
+}
+
+static void on_offered(void *owner, const struct run_result *result)
 {
     struct local *local = owner;
     struct backlog *backlog = &local->backlog;
     char why[PG_TEXT_SIZE];
-    struct job *job = NULL;
 
     backlog->run = NULL;
     backlog->is_running = false;
@@ -155,47 +242,16 @@ static void on_command(void *owner, const struct run_result *result)
     if (run_succeeded(result)) {
         log_info("archived %s for an earlier primary", backlog->name);
         backlog->refusal = BACKLOG_NO_REFUSAL;
-        job = job_new(local, work_mark, after_mark);
+        backlog->misses = 0;
+        submit_for_file(local, work_mark, after_mark);
     } else if (has_it_already(backlog, result)) {
-        log_info("the archive refuses %s, so it has this file already: %s", backlog->name, why);
-        job = job_new(local, work_mark, after_mark);
+        check_refused(local, why);
     } else if (backlog->refusal == BACKLOG_NO_REFUSAL && !backlog->has_failed) {
         log_warning(
             "%s of an earlier primary is not archived, and is tried again: %s", backlog->name, why);
         backlog->has_failed = true;
     }
-    if (job != NULL) {
-        backlog->has_failed = false;
-        memcpy(job->segment, backlog->name, sizeof job->segment);
-        submit(local, job);
-    }
     local_unhold(local);
-}
-
-static void run_command(struct local *local)
-{
-    static const struct run_events events = {.done = on_command};
-    struct backlog *backlog = &local->backlog;
-    struct run_spec spec;
-
-    archive_make_spec(local, backlog->command, backlog->name, &spec);
-    spec.limit_ms = COMMAND_MS;
-    local_hold(local);
-    backlog->is_running = true;
-    backlog->run = run_start(local->loop, &spec, &events, local);
-}
-
-/* The replicas remove WAL whether it is archived or not. The files behind it may still serve a
- * backup that began later. */
-static void note_gap(struct local *local)
-{
-    struct backlog *backlog = &local->backlog;
-
-    if (backlog->gap[0] == '\0') {
-        log_warning("the archive may lack %s, and this node has removed it", backlog->name);
-        local->archive_ms = 0; /* People are told at once. */
-    }
-    memcpy(backlog->gap, backlog->name, sizeof backlog->gap);
 }
 
 static enum status work_find(struct job *job, struct err *err)
@@ -212,22 +268,19 @@ static enum status work_find(struct job *job, struct err *err)
 }
 
 /* A copy by pg_basebackup does not say that its last segment is archived. A primary would offer it
- * again, and if the archive refuses it, PostgreSQL archives nothing more. The same holds for what
- * still waits here from before the last timeline: another node may have archived it. The backlog
- * goes by its note, so nothing is left out. */
+ * again, and if the archive refuses it, PostgreSQL archives nothing more. */
 static enum status work_find_first(struct job *job, struct err *err)
 {
-    const struct pg_position last = {.timeline = job->timelines.own - 1};
-    const struct pg_position end = job->record_at.timeline < last.timeline ? last : job->record_at;
     enum status status;
 
-    wal_file_print(end.timeline, end.lsn, job->shape, job->segment);
+    wal_file_print(job->record_at.timeline, job->record_at.lsn, job->shape, job->segment);
     status = files_mark_archived_before(&job->files, job->segment, err);
     return status == STATUS_OK ? work_find(job, err) : status;
 }
 
 static void after_find(struct local *local, struct job *job)
 {
+    static const struct run_events events = {.done = on_offered};
     struct backlog *backlog = &local->backlog;
 
     backlog->is_running = false;
@@ -243,10 +296,11 @@ static void after_find(struct local *local, struct job *job)
         backlog->done_timeline = job->timelines.own;
         set_oldest(local, backlog->own_oldest);
     } else if (job->wal_file == FILES_WAL_REMOVED) {
-        note_gap(local);
+        /* The replicas remove WAL whether it is archived or not. */
+        note_gap(local, "this node has removed it");
         pass_file(local);
     } else if (job->wal_file == FILES_WAL_THERE) { /* Otherwise PostgreSQL is at it. */
-        run_command(local);
+        run_command(local, backlog->command, NULL, &events);
     }
 }
 
@@ -378,6 +432,7 @@ void backlog_watch(struct local *local)
         backlog->gap[0] = '\0';
         backlog->done_timeline = 0;
         backlog->refusal = BACKLOG_NO_REFUSAL;
+        backlog->misses = 0;
         backlog->is_unused = false;
     }
     if (local->following && local->upstream.unproven && facts->unarchived.timeline != 0) {

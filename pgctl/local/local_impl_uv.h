@@ -104,6 +104,7 @@ struct job {
     bool unprotected;        /* files_protect() has failed; see `err`. */
     bool is_missing;         /* The file that the job keeps was missing. */
     bool lacks_room;         /* See files_wal_lacks_room(). */
+    bool has_backlog;        /* The daemon archives what earlier primaries have left. */
     bool base_has_changed;   /* See files_base_has_changed(). */
     enum auto_step auto_step;
     bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
@@ -314,6 +315,7 @@ struct backlog {
         BACKLOG_ARCHIVE_WORKS, /* It has, since the last answer. */
     } refusal;
     uint64_t archived_count;
+    uint32_t misses;                 /* How often in a row restore_command got no refused file. */
     uint32_t done_timeline;          /* Nothing is left of the timelines before it; 0: not known. */
     char gap[WAL_SEGMENT_NAME_SIZE]; /* The newest file that was not there any more; "": none. */
     local_step *next;                /* See backlog_await(). */
@@ -1120,9 +1122,10 @@ void backlog_close(struct local *local);
 /* --- libraries_uv.c, archive_uv.c --- */
 
 struct wal_shape archive_shape(const struct local *local);
-/* To run this archive_command for the file `name` as PostgreSQL would, but with a time limit. */
+/* To run a command as PostgreSQL would, but with a time limit. See quote_archive_command(). */
 void archive_make_spec(
-    struct local *local, const char *command, const char *name, struct run_spec *spec);
+    struct local *local, const char *command, const char *name, const char *target,
+    struct run_spec *spec);
 
 /* These keep facts.login_fault and facts.archive_fault. They are called with each answer to the
  * status query. */
@@ -1130,6 +1133,8 @@ void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
 /* True if the settings have a restore_command, even if it is not in effect. */
 bool archive_has_restore(const struct local *local);
+/* That command, which the caller frees; NULL: there is none. */
+char *archive_find_restore(struct local *local);
 /* For the action FOLLOW: leaves restore_command out while the stream brings a new timeline. */
 void archive_put_off(struct local *local);
 /* Adds the setting restore_command. Until this standby is on the timeline of its upstream, the

@@ -411,6 +411,11 @@ static enum status work_promote(struct job *job, struct err *err)
     if (status == STATUS_OK) {
         status = files_skip_timelines(&job->files, &job->timelines, err);
     }
+    /* The primary in between may have archived these files, and a refusal would stop the archiver.
+     * The backlog goes by its note, so nothing is left out. */
+    if (status == STATUS_OK && job->has_backlog) {
+        status = files_give_up_archiving(&job->files, job->timelines.own, err);
+    }
     if (status == STATUS_OK && job->writes_record) {
         status = files_write_record(&job->files, &job->record, err);
     }
@@ -453,6 +458,7 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
         return;
     }
     job = job_new(local, work_promote, signal_promote);
+    job->has_backlog = local->facts.unarchived.timeline != 0;
     job->timelines = (struct files_timelines){
         .own = local->facts.position.timeline,
         .served = local->action.served_timeline,

@@ -97,22 +97,12 @@ static void add_settings(const struct node *settings, struct run_spec *spec)
 /* The restore_command of the settings; without one that of the backup's files counts. */
 static void add_archive(struct local *local, struct run_spec *spec)
 {
-    struct pgparams *pgparams = calloc(1, sizeof *pgparams);
-    const size_t used = local->tree.used;
-    const char *command = local->backup_restores ? NULL : "false";
+    char *command = archive_find_restore(local);
 
-    ASSERT(pgparams != NULL);
-    local_conf_params(local, NULL, PGPARAMS_ROLE_REPLICA, &local->refused, pgparams);
-    for (uint32_t i = 0; i < pgparams->recovery_count; i++) {
-        if (text_equal_nocase(pgparams->recovery[i].name, "restore_command")) {
-            command = pgparams->recovery[i].value;
-        }
+    if (command != NULL || !local->backup_restores) {
+        run_spec_arg(spec, "--restore_command=%s", command != NULL ? command : "false");
     }
-    if (command != NULL) {
-        run_spec_arg(spec, "--restore_command=%s", command);
-    }
-    free(pgparams);
-    local->tree.used = used;
+    free(command);
 }
 
 static void run_server(struct local *local, struct job *job)

@@ -60,10 +60,13 @@ def test_the_next_primary_archives_what_the_old_one_has_left(lab):
     segments += [f"{timeline:08X}.history", fill_segment(lab)]
     waiting = lab.nodes[old].data / "pg_wal" / "archive_status"
     lab.wait_for(lambda: not list(waiting.glob("????????????????????????.ready")), "a hand-over")
-    lab.ctl("switchover", "--candidate", old, "--force")
-    # As if it were promoted before the hand-over, while the other daemon archives this segment.
+    # As if it were promoted before the hand-over, while the other daemon archives these files.
+    (lab.dir / "archive" / "00000001.history").touch()
+    (waiting.parent / "00000001.history").touch()
+    (waiting / "00000001.history.ready").touch()
     (waiting / f"{segments[0]}.done").rename(waiting / f"{segments[0]}.ready")
     shutil.copy(waiting.parent / segments[0], lab.dir / "archive")
+    lab.ctl("switchover", "--candidate", old, "--force")
     (lab.dir / "down").unlink()
     wait_until_archived(lab, fill_segment(lab), *segments)
     lab.wait_until_healthy()
@@ -97,6 +100,34 @@ def test_an_archive_that_goes_down_is_not_taken_for_one_that_has_the_files(lab):
     lab.wait_until_synchronous()
 
 
+def back_up(lab, name):
+    primary = lab.primary()
+    lab.run_program(
+        primary, "pg_basebackup", f"--pgdata={make_dir(lab.dir / name)}", "--no-sync",
+        "--username=replicator", f"--host={lab.nodes[primary].address}", "--wal-method=none",
+        "--checkpoint=fast",
+    )
+
+
+def test_restore_command_tells_half_a_file_from_one_that_the_archive_has(lab):
+    lab.patch_config({"postgresql": {"recovery_conf": {
+        "restore_command": f"cp {lab.dir}/archive/%f %p"}}})
+    old, segments = lose_primary_with_backlog(lab)
+    new, wal = lab.node(lab.primary()), lab.nodes[old].data / "pg_wal"
+    shutil.copy(wal / segments[0], lab.dir / "archive")
+    (lab.dir / "archive" / segments[1]).write_bytes((wal / segments[1]).read_bytes()[:2**23])
+    for name in segments:
+        (lab.dir / "archive" / name).chmod(0o644)
+    (lab.dir / "down").unlink()
+    lab.wait_for(lambda: f"up to {segments[1]}: make a new backup" in lab.ctl("list").stdout, "it")
+    assert f"the archive has {segments[0]} already" in new.log.read_text()
+    assert not (new.data / "pg_wal" / "xlogtemp.pgbaton").exists()
+    (lab.dir / "archive" / segments[1]).unlink()  # A replica that gets half a segment ends.
+    back_up(lab, "first-backup")
+    lab.start(old)
+    lab.wait_until_synchronous()
+
+
 def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_backup(lab):
     old, segments = lose_primary_with_backlog(lab)
     primary = lab.primary()
@@ -107,9 +138,5 @@ def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_back
     lab.patch_config({"standby_cluster": {"restore_command": f"cp {lab.dir}/archive/%f %p"}})
     lab.wait_for(lambda: "the other site would lose commits" in lab.ctl("list").stdout, "a refusal")
     lab.sql(primary, "INSERT INTO rows VALUES (3)")
-    lab.run_program(
-        primary, "pg_basebackup", f"--pgdata={make_dir(lab.dir / 'backup')}", "--no-sync",
-        "--username=replicator", f"--host={lab.nodes[primary].address}", "--wal-method=none",
-        "--checkpoint=fast",
-    )
+    back_up(lab, "backup")
     lab.wait_for(lambda: any(m["role"] == "standby_leader" for m in lab.members().values()), "it")
