@@ -117,9 +117,10 @@ static void on_archiver(void *owner, const struct sql_result *result)
         return;
     }
     if (was_primary && !local->following) {
-        return; /* It is not known yet who will archive its files. */
-    }
-    if (was_primary && local->backlog.has_successor) {
+        text_copy_cut(
+            fault, sizeof fault,
+            "WAL from when it was the primary is not archived yet, and waits for the next primary");
+    } else if (was_primary && local->backlog.has_successor) {
         /* As a primary it would offer these files again, and the archive might refuse them. */
         job_submit(job_new(local, work_give_up, after_give_up));
     } else if (was_primary) {

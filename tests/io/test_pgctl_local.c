@@ -3173,6 +3173,8 @@ static void test_that_wal_is_not_archived_is_told(void **state)
     test_path(path, a->data, "pg_wal/archive_status/000000010000000000000001.ready");
     test_ok(file_replace(path, "", 0, 0600, &err), &err);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
+    WAIT_FOR(a, strstr(a->facts.archive_fault, "waits for the next primary") != NULL);
+    do_towards(a, PG_ACTION_FOLLOW, b); /* That one tells of no backlog. */
     WAIT_FOR(a, strstr(a->facts.archive_fault, "make a new backup") != NULL);
     configure(a, "{}");
     do_stop(a, PG_STOP_FAST);
