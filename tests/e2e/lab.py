@@ -25,6 +25,7 @@ import pathlib
 import pwd
 import re
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -467,9 +468,20 @@ class Lab:
             self.rest(name, path, "POST", body, timeout=0.5)
 
     def status(self, name, path, method="GET"):
-        """The status code, None if the node does not answer."""
-        with contextlib.suppress(OSError, http.client.HTTPException):
-            return self.rest(name, path, method, timeout=ANSWER_LATEST)[0]
+        """The status code, None if the node does not answer.
+
+        Tests ask this all the time, and http.client would need more time than the daemon.
+        """
+        with self.net.inside("client"):
+            connection = socket.socket()
+        with connection, contextlib.suppress(OSError):
+            connection.settimeout(REACH_SECONDS)
+            connection.connect((self.node(name).address, REST_PORT))
+            connection.settimeout(ANSWER_LATEST)
+            connection.sendall(f"{method} {path} HTTP/1.0\r\n\r\n".encode())
+            with connection.makefile("rb") as answer:
+                found = re.match(rb"HTTP/1\.[01] (\d{3}) ", answer.read())
+            return int(found[1]) if found else None
         return None
 
     def primary(self):
@@ -528,10 +540,9 @@ class Lab:
     def is_healthy(self):
         """One primary, and every other member streams from it on its timeline."""
         primary = self.primary()
-        members = self.members()
+        members = self.members() if primary else {}
         return (
-            primary is not None
-            and set(members) == set(self.nodes)
+            set(members) == set(self.nodes)
             and members[primary]["role"] == "leader"
             and all(self._streams(m, members[primary]) for n, m in members.items() if n != primary)
             # HTTP says what a member reported last; the health check, what it is now.

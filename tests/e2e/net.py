@@ -88,11 +88,11 @@ def _reap_orphans():
 
 def _is_dead_orphan(pid):
     """Our own children are Popen's to reap: those in our session, and those of leave_to_popen()."""
-    with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/stat") as f:
-        state, parent, _, session = f.read().rpartition(")")[2].split()[:4]
-        is_ours = _is_popens(pid) or int(session) == os.getsid(0)
-        return state == "Z" and int(parent) == os.getpid() and not is_ours
-    return False
+    try:
+        is_dead = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is not None
+        return is_dead and not _is_popens(pid) and os.getsid(pid) != os.getsid(0)
+    except (ChildProcessError, ProcessLookupError):
+        return False
 
 
 def _is_left(pid):
