@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Planted bugs: each rule is taken away alone, and the simulator or a unit test has to notice.
+"""Planted bugs: each rule is taken away alone, and the simulator or a test has to notice.
 
 usage: tests/mutants.py [--seeds=N] [--find-only] [name...]
 
@@ -22,11 +22,12 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 TREE = ROOT / "build" / "mutants" / "tree"
 FOLDERS = "base raft peer ha node machine pgctl pgctl/local pgctl/guard api conf daemon"
 COPIED = ["base", "raft", "peer", "ha", "node", "pgctl", "machine", "api", "conf", "daemon",
-          "docs", "tests", "Makefile"]
+          "cli", "docs", "tests", "Makefile"]
 ENVIRONMENT = {**os.environ, "PGBATON_BUILD": str(TREE / "out")}
 
 BUILD_SECONDS = 900  # Also the tests', which have limits of their own.
 SIM_SECONDS = 900
+E2E_SECONDS = 600
 
 # Name, what is taken away, file, then each text and its replacement. The numbers are those of
 # docs/architecture.md; rules that speak of synchronous modes come with these.
@@ -135,6 +136,21 @@ MUTANTS = [
      "pgctl/local/sync_uv.c", "return local->sync.was_holding && !local", "return !local"),
     ("names-twin", "what a copy of a replica confirms counts as confirmed by the replica",
      "pgctl/local/sync_uv.c", "has_twin(facts, replica) ||", "false ||"),
+    ("stranger-without-slot", "a stranger confirms commits for a member that is away",
+     "pgctl/local/sync_uv.c", "return local->pg.use_slots && replica", "return false && replica"),
+    ("stranger-with-slot", "a copy of a member confirms commits on the slot of this member",
+     "pgctl/local/sync_uv.c", "(has_copy && passes_member(local, replica))", "false"),
+    ("names-for-a-moment", "names that were empty between two looks leave the proof as it is",
+     "pgctl/local/sync_uv.c", "if (is_foreign && facts->writable", "if (false && facts->writable"),
+    ("names-new-daemon", "a new daemon counts on names that the checkpointer has not read",
+     "pgctl/local/sync_uv.c", "(local->sync.wanted.begins &&", "(false &&"),
+    ("backlog-archive-down", "an archive that is down passes for one that has the file",
+     "pgctl/local/backlog_uv.c", "return backlog->refusal == BACKLOG_ARCHIVE_WORKS;", "return true;"),
+    ("backlog-half-a-file", "half a file in the archive passes for the whole one",
+     "pgctl/files_archive_sys.c", "if (!have_same_bytes(own, restored)) {", "if (false) {"),
+    ("pledge-under-lease", "a standby stops receiving while the old primary may still commit",
+     "ha/rounds.c", "time_since(rounds_wait_left(ha), for_drift_ms)",
+     "time_since(rounds_wait_left(ha), 2 * for_drift_ms)"),
     ("volume-gone-replays", "a standby whose volume is gone goes on with its replay", "ha/standby.c",
      "(facts->unfit == PG_UNFIT_BROKEN || facts->lost == PG_LOST_DISK)", "false"),
     ("volume-gone-chosen", "a standby that has just lost files is a candidate", "ha/unfit.c",
@@ -926,6 +942,16 @@ IO_TESTS = {
     "one-way-only": "test_peer_mesh_uv",
 }
 
+# Bugs that show only in a whole cluster: the file in tests/e2e, and words of the test's name.
+E2E_TESTS = {
+    "stranger-without-slot": ("test_sync.py", "a_stranger_has_confirmed and False"),
+    "stranger-with-slot": ("test_sync.py", "a_stranger_has_confirmed and True"),
+    "names-for-a-moment": ("test_sync.py", "empty_for_a_moment"),
+    "names-new-daemon": ("test_sync.py", "the_checkpointer_has_not_read"),
+    "backlog-archive-down": ("test_archive.py", "archive_that_goes_down"),
+    "backlog-half-a-file": ("test_archive.py", "half_a_file"),
+}
+
 
 class RunnerError(Exception):
     """This run says nothing about the bug."""
@@ -995,6 +1021,17 @@ def failing_tests(target, variable, programs):
     return re.findall(r"^FAILED +(\S+)", found.stdout, re.MULTILINE)
 
 
+def fails_end_to_end(file, words):
+    built = make("all", f"FOLDERS={FOLDERS} cli")
+    if built.returncode != 0:
+        raise RunnerError(f"the programs do not compile: {built.stderr[-300:]}")
+    found = run([sys.executable, "-m", "pytest", "-q", f"tests/e2e/{file}", "-k", words], E2E_SECONDS)
+    outcome = re.search(r"^1 (passed|failed), \d+ deselected", found.stdout, re.MULTILINE)
+    if outcome is None:
+        raise RunnerError(f"the test did not run: {found.stdout[-200:]}{found.stderr[-200:]}")
+    return outcome[1] == "failed"
+
+
 def plant(mutant):
     """Returns the file and its text before."""
     path, changes = mutant[2], mutant[3:]
@@ -1009,6 +1046,8 @@ def plant(mutant):
 
 
 def who_notices(name, path, seeds):
+    if name in E2E_TESTS:
+        return f"e2e: {E2E_TESTS[name][0]}" if fails_end_to_end(*E2E_TESTS[name]) else None
     if name in IO_TESTS:
         built = make("out/pgbaton-guard")
         if built.returncode != 0:
@@ -1050,6 +1089,8 @@ def check_unmutated(mutants, seeds):
                   if mutant[0] in IO_TESTS})
     failing = failing_tests("unit", "UNIT", units)
     failing += failing_tests("io", "IO", ios) if ios else []
+    failing += [name for name, *_ in mutants
+                if name in E2E_TESTS and fails_end_to_end(*E2E_TESTS[name])]
     if failing:
         raise RunnerError(f"fails without any planted bug: {' '.join(failing)}")
 
@@ -1104,9 +1145,10 @@ def main():
         noticed_by[noticed.split(":")[0] if noticed else "nobody"] += 1
         print(f"{'caught ' if noticed else 'MISSED '} {mutant[0]}: {mutant[1]}"
               f"{f' ({noticed})' if noticed else ''}", flush=True)
-    passed = noticed_by["sim"] + noticed_by["unit"] + noticed_by["io"]
+    passed = sum(noticed_by[level] for level in ("sim", "unit", "io", "e2e"))
     print(f"noticed by the simulator {noticed_by['sim']}, by a unit test {noticed_by['unit']}, "
-          f"by an io test {noticed_by['io']}, by nobody {noticed_by['nobody']}")
+          f"by an io test {noticed_by['io']}, by an end-to-end test {noticed_by['e2e']}, "
+          f"by nobody {noticed_by['nobody']}")
     print(f"{passed} passed, {len(mutants) - passed} failed")
     return 0 if passed == len(mutants) else 1
 
