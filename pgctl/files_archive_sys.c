@@ -42,7 +42,7 @@ static enum status state_path(
 {
     char below[64];
 
-    (void)snprintf(below, sizeof below, STATUS_DIR "/%.24s%s", name, state);
+    (void)snprintf(below, sizeof below, STATUS_DIR "/%.32s%s", name, state);
     return files_path(path, files->data_dir, below, err);
 }
 

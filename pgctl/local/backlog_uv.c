@@ -27,8 +27,9 @@
 #define REFUSAL_TO 125 /* Higher exit codes come from the shell, or from a signal. */
 
 /*
- * One row if only the primary archives, and by a command: the command, the oldest file that waits,
- * how many files are archived if the last attempt has succeeded, and the newest backup.
+ * One row if only the primary archives, and not by a library: the command, the oldest file that
+ * waits, how many files are archived if the last attempt has succeeded, the newest backup, and a
+ * partial segment that waits after a failure.
  */
 static const char query[] =
     "WITH file AS (SELECT name COLLATE pg_catalog.\"C\" AS name"
@@ -37,11 +38,14 @@ static const char query[] =
     " WHERE name OPERATOR(pg_catalog.~) '^[0-9A-F]+([.]history)?[.]ready$'),"
     " CASE WHEN last_archived_time OPERATOR(pg_catalog.>) coalesce(last_failed_time, '-infinity')"
     " THEN archived_count END,"
-    " (SELECT pg_catalog.max(name) FROM file WHERE name OPERATOR(pg_catalog.~) '[.]backup[.]')"
+    " (SELECT pg_catalog.max(name) FROM file WHERE name OPERATOR(pg_catalog.~) '[.]backup[.]'),"
+    " (SELECT last_failed_wal FROM file WHERE name OPERATOR(pg_catalog.~) '[.]partial[.]ready$'"
+    " AND pg_catalog.starts_with(name, last_failed_wal OPERATOR(pg_catalog.||) '.ready'))"
     " FROM pg_catalog.pg_stat_get_archiver(),"
     " pg_catalog.current_setting('archive_command') AS command"
     " WHERE pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.=) 'on'"
-    " AND command OPERATOR(pg_catalog.<>) ''";
+    " AND coalesce(pg_catalog.current_setting('archive_library', true), '')"
+    " OPERATOR(pg_catalog.=) ''";
 
 static job_work work_find;
 static void find_next(struct local *local, job_work *work);
@@ -299,7 +303,8 @@ static void after_find(struct local *local, struct job *job)
         /* The replicas remove WAL whether it is archived or not. */
         note_gap(local, "this node has removed it");
         pass_file(local);
-    } else if (job->wal_file == FILES_WAL_THERE) { /* Otherwise PostgreSQL is at it. */
+    } else if (job->wal_file == FILES_WAL_THERE && backlog->command[0] != '\0') {
+        /* Otherwise PostgreSQL is at it, or somebody has paused the archiving. */
         run_command(local, backlog->command, NULL, &events);
     }
 }
@@ -350,6 +355,33 @@ static void try_archive(struct local *local, const struct sql_result *result)
     }
 }
 
+static enum status work_skip_partial(struct job *job, struct err *err)
+{
+    return files_mark_archived(&job->files, job->text, err);
+}
+
+static void after_skip_partial(struct local *local, struct job *job)
+{
+    (void)local;
+    if (job->status == STATUS_OK) {
+        log_info(
+            "%s is not archived, because the command fails and no recovery reads it", job->text);
+    } else {
+        log_warning("%s", job->err.text);
+    }
+}
+
+/* Each promotion offers the last segment of the old timeline as a partial one. If two nodes begin
+ * in the same segment, the archive refuses the second, and PostgreSQL would offer nothing else. */
+static void skip_partial(struct local *local, const char *name)
+{
+    struct job *job = job_new(local, work_skip_partial, after_skip_partial);
+
+    job->text = strdup(name);
+    ASSERT(job->text != NULL);
+    job_submit_aside(job);
+}
+
 static void take_row(struct local *local, const struct sql_result *result)
 {
     struct backlog *backlog = &local->backlog;
@@ -366,6 +398,9 @@ static void take_row(struct local *local, const struct sql_result *result)
     }
     if (backup != NULL && strcmp(backup, backlog->gap) > 0) {
         backlog->gap[0] = '\0';
+    }
+    if (sql_cell(result, 0, 4) != NULL) {
+        skip_partial(local, sql_cell(result, 0, 4));
     }
 }
 

@@ -73,6 +73,32 @@ def test_the_next_primary_archives_what_the_old_one_has_left(lab):
     lab.wait_for(lambda: "archiv" not in lab.ctl("list").stdout, "no warning")
 
 
+def set_command(lab, command):
+    for name, node in lab.nodes.items():
+        node.change_settings({"postgresql": {"parameters": {"archive_command": command}}})
+        if node.is_running():
+            assert lab.rest(name, "/reload", "POST")[0] == 202
+    lab.wait_for(lambda: lab.sql(lab.primary(), "SHOW archive_command") == [(command,)], "a reload")
+
+
+def test_neither_a_pause_of_the_archiving_nor_a_refused_partial_segment_leaves_a_gap(lab):
+    lab.wait_until_synchronous()
+    old = lab.primary()
+    command = lab.sql(old, "SHOW archive_command")[0][0]
+    wait_until_archived(lab, fill_segment(lab))
+    set_command(lab, "")
+    segments = [fill_segment(lab), fill_segment(lab)]
+    note = lab.nodes[old].raft / "unarchived"
+    lab.wait_while(lambda: not note.read_text().endswith(" 0 0\n"), 2, "the note is kept")
+    last = lab.sql(old, "SELECT pg_walfile_name(pg_current_wal_lsn())")[0][0]
+    (lab.dir / "archive" / f"{last}.partial").touch()  # As if another node had been promoted first.
+    lab.kill_node(old)
+    lab.wait_for_another_primary(old)
+    set_command(lab, command)
+    wait_until_archived(lab, fill_segment(lab), *segments)
+    lab.start(old)
+
+
 def count_offers(lab):
     return len((lab.dir / "archive" / "offers").read_text().split())
 
