@@ -391,7 +391,7 @@ void archive_watch(struct local *local)
 
 static void find_waiting(struct local *local);
 
-static enum status work_mark(struct job *job, struct err *err)
+enum status archive_work_mark(struct job *job, struct err *err)
 {
     return files_mark_archived(&job->files, job->segment, err);
 }
@@ -414,7 +414,7 @@ static void after_command(struct local *local, const struct run_result *result)
             local, "archive_command fails, so a promotion there would lose commits: %.90s", why);
         return;
     }
-    job = job_new(local, work_mark, after_mark);
+    job = job_new(local, archive_work_mark, after_mark);
     memcpy(job->segment, local->archived, sizeof job->segment);
     job_submit_action(job);
 }

@@ -119,11 +119,6 @@ static void pass_file(struct local *local)
     find_next(local, work_find);
 }
 
-static enum status work_mark(struct job *job, struct err *err)
-{
-    return files_mark_archived(&job->files, job->segment, err);
-}
-
 static void after_mark(struct local *local, struct job *job)
 {
     local->backlog.is_running = false;
@@ -193,7 +188,7 @@ static void after_compare(struct local *local, struct job *job)
     } else {
         note_gap(local, job->err.text);
     }
-    submit_for_file(local, work_mark, after_mark);
+    submit_for_file(local, archive_work_mark, after_mark);
 }
 
 /* The archive may have gone down a moment ago. Then the file is offered again later. */
@@ -211,7 +206,7 @@ static void on_restored(void *owner, const struct run_result *result)
         backlog->refusal = BACKLOG_NO_REFUSAL;
     } else {
         note_gap(local, "archive_command refuses it, and restore_command does not bring it");
-        submit_for_file(local, work_mark, after_mark);
+        submit_for_file(local, archive_work_mark, after_mark);
     }
     local_unhold(local);
 }
@@ -229,7 +224,7 @@ static void check_refused(struct local *local, const char *why)
             "the archive refuses %s, so it should have this file; with a restore_command the "
             "daemon could check that: %s",
             local->backlog.name, why);
-        submit_for_file(local, work_mark, after_mark);
+        submit_for_file(local, archive_work_mark, after_mark);
     }
     free(command);
 }
@@ -247,7 +242,7 @@ static void on_offered(void *owner, const struct run_result *result)
         log_info("archived %s for an earlier primary", backlog->name);
         backlog->refusal = BACKLOG_NO_REFUSAL;
         backlog->misses = 0;
-        submit_for_file(local, work_mark, after_mark);
+        submit_for_file(local, archive_work_mark, after_mark);
     } else if (has_it_already(backlog, result)) {
         check_refused(local, why);
     } else if (backlog->refusal == BACKLOG_NO_REFUSAL && !backlog->has_failed) {

@@ -1122,6 +1122,8 @@ void backlog_close(struct local *local);
 /* --- libraries_uv.c, archive_uv.c --- */
 
 struct wal_shape archive_shape(const struct local *local);
+/* Tells PostgreSQL that the archive has job->segment. */
+enum status archive_work_mark(struct job *job, struct err *err);
 /* To run a command as PostgreSQL would, but with a time limit. See quote_archive_command(). */
 void archive_make_spec(
     struct local *local, const char *command, const char *name, const char *target,
