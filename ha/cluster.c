@@ -234,7 +234,8 @@ static bool has_wal_of(
     }
     if (grant->parent == epoch && cluster_has_same_files(grant, had) &&
         end.timeline == had->served_at.timeline) {
-        return !grant->served || grant->served_at.timeline == end.timeline;
+        /* Behind the start of a promotion lies only old WAL, which the grantee has lost. */
+        return grant->served ? grant->served_at.timeline == end.timeline : !grant->promotes;
     }
     return end.timeline != own_timeline(cluster, had) &&
            end.timeline == own_timeline(cluster, grant) &&
@@ -743,6 +744,7 @@ static void grant_to(
     grant->start = command->position;
     grant->fenced = fenced;
     grant->proven = command->proven && !fenced;
+    grant->promotes = command->promotes;
     grant->standby = command->standby;
     grant->wall_ms = command->wall_ms;
     text_copy_cut(grant->name, sizeof grant->name, name_of(cluster, command->node));

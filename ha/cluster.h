@@ -96,6 +96,7 @@ struct cluster_grant {
     /* An older primary may still run, but no commit of it can be acknowledged any more, and the
      * grantee has all that was. So voters need not wait either. */
     bool proven;
+    bool promotes;                /* The grantee ran as a standby, so it begins a timeline. */
     bool standby;                 /* The grantee follows a primary outside of this cluster. */
     bool served;                  /* SERVING was decided. */
     struct pg_position served_at; /* The timeline and the end of the epoch's first commit. */
@@ -249,6 +250,7 @@ struct command {
     struct pg_position position;
     bool fenced;
     bool proven;                /* GRANT, HANDOVER */
+    bool promotes;              /* GRANT */
     bool standby;               /* GRANT, HANDOVER: nothing becomes writable under it. */
     uint64_t system_identifier; /* GRANT, SERVING: the cluster takes it if it has none. */
     uint64_t wall_ms;

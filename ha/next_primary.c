@@ -159,6 +159,7 @@ static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *re
     }
     command.data_dir_id = status->member.data_dir_id;
     command.parent = status->marker_epoch;
+    command.promotes = status->run == PG_RUN_UP && status->in_recovery;
     command.position =
         status->pledged_epoch == ha->cluster.epoch ? status->pledged_position : status->position;
     command.system_identifier = status->system_identifier;

@@ -1640,6 +1640,31 @@ static void test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing(
     assert_true(lab_node(lab, 1)->pg.timeline > timeline);
 }
 
+static bool second_epoch_is_granted(const struct lab *any)
+{
+    return lab_cluster(any)->last.epoch == 2;
+}
+
+/* The primary comes back with less WAL than a standby that is still down (seed 665). */
+static void test_old_wal_behind_a_promotion_is_not_of_its_epoch(void **state)
+{
+    struct pg_position end;
+
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    end = lab_node(lab, 3)->pg.facts.wal_end;
+    lab_node(lab, 1)->pg.facts.wal_end.lsn = lab_node(lab, 1)->pg.lsn = end.lsn - 100;
+    lab_node(lab, 2)->pg.facts.wal_end.lsn = lab_node(lab, 2)->pg.lsn = end.lsn - 200;
+    lab_power_on(lab, 1);
+    lab_power_on(lab, 2);
+    lab_until(lab, second_epoch_is_granted, 10 * TTL_MS);
+    assert_int_equal(lab_cluster(lab)->last.node, 1);
+    assert_int_equal(cluster_marker_at(lab_cluster(lab), 1, NULL, end), 1);
+}
+
 /* Its WAL senders end some seconds before its postmaster. */
 static void test_standbys_take_over_from_a_primary_whose_disk_has_failed(void **state)
 {
@@ -1867,11 +1892,6 @@ static void test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork(voi
     assert_int_equal(pg->clone_count, 0);
 }
 
-static bool second_epoch_is_granted(const struct lab *any)
-{
-    return lab_cluster(any)->last.epoch == 2;
-}
-
 /* A hand-over needs no pledge, so restore_command works until the promotion. */
 static void test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice(void **state)
 {
@@ -2001,6 +2021,7 @@ int main(void)
         cmocka_unit_test(test_other_files_do_not_go_on_in_the_place_of_the_primary),
         cmocka_unit_test(test_a_backup_of_the_primary_makes_no_standby_complete),
         cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
+        cmocka_unit_test(test_old_wal_behind_a_promotion_is_not_of_its_epoch),
         cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
         cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
         cmocka_unit_test(test_an_asynchronous_grantee_with_damaged_wal_does_not_start_again),
