@@ -242,11 +242,16 @@ static bool has_kept_watch(const struct ha *ha)
     return old != NULL && old->writable_start_id == old->status.start_id;
 }
 
-/* What a node said before it knew of the stop may be a second old, and it may be down by now. */
+/* What a node said before it knew of the stop may be a second old, and it may be down by now. The
+ * network can hold a status up for longer, so one of a node that still gets WAL never counts. */
 static bool has_told_since(const struct ha *ha, uint64_t node)
 {
-    return node == ha->cluster.last.node ||
-           ha_peer(ha, node)->heard_ms >= ha->handover_ms + CATCH_UP_MS;
+    const struct ha_peer *peer = ha_peer(ha, node);
+    const uint64_t primary = ha->cluster.last.node;
+    const bool gets_wal =
+        peer->status.streaming && (peer->status.upstream == 0 || peer->status.upstream == primary);
+
+    return node == primary || (peer->heard_ms >= ha->handover_ms + CATCH_UP_MS && !gets_wal);
 }
 
 /* A node leaves Raft first, and the member table a moment later. */

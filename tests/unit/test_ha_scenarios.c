@@ -1221,6 +1221,29 @@ static void test_a_standby_that_was_heard_before_the_power_cut_has_not_told(void
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
 }
 
+/* The network has held up what the standby said while it still got WAL (seed 8581713). */
+static void test_a_late_status_of_a_standby_that_streams_tells_no_end(void **state)
+{
+    struct ha_message late;
+
+    (void)state;
+    running(3);
+    lab_node(lab, 3)->pg.stalled = true;
+    late = catch_status(2, 3);
+    lab_run(lab, 1000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    lab_power_on(lab, 1);
+    lab_power_on(lab, 3);
+    lab_run(lab, 1500);
+    assert_true(late.status.streaming && lab_cluster(lab)->epoch == 1);
+    late.to = lab->leader;
+    (void)start_known_after(&late);
+    lab_until(lab, another_serves, 10000);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+}
+
 /* The primary has lost WAL, and the standbys have not yet replayed that far (seed 4233780). */
 static void test_a_standby_that_still_replays_has_not_told(void **state)
 {
@@ -4086,6 +4109,7 @@ int main(void)
         TEST(test_after_a_removal_a_primary_that_was_down_begins_a_timeline),
         TEST(test_a_last_primary_whose_files_were_rolled_back_gives_way),
         TEST(test_a_standby_that_was_heard_before_the_power_cut_has_not_told),
+        TEST(test_a_late_status_of_a_standby_that_streams_tells_no_end),
         TEST(test_a_standby_that_still_replays_has_not_told),
         TEST(test_other_files_of_the_primary_make_no_standby_complete),
         TEST(test_a_standby_that_has_missed_an_epoch_shows_old_files),
