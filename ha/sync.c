@@ -19,7 +19,7 @@
 #define LOST_MS   1000 /* A standby that lost its stream may have it back by then. */
 #define HANG_MS   3000 /* A disk that is busy goes on by then. */
 #define JOIN_MS   5000 /* The standbys of a new primary have to find it first. */
-#define AIM_MS    2000 /* A standby has told by then that it has what was written before. */
+#define AIM_MS    3000 /* A standby has told by then that it has what was written before. */
 #define SILENT_MS 2000 /* Two statuses have not come. */
 
 /* One that joins makes commits wait for it. It may not lack more than this. */
@@ -288,7 +288,8 @@ static bool is_in_force(const struct ha *ha)
     return lsn != 0 && standbys_have(ha, lsn);
 }
 
-/* A status may be a second old. So a standby is not measured against what was written since. */
+/* A status may be a second old, and the position in it another one. So a standby is not measured
+ * against what was written since. */
 static void set_aim(struct ha *ha, uint64_t lsn)
 {
     if (time_since(ha->now_ms, ha->sync_aimed_ms) >= AIM_MS) {

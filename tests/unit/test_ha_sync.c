@@ -203,7 +203,7 @@ static void test_a_small_limit_leaves_out_only_a_standby_that_lags(void **state)
         assert_names(1, "ANY 1 (\"n2\",\"n3\")");
     }
     lab_node(lab, 2)->pg.stalled = true;
-    for (uint32_t i = 0; i < 500; i++) {
+    for (uint32_t i = 0; i < 700; i++) {
         lab_node(lab, 2)->pg.lsn += 100; /* It gets some of it. */
         lab_run(lab, LAB_STEP_MS);
     }
@@ -211,6 +211,28 @@ static void test_a_small_limit_leaves_out_only_a_standby_that_lags(void **state)
     lab_node(lab, 2)->pg.stalled = false;
     lab_run(lab, 3 * TTL_MS);
     assert_names(1, "ANY 1 (\"n2\",\"n3\")");
+}
+
+/* A daemon looks once in a second, and tells it up to a second later (seed 8278895). */
+static void test_a_small_limit_allows_for_the_age_of_a_position(void **state)
+{
+    const uint64_t age_ms = 2100;
+    uint32_t changes;
+
+    (void)state;
+    running(2, HA_SYNC_ON, false);
+    lab->dynamic.maximum_sync_lag_bytes = 1;
+    configure();
+    lab->write_bytes = 1000;
+    lab_run(lab, 3 * TTL_MS);
+    changes = lab_count(lab, COMMAND_SYNC_BESIDE);
+    lab_node(lab, 2)->pg.stalled = true;
+    lab_run(lab, age_ms);
+    for (uint32_t i = 0; i < 1000; i++) {
+        lab_node(lab, 2)->pg.lsn += lab->write_bytes;
+        lab_step(lab);
+    }
+    assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
 }
 
 static void test_the_next_primary_does_not_wait_for_a_standby_that_hangs(void **state)
@@ -1966,6 +1988,7 @@ int main(void)
         TEST(test_a_new_node_of_a_version_that_is_too_old_gets_no_vote),
         TEST(test_commits_do_not_wait_for_a_standby_that_hangs),
         TEST(test_a_small_limit_leaves_out_only_a_standby_that_lags),
+        TEST(test_a_small_limit_allows_for_the_age_of_a_position),
         TEST(test_the_next_primary_does_not_wait_for_a_standby_that_hangs),
         TEST(test_commits_wait_for_a_standby_that_replays),
         TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
