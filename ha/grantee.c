@@ -303,7 +303,7 @@ uint64_t grantee_stop_patience(const struct ha *ha)
 
 /* Nobody can write any more. That it takes long is borne under the lease, but not for ever: ended
  * by the fence it would be a failure, with a revocation and its waits. */
-static void press_stop(struct ha *ha)
+void grantee_press_stop(struct ha *ha)
 {
     if (ha->action.kind == PG_ACTION_STOP && ha->action.stop == PG_STOP_FAST &&
         ha->update->action == NULL &&
@@ -418,7 +418,7 @@ static void serve(struct ha *ha)
         ha->ready_epoch = epoch; /* Also after a restart of this daemon. */
     }
     if (ha->stopping_epoch == epoch) {
-        press_stop(ha);
+        grantee_press_stop(ha);
         return;
     }
     if (why == NULL) {

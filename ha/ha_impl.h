@@ -656,6 +656,8 @@ void grantee_plan(struct ha *ha);
 const char *grantee_why_stop(const struct ha *ha);
 /* Begins a planned stop of the primary, after which the next epoch may go to any node. */
 void grantee_stop(struct ha *ha, const char *why);
+/* Turns that stop into an immediate one when it has taken too long. */
+void grantee_press_stop(struct ha *ha);
 /* True if the lease is long enough to begin something under it. */
 bool grantee_has_lease(const struct ha *ha);
 /* An action that gives the guard the deadline of the lease. */

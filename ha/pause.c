@@ -150,6 +150,9 @@ static void plan_primary(struct ha *ha)
         action_stop_server(
             ha, PG_STOP_KILL, "the postmaster is gone, but some of its processes are left");
     }
+    if (ha_is_mine(ha) && ha->stopping_epoch == ha->cluster.epoch) {
+        grantee_press_stop(ha);
+    }
     if (!ha_is_mine(ha) || !action_may_start(ha) || !(runs || facts->run == PG_RUN_STOPPED)) {
         return;
     }

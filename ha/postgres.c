@@ -528,11 +528,11 @@ static void report_stopped(struct ha *ha)
     const bool is_over = (last->served || ha->cluster.phase == CLUSTER_REVOKED) &&
                          ha->phase_index <= ha->durable_index;
 
-    /* In a pause users may start it again at any time. And nothing ran writable under the grant of
-     * a standby cluster. */
-    if (pause_stands(ha) || last->standby || last->node != ha->self || last->epoch == 0 ||
-        !is_over || !writable_is_gone(facts) || ha->action.kind == PG_ACTION_PROMOTE ||
-        ha->action.kind == PG_ACTION_START_PRIMARY) {
+    /* In a pause users may start it again at any time, and a store that was emptied may not have
+     * got the pause yet. And nothing ran writable under the grant of a standby cluster. */
+    if (pause_stands(ha) || last->standby || !ha->raft.member || last->node != ha->self ||
+        last->epoch == 0 || !is_over || !writable_is_gone(facts) ||
+        ha->action.kind == PG_ACTION_PROMOTE || ha->action.kind == PG_ACTION_START_PRIMARY) {
         return;
     }
     if (stopped->epoch != last->epoch) {

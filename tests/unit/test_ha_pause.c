@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "ha/ha_impl.h"
 #include "ha/view.h"
 #include "tests/lib/ha_lab.h"
 
@@ -91,6 +92,43 @@ static int set_up(void **state)
     set_pause(true);
     lab_until(lab, is_free, 1000);
     return 0;
+}
+
+/* Seed 8442813. */
+static void test_a_pause_that_comes_during_a_slow_stop_does_not_prolong_it(void **state)
+{
+    (void)state;
+    set_pause(false);
+    lab_until(lab, is_over, 1000);
+    lab->dynamic.primary_stop_timeout_ms = 3000;
+    postgres(PRIMARY)->stop_ms = 60000;
+    lab_switchover(lab, CANDIDATE, PRIMARY, CANDIDATE, 7);
+    lab_run(lab, 500);
+    assert_int_equal(postgres(PRIMARY)->action.kind, PG_ACTION_STOP);
+    set_pause(true);
+    lab_until(lab, second_pause_is_decided, 1000);
+    lab_until(lab, second_epoch_serves, LONG_MS);
+    assert_int_equal(postgres(PRIMARY)->facts.guard_fenced, 0);
+}
+
+/* The log comes piece by piece, and the pause is in a later one (seed 8493645). */
+static void test_a_primary_with_an_emptied_store_does_not_say_that_it_has_ended(void **state)
+{
+    struct lab_node *node = lab_node(lab, PRIMARY);
+    uint32_t pause_at = 0;
+
+    (void)state;
+    while (lab->log[pause_at].command.kind != COMMAND_PAUSE) {
+        pause_at++;
+    }
+    lab_shut_down_by_hand(lab, PRIMARY);
+    lab_daemon_dies(lab, PRIMARY);
+    node->log_count = pause_at;
+    node->unnamed = node->gets_no_log = true;
+    lab_daemon_starts(lab, PRIMARY);
+    lab_run(lab, 500);
+    assert_true(node->ha->cluster.phase == CLUSTER_SERVING && node->ha->cluster.pause_index == 0);
+    assert_int_equal(node->ha->stopped.epoch, 0);
 }
 
 static void test_a_paused_primary_needs_no_majority(void **state)
@@ -763,6 +801,8 @@ int main(void)
         TEST(test_a_replaced_primary_cannot_be_started_as_one),
         TEST(test_people_read_that_resume_discards_a_promotion_by_hand),
         TEST(test_a_timeline_that_the_primary_began_in_a_pause_is_ours),
+        TEST(test_a_pause_that_comes_during_a_slow_stop_does_not_prolong_it),
+        TEST(test_a_primary_with_an_emptied_store_does_not_say_that_it_has_ended),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
