@@ -647,11 +647,18 @@ static struct pg_position end_to_follow_from(const struct ha *ha)
     return end;
 }
 
-/* WAL that nobody has read yet may lie behind the point where the upstream left our timeline. */
+/* WAL that nobody has read yet may lie behind the point where the upstream left our timeline. So
+ * may WAL that the upstream has not come to: it tells only of the timelines that it has replayed.
+ */
 static bool is_end_open(const struct ha *ha, const struct pg_upstream *upstream)
 {
+    const struct pg_position end = end_to_follow_from(ha);
+
+    if (end.timeline < upstream->timeline && end.lsn > upstream->marker_lsn) {
+        return true;
+    }
     return !replay_is_told(&ha->facts) && !(ha->started_end.lsn != 0 && ha->started_end_is_exact) &&
-           end_to_follow_from(ha).timeline != upstream->timeline;
+           end.timeline != upstream->timeline;
 }
 
 static enum pg_demotion find_demotion(const struct ha *ha, const struct pg_upstream *upstream)
@@ -758,7 +765,8 @@ static bool may_hide_namesake(const struct ha *ha, const struct pg_upstream *ups
         cluster_grant_of(&ha->cluster, ha->facts.record.marker_epoch);
 
     return upstream->unproven && writer != NULL && !writer->standby &&
-           (upstream->remote || writer->served_at.timeline == upstream->timeline) &&
+           (upstream->remote || !writer->served ||
+            writer->served_at.timeline == upstream->timeline) &&
            !replay_is_told(&ha->facts) && !(ha->started_end.lsn != 0 && ha->started_end_is_exact);
 }
 

@@ -154,6 +154,7 @@ static void write_marker(struct lab_pg *pg, uint64_t epoch)
 {
     pg->lsn += MARKER_BYTES;
     pg->facts.record.marker_epoch = epoch;
+    pg->facts.record.follow_epoch = 0;
     pg->facts.record.restored = false;
     pg->facts.marker_lsn = pg->lsn;
     pg->facts.writable_start = true;

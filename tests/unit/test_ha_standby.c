@@ -593,6 +593,57 @@ static void test_a_server_that_starts_slowly_does_not_follow_a_namesake_either(v
     assert_true(pg->facts.conninfo_set);
 }
 
+static bool second_epoch_is_granted(const struct lab *any)
+{
+    return lab_cluster(any)->last.epoch == 2;
+}
+
+/* No grant tells the timeline of a primary that was lost before it served (seed 8530678). */
+static void test_nor_does_a_primary_that_never_served(void **state)
+{
+    struct lab_pg *pg = &lab_node(lab, 2)->pg;
+
+    (void)state;
+    lab_switchover(lab, 1, 1, 2, REQUEST_ID);
+    lab_until(lab, second_epoch_is_granted, TTL_MS);
+    for (uint32_t i = 0; i < 100 && pg->facts.record.marker_epoch != 2; i++) {
+        lab_step(lab);
+    }
+    pg->unreplayed_bytes = 1;
+    pg->hides_end = pg->has_strayed = true;
+    lab_power_off(lab, 2);
+    lab->outside.pg.lsn = pg->lsn + 1000000;
+    lab->outside.pg.timeline = pg->timeline;
+    lab->outside.pg.history = pg->history;
+    configure(true);
+    lab_until(lab, lab_all_follow_outside, 15000);
+    assert_true(
+        pg->facts.record.marker_epoch == 2 && !cluster_grant_of(lab_cluster(lab), 2)->served);
+    lab_power_on(lab, 2);
+    lab_run(lab, 8000);
+    assert_true(pg->facts.in_recovery && !pg->facts.conninfo_set);
+}
+
+/* The standby leader has not replayed up to the next timeline, so it cannot tell where that begins
+ * (seed 8402766). */
+static void test_wal_that_the_standby_leader_cannot_compare_has_no_epoch(void **state)
+{
+    const uint64_t leader = lab_standby_leader(lab);
+    const uint64_t other = leader % 3 + 1;
+    struct lab_pg *pg = &lab_node(lab, other)->pg;
+
+    (void)state;
+    lab_power_off(lab, other);
+    lab->outside.pg.timeline = 2;
+    lab->outside.pg.history |= 1U << 2;
+    lab_run(lab, TTL_MS);
+    pg->facts.wal_end.lsn = pg->lsn = lab->outside.pg.lsn + 100000000;
+    lab_power_on(lab, other);
+    lab_run(lab, TTL_MS);
+    assert_true(pg->facts.conninfo_set);
+    assert_int_equal(pg->facts.record.marker_epoch, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -648,6 +699,9 @@ int main(void)
             test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere, begin_as_standby),
         cmocka_unit_test_setup(
             test_a_server_that_starts_slowly_does_not_follow_a_namesake_either, begin_as_primary),
+        cmocka_unit_test_setup(test_nor_does_a_primary_that_never_served, begin_as_primary),
+        cmocka_unit_test_setup(
+            test_wal_that_the_standby_leader_cannot_compare_has_no_epoch, begin_as_standby),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
