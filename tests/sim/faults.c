@@ -629,6 +629,19 @@ static void change_sync_config(struct sim_node *node)
     }
 }
 
+/* Nobody builds the other site anew under a server that follows it, whatever an old node thinks. */
+static bool is_remote_followed(const struct world *world)
+{
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        const struct pg_model *pg = &world->nodes[i].pg;
+
+        if (pg->server == PG_MODEL_RECOVERY && pg->conninfo && pg->upstream.remote) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void change_config(struct world *world)
 {
     static const uint64_t ttls[] = {1000, 2000, 3000};
@@ -640,7 +653,7 @@ static void change_config(struct world *world)
     if (!takes_config(node)) {
         return;
     }
-    if (standby && !node->dynamic.standby_cluster) {
+    if (standby && !node->dynamic.standby_cluster && !is_remote_followed(world)) {
         world_found_remote(world, false);
     }
     standby = standby && world->remote.data == PG_DATA_VALID; /* Else it would follow nobody. */
