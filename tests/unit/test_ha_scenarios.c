@@ -94,9 +94,10 @@ static bool first_server_is_stopped(const struct lab *any)
     return any->nodes[0].pg.facts.run == PG_RUN_STOPPED;
 }
 
-static bool a_standby_is_cut(const struct lab *any)
+static bool a_standby_is_being_cut(const struct lab *any)
 {
-    return !any->nodes[1].pg.facts.conninfo_set || !any->nodes[2].pg.facts.conninfo_set;
+    return any->nodes[1].pg.action.kind == PG_ACTION_CUT ||
+           any->nodes[2].pg.action.kind == PG_ACTION_CUT;
 }
 
 static bool second_grant_is_decided(const struct lab *any)
@@ -521,9 +522,9 @@ static void test_when_the_primarys_node_is_gone_nobody_is_granted_before_the_wai
     gone_ms = lab->now_ms;
     lab_power_off(lab, 1);
     /* Till then they could still have got what it had written. */
-    lab_until(lab, a_standby_is_cut, 2 * TTL_MS);
+    lab_until(lab, a_standby_is_being_cut, 2 * TTL_MS);
     assert_true(lab->now_ms >= old_deadline_ms);
-    assert_true(rounds_wait_left(lab_node(lab, 2)->ha) > 0); /* The pledge costs no extra time. */
+    assert_true(rounds_wait_left(lab_node(lab, 2)->ha) >= 20); /* The pledge uses this time. */
     lab_until(lab, another_serves, TTL_MS + 500);
 
     assert_int_equal(epoch(), 2);
