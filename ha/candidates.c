@@ -210,6 +210,7 @@ static void add(
     candidate->runs = is_known && status->run == PG_RUN_UP && status->in_recovery;
     candidate->streaming = gets_wal(ha, status);
     candidate->nofailover = status->nofailover;
+    candidate->novote = status->novote;
     candidate->watchdog_failed = status->watchdog_failed;
     candidate->unfit = status->why_unfit[0] != '\0' && !candidate->old_primary;
     candidate->failed = status->failed_epoch != 0 || status->refused_epoch != 0 ||

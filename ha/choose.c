@@ -49,7 +49,7 @@ static enum choose_why_not judge_node(
     /* The node that was primary may be it again: the tag keeps it from taking over, not from
      * going on. And an operator's word goes before it. */
     if (candidate->nofailover && !candidate->old_primary && candidate->node != input->named) {
-        return CHOOSE_NOFAILOVER;
+        return candidate->novote ? CHOOSE_NOVOTE : CHOOSE_NOFAILOVER;
     }
     if (candidate->leaving) {
         return CHOOSE_LEAVING;

@@ -57,6 +57,7 @@ enum choose_lasts {
     X(UNFIT, FOR_NOW, "has a PostgreSQL that cannot serve", "look at its log")                     \
     X(NO_PLEDGE, PASSES, "has not told yet where its WAL ends", "look at its log")                 \
     X(NOFAILOVER, BY_RIGHT, "is tagged nofailover", "name a candidate in a failover")              \
+    X(NOVOTE, BY_RIGHT, "only serves reads (tag novote)", "name a candidate in a failover")        \
     X(OTHER_LINE, PASSES, "does not have the WAL of the last primary", "look at its log")          \
     X(NOT_STREAMING, PASSES, "does not stream from the primary", "look at its log")                \
     X(INCOMPLETE, PASSES, "lacks the last WAL of the stopped primary", "look at its log")          \
@@ -86,6 +87,7 @@ struct choose_candidate {
     bool streaming;
     bool pledged;
     bool nofailover;
+    bool novote; /* The tag from which `nofailover` follows, for the reason that people read. */
     bool watchdog_failed; /* The watchdog is required and does not work. */
     bool unfit;           /* Its PostgreSQL lives and cannot serve. */
     bool failed;          /* It was granted lately and could not do it: others go before it ... */

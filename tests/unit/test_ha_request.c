@@ -138,6 +138,12 @@ static void restart_daemon(uint64_t id)
     lab_daemon_starts(lab, id);
 }
 
+static void tag_novote(void)
+{
+    lab_node(lab, 3)->settings.nofailover = lab_node(lab, 3)->settings.novote = true;
+    restart_daemon(3);
+}
+
 static void tag(void)
 {
     lab_node(lab, 3)->settings.nofailover = true;
@@ -188,6 +194,7 @@ struct obstacle {
 
 static const struct obstacle obstacles[] = {
     {tag,            true,  false, "\"n3\" is tagged nofailover"                      },
+    {tag_novote,     true,  false, "\"n3\" only serves reads (tag novote)"            },
     {cut_off,        false, false, "\"n3\" is not reachable"                          },
     {break_watchdog, false, false, "\"n3\" has a required watchdog that does not work"},
     {end_stream,     false, true,  "\"n3\" does not stream from the primary"          },
