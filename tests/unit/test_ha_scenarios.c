@@ -1212,6 +1212,8 @@ static void test_a_standby_that_was_heard_before_the_power_cut_has_not_told(void
     running(3);
     lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 1000);
+    lab_node(lab, 2)->pg.gets_no_wal = true; /* So it said last, and may have streamed again. */
+    lab_run(lab, 50);
     lab_power_off(lab, 2);
     lab_run(lab, 100);
     lab_power_off(lab, 1);
