@@ -357,6 +357,9 @@ static void put_positions(
     /* For those who choose a candidate: the timeline does not tell whose WAL is newer. */
     if (heard && show->view->primary == 0) {
         put_number(item, "wal_epoch", status->marker_epoch);
+        if (status->torn) {
+            put_flag(item, "torn", true);
+        }
     }
 }
 

@@ -139,7 +139,7 @@ const struct node *member_ahead_of(const struct node *cluster, const struct node
         return NULL;
     }
     for (const struct node *at = members->first; at != NULL; at = at->next) {
-        most = has_lag(at) && has_more_wal(at, most) ? at : most;
+        most = has_lag(at) && !member_flag(at, "torn") && has_more_wal(at, most) ? at : most;
     }
     return most == member ? NULL : most;
 }

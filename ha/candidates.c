@@ -227,6 +227,7 @@ static void add(
     candidate->unproven = input->moment == CHOOSE_REVOKED &&
                           (!ha->dynamic.standby_cluster || cluster->sync_count > 0) &&
                           (status->restored || status->was_reset || !sync_has_everything(ha, node));
+    candidate->torn = status->torn;
     candidate->marker_epoch = status->marker_epoch;
     candidate->position =
         input->moment == CHOOSE_REVOKED ? status->pledged_position : status->position;

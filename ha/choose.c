@@ -112,7 +112,7 @@ static enum choose_why_not judge_pledge(
         return CHOOSE_ELIGIBLE;
     }
     if (candidate->unproven) {
-        return CHOOSE_UNPROVEN;
+        return candidate->torn ? CHOOSE_TORN : CHOOSE_UNPROVEN;
     }
     return !input->covered && choose_lag(input, candidate) > input->maximum_lag_bytes
                ? CHOOSE_TOO_FAR_BEHIND
@@ -212,7 +212,7 @@ const struct choose_candidate *choose_ahead_of(const struct choose_input *input,
         const struct choose_candidate *candidate = &input->candidates[i];
 
         if (candidate->heard && candidate->has_data && !candidate->wrong_system &&
-            !candidate->strayed && has_more_wal(candidate, most)) {
+            !candidate->strayed && !candidate->torn && has_more_wal(candidate, most)) {
             most = candidate;
         }
     }

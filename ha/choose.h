@@ -61,6 +61,8 @@ enum choose_lasts {
     X(OTHER_LINE, PASSES, "does not have the WAL of the last primary", "look at its log")          \
     X(NOT_STREAMING, PASSES, "does not stream from the primary", "look at its log")                \
     X(INCOMPLETE, PASSES, "lacks the last WAL of the stopped primary", "look at its log")          \
+    X(TORN, PASSES, "has lost WAL, so its tables may be damaged",                                  \
+      "start the other nodes; if none has data, name a candidate in a failover")                   \
     X(UNPROVEN, PASSES, "may lack commits that were acknowledged",                                 \
       "start the other nodes, or name a candidate in a failover")                                  \
     X(TOO_FAR_BEHIND, PASSES, "lags more than maximum_lag_on_failover",                            \
@@ -97,6 +99,7 @@ struct choose_candidate {
     bool strayed;     /* Its data are from a node that went on alone elsewhere. */
     bool old_primary; /* Grantee of the newest grant. */
     bool unproven;    /* REVOKED: it may lack a synchronous commit, or it is from a backup. */
+    bool torn;        /* Its tables may have changes of WAL that it has lost. */
     uint64_t marker_epoch;
     struct pg_position position;
     uint64_t shared_lsn; /* Up to here its WAL and that of the last primary are the same. */

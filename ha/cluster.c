@@ -273,6 +273,24 @@ uint64_t cluster_shared_lsn(const struct cluster *cluster, uint64_t a, uint64_t 
     return lsn;
 }
 
+/* The newest grant to torn files on the line of this one; NULL: there is none. */
+static const struct cluster_grant *find_tear(
+    const struct cluster *cluster, const struct cluster_grant *grant)
+{
+    while (grant != NULL && !grant->torn) {
+        grant = cluster_parent_of(cluster, grant);
+    }
+    return grant;
+}
+
+bool cluster_has_tear_between(const struct cluster *cluster, uint64_t a, uint64_t b)
+{
+    const struct cluster_grant *one = cluster_grant_of(cluster, a);
+    const struct cluster_grant *other = cluster_grant_of(cluster, b);
+
+    return one != NULL && other != NULL && find_tear(cluster, one) != find_tear(cluster, other);
+}
+
 bool cluster_is_namesake(
     const struct cluster *cluster, uint32_t primary_timeline, uint64_t marker,
     struct pg_position end)
@@ -745,6 +763,7 @@ static void grant_to(
     grant->fenced = fenced;
     grant->proven = command->proven && !fenced;
     grant->promotes = command->promotes;
+    grant->torn = command->torn;
     grant->standby = command->standby;
     grant->wall_ms = command->wall_ms;
     text_copy_cut(grant->name, sizeof grant->name, name_of(cluster, command->node));

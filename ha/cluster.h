@@ -96,9 +96,10 @@ struct cluster_grant {
     /* An older primary may still run, but no commit of it can be acknowledged any more, and the
      * grantee has all that was. So voters need not wait either. */
     bool proven;
-    bool promotes;                /* The grantee ran as a standby, so it begins a timeline. */
-    bool standby;                 /* The grantee follows a primary outside of this cluster. */
-    bool served;                  /* SERVING was decided. */
+    bool promotes; /* The grantee ran as a standby, so it begins a timeline. */
+    bool torn;     /* Its tables may have changes of WAL that it has lost (rule 35). */
+    bool standby;  /* The grantee follows a primary outside of this cluster. */
+    bool served;   /* SERVING was decided. */
     struct pg_position served_at; /* The timeline and the end of the epoch's first commit. */
     uint64_t wall_ms;
     char name[CLUSTER_NAME_SIZE]; /* The name of the node at that time. */
@@ -251,6 +252,7 @@ struct command {
     bool fenced;
     bool proven;                /* GRANT, HANDOVER */
     bool promotes;              /* GRANT */
+    bool torn;                  /* GRANT */
     bool standby;               /* GRANT, HANDOVER: nothing becomes writable under it. */
     uint64_t system_identifier; /* GRANT, SERVING: the cluster takes it if it has none. */
     uint64_t wall_ms;
@@ -359,6 +361,9 @@ bool cluster_has_same_files(const struct cluster_grant *grant, const struct clus
 /* Up to this position two epochs have the same WAL, as far as the history shows. UINT64_MAX: all of
  * it is the same. */
 uint64_t cluster_shared_lsn(const struct cluster *cluster, uint64_t a, uint64_t b);
+/* True if a grant to torn files is on the line of only one of these epochs. Then their tables
+ * differ in more than their WAL shows. False if the history does not have both epochs. */
+bool cluster_has_tear_between(const struct cluster *cluster, uint64_t a, uint64_t b);
 /* True if a marker is that of a cluster before this one, although this one has an epoch of the same
  * number. A cluster that is begun anew counts from 1 again. `end` is where that WAL ends. Until an
  * epoch has served, `primary_timeline` stands for its timeline; 0: it is not known. */

@@ -433,6 +433,10 @@ static void explain_data(const struct ha *ha, const struct ha_member_view *membe
         text_add(
             out, "somebody has run pg_resetwal there, so it may lack commits, and its data may "
                  "not be consistent: name it in a failover only if no other node has the data");
+    } else if (status->torn) {
+        text_add(
+            out, "has less WAL than it had before as the primary, so its tables may be damaged: "
+                 "name it in a failover only if no other node has the data");
     } else if (status->lost_wal) {
         text_add(
             out, "has less WAL than it had before, so its disk has lost some, or has an old "

@@ -674,6 +674,8 @@ void standby_lead(struct ha *ha);
 bool standby_has_nothing_of_its_own(const struct ha *ha);
 /* True if its server runs, tells this position, and may have WAL behind it that nobody has read. */
 bool standby_may_have_more(const struct ha *ha, uint64_t lsn);
+/* True if its own server wrote last into these files, and their WAL has to reach a mark. */
+bool standby_may_be_torn(const struct ha *ha);
 
 /* leader.c: how the Raft leader changes the primary, and what the three phases of this share. */
 void leader_tick(struct ha *ha);

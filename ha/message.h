@@ -136,6 +136,7 @@ struct ha_status {
     struct pg_position pledged_position;
     bool lost_wal;  /* That, or the end in `stopped`, is less than I had before. */
     bool was_reset; /* By pg_resetwal. Then `lost_wal` is true as well. */
+    bool torn;      /* I wrote the lost WAL myself, so my tables may have its changes. */
 
     /* The grantee's reports. */
     uint64_t ready_epoch;        /* PostgreSQL is writable under this epoch ... */

@@ -64,6 +64,7 @@ static const struct field status_fields[] = {
     FIELDS_POSITION("pledged.", struct ha_status, pledged_position),
     FIELD_BOOL("lost_wal", struct ha_status, lost_wal),
     FIELD_BOOL("reset", struct ha_status, was_reset),
+    FIELD_BOOL("torn", struct ha_status, torn),
     FIELD_BOOL("more", struct ha_status, may_have_more),
     FIELD_BOOL("replay_stands", struct ha_status, replay_stands),
     FIELD_BOOL("new_pause", struct ha_status, wants_new_pause),

@@ -160,6 +160,7 @@ static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *re
     command.data_dir_id = status->member.data_dir_id;
     command.parent = status->marker_epoch;
     command.promotes = status->run == PG_RUN_UP && status->in_recovery;
+    command.torn = status->torn;
     command.position =
         status->pledged_epoch == ha->cluster.epoch ? status->pledged_position : status->position;
     command.system_identifier = status->system_identifier;
@@ -336,6 +337,8 @@ static void describe_choice(
     text_init(&text, reason, size);
     if (node != request_named(ha)) {
         text_add(&text, "best position; ");
+    } else if (ha_known_status(ha, node)->torn) {
+        text_add(&text, "asked for, but its tables may be damaged; ");
     } else if (ahead == NULL) {
         text_add(&text, "asked for; ");
     } else {

@@ -188,6 +188,9 @@ enum rejoin rejoin_decide(
     if (cluster->last.standby) {
         return REJOIN_FOLLOW; /* The server that is followed tells it (pg_upstream.unproven). */
     }
+    if (cluster_has_tear_between(cluster, record->marker_epoch, cluster->last.epoch)) {
+        return REJOIN_CLONE; /* Rule 35: neither WAL nor pg_rewind makes the tables the same. */
+    }
     if (cluster_is_namesake(cluster, primary_timeline, record->marker_epoch, end) &&
         end.lsn <= cluster_shared_lsn(cluster, 0, cluster->last.epoch)) {
         return REJOIN_FOLLOW;

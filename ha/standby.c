@@ -433,7 +433,7 @@ static bool wrote_last(const struct ha *ha)
  * WAL is lost, pg_rewind does not find those changes, and the WAL of the next primary does not undo
  * them. The tables of a standby are safe, because its control file says how far they have come.
  */
-static bool may_be_torn(const struct ha *ha)
+bool standby_may_be_torn(const struct ha *ha)
 {
     return wrote_last(ha) && postgres_has_had_more(ha, 0) && !ha->facts.is_backup &&
            ha->rewound_epoch != ha->cluster.epoch;
@@ -455,12 +455,13 @@ static uint64_t find_own_end(const struct ha *ha)
 
 static bool is_torn(const struct ha *ha)
 {
-    return may_be_torn(ha) && find_own_end(ha) != 0 && postgres_has_had_more(ha, find_own_end(ha));
+    return standby_may_be_torn(ha) && find_own_end(ha) != 0 &&
+           postgres_has_had_more(ha, find_own_end(ha));
 }
 
 static bool is_tear_open(const struct ha *ha)
 {
-    return may_be_torn(ha) && find_own_end(ha) == 0;
+    return standby_may_be_torn(ha) && find_own_end(ha) == 0;
 }
 
 /* Twice for this primary. */
@@ -490,6 +491,9 @@ static void stay_diverged(struct ha *ha, enum rejoin rejoin)
 
     if (is_torn(ha)) {
         reason = "it has lost WAL, and its tables may have changes from that";
+    } else if (cluster_has_tear_between(
+                   &ha->cluster, ha->facts.record.marker_epoch, ha->cluster.last.epoch)) {
+        reason = "a primary had lost WAL, so check first which node has whole tables";
     } else if (has_rewind_failed(ha)) {
         reason = ha->why_no_rewind;
     } else if (ha->dynamic.use_pg_rewind) {

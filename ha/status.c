@@ -211,6 +211,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .pledged_position = ha->pledged_position,
         .lost_wal = has_lost_wal(ha) || postgres_was_reset(ha),
         .was_reset = postgres_was_reset(ha),
+        .torn = has_lost_wal(ha) && standby_may_be_torn(ha),
         .ready_epoch = ha->ready_epoch,
         .ready_at = ha->ready_at,
         .refused_epoch = ha->refused_epoch,

@@ -220,6 +220,8 @@ MUTANTS = [
      "ha/standby.c", "end.timeline < upstream->timeline && end.lsn > upstream->marker_lsn", "false"),
     ("rule-14-emptied", "a paused primary says that it is gone before it has the whole log",
      "ha/postgres.c", "last->standby || !ha->raft.member ||", "last->standby ||"),
+    ("rule-35-named", "replicas follow a primary that had lost WAL, or are rewound to it",
+     "ha/next_primary.c", "    command.torn = status->torn;\n", ""),
     ("rule-34-replaying", "what a standby has replayed so far counts as its end",
      "ha/watch_primary.c", " || status->may_have_more", ""),
     ("rule-9-new-files", "WAL from outside counts as ours if it came through the old primary",

@@ -563,6 +563,9 @@ static void become_writable(struct pg_model *model, uint32_t timeline)
         model, "PostgreSQL is writable under epoch %llu, timeline %u, %llu records",
         (unsigned long long)model->guard.armed_epoch, timeline,
         (unsigned long long)model->wal.count);
+    if (model->torn && model->busy && model->action.kind == PG_ACTION_PROMOTE) {
+        model->tear = model->action.epoch;
+    }
     model->torn = false; /* Now these tables are those of the cluster. */
     model->ops->writable(model->owner, model->guard.armed_epoch);
     model->poll_ms = model->now_ms;
@@ -706,7 +709,10 @@ static void connect_receiver(struct pg_model *model, const struct pg_model *from
         model->receiver_due_ms = model->now_ms + RECEIVER_RETRY_MS;
         return;
     }
-    if (common_count(&model->wal, &from->wal) < model->wal.count) {
+    if (model->upstream.unproven) {
+        model->tear = from->tear; /* No grant tells what the other site has. */
+    }
+    if (common_count(&model->wal, &from->wal) < model->wal.count || model->tear != from->tear) {
         model->ops->diverged(model->owner, model->upstream.node);
     }
     if (model->torn) {
@@ -1301,6 +1307,7 @@ static void copy_from(struct pg_model *model, const struct pg_model *from)
     model->known_timeline = from->known_timeline;
     model->split = from->split;
     model->torn = false;
+    model->tear = from->tear;
     model->standby_signal = model->was_recovery = true;
     model->clean = false;
     model->record = from->record;
@@ -1397,7 +1404,10 @@ static void step_rewind(struct pg_model *model)
         model->record.partial = false; /* pg_rewind sees nothing to do. */
         succeed(model);
     } else {
+        const uint64_t tear = model->tear; /* pg_rewind does not see it. */
+
         copy_from(model, from);
+        model->tear = tear;
         succeed(model);
     }
 }

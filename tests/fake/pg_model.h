@@ -117,6 +117,7 @@ struct pg_model {
     bool was_recovery;               /* The control file says "in recovery". */
     struct pg_high_water high_water; /* The daemon's note. */
     bool notes_high_water;           /* The settings have a synchronous_mode. */
+    uint64_t tear; /* The last epoch in which its tables were promoted although they were torn. */
     bool torn;  /* It has lost WAL of its own, as its mark shows. Its tables have those changes. */
     bool split; /* Somebody made a standby writable on the timeline of its primary. */
     bool conninfo;

@@ -106,6 +106,7 @@ static void test_a_member_with_more_wal_is_found_while_no_primary_runs(void **st
         const char *ahead;
     } cases[] = {
         {"{\"name\": \"a\", \"lag\": 20}, {\"name\": \"b\", \"lag\": 10}",                          "b"},
+        {"{\"name\": \"a\", \"lag\": 20}, {\"name\": \"b\", \"lag\": 10, \"torn\": true}",          "" },
         {"{\"name\": \"a\", \"lag\": 10}, {\"name\": \"b\", \"lag\": 10}",                          "" },
         {"{\"name\": \"a\", \"lag\": 10}, {\"name\": \"b\", \"lag\": \"unknown\"}",                 "" },
         {"{\"name\": \"a\", \"lag\": \"unknown\"}, {\"name\": \"b\", \"lag\": 10}",                 "" },

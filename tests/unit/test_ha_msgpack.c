@@ -126,6 +126,7 @@ static void some_command(struct command *command)
     command->fenced = some_bool();
     command->proven = some_bool();
     command->promotes = some_bool();
+    command->torn = some_bool();
     command->standby = some_bool();
     command->system_identifier = some_u64();
     command->wall_ms = some_u64();
@@ -159,6 +160,7 @@ static void some_grant(struct cluster_grant *grant, uint64_t epoch)
     grant->fenced = some_bool();
     grant->proven = some_bool();
     grant->promotes = some_bool();
+    grant->torn = some_bool();
     grant->standby = some_bool();
     grant->served = some_bool();
     grant->served_at = some_position();
@@ -354,9 +356,9 @@ static void some_message(struct ha_message *message)
  * byte only the padding comes back as zero. Its sum stands in the tests; where another one is
  * found, either it has changed or a field is lost.
  */
-#define COMMAND_PADDING 25
-#define CLUSTER_PADDING 841
-#define MESSAGE_PADDING 129
+#define COMMAND_PADDING 24
+#define CLUSTER_PADDING 775
+#define MESSAGE_PADDING 127
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

@@ -1499,6 +1499,61 @@ static void test_a_primary_that_has_lost_wal_neither_follows_nor_is_rewound(void
     }
 }
 
+static void name_in_a_failover(uint64_t id)
+{
+    lab_ask(
+        lab, lab->leader,
+        &(struct command){
+            .kind = COMMAND_REQUEST_SET,
+            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = id}
+    });
+}
+
+/* All lose power. The primary loses WAL, and the only replica that has all of it stays down. */
+static void lose_wal_and_the_best_replica(void)
+{
+    struct lab_pg *primary;
+
+    running(3, HA_SYNC_QUORUM, false);
+    lab->dynamic.clone_diverged = lab->dynamic.clone_after_failed_rewind = false;
+    configure();
+    primary = &lab_node(lab, 1)->pg;
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 1000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_off(lab, id);
+    }
+    primary->facts.high_water = (struct pg_high_water){
+        .data_dir_id = primary->facts.record.data_dir_id, .lsn = primary->lsn};
+    primary->facts.wal_end.lsn = primary->facts.control_end.lsn = primary->lsn -= 1000;
+    lab_node(lab, 3)->pg.stalled = false;
+    lab_power_on(lab, 1);
+    lab_power_on(lab, 3);
+    lab_run(lab, 5 * TTL_MS);
+}
+
+static void test_no_replica_follows_a_named_primary_that_had_lost_wal(void **state)
+{
+    static struct ha_view view;
+
+    (void)state;
+    lose_wal_and_the_best_replica();
+    ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.problem, "\"n1\" has lost WAL, so its tables may be damaged"));
+    name_in_a_failover(1);
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    assert_non_null(strstr(lab_cluster(lab)->last.reason, "its tables may be damaged"));
+    lab_power_on(lab, 2);
+    lab_run(lab, 5 * TTL_MS);
+    for (uint64_t id = 2; id <= 3; id++) { /* One has more WAL than the primary, and one less. */
+        assert_false(lab_node(lab, id)->pg.facts.receiver_running);
+        assert_int_equal(lab_node(lab, id)->pg.rewind_count, 0);
+        assert_non_null(strstr(lab_node(lab, id)->ha->why_failed, "a primary had lost WAL"));
+        lab_local(lab, id, HA_LOCAL_REINIT, 8);
+    }
+    lab_until(lab, lab_all_is_well, 10 * TTL_MS);
+}
+
 /* It moves the end of the WAL to the next segment. */
 static void reset_wal(uint64_t id)
 {
@@ -2094,6 +2149,7 @@ int main(void)
         TEST(test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice),
         TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline),
         TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof),
+        cmocka_unit_test(test_no_replica_follows_a_named_primary_that_had_lost_wal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
