@@ -421,6 +421,25 @@ static uint64_t find_from_before(const struct ha *ha, struct choose_input *input
     return running != 0 ? running : primary;
 }
 
+/* An operator has named a node whose grant then failed. That may be long ago, so a node that needs
+ * no operator goes first now. */
+static uint64_t find_next(const struct ha *ha, struct choose_input *input)
+{
+    if (input->named != 0 && input->named == request_named(ha) &&
+        ha->cluster.request.granted_epoch != 0) {
+        const uint64_t named = input->named;
+        uint64_t node;
+
+        input->named = 0;
+        node = choose_primary(input);
+        input->named = named;
+        if (node != 0) {
+            return node;
+        }
+    }
+    return choose_primary(input);
+}
+
 static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
 {
     const bool fenced = basis == BASIS_GONE;
@@ -439,7 +458,7 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
         leader_say_no_grant(ha, reason);
         return;
     }
-    node = choose_primary(input);
+    node = find_next(ha, input);
     if (node == 0 && basis == BASIS_PROOF) {
         return; /* Others may still pledge. */
     }

@@ -235,6 +235,11 @@ static void test_a_small_limit_allows_for_the_age_of_a_position(void **state)
     assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
 }
 
+static bool first_node_waits_for_the_third(const struct lab *any)
+{
+    return any->nodes[0].pg.sync.count == 1 && any->nodes[0].pg.sync.standbys[0].node == 3;
+}
+
 static void test_the_next_primary_does_not_wait_for_a_standby_that_hangs(void **state)
 {
     (void)state;
@@ -423,11 +428,6 @@ static void test_commits_wait_for_the_standby_with_the_highest_priority(void **s
     lab_power_off(lab, 4);
     lab_run(lab, 3 * TTL_MS);
     assert_names(1, "\"n3\"");
-}
-
-static bool first_node_waits_for_the_third(const struct lab *any)
-{
-    return any->nodes[0].pg.sync.count == 1 && any->nodes[0].pg.sync.standbys[0].node == 3;
 }
 
 /* What the old standby has may have been acknowledged, and the new one does not have it yet. */
@@ -1554,6 +1554,32 @@ static void test_no_replica_follows_a_named_primary_that_had_lost_wal(void **sta
     lab_until(lab, lab_all_is_well, 10 * TTL_MS);
 }
 
+static bool third_is_granted(const struct lab *any)
+{
+    return lab_cluster(any)->phase == CLUSTER_GRANTED && lab_cluster(any)->last.node == 3;
+}
+
+/* Its promotion did not come about, and the node with all commits is back since. */
+static void test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof(void **state)
+{
+    (void)state;
+    lose_wal_and_the_best_replica();
+    lab_node(lab, 3)->pg.promote_ms = 1000;
+    name_in_a_failover(3);
+    lab_until(lab, third_is_granted, 5 * TTL_MS);
+    lab_run(lab, 100);
+    lab_power_off(lab, 3);
+    lab_node(lab, 3)->pg.facts.was_primary = true; /* So it refuses that grant. */
+    lab_power_off(lab, 1);
+    lab_run(lab, 10 * TTL_MS);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_power_on(lab, id);
+    }
+    lab_until(lab, lab_somebody_serves, 15 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 2);
+    assert_non_null(strstr(cluster_outcome(lab_cluster(lab), 7)->text, "instead of \"n3\""));
+}
+
 /* It moves the end of the WAL to the next segment. */
 static void reset_wal(uint64_t id)
 {
@@ -2150,6 +2176,7 @@ int main(void)
         TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline),
         TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof),
         cmocka_unit_test(test_no_replica_follows_a_named_primary_that_had_lost_wal),
+        cmocka_unit_test(test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
