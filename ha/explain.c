@@ -362,8 +362,11 @@ static void explain_sync(const struct ha *ha, struct text *out)
         text_addf(
             out,
             "commits wait for only %u of the %u replicas that synchronous_node_count asks for: "
-            "repair or add a replica without the tags nosync and replicatefrom, or lower it",
-            newest->wanted, ha->dynamic.sync_node_count);
+            "repair or add a replica without the tags nosync and replicatefrom%s, or lower it",
+            newest->wanted, ha->dynamic.sync_node_count,
+            ha->dynamic.maximum_sync_lag_bytes == UINT64_MAX
+                ? ""
+                : " that lags less than maximum_lag_on_syncnode");
     }
 }
 

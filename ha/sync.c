@@ -21,6 +21,7 @@
 #define JOIN_MS   5000 /* The standbys of a new primary have to find it first. */
 #define AIM_MS    3000 /* A standby has told by then that it has what was written before. */
 #define SILENT_MS 2000 /* Two statuses have not come. */
+#define TRAIL_MS  5000 /* A standby that is as fast as the others has been level by then. */
 
 /* One that joins makes commits wait for it. It may not lack more than this. */
 #define JOIN_LAG_BYTES (UINT64_C(16) << 20)
@@ -58,6 +59,13 @@ static bool streams(const struct ha *ha, const struct ha_status *status)
            status->follows_epoch == ha->cluster.epoch && status->marker_epoch == ha->cluster.epoch;
 }
 
+static bool trails(const struct ha *ha, uint64_t node, uint64_t for_ms)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return peer->trailing_ms != 0 && time_since(ha->now_ms, peer->trailing_ms) >= for_ms;
+}
+
 /* It is, or was a moment ago, one of those that are waited for; or it has come near enough. */
 static bool keeps_up(const struct ha *ha, const struct ha_status *status, uint64_t node)
 {
@@ -69,10 +77,10 @@ static bool keeps_up(const struct ha *ha, const struct ha_status *status, uint64
     if (has_standby(cluster_newest_sync(&ha->cluster), node)) {
         return time_since(ha->now_ms, u64_max(ha->phase_since_ms, ha->led_since_ms)) < JOIN_MS ||
                (!hangs && time_since(ha->now_ms, ha_streamed_ms(ha, node)) < LOST_MS &&
-                lag <= ha->dynamic.maximum_sync_lag_bytes);
+                lag <= ha->dynamic.maximum_sync_lag_bytes && !trails(ha, node, TRAIL_MS));
     }
     return streams(ha, status) && !hangs && lacks <= JOIN_LAG_BYTES &&
-           lag <= ha->dynamic.maximum_sync_lag_bytes;
+           lag <= ha->dynamic.maximum_sync_lag_bytes && !trails(ha, node, 0);
 }
 
 /* `serves`: the primary runs. Else it is about to start, and whoever can follow it will. `any`: a
@@ -327,6 +335,42 @@ static void note_streams(struct ha *ha)
     set_aim(ha, count > 1 ? best_lsn : primary_lsn);
 }
 
+/* What the WAL sender of this primary says that the standby has; 0: it has no such sender. */
+static uint64_t find_confirmed(const struct ha *ha, const struct ha_peer *peer)
+{
+    for (uint32_t i = 0; i < ha->facts.replica_count && ha->facts.writable; i++) {
+        if (text_equal(ha->facts.replicas[i].application_name, ha_name(ha, peer->id))) {
+            return ha->facts.replicas[i].flushed_lsn;
+        }
+    }
+    return 0;
+}
+
+/* A slow standby that commits wait for holds the clients back, so it reaches every aim. But the
+ * senders tell all positions at the same moment, and so they show that another one is faster. */
+static void note_trailing(struct ha *ha)
+{
+    uint64_t best_lsn = 0;
+
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        const struct ha_peer *peer = &ha->peers[i];
+
+        if (ha_fresh_status(ha, peer->id) != NULL && !peer->status.nosync) {
+            best_lsn = u64_max(best_lsn, find_confirmed(ha, peer));
+        }
+    }
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        struct ha_peer *peer = &ha->peers[i];
+        const uint64_t lsn = find_confirmed(ha, peer);
+
+        if (lsn == 0 || best_lsn - u64_min(best_lsn, lsn) <= ha->dynamic.maximum_sync_lag_bytes) {
+            peer->trailing_ms = 0;
+        } else if (peer->trailing_ms == 0) {
+            peer->trailing_ms = ha->now_ms;
+        }
+    }
+}
+
 void sync_tick(struct ha *ha)
 {
     static const struct cluster_sync nobody = {.wanted = 0};
@@ -336,6 +380,7 @@ void sync_tick(struct ha *ha)
 
     ASSERT(ha->raft.leader);
     note_streams(ha);
+    note_trailing(ha);
     /* When the primary dies its standbys stream no more, and that must not change the rule. */
     if (!upkeep_serves(ha) || ha->facts.run != PG_RUN_UP || cluster->last.standby) {
         return;

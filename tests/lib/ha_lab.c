@@ -457,7 +457,7 @@ static void list_senders(const struct lab *lab, struct lab_node *node)
                 replica->application_name, sizeof replica->application_name,
                 to->settings.member.name);
             text_copy_cut(replica->state, sizeof replica->state, "streaming");
-            replica->flushed_lsn = to->pg.has_twin ? to->pg.lsn : 0;
+            replica->flushed_lsn = to->pg.lsn;
             replica->client_address[0] = '\0';
             if (to->pg.has_twin) {
                 struct pg_replica *twin = &facts->replicas[facts->replica_count++];

@@ -493,6 +493,7 @@ static void list_senders(void *owner, struct pg_facts *facts)
 
             text_copy_cut(replica->application_name, sizeof replica->application_name, to->name);
             text_copy_cut(replica->state, sizeof replica->state, "streaming");
+            replica->flushed_lsn = pg_model_lsn(to->pg.wal.count);
         }
     }
 }

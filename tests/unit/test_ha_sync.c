@@ -235,6 +235,25 @@ static void test_a_small_limit_allows_for_the_age_of_a_position(void **state)
     assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
 }
 
+/* It holds the clients back, so it is never more than a moment behind. */
+static void test_a_slow_standby_that_commits_wait_for_gives_way(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    lab->dynamic.maximum_sync_lag_bytes = 10000;
+    configure();
+    lab->write_bytes = 1000;
+    lab_node(lab, 2)->pg.stalled = true;
+    lab_run(lab, 1000);
+    for (uint32_t i = 0; i < 1500; i++) {
+        lab_node(lab, 2)->pg.lsn += lab->write_bytes;
+        lab_step(lab);
+        if (i == 100 || i >= 700) {
+            assert_names(1, i == 100 ? "\"n2\"" : "\"n3\"");
+        }
+    }
+}
+
 static bool first_node_waits_for_the_third(const struct lab *any)
 {
     return any->nodes[0].pg.sync.count == 1 && any->nodes[0].pg.sync.standbys[0].node == 3;
@@ -2177,6 +2196,7 @@ int main(void)
         TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof),
         cmocka_unit_test(test_no_replica_follows_a_named_primary_that_had_lost_wal),
         cmocka_unit_test(test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof),
+        cmocka_unit_test(test_a_slow_standby_that_commits_wait_for_gives_way),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
