@@ -546,14 +546,26 @@ static bool some_commit_alone(const struct ha *ha)
 
 static void describe_rule(const struct ha *ha, const struct cluster_sync *rule, struct text *text)
 {
-    text_addf(text, "commits of %s waited for ", ha_name(ha, rule->owner));
-    if (has_standby(rule, rule->owner)) {
+    if (rule->wanted == 0 || has_standby(rule, rule->owner)) {
         text_add(text, "no replica");
         return;
     }
     text_addf(text, "%u of", rule->wanted);
     for (uint32_t i = 0; i < rule->count; i++) {
         text_addf(text, " %s", ha_name(ha, rule->standbys[i].node));
+    }
+}
+
+/* The newest first. Commits may have been acknowledged by any of them. */
+static void describe_rules(const struct ha *ha, struct text *text)
+{
+    const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
+
+    text_addf(text, "commits of %s waited for ", ha_name(ha, newest->owner));
+    describe_rule(ha, newest, text);
+    for (uint32_t i = ha->cluster.sync_count - 1; i > 0; i--) {
+        text_add(text, ", before for ");
+        describe_rule(ha, &ha->cluster.sync[i - 1], text);
     }
 }
 
@@ -591,7 +603,7 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
     } else if (some_commit_alone(ha)) {
         text_add(&text, "with a lower synchronous_commit, commits may be lost; other ");
     }
-    describe_rule(ha, newest, &text);
+    describe_rules(ha, &text);
     text_add(&text, "; WAL ends:");
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct cluster_member *member = &ha->cluster.members[i];

@@ -259,6 +259,19 @@ static bool first_node_waits_for_the_third(const struct lab *any)
     return any->nodes[0].pg.sync.count == 1 && any->nodes[0].pg.sync.standbys[0].node == 3;
 }
 
+static void test_the_proof_names_an_older_rule_that_still_counts(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_node(lab, 2)->ha->settings.nosync = true;
+    lab_until(lab, first_node_waits_for_the_third, TTL_MS);
+    lab_power_off(lab, 1);
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    assert_non_null(strstr(
+        lab_cluster(lab)->last.proof, "commits of n1 waited for 1 of n3, before for 1 of n2;"));
+}
+
 static void test_the_next_primary_does_not_wait_for_a_standby_that_hangs(void **state)
 {
     (void)state;
@@ -2197,6 +2210,7 @@ int main(void)
         cmocka_unit_test(test_no_replica_follows_a_named_primary_that_had_lost_wal),
         cmocka_unit_test(test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof),
         cmocka_unit_test(test_a_slow_standby_that_commits_wait_for_gives_way),
+        cmocka_unit_test(test_the_proof_names_an_older_rule_that_still_counts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
