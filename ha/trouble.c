@@ -64,6 +64,11 @@ static void tell_faults(const struct ha *ha, struct text *out)
     }
     offer(out, ha->settings.fault);
     offer(out, stall_explain_replay(ha));
+    if (supply_is_cut_off(ha, ha->now_ms) && text_equal(facts->receiver_state, "streaming")) {
+        offer(
+            out, "it is connected, but gets no WAL although the primary writes: look at the "
+                 "network, its disk, and its WAL sender");
+    }
     if (out->length == 0 && facts->control_fault[0] != '\0' && facts->data == PG_DATA_VALID &&
         facts->run == PG_RUN_STOPPED) {
         text_addf(out, "its control file cannot be read: %.120s", facts->control_fault);

@@ -235,6 +235,17 @@ static void test_a_small_limit_allows_for_the_age_of_a_position(void **state)
     assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
 }
 
+static void test_people_read_that_a_connected_standby_gets_nothing(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 5000);
+    assert_string_equal(problem_of(3), "");
+    lab_run(lab, 7000);
+    assert_non_null(strstr(problem_of(3), "connected, but gets no WAL"));
+}
+
 /* It holds the clients back, so it is never more than a moment behind. */
 static void test_a_slow_standby_that_commits_wait_for_gives_way(void **state)
 {
@@ -2211,6 +2222,7 @@ int main(void)
         cmocka_unit_test(test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof),
         cmocka_unit_test(test_a_slow_standby_that_commits_wait_for_gives_way),
         cmocka_unit_test(test_the_proof_names_an_older_rule_that_still_counts),
+        cmocka_unit_test(test_people_read_that_a_connected_standby_gets_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
