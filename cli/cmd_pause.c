@@ -9,6 +9,7 @@
 
 #define POLL_SECONDS 0.5
 #define WAIT_MS      11000 /* Members hear of it within a second, unless they are cut off. */
+#define RESUME_MS    2000
 
 /* Lists the members that have not followed; true if there are none. */
 static bool all_follow(struct ctl *ctl, const struct node *cluster, bool pause, struct text *behind)
@@ -93,6 +94,27 @@ static enum status ask_wanted(struct ctl *ctl, bool *pause, struct err *err)
     return status;
 }
 
+/* Usually this takes a moment. A primary that is lost, or busy with a slow stop, holds it up. */
+static void tell_if_pause_stays(struct ctl *ctl, const char *scope)
+{
+    const uint64_t deadline_ms = time_add(clock_boot_ms(), RESUME_MS);
+    const struct tree before = ctl->tree;
+
+    do {
+        struct node *cluster = NULL;
+        struct err err;
+        bool paused = false;
+
+        ctl->tree = before;
+        if (ctl_cluster(ctl, scope, &cluster, &err) == STATUS_OK &&
+            !(node_bool(tree_child(cluster, "pause"), &paused) && paused)) {
+            return;
+        }
+    } while (clock_boot_ms() < deadline_ms && prompt_pause(POLL_SECONDS / 5));
+    (void)printf(
+        "But the pause has not ended yet, so there is no automatic failover: see `list`\n");
+}
+
 static int change_pause(struct ctl *ctl, int argc, char **argv, bool pause)
 {
     bool wait = false;
@@ -123,6 +145,9 @@ static int change_pause(struct ctl *ctl, int argc, char **argv, bool pause)
         return ctl_error("Cluster is %s paused", pause ? "already" : "not");
     }
     status = send_pause(ctl, pause);
+    if (status == CTL_OK && !pause && !wait) {
+        tell_if_pause_stays(ctl, argv[first]);
+    }
     return status != CTL_OK || !wait ? status : wait_for_members(ctl, cluster, pause);
 }
 

@@ -931,7 +931,7 @@ def test_pause_and_resume_change_the_configuration(cluster):
     cluster.answer_all("GET /config", 503, "does not know it yet")
     refused(cluster.ctl("resume"), "does not know it yet")
     cluster.answer_all("GET /config", 200, {"pause": True})  # It does not know the pause yet.
-    assert "management is resumed" in well(cluster.ctl("resume"))
+    assert well(cluster.ctl("resume")) == "Success: cluster management is resumed\n"
     cluster.answer_all("GET /config", 200, {})
     refused(cluster.ctl("resume"), "Cluster is not paused")
     cluster.view["pause"] = True
@@ -939,7 +939,7 @@ def test_pause_and_resume_change_the_configuration(cluster):
     refused(cluster.ctl("pause", "demo"), "Cluster is already paused")
     cluster.answer_all("GET /config", 200, {})  # It is about to end.
     assert "management is paused" in well(cluster.ctl("pause"))
-    assert "management is resumed" in well(cluster.ctl("resume"))
+    assert "resumed\nBut the pause has not ended yet" in well(cluster.ctl("resume"))
     assert cluster["n1"].body("PATCH /config") == {"pause": None}
     cluster["n1"].answers["PATCH /config"] = (503, "no leader")
     refused(cluster.ctl("resume"), "503")
