@@ -190,7 +190,9 @@ static void after_planned_stop(
     if (may_stay && (stopped->restart || ha_is_changing_kind(ha))) {
         hand_over(
             ha, ha->cluster.last.node, stopped,
-            ha_is_changing_kind(ha) ? "the cluster follows another one" : "restart");
+            ha_is_changing_kind(ha) ? "the cluster follows another one"
+            : request_is_due(ha)    ? "a restart of the primary came first"
+                                    : "restart");
         return;
     }
     complete = find_complete(ha, stopped, asked_for);
