@@ -347,9 +347,13 @@ static uint64_t find_confirmed(const struct ha *ha, const struct ha_peer *peer)
 }
 
 /* A slow standby that commits wait for holds the clients back, so it reaches every aim. But the
- * senders tell all positions at the same moment, and so they show that another one is faster. */
+ * senders tell all positions at the same moment, and so they show that another one is faster. What
+ * was written in the last half second may still be on its way. */
 static void note_trailing(struct ha *ha)
 {
+    const uint64_t written =
+        ha->sync_next_aim_lsn - u64_min(ha->sync_next_aim_lsn, ha->sync_aim_lsn);
+    const uint64_t most = u64_max(ha->dynamic.maximum_sync_lag_bytes, written / 6);
     uint64_t best_lsn = 0;
 
     for (uint32_t i = 0; i < ha->peer_count; i++) {
@@ -363,7 +367,7 @@ static void note_trailing(struct ha *ha)
         struct ha_peer *peer = &ha->peers[i];
         const uint64_t lsn = find_confirmed(ha, peer);
 
-        if (lsn == 0 || best_lsn - u64_min(best_lsn, lsn) <= ha->dynamic.maximum_sync_lag_bytes) {
+        if (lsn == 0 || best_lsn - u64_min(best_lsn, lsn) <= most) {
             peer->trailing_ms = 0;
         } else if (peer->trailing_ms == 0) {
             peer->trailing_ms = ha->now_ms;

@@ -235,6 +235,24 @@ static void test_a_small_limit_allows_for_the_age_of_a_position(void **state)
     assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
 }
 
+/* Seed 8800049. */
+static void test_wal_that_is_on_its_way_is_no_lag(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    lab->dynamic.maximum_sync_lag_bytes = 1;
+    configure();
+    lab->write_bytes = 1000;
+    lab_run(lab, 4 * TTL_MS);
+    lab_node(lab, 2)->pg.stalled = true;
+    lab_run(lab, 100);
+    for (uint32_t i = 0; i < 1000; i++) {
+        lab_node(lab, 2)->pg.lsn += lab->write_bytes;
+        lab_step(lab);
+    }
+    assert_names(1, "ANY 1 (\"n2\",\"n3\")");
+}
+
 static void test_people_read_that_a_connected_standby_gets_nothing(void **state)
 {
     (void)state;
@@ -2223,6 +2241,7 @@ int main(void)
         cmocka_unit_test(test_a_slow_standby_that_commits_wait_for_gives_way),
         cmocka_unit_test(test_the_proof_names_an_older_rule_that_still_counts),
         cmocka_unit_test(test_people_read_that_a_connected_standby_gets_nothing),
+        cmocka_unit_test(test_wal_that_is_on_its_way_is_no_lag),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
