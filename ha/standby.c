@@ -761,16 +761,14 @@ static bool seeks_lost_timeline(const struct ha *ha, const struct pg_upstream *u
            rejoin_decide(&ha->cluster, upstream->timeline, &followed, begin) != REJOIN_FOLLOW;
 }
 
-/* The other site has begun a timeline with the number of ours. PostgreSQL would see no difference
- * in what is not replayed yet, so the end has to be known first. */
+/* The other site may have begun a timeline with the number of ours. PostgreSQL would see no
+ * difference in what is not replayed yet, so the end has to be known first. */
 static bool may_hide_namesake(const struct ha *ha, const struct pg_upstream *upstream)
 {
     const struct cluster_grant *writer =
         cluster_grant_of(&ha->cluster, ha->facts.record.marker_epoch);
 
     return upstream->unproven && writer != NULL && !writer->standby &&
-           (upstream->remote || !writer->served ||
-            writer->served_at.timeline == upstream->timeline) &&
            !replay_is_told(&ha->facts) && !(ha->started_end.lsn != 0 && ha->started_end_is_exact);
 }
 

@@ -624,6 +624,29 @@ static void test_nor_does_a_primary_that_never_served(void **state)
     assert_true(pg->facts.in_recovery && !pg->facts.conninfo_set);
 }
 
+/* The standby leader has last told of an older timeline, and has gone on since (seed 8757471). */
+static void test_nor_does_a_replica_on_a_later_timeline_than_its_leader(void **state)
+{
+    struct lab_pg *pg = &lab_node(lab, 3)->pg;
+
+    (void)state;
+    lab_switchover(lab, 1, 1, 2, REQUEST_ID);
+    lab_until(lab, second_epoch_is_granted, TTL_MS);
+    lab_until(lab, lab_all_is_well, 5000);
+    pg->unreplayed_bytes = 100;
+    pg->hides_end = pg->has_strayed = true;
+    lab_power_off(lab, 3);
+    lab->outside.pg.lsn = pg->lsn + 1000000;
+    lab_node(lab, 1)->pg.has_strayed = lab_node(lab, 2)->pg.has_strayed = true;
+    configure(true);
+    lab_until(lab, lab_all_follow_outside, 15000);
+    assert_true(lab_node(lab, lab_standby_leader(lab))->pg.timeline < pg->timeline);
+    lab_power_on(lab, 3);
+    lab_run(lab, 8000);
+    assert_true(pg->facts.in_recovery && !pg->facts.conninfo_set);
+    assert_true(pg->has_strayed); /* It waits for its replay. */
+}
+
 /* The standby leader has not replayed up to the next timeline, so it cannot tell where that begins
  * (seed 8402766). */
 static void test_wal_that_the_standby_leader_cannot_compare_has_no_epoch(void **state)
@@ -700,6 +723,8 @@ int main(void)
         cmocka_unit_test_setup(
             test_a_server_that_starts_slowly_does_not_follow_a_namesake_either, begin_as_primary),
         cmocka_unit_test_setup(test_nor_does_a_primary_that_never_served, begin_as_primary),
+        cmocka_unit_test_setup(
+            test_nor_does_a_replica_on_a_later_timeline_than_its_leader, begin_as_primary),
         cmocka_unit_test_setup(
             test_wal_that_the_standby_leader_cannot_compare_has_no_epoch, begin_as_standby),
     };
