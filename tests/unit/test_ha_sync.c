@@ -1615,30 +1615,37 @@ static void test_no_replica_follows_a_named_primary_that_had_lost_wal(void **sta
     lab_until(lab, lab_all_is_well, 10 * TTL_MS);
 }
 
-static bool third_is_granted(const struct lab *any)
+static bool first_is_promoted(const struct lab *any)
 {
-    return lab_cluster(any)->phase == CLUSTER_GRANTED && lab_cluster(any)->last.node == 3;
+    return any->nodes[0].pg.action.kind == PG_ACTION_PROMOTE;
 }
 
-/* Its promotion did not come about, and the node with all commits is back since. */
+static bool first_is_writable(const struct lab *any)
+{
+    return any->nodes[0].pg.facts.writable;
+}
+
+/* It lost power before it served, and the node with all commits is back since. */
 static void test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof(void **state)
 {
     (void)state;
     lose_wal_and_the_best_replica();
-    lab_node(lab, 3)->pg.promote_ms = 1000;
-    name_in_a_failover(3);
-    lab_until(lab, third_is_granted, 5 * TTL_MS);
-    lab_run(lab, 100);
+    lab->write_bytes = 0;
+    lab_node(lab, 1)->pg.promote_ms = 300;
+    name_in_a_failover(1);
+    lab_until(lab, first_is_promoted, 5 * TTL_MS);
+    lab->log_stalled = true;
+    lab_until(lab, first_is_writable, TTL_MS);
     lab_power_off(lab, 3);
-    lab_node(lab, 3)->pg.facts.was_primary = true; /* So it refuses that grant. */
     lab_power_off(lab, 1);
+    lab->log_stalled = false;
     lab_run(lab, 10 * TTL_MS);
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_on(lab, id);
     }
     lab_until(lab, lab_somebody_serves, 15 * TTL_MS);
     assert_int_equal(lab_primary(lab), 2);
-    assert_non_null(strstr(cluster_outcome(lab_cluster(lab), 7)->text, "instead of \"n3\""));
+    assert_non_null(strstr(cluster_outcome(lab_cluster(lab), 7)->text, "instead of \"n1\""));
 }
 
 /* It moves the end of the WAL to the next segment. */
