@@ -295,10 +295,10 @@ static uint64_t node_due_us(const struct sim_node *node)
 
 /* Nobody was waited for, and nobody takes over without this node's word. A daemon that was
  * restarted reads its log again, and may still be where it was synchronous. */
-static bool is_kept_here(const struct sim_node *node)
+static bool is_kept_here(const struct sim_node *node, uint64_t epoch)
 {
     return node->up && ha_applied_index(node->ha) >= node->world->sync_ended_index &&
-           sync_covers_all(node->ha) &&
+           ha_cluster(node->ha)->last.epoch >= epoch && sync_covers_all(node->ha) &&
            cluster_newest_sync(ha_cluster(node->ha))->owner == node->id;
 }
 
@@ -326,7 +326,7 @@ static void acknowledge(struct world *world, struct sim_node *node, struct sim_c
         world->lost++; /* Nothing inside a machine can prevent it at once. */
         return;
     }
-    commit.synchronous = commit.synchronous || is_kept_here(node);
+    commit.synchronous = commit.synchronous || is_kept_here(node, commit.epoch);
     world->commits[world->commit_count++] = commit;
 }
 
