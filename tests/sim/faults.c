@@ -430,7 +430,7 @@ static const struct sim_node *find_twin(const struct sim_node *node)
         const struct sim_node *other = &world->nodes[i];
 
         if (other != node && other->powered && other->pg.data == PG_DATA_VALID && !other->strange &&
-            other->pg.wal.count >= node->pg.wal.count &&
+            !other->pg.split && other->pg.wal.count >= node->pg.wal.count &&
             pg_model_same_history(&other->pg, &node->pg)) {
             return other;
         }
