@@ -475,6 +475,14 @@ static void give(struct sim_node *node, uint32_t to, uint64_t epoch, uint64_t tt
     node->given_epoch[to] = epoch;
 }
 
+/* While ttl changes, a voter waits for the longer one. */
+static void note_answered(struct sim_node *node, uint32_t to, uint64_t epoch)
+{
+    node->answered_us[to] = u64_max(
+        node->answered_us[to], node->world->now_us + cluster_ttl_max(ha_cluster(node->ha)) * 1000);
+    node->answered_epoch[to] = epoch;
+}
+
 static void note_own_answer(struct sim_node *node, const struct ha_message *message)
 {
     const struct lease_holder *holder = &node->ha->holder;
@@ -483,6 +491,7 @@ static void note_own_answer(struct sim_node *node, const struct ha_message *mess
     for (uint32_t i = 0; i < flight->count; i++) {
         if (flight->answered[i] == node->id) {
             give(node, node->number, message->round.epoch, message->ttl_ms);
+            note_answered(node, node->number, message->round.epoch);
         }
     }
 }
@@ -542,10 +551,7 @@ static void check_answer(struct sim_node *node, const struct ha_message *message
     if (round->number == message->round.number && round->start_id == message->round.start_id) {
         give(node, to->number, epoch, round->ttl_ms);
     }
-    node->answered_us[to->number] = u64_max(
-        node->answered_us[to->number],
-        world->now_us + cluster_ttl_max(ha_cluster(node->ha)) * 1000);
-    node->answered_epoch[to->number] = epoch;
+    note_answered(node, to->number, epoch);
 }
 
 /* Rule 4, its other half: whoever waits has given something to another node, or does not know that
