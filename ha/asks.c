@@ -49,6 +49,7 @@ void asks_add(struct ha *ha, const struct command *command)
     ask->next_send_ms = ha->now_ms;
     ask->was_sent = false;
     ask->command = *command;
+    ask->command.unpaused = command->kind == COMMAND_REQUEST_SET && !pause_is_set(ha);
     if (command->config != NULL) {
         memcpy(ask->config, command->config, command->config_size);
         ask->config[command->config_size] = '\0';
@@ -128,6 +129,11 @@ static const char *why_not(const struct ha *ha, const struct command *command)
         if (command->request.kind == CLUSTER_REQUEST_SWITCHOVER &&
             cluster_grantee(cluster) != command->request.from) {
             return "leader name does not match";
+        }
+        /* Rule 27: whoever asked has not looked whether the primary runs on in the pause. */
+        if (command->request.kind == CLUSTER_REQUEST_FAILOVER && command->unpaused &&
+            pause_is_set(ha) && cluster->request.id != command->request.id) {
+            return "the cluster was paused meanwhile: look whether the primary runs, and ask again";
         }
         return NULL;
     case COMMAND_MEMBER_REMOVE:

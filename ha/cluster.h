@@ -253,6 +253,7 @@ struct command {
     bool proven;                /* GRANT, HANDOVER */
     bool promotes;              /* GRANT */
     bool torn;                  /* GRANT */
+    bool unpaused;              /* REQUEST_SET: the node that was asked knew of no pause then. */
     bool standby;               /* GRANT, HANDOVER: nothing becomes writable under it. */
     uint64_t system_identifier; /* GRANT, SERVING: the cluster takes it if it has none. */
     uint64_t wall_ms;

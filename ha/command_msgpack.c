@@ -17,6 +17,7 @@ static const struct field command_fields[] = {
     FIELD_BOOL("proven", struct command, proven),
     FIELD_BOOL("promotes", struct command, promotes),
     FIELD_BOOL("torn", struct command, torn),
+    FIELD_BOOL("unpaused", struct command, unpaused),
     FIELD_BOOL("standby", struct command, standby),
     FIELD_UINT("system", struct command, system_identifier),
     FIELD_UINT("wall", struct command, wall_ms),

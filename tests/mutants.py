@@ -225,6 +225,8 @@ MUTANTS = [
      "ha/next_primary.c", "    command.torn = status->torn;\n", ""),
     ("named-again", "a failover that has failed is made again, and loses commits that are back",
      "ha/next_primary.c", "ha->cluster.request.granted_epoch != 0", "false"),
+    ("pause-late-failover", "a failover from before a pause replaces a primary that still runs",
+     "ha/asks.c", "&& command->unpaused &&", "&& false &&"),
     ("rule-34-replaying", "what a standby has replayed so far counts as its end",
      "ha/watch_primary.c", " || status->may_have_more", ""),
     ("rule-9-new-files", "WAL from outside counts as ours if it came through the old primary",

@@ -127,6 +127,7 @@ static void some_command(struct command *command)
     command->proven = some_bool();
     command->promotes = some_bool();
     command->torn = some_bool();
+    command->unpaused = some_bool();
     command->standby = some_bool();
     command->system_identifier = some_u64();
     command->wall_ms = some_u64();
@@ -356,9 +357,9 @@ static void some_message(struct ha_message *message)
  * byte only the padding comes back as zero. Its sum stands in the tests; where another one is
  * found, either it has changed or a field is lost.
  */
-#define COMMAND_PADDING 24
+#define COMMAND_PADDING 23
 #define CLUSTER_PADDING 775
-#define MESSAGE_PADDING 127
+#define MESSAGE_PADDING 126
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

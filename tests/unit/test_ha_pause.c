@@ -268,6 +268,29 @@ static void test_only_an_operator_replaces_a_lost_primary(void **state)
 }
 
 /* Whoever asked for it did not know of the pause, and has not looked whether the primary runs. */
+/* The node that was asked is cut off, and reaches a leader only in the pause (seed 8985372). */
+static void test_a_failover_from_before_a_pause_does_not_overrule_it(void **state)
+{
+    const struct command failover = {
+        .kind = COMMAND_REQUEST_SET,
+        .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = CANDIDATE}
+    };
+
+    (void)state;
+    set_pause(false);
+    lab_until(lab, is_over, 1000);
+    lab_run(lab, 100);
+    lab_node(lab, OTHER)->cut = true;
+    lab_ask(lab, OTHER, &failover);
+    set_pause(true);
+    lab_until(lab, is_free, 1000);
+    lab_daemon_dies(lab, PRIMARY);
+    lab_node(lab, OTHER)->cut = false;
+    lab_run(lab, LONG_MS);
+    assert_int_equal(lab_cluster(lab)->epoch, 1);
+    assert_int_equal(lab_reply(lab, OTHER, 7)->code, 412);
+}
+
 static void test_a_failover_that_was_asked_for_before_a_pause_comes_first(void **state)
 {
     const struct command failover = {
@@ -769,6 +792,7 @@ int main(void)
         TEST(test_a_replica_started_by_hand_goes_on_when_the_primary_is_restarted),
         TEST(test_only_an_operator_replaces_a_lost_primary),
         TEST(test_a_failover_that_was_asked_for_before_a_pause_comes_first),
+        TEST(test_a_failover_from_before_a_pause_does_not_overrule_it),
         TEST(test_the_history_names_a_node_that_had_more_than_the_one_asked_for),
         TEST(test_what_ended_before_a_pause_is_not_left_to_users),
         TEST(test_a_daemon_that_is_stopped_leaves_postgresql_running),
