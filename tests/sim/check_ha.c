@@ -751,22 +751,6 @@ static bool may_keep_test_copy(const struct sim_node *node, uint64_t epoch)
     return was_granted && node->ha->followed_epoch == 0;
 }
 
-/* A node that has stood still, or whose messages were held up, may take old words of the leader for
- * new. Then it does not know of the grant whose timeline it has, and is rebuilt without need. */
-void check_forked(struct sim_node *node)
-{
-    const struct world *world = node->world;
-    const uint64_t since_us = time_since(world->now_us, ha_ttl(node->ha) * 1000 / 2);
-    const struct sim_node *leader = sim_find(node->world, node->ha->raft.leader_id);
-    const bool hears_late = node->disturbed_us >= since_us || world->storm_us >= since_us ||
-                            (leader != NULL && leader != node &&
-                             !is_quiet_link(world, node->number, leader->number, since_us));
-
-    CHECK(
-        node, pg_model_has_test_copy(&node->pg) || hears_late,
-        "rule 36: it takes WAL of its own cluster for that of a stranger");
-}
-
 void check_start(struct sim_node *node, const struct pg_action *action)
 {
     const struct cluster *cluster = ha_cluster(node->ha);

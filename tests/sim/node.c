@@ -169,7 +169,9 @@ static void mark_forked(void *owner)
 {
     struct sim_node *node = owner;
 
-    check_forked(node);
+    CHECK(
+        node, pg_model_has_test_copy(&node->pg),
+        "rule 36: it takes WAL of its own cluster for that of a stranger");
     pg_model_mark_forked(&node->pg);
 }
 
@@ -552,11 +554,6 @@ static void on_diverged(void *owner, uint64_t upstream)
     /* A server whose daemon is away, or has not yet found its way, follows what it followed. */
     if (!sim_is_awake(node) || !is_up_to_date(node) ||
         node->ha->followed_epoch != ha_cluster(node->ha)->epoch) {
-        return;
-    }
-    /* All test copies take the same number, and rule 36 keeps both nodes from taking over. */
-    if (upstream != 0 && pg_model_has_test_copy(&node->pg) &&
-        pg_model_has_test_copy(&sim_find(node->world, upstream)->pg)) {
         return;
     }
     sim_fail(

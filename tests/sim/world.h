@@ -548,7 +548,6 @@ void check_ha_received(struct sim_node *node, const struct ha_message *message);
 void check_ha_log(struct sim_node *node); /* When it may have changed. */
 void check_wait(struct sim_node *node, uint64_t epoch);
 void check_lease(struct sim_node *node, uint64_t deadline_ms);
-void check_forked(struct sim_node *node);
 void check_start(struct sim_node *node, const struct pg_action *action);
 void check_armed(struct sim_node *node, uint64_t epoch);
 void check_wal_rotted(const struct sim_node *victim, uint64_t had_count);
