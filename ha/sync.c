@@ -21,7 +21,8 @@
 #define JOIN_MS   5000 /* The standbys of a new primary have to find it first. */
 #define AIM_MS    3000 /* A standby has told by then that it has what was written before. */
 #define SILENT_MS 2000 /* Two statuses have not come. */
-#define TRAIL_MS  5000 /* A standby that is as fast as the others has been level by then. */
+#define TRAIL_MS  4000 /* A standby that is as fast as the others has been level by then. */
+#define FLIGHT_MS 500  /* WAL of this age may still be on its way to a healthy standby. */
 
 /* One that joins makes commits wait for it. It may not lack more than this. */
 #define JOIN_LAG_BYTES (UINT64_C(16) << 20)
@@ -347,13 +348,13 @@ static uint64_t find_confirmed(const struct ha *ha, const struct ha_peer *peer)
 }
 
 /* A slow standby that commits wait for holds the clients back, so it reaches every aim. But the
- * senders tell all positions at the same moment, and so they show that another one is faster. What
- * was written in the last half second may still be on its way. */
+ * senders tell all positions at the same moment, and so they show that another one is faster. */
 static void note_trailing(struct ha *ha)
 {
     const uint64_t written =
         ha->sync_next_aim_lsn - u64_min(ha->sync_next_aim_lsn, ha->sync_aim_lsn);
-    const uint64_t most = u64_max(ha->dynamic.maximum_sync_lag_bytes, written / 6);
+    const uint64_t most =
+        u64_max(ha->dynamic.maximum_sync_lag_bytes, written / (AIM_MS / FLIGHT_MS));
     uint64_t best_lsn = 0;
 
     for (uint32_t i = 0; i < ha->peer_count; i++) {

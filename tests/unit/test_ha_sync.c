@@ -203,7 +203,7 @@ static void test_a_small_limit_leaves_out_only_a_standby_that_lags(void **state)
         assert_names(1, "ANY 1 (\"n2\",\"n3\")");
     }
     lab_node(lab, 2)->pg.stalled = true;
-    for (uint32_t i = 0; i < 700; i++) {
+    for (uint32_t i = 0; i < 500; i++) {
         lab_node(lab, 2)->pg.lsn += 100; /* It gets some of it. */
         lab_run(lab, LAB_STEP_MS);
     }
