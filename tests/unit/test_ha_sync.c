@@ -298,7 +298,8 @@ static void test_the_proof_names_an_older_rule_that_still_counts(void **state)
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_non_null(strstr(
-        lab_cluster(lab)->last.proof, "commits of n1 waited for 1 of n3, before for 1 of n2;"));
+        lab_cluster(lab)->last.proof,
+        "commits of n1 waited for 1 of n3, older commits for 1 of n2;"));
 }
 
 static void test_the_next_primary_does_not_wait_for_a_standby_that_hangs(void **state)
