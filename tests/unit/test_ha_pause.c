@@ -18,6 +18,11 @@
 
 static struct lab *lab;
 
+static const struct command failover = {
+    .kind = COMMAND_REQUEST_SET,
+    .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = CANDIDATE}
+};
+
 static struct lab_pg *postgres(uint64_t id)
 {
     return &lab_node(lab, id)->pg;
@@ -232,11 +237,6 @@ static void test_an_operator_moves_a_paused_primary(void **state)
 
 static void fail_over(void)
 {
-    const struct command failover = {
-        .kind = COMMAND_REQUEST_SET,
-        .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = CANDIDATE}
-    };
-
     lab_run(lab, LONG_MS);
     lab_ask(lab, lab->leader, &failover);
     lab_until(lab, candidate_serves, LONG_MS);
@@ -267,15 +267,9 @@ static void test_only_an_operator_replaces_a_lost_primary(void **state)
     fail_over();
 }
 
-/* Whoever asked for it did not know of the pause, and has not looked whether the primary runs. */
 /* The node that was asked is cut off, and reaches a leader only in the pause (seed 8985372). */
 static void test_a_failover_from_before_a_pause_does_not_overrule_it(void **state)
 {
-    const struct command failover = {
-        .kind = COMMAND_REQUEST_SET,
-        .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = CANDIDATE}
-    };
-
     (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);
@@ -291,13 +285,9 @@ static void test_a_failover_from_before_a_pause_does_not_overrule_it(void **stat
     assert_int_equal(lab_reply(lab, OTHER, 7)->code, 412);
 }
 
+/* Whoever asked for it did not know of the pause, and has not looked whether the primary runs. */
 static void test_a_failover_that_was_asked_for_before_a_pause_comes_first(void **state)
 {
-    const struct command failover = {
-        .kind = COMMAND_REQUEST_SET,
-        .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = CANDIDATE}
-    };
-
     (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);

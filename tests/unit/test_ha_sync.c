@@ -53,6 +53,16 @@ static void assert_names(uint64_t id, const char *wanted)
     assert_string_equal(names, wanted);
 }
 
+static void name_in_a_failover(uint64_t id)
+{
+    lab_ask(
+        lab, lab->leader,
+        &(struct command){
+            .kind = COMMAND_REQUEST_SET,
+            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = id}
+    });
+}
+
 static bool one_rule_is_left(const struct lab *any)
 {
     return lab_cluster(any)->sync_count == 1;
@@ -1427,12 +1437,7 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
     lab_power_on(lab, 2);
     lab_run(lab, 10 * TTL_MS);
     assert_int_equal(lab_primary(lab), 0);
-    lab_ask(
-        lab, lab->leader,
-        &(struct command){
-            .kind = COMMAND_REQUEST_SET,
-            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 2}
-    });
+    name_in_a_failover(2);
     lab_until(lab, lab_somebody_serves, 10 * TTL_MS); /* An operator may want it all the same. */
     assert_int_equal(lab_primary(lab), 2);
 }
@@ -1561,16 +1566,6 @@ static void test_a_primary_that_has_lost_wal_neither_follows_nor_is_rewound(void
     }
 }
 
-static void name_in_a_failover(uint64_t id)
-{
-    lab_ask(
-        lab, lab->leader,
-        &(struct command){
-            .kind = COMMAND_REQUEST_SET,
-            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = id}
-    });
-}
-
 /* All lose power. The primary loses WAL, and the only replica that has all of it stays down. */
 static void lose_wal_and_the_best_replica(void)
 {
@@ -1691,12 +1686,7 @@ static void test_a_node_whose_wal_was_reset_serves_only_if_it_is_named(void **st
     assert_int_equal(lab_primary(lab), 0);
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
     assert_non_null(strstr(problem_of(1), "pg_resetwal"));
-    lab_ask(
-        lab, 1,
-        &(struct command){
-            .kind = COMMAND_REQUEST_SET,
-            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 1}
-    });
+    name_in_a_failover(1);
     lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
 }
 
@@ -1717,12 +1707,7 @@ static void test_no_replica_follows_a_primary_whose_wal_was_reset(void **state)
     lab_power_on(lab, 1);
     lab_daemon_starts(lab, 2);
     lab_run(lab, 5 * TTL_MS);
-    lab_ask(
-        lab, lab->leader,
-        &(struct command){
-            .kind = COMMAND_REQUEST_SET,
-            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 1}
-    });
+    name_in_a_failover(1);
     lab_until(lab, lab_somebody_serves, 10 * TTL_MS);
     lab_run(lab, TTL_MS); /* It has written past the end of the third node. */
     lab_power_on(lab, 3);
