@@ -1600,6 +1600,9 @@ static void test_no_replica_follows_a_named_primary_that_had_lost_wal(void **sta
     name_in_a_failover(1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_non_null(strstr(lab_cluster(lab)->last.reason, "its tables may be damaged"));
+    lab_local(lab, 1, HA_LOCAL_RESTART, 9); /* Its next epoch has the same tables. */
+    lab_run(lab, 2 * TTL_MS);
+    assert_int_equal(lab_cluster(lab)->served.epoch, 3);
     lab_power_on(lab, 2);
     lab_run(lab, 5 * TTL_MS);
     for (uint64_t id = 2; id <= 3; id++) { /* One has more WAL than the primary, and one less. */
