@@ -138,6 +138,7 @@ struct pg_action grantee_action(const struct ha *ha, enum pg_action_kind kind)
         .fence_at_ms = ha->holder.expires_ms - rounds_kill_budget(ha),
         .timeline = cluster_free_timeline(&ha->cluster),
         .served_timeline = ha->cluster.served.served_at.timeline,
+        .cluster = ha->raft.cluster,
         .marker_epoch = postgres_marker(ha),
         .passed_lsn = find_passed(ha, kind),
     };

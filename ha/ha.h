@@ -100,6 +100,7 @@ struct ha_raft {
     bool leader;        /* This node leads, and an entry of its term is committed. */
     uint64_t leader_id; /* 0: unknown. */
     uint64_t term;
+    uint32_t cluster; /* A part of the id of the cluster; 0: there is none yet. */
     bool position_checked;
     bool member;   /* The newest membership of the log names this node with its present store. */
     bool retired;  /* The cluster went on without this node, and has another primary. */

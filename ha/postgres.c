@@ -479,8 +479,7 @@ bool postgres_is_disowned(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);
-    const uint32_t timeline =
-        facts->run == PG_RUN_STOPPED ? facts->wal_end.timeline : facts->position.timeline;
+    const uint32_t timeline = pg_facts_timeline(facts);
     /* Only a pledge ends its restore_command. So a grantee may get WAL after it was chosen. */
     const bool is_unpromoted =
         ha->followed_epoch != 0 && facts->in_recovery && !facts->writable_start;

@@ -18,6 +18,7 @@
 #define REINIT_MS         5000  /* By then commits wait for another standby, if there is one. */
 #define STRANDED_MS       3000  /* An action that waits for a node that is primary no more. */
 #define TRIAL_MS          30000 /* Of the settings, before a restart. */
+#define LATE_GRANT_MS     1000  /* A grant may come so much later than its timeline. */
 #define REWIND_AGAIN_MS   1000  /* After a refused rewind, doubled with each of them ... */
 #define REWIND_PATIENT_MS 60000 /* ... up to this. */
 
@@ -1038,7 +1039,8 @@ static bool end_remains(struct ha *ha)
 }
 
 /* Rule 36. The next grant may take the same number for its timeline, so the record has to remember
- * it. But a stream may bring the timeline of a grant before the log does. */
+ * it. But a stream may bring the timeline of a grant before the log does. And after a standstill
+ * the words of the leader are old, so a timeline that may have our name gets time for its grant. */
 static void remember_if_disowned(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -1047,9 +1049,18 @@ static void remember_if_disowned(struct ha *ha)
                                  (facts->run == PG_RUN_STOPPED || !facts->conninfo_set);
     const bool has_only_archive =
         facts->restores_wal && !text_equal(facts->receiver_state, "streaming");
+    const bool is_strangers = facts->origin.timeline == pg_facts_timeline(facts) &&
+                              facts->origin.cluster != ha->raft.cluster;
 
-    if ((has_no_upstream || has_only_archive) && postgres_is_disowned(ha) && leader != NULL &&
-        leader->log_epoch == ha->cluster.epoch && leader->applied_index <= ha->applied_index) {
+    if (!((has_no_upstream || has_only_archive) && postgres_is_disowned(ha) && leader != NULL &&
+          leader->log_epoch == ha->cluster.epoch && leader->applied_index <= ha->applied_index)) {
+        ha->disowned_ms = 0;
+        return;
+    }
+    if (ha->disowned_ms == 0) {
+        ha->disowned_ms = ha->now_ms;
+    }
+    if (is_strangers || time_since(ha->now_ms, ha->disowned_ms) >= LATE_GRANT_MS) {
         ha->forked_dir_id = facts->record.data_dir_id;
     }
 }

@@ -39,6 +39,7 @@ void raft_view_fill(const struct raft *raft, struct ha_raft *view)
     view->leader = raft_role(raft) == RAFT_LEADER && raft_leader_ready(raft);
     view->leader_id = raft_leader(raft);
     view->term = raft_term(raft);
+    view->cluster = (uint32_t)raft_cluster_id(raft); /* The half that is odd. */
     view->position_checked = raft_position_checked(raft);
     view->membership_settled = config->index == decided->index && config->term == decided->term;
     view->retired = raft_is_retired(raft);

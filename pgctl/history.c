@@ -44,15 +44,30 @@ static bool next_part(const char **text, struct part *part)
     return false;
 }
 
-uint64_t history_begin(const char *text)
+static struct part last_part(const char *text)
 {
+    struct part last = {.timeline = 0};
     struct part part;
-    uint64_t lsn = 0;
 
     while (next_part(&text, &part)) {
-        lsn = part.end_lsn;
+        last = part;
     }
-    return lsn;
+    return last;
+}
+
+uint64_t history_begin(const char *text)
+{
+    return last_part(text).end_lsn;
+}
+
+uint64_t history_name(uint32_t cluster, uint64_t random)
+{
+    return (uint64_t)cluster << 32 | (uint32_t)random;
+}
+
+uint32_t history_cluster(const char *text)
+{
+    return (uint32_t)(last_part(text).next_name >> 32);
 }
 
 bool history_ends_briefly(const char *text, uint32_t segment_bytes, struct pg_position *end)

@@ -14,12 +14,19 @@
 #include "pgctl/position.h"
 
 /* A comment with the name of the timeline that begins behind it (files_name_timeline()). It has 16
- * hexadecimal digits. */
+ * hexadecimal digits. The first eight stand for the cluster, and the others are random. */
 #define HISTORY_NAME      "# pgbaton begins timeline "
 #define HISTORY_NAME_SIZE (sizeof HISTORY_NAME + 17)
 
 /* Where the timeline with this history begins; 0: the text does not say. */
 uint64_t history_begin(const char *text);
+
+/* The name for a timeline that `cluster` begins. */
+uint64_t history_name(uint32_t cluster, uint64_t random);
+
+/* The cluster that has begun the timeline with this history; 0: the timeline has no name. Older
+ * versions drew the whole name at random, so their timelines seem to be those of strangers. */
+uint32_t history_cluster(const char *text);
 
 /* True if the last timeline of this history began and ended in one segment. `end` is where it
  * ended. */

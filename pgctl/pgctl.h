@@ -108,6 +108,12 @@ enum pg_unfit {
     PG_UNFIT_BROKEN,   /* Files that it needs are gone, or it reports damage. */
 };
 
+/* Who has begun a timeline, as the name in its history file tells (history_cluster()). */
+struct pg_origin {
+    uint32_t timeline; /* 0: no history has been read. */
+    uint32_t cluster;  /* As in pg_action; 0: the timeline has no name. */
+};
+
 struct pg_facts {
     enum pg_data data;
     enum pg_lost lost;
@@ -115,6 +121,7 @@ struct pg_facts {
     uint64_t system_identifier;    /* From the control file; 0 unknown. */
     struct pg_record record;
     struct pg_high_water high_water;
+    struct pg_origin origin; /* Of pg_facts_timeline(). It comes a moment after that timeline. */
 
     enum pg_run run;
     uint64_t start_id;   /* From the guard, new for every start of a postmaster; 0: none. */
@@ -246,6 +253,12 @@ struct pg_facts {
     bool watchdog_failed;  /* The watchdog is required and does not work. */
 };
 
+/* The timeline on which the WAL ends; 0: it is not known. */
+static inline uint32_t pg_facts_timeline(const struct pg_facts *facts)
+{
+    return facts->run == PG_RUN_STOPPED ? facts->wal_end.timeline : facts->position.timeline;
+}
+
 #define PG_LOST_MAX       16 /* So many reports are kept. */
 #define PG_LOST_TIME_SIZE 40
 
@@ -367,6 +380,7 @@ struct pg_action {
      * the last one that served is `served_timeline`. 0: whatever PostgreSQL chooses. */
     uint32_t timeline;
     uint32_t served_timeline;
+    uint32_t cluster; /* PROMOTE: stands for this cluster in the name of the new timeline. */
     /* PROMOTE: the newest epoch whose first commit is in its WAL. Its record has to say so first,
      * because on a timeline of its own the position does not tell it any more. */
     uint64_t marker_epoch;

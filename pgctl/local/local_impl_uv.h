@@ -86,6 +86,7 @@ struct job {
     uint32_t set_aside; /* See files_set_aside_wal(). */
     struct files_timelines timelines;
     struct files_history history;
+    struct pg_origin origin;
     char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
     enum files_wal_file wal_file;
     bool is_refused; /* See files_archive_skipped(). */
@@ -574,6 +575,7 @@ struct local {
     bool is_left_behind;     /* The record is to say so. */
     bool is_free;            /* PostgreSQL is left to its users, see free_uv.c. */
     bool keeps_signals;      /* watch_keep_signals() is at work. */
+    uint32_t origin_asked;   /* The timeline whose origin was read last, or is being read. */
     uint32_t history_copied; /* See files_keep_history(). */
     bool adopts_foreign; /* The server that the guard was asked to take over is a foreign one. */
     bool stays_closed;   /* A foreign server was ended. The next one has to be ours. */
@@ -1017,6 +1019,8 @@ void watch_protect(struct local *local);
  * files_block_promotion().
  */
 void watch_keep_signals(struct local *local);
+/* Reads `facts.origin` if the timeline has changed. */
+void watch_read_origin(struct local *local);
 
 /* --- probe_uv.c --- */
 

@@ -89,6 +89,7 @@ static void on_flush(uv_timer_t *timer)
     uint32_t count;
 
     begin_next(local); /* May be done at once. */
+    watch_read_origin(local);
     count = local->done_count;
     memcpy(dones, local->dones, sizeof dones);
     local->done_count = 0;

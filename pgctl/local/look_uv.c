@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
 
@@ -132,6 +133,46 @@ void watch_mark_left_behind(struct local *local)
         !record.partial) {
         record.left_behind = true;
         write_record(local, &record);
+    }
+}
+
+/* --- Who has begun the timeline. --- */
+
+static enum status work_read_origin(struct job *job, struct err *err)
+{
+    const enum status status =
+        files_read_history(&job->files, job->origin.timeline, &job->text, err);
+
+    if (status == STATUS_OK) {
+        job->origin.cluster = history_cluster(job->text);
+    }
+    return status;
+}
+
+static void after_read_origin(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+    } else if (job->origin.timeline == local->origin_asked) {
+        local->facts.origin = job->origin;
+        local_flush(local);
+    }
+}
+
+void watch_read_origin(struct local *local)
+{
+    const uint32_t timeline = pg_facts_timeline(&local->facts);
+    struct job *job;
+
+    if (timeline == local->origin_asked) {
+        return;
+    }
+    local->origin_asked = timeline;
+    local->facts.origin = (struct pg_origin){.timeline = 0};
+    if (timeline != 0) {
+        job = job_new(local, work_read_origin, after_read_origin);
+        job->origin.timeline = timeline;
+        job_submit(job);
     }
 }
 

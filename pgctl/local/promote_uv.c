@@ -17,6 +17,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/proc_sys.h"
 #include "pgctl/version.h"
@@ -405,8 +406,8 @@ static void ask_recovery(struct local *local)
 
 static enum status work_promote(struct job *job, struct err *err)
 {
-    enum status status =
-        files_name_timeline(&job->files, job->timelines.own, clock_random_u64(), err);
+    const uint64_t name = history_name(job->origin.cluster, clock_random_u64());
+    enum status status = files_name_timeline(&job->files, job->timelines.own, name, err);
 
     if (status == STATUS_OK) {
         status = files_skip_timelines(&job->files, &job->timelines, err);
@@ -459,6 +460,7 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
     }
     job = job_new(local, work_promote, signal_promote);
     job->has_backlog = local->facts.unarchived.timeline != 0;
+    job->origin.cluster = local->action.cluster;
     job->timelines = (struct files_timelines){
         .own = local->facts.position.timeline,
         .served = local->action.served_timeline,

@@ -91,11 +91,21 @@ bool pg_model_same_history(const struct pg_model *a, const struct pg_model *b)
 
 static uint64_t write_record(struct pg_model *model, uint32_t timeline)
 {
-    const uint64_t id = model->ops->new_id(model->owner);
+    struct pg_model_record record = {.id = model->ops->new_id(model->owner), .timeline = timeline};
 
-    wal_add(&model->wal, (struct pg_model_record){.id = id, .timeline = timeline});
+    if (model->wal.count > 0 && timeline == pg_model_timeline(model)) {
+        record.cluster = model->wal.records[model->wal.count - 1].cluster;
+    }
+    wal_add(&model->wal, record);
     model->replayed = model->wal.count;
-    return id;
+    return record.id;
+}
+
+static void begin_timeline(struct pg_model *model, uint32_t timeline, uint32_t cluster)
+{
+    model->known_timeline = timeline;
+    (void)write_record(model, timeline); /* End of recovery. */
+    model->wal.records[model->wal.count - 1].cluster = cluster;
 }
 
 static struct pg_position position_of(const struct pg_model *model, uint64_t count)
@@ -556,8 +566,7 @@ static void become_writable(struct pg_model *model, uint32_t timeline)
     model->replayed = model->wal.count;
     drop_receiver(model);
     if (timeline != pg_model_timeline(model)) {
-        model->known_timeline = timeline;
-        (void)write_record(model, timeline); /* End of recovery. */
+        begin_timeline(model, timeline, model->next_cluster);
     }
     trace(
         model, "PostgreSQL is writable under epoch %llu, timeline %u, %llu records",
@@ -1068,6 +1077,7 @@ static void step_promote(struct pg_model *model)
     }
     if (model->step == 1) {
         if (arm(model)) {
+            model->next_cluster = model->action.cluster;
             if (model->action.timeline > model->known_timeline) {
                 model->known_timeline = model->action.timeline - 1;
             }
@@ -1673,9 +1683,20 @@ static void tick_server(struct pg_model *model)
     }
 }
 
+static void see_origin(struct pg_model *model)
+{
+    const uint32_t timeline = pg_facts_timeline(&model->facts);
+
+    if (timeline != 0 && timeline == pg_model_timeline(model)) {
+        model->facts.origin = (struct pg_origin){
+            .timeline = timeline, .cluster = model->wal.records[model->wal.count - 1].cluster};
+    }
+}
+
 static void tell(struct pg_model *model)
 {
     model->has_news = false;
+    see_origin(model);
     if (memcmp(&model->facts, &model->facts_told, sizeof model->facts) != 0) {
         model->facts_told = model->facts;
         model->ops->facts(model->owner, &model->facts_told);
@@ -2060,8 +2081,7 @@ void pg_model_found(struct pg_model *model, const struct pg_model *from, uint64_
     model->start_id++;
     model->server = PG_MODEL_WRITABLE;
     model->sessions = true;
-    model->known_timeline++;
-    (void)write_record(model, model->known_timeline);
+    begin_timeline(model, model->known_timeline + 1, 0);
 }
 
 const char *pg_model_server_name(enum pg_model_server server)

@@ -26,6 +26,7 @@
 struct pg_model_record {
     uint64_t id;
     uint32_t timeline;
+    uint32_t cluster; /* In the name of that timeline; 0: it has none. */
 };
 
 struct pg_model_wal {
@@ -112,6 +113,7 @@ struct pg_model {
     uint64_t checkpoint;     /* Records behind it are replayed after a crash. */
     uint64_t replayed;       /* Records; for a writable server all. */
     uint32_t known_timeline; /* Newest that any history file names. */
+    uint32_t next_cluster;   /* In the name that the next promotion gives its timeline. */
     bool clean;
     bool standby_signal;
     bool was_recovery;               /* The control file says "in recovery". */

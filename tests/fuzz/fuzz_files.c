@@ -28,6 +28,7 @@ static void read_histories(const char *text, size_t size)
     }
     ASSERT(wal_history_timeline(text, end.lsn, 4) != 0);
     (void)wal_history_begin(text);
+    (void)history_cluster(text);
 }
 
 static void read_wal(const char *text, const uint8_t *data, size_t size)

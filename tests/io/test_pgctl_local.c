@@ -4085,6 +4085,7 @@ static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **s
     promote.epoch = 23;
     promote.timeline = served + 3;
     promote.served_timeline = served;
+    promote.cluster = 0xabcdef01;
     promote_past(a, &promote, hidden);
     assert_int_equal(a->done.position.timeline, served + 3);
     end_client(client);
@@ -4092,6 +4093,8 @@ static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **s
     do_simple(b, PG_ACTION_START_STANDBY, 0);
     do_towards(b, PG_ACTION_FOLLOW, a);
     WAIT_FOR(b, b->facts.record.marker_epoch == 23);
+    WAIT_FOR(b, b->facts.origin.timeline == served + 3);
+    assert_int_equal(b->facts.origin.cluster, promote.cluster);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
 }
 

@@ -565,6 +565,7 @@ static struct ha_raft raft_of(const struct lab *lab, uint64_t node)
         .leader = lab->leader == node,
         .leader_id = lab->leader != 0 && reaches(lab, node, lab->leader) ? lab->leader : 0,
         .term = lab->term,
+        .cluster = LAB_CLUSTER,
         .position_checked = true,
         .member = !lab->nodes[node - 1].unnamed && !lab->nodes[node - 1].retired,
         .retired = lab->nodes[node - 1].retired,
@@ -794,6 +795,8 @@ static void node_step(struct lab *lab, struct lab_node *node)
     apply(lab, node);
     feed(lab, node, (struct ha_event){.kind = HA_EVENT_RAFT, .raft = &raft});
     node->pg.facts.looks += node->update.watch_closely ? 1 : 0;
+    node->pg.facts.origin = (struct pg_origin){
+        .timeline = pg_facts_timeline(&node->pg.facts), .cluster = node->pg.named_by};
     feed(lab, node, (struct ha_event){.kind = HA_EVENT_FACTS, .facts = &node->pg.facts});
     drive_pooler(lab, node);
 }

@@ -24,6 +24,7 @@
 #define LAB_LOG_MAX     512
 #define LAB_MESSAGES    512
 #define LAB_REPLIES_MAX 8
+#define LAB_CLUSTER     77 /* As in the name of a timeline. */
 #define LAB_OUTSIDE     99 /* As the upstream of a standby leader. */
 
 #define LAB_UNGUARDED_MS 2500
@@ -61,6 +62,7 @@ struct lab_pg {
 
     /* What the test wants. */
     bool ignores_sync;         /* It follows no newer rule for its commits. */
+    uint32_t named_by;         /* The cluster in the name of its timeline. */
     bool stalled;              /* It is connected but receives nothing, so it stays behind. */
     bool reconnects;           /* Its connection has ended, and it has not noticed yet. */
     bool has_twin;             /* Another machine streams from its upstream under its name. */

@@ -2032,16 +2032,25 @@ static void test_commits_wait_until_a_demotion_really_happens(void **state)
 /* Somebody has tried a backup, and the copy has written its timeline 2 to our archive. */
 static void test_a_replica_with_a_timeline_from_outside_does_not_take_over(void **state)
 {
-    static const enum ha_sync_mode modes[] = {HA_SYNC_OFF, HA_SYNC_ON};
+    static const struct {
+        enum ha_sync_mode mode;
+        uint32_t named_by;
+    } cases[] = {
+        {HA_SYNC_OFF, 0              },
+        {HA_SYNC_ON,  0              },
+        {HA_SYNC_ON,  LAB_CLUSTER + 2},
+        {HA_SYNC_OFF, LAB_CLUSTER    }, /* A copy of whole machines. */
+    };
 
     (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct lab_pg *pg;
 
-        running(3, modes[i], false);
+        running(3, cases[i].mode, false);
         pg = &lab_node(lab, 3)->pg;
         pg->clone_count = 0;
         lab_power_off(lab, 1);
+        pg->named_by = cases[i].named_by;
         pg->facts.restores_wal = true;
         pg->timeline = 2;
         pg->lsn += 1000000;
@@ -2064,6 +2073,26 @@ static void test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork(voi
     lab_power_off(lab, 1);
     lab_run(lab, 3 * TTL_MS / 4);
     assert_true(lab_cluster(lab)->phase == CLUSTER_REVOKED && pg->facts.conninfo_set);
+    pg->timeline = 2;
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    assert_false(pg->facts.record.forked);
+    assert_int_equal(pg->clone_count, 0);
+}
+
+/* To a daemon that hears old words of the leader, the grant seems to come after its timeline (seeds
+ * 8257719, 8453950 and 8504049). */
+static void test_a_timeline_with_our_name_is_no_fork_if_its_grant_comes_late(void **state)
+{
+    struct lab_pg *pg;
+
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    pg = &lab_node(lab, 3)->pg;
+    pg->clone_count = 0;
+    lab_power_off(lab, 1);
+    lab_run(lab, 3 * TTL_MS / 4);
+    pg->named_by = LAB_CLUSTER;
+    pg->facts.restores_wal = true;
     pg->timeline = 2;
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_false(pg->facts.record.forked);
@@ -2229,6 +2258,7 @@ int main(void)
         TEST(test_commits_wait_until_a_demotion_really_happens),
         TEST(test_a_replica_with_a_timeline_from_outside_does_not_take_over),
         TEST(test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork),
+        TEST(test_a_timeline_with_our_name_is_no_fork_if_its_grant_comes_late),
         TEST(test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice),
         TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline),
         TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof),

@@ -121,6 +121,16 @@ static void test_an_archive_needs_the_whole_segments_and_the_histories_of_the_li
     }
 }
 
+static void test_the_last_name_tells_the_cluster(void **state)
+{
+    (void)state;
+    assert_int_equal(history_name(0xab, UINT64_MAX), 0xabffffffff);
+    assert_int_equal(history_cluster(HISTORY_NAME "000000abffffffff\n" TWO), 0xab);
+    assert_int_equal(history_cluster(HISTORY_NAME "000000abffffffff\n" THREE), 0);
+    assert_int_equal(history_cluster(TWO HISTORY_NAME "000000abffffffff\n"), 0); /* Of the next. */
+    assert_int_equal(history_cluster(""), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -129,6 +139,7 @@ int main(void)
         cmocka_unit_test(test_the_line_behind_an_empty_one_is_read_once),
         cmocka_unit_test(test_an_archive_needs_the_whole_segments_and_the_histories_of_the_line),
         cmocka_unit_test(test_twins_have_one_number_one_beginning_and_two_names),
+        cmocka_unit_test(test_the_last_name_tells_the_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
