@@ -17,7 +17,7 @@
 #define POLL_MS            1000
 #define STANDBY_WAIT_MS    1500   /* For connections to a standby that is being started. */
 #define RECEIVER_LOST_MS   3000   /* wal_receiver_timeout */
-#define TEST_COPY_TIMELINE 100000 /* No grant comes that far. */
+#define TEST_COPY_TIMELINE 100000 /* And its multiples. No grant comes that far. */
 #define RECEIVER_RETRY_MS  200
 #define CUT_LIMIT_MS       1000
 #define QUIT_LIMIT_MS      5000 /* Then the postmaster kills its children. */
@@ -2016,22 +2016,23 @@ void pg_model_lose_wal(struct pg_model *model, uint64_t count, uint64_t least_ls
                   pg_model_lsn(model->wal.count) < model->high_water.lsn;
 }
 
-void pg_model_replay_test_copy(struct pg_model *model, uint64_t count)
+void pg_model_replay_test_copy(struct pg_model *model, uint32_t number, uint64_t count)
 {
+    ASSERT(number > 0 && number < UINT32_MAX / TEST_COPY_TIMELINE);
     if (model->known_timeline >= TEST_COPY_TIMELINE) {
         return; /* The cluster has gone on with such a copy. */
     }
     trace(model, "replays the timeline of a test copy");
     drop_receiver(model);
     for (; count > 0; count--) {
-        (void)write_record(model, TEST_COPY_TIMELINE);
+        (void)write_record(model, number * TEST_COPY_TIMELINE);
     }
-    model->known_timeline = TEST_COPY_TIMELINE;
+    model->known_timeline = number * TEST_COPY_TIMELINE;
 }
 
 bool pg_model_has_test_copy(const struct pg_model *model)
 {
-    return pg_model_timeline(model) == TEST_COPY_TIMELINE;
+    return model->wal.count > 0 && pg_model_timeline(model) % TEST_COPY_TIMELINE == 0;
 }
 
 void pg_model_mark_forked(struct pg_model *model)

@@ -285,8 +285,9 @@ void pg_model_found(struct pg_model *model, const struct pg_model *from, uint64_
 const char *pg_model_server_name(enum pg_model_server server);
 
 /* Somebody has promoted a copy of the cluster, and this standby gets `count` records of its
- * timeline from an archive. */
-void pg_model_replay_test_copy(struct pg_model *model, uint64_t count);
+ * timeline from an archive. An archive has only one history for each timeline, so each copy has
+ * another `number`, from 1. */
+void pg_model_replay_test_copy(struct pg_model *model, uint32_t number, uint64_t count);
 bool pg_model_has_test_copy(const struct pg_model *model);
 void pg_model_mark_forked(struct pg_model *model);
 

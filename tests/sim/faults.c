@@ -414,7 +414,7 @@ static void replay_test_copy(struct world *world)
         !node->pg.conninfo || node->pg.server != PG_MODEL_RECOVERY) {
         return;
     }
-    pg_model_replay_test_copy(&node->pg, prng_between(&world->prng, 1, 300));
+    pg_model_replay_test_copy(&node->pg, ++world->test_copies, prng_between(&world->prng, 1, 300));
     if (prng_chance(&world->prng, 30)) {
         node_power_off(primary, span(world));
     } else if (prng_chance(&world->prng, 40)) {

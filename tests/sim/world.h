@@ -357,6 +357,7 @@ struct world {
     uint64_t stalled_us[SIM_NODES_MAX][SIM_NODES_MAX];  /* Nothing arrives before. */
     uint64_t storm_us;
     struct sim_node *restoring; /* From a copy of the whole machine; NULL: none. */
+    uint32_t test_copies;       /* So many have written to the archive. */
     bool swap_wanted;           /* Of the next grantee's data directory. */
     uint32_t packet_count;
     uint32_t packet_space;
