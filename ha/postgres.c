@@ -806,13 +806,15 @@ static bool belongs_to_no_cluster(const struct ha *ha)
            (facts->writable_start || unguarded_runs(ha));
 }
 
-/* By our own clock its lease may run, see standstill.c. */
+/* By our own clock its lease may run, see standstill.c. A milder stop that is under way may wait
+ * for a script or for the guard, and clients write meanwhile. */
 static void end_overtaken(struct ha *ha)
 {
     const char *why = belongs_to_no_cluster(ha) ? "the cluster went on without this node"
                                                 : standstill_why_stop(ha);
+    const bool is_killed = ha->action.kind == PG_ACTION_STOP && ha->action.stop == PG_STOP_KILL;
 
-    if (why != NULL && ha->action.kind != PG_ACTION_STOP && ha->update->action == NULL) {
+    if (why != NULL && !is_killed && ha->update->action == NULL) {
         action_start(
             ha,
             (struct pg_action){

@@ -580,6 +580,8 @@ MUTANTS = [
     ("rule-19-mine", "acts on a grant although its log holds a newer epoch", "ha/ha.c",
      "return ha_is_granted(ha) && ha_settled(ha) && ha_log_epoch(ha) == ha->cluster.epoch;",
      "return ha_is_granted(ha);"),
+    ("standstill-fast-stop", "a replaced primary that wakes writes on until its fast stop begins",
+     "ha/postgres.c", "why != NULL && !is_killed &&", "why != NULL && !is_killed && ha->action.kind != PG_ACTION_STOP &&"),
 
     # Versions side by side.
     ("newer-command", "a command is proposed that some member does not know", "ha/leader.c",

@@ -4045,12 +4045,16 @@ static void kill_while_the_guard_is_stopped(void)
     const pid_t guard = (pid_t)guard_pid(b);
     const pid_t server = postmaster(b);
     const pid_t writer = proc_find_child(server, "walwriter", NULL);
+    struct pg_action fast = new_action(PG_ACTION_STOP);
     struct pg_action stop = new_action(PG_ACTION_STOP);
     char dir[PATH_MAX];
 
     assert_true(b->facts.writable);
     assert_int_equal(kill(guard, SIGSTOP), 0);
     assert_true(proc_signal(server, SIGSTOP) && proc_signal(writer, SIGSTOP));
+    fast.stop = PG_STOP_FAST;
+    local_start(b->local, &fast);
+    WAIT_FOR(b, b->facts.run == PG_RUN_STOPPING);
     stop.stop = PG_STOP_KILL;
     local_start(b->local, &stop);
     WAIT_FOR(b, !proc_read_link(server, "cwd", dir) && !proc_read_link(writer, "cwd", dir));

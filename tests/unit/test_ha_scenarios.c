@@ -4053,6 +4053,28 @@ static void test_a_paused_machine_that_wakes_gives_way_to_any_newer_writable_ser
     assert_non_null(standstill_why_stop(ha));
 }
 
+/* A fast stop waits for before_stop and for the guard, and clients write meanwhile (seed 9318592).
+ */
+static void test_a_paused_machine_that_wakes_does_not_wait_for_its_fast_stop(void **state)
+{
+    struct lab_node *node;
+    struct ha_message message = {.kind = HA_MESSAGE_STATUS, .from = 2};
+
+    (void)state;
+    running(3);
+    node = lab_node(lab, 1);
+    node->pg.stop_ms = 5000;
+    lab_switchover(lab, 1, 1, 2, 7);
+    lab_run(lab, 1000);
+    assert_true(node->pg.action.kind == PG_ACTION_STOP && node->pg.action.stop == PG_STOP_FAST);
+    message.status = *ha_known_status(node->ha, 2);
+    message.status.number += 10;
+    message.status.log_epoch = message.status.writable_epoch = 2;
+    status_receive(node->ha, &message);
+    lab_step(lab);
+    assert_int_equal(node->ha->action.stop, PG_STOP_KILL);
+}
+
 #define TEST(name) cmocka_unit_test(name)
 
 int main(void)
@@ -4245,6 +4267,7 @@ int main(void)
         TEST(test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_back),
         TEST(test_a_standby_that_is_not_consistent_yet_gets_new_settings),
         TEST(test_a_paused_machine_that_wakes_gives_way_to_any_newer_writable_server),
+        TEST(test_a_paused_machine_that_wakes_does_not_wait_for_its_fast_stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
