@@ -181,16 +181,41 @@ static int confirm_asynchronous(const struct change *change, const struct node *
     return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
 }
 
+/* Commits may have waited only for a replica that does not tell where its WAL ends. A primary that
+ * runs hands over all its WAL, and with synchronous_mode on each synchronous replica has it. */
+static const struct node *find_untold(const struct node *cluster, const struct node *candidate)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *member = members == NULL ? NULL : members->first;
+
+    if (text_equal(member_field(member_find_leader(cluster), "state"), "running") ||
+        text_equal(member_field(candidate, "role"), "sync_standby")) {
+        return NULL;
+    }
+    for (; member != NULL; member = member->next) {
+        if (member != candidate && is_synchronous(member) && !member_has_lag(member)) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
 /* With --force it is told all the same: people read it when they wonder about lost rows. */
 static void tell_who_is_ahead(const struct change *change, const struct node *cluster)
 {
     const struct node *member = member_find(cluster, change->candidate);
     const struct node *ahead = change->planned ? NULL : member_ahead_of(cluster, member);
+    const struct node *untold = change->planned ? NULL : find_untold(cluster, member);
 
     if (ahead != NULL) {
         (void)printf(
             "\"%s\" has more WAL than \"%s\": fewer commits are lost if you name it instead\n",
             member_field(ahead, "name"), change->candidate);
+    } else if (untold != NULL) {
+        (void)printf(
+            "\"%s\" is a synchronous replica and may have more WAL than \"%s\": start it, and name "
+            "it instead, or acknowledged commits may be lost\n",
+            member_field(untold, "name"), change->candidate);
     }
 }
 

@@ -99,8 +99,7 @@ const char *member_why_no_candidate(const struct node *member)
                                     : member_field(member, "cannot_take_over");
 }
 
-/* The lag counts from the end of the last primary, as far as it is known. */
-static bool has_lag(const struct node *member)
+bool member_has_lag(const struct node *member)
 {
     const char *lag = member_field(member, "lag");
 
@@ -134,12 +133,12 @@ const struct node *member_ahead_of(const struct node *cluster, const struct node
     const struct node *members = tree_child(cluster, "members");
     const struct node *most = member;
 
-    if (!has_lag(member) || text_equal(member_field(leader, "state"), "running") ||
+    if (!member_has_lag(member) || text_equal(member_field(leader, "state"), "running") ||
         text_equal(member_field(leader, "role"), "standby_leader")) {
         return NULL;
     }
     for (const struct node *at = members->first; at != NULL; at = at->next) {
-        most = has_lag(at) && !member_flag(at, "torn") && has_more_wal(at, most) ? at : most;
+        most = member_has_lag(at) && !member_flag(at, "torn") && has_more_wal(at, most) ? at : most;
     }
     return most == member ? NULL : most;
 }

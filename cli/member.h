@@ -35,6 +35,10 @@ bool member_is_role(const char *role);
 /* True if the member has the role that a user named. The role is one of those above. */
 bool member_has_role(const struct node *member, const char *role);
 
+/* True if it tells where its WAL ends. The lag counts from the end of the last primary, as far as
+ * that is known. */
+bool member_has_lag(const struct node *member);
+
 /* The member that has the most WAL, if it has more than this one has. NULL: there is none, or a
  * primary runs, which hands over all that it has. */
 const struct node *member_ahead_of(const struct node *cluster, const struct node *member);

@@ -699,6 +699,9 @@ def test_a_failover_names_a_node_that_has_more(cluster):
         member.update(lag=0, lsn=lsn)  # Both have more than the primary has last told.
     assert '"n3" has more WAL than "n2"' in well(
         cluster.ctl("failover", "--candidate", "n2", "--force"))
+    cluster.view["members"][1].update(state="stopped", lag="unknown")
+    assert '"n2" is a synchronous replica and may have more WAL than "n3"' in well(
+        cluster.ctl("failover", "--candidate", "n3", "--force"))
 
 
 STREAMING = {"state": "running", "replication_state": "streaming"}
