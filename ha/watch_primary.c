@@ -324,8 +324,11 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
                                                   : FILES_UNKNOWN;
     const uint64_t since_ms = time_since(ha->now_ms, ha->handover_ms);
     const bool heard = ha_fresh_status(ha, ha->cluster.last.node) != NULL;
-    const bool in_place =
-        judge_again(ha) == CHOOSE_ELIGIBLE && ha->dynamic.primary_start_timeout_ms > 0;
+    /* In a pause people have stopped it, and want another node in its place. */
+    const bool is_unwanted =
+        ha->dynamic.pause && request_named(ha) != 0 && request_named(ha) != ha->cluster.last.node;
+    const bool in_place = judge_again(ha) == CHOOSE_ELIGIBLE &&
+                          ha->dynamic.primary_start_timeout_ms > 0 && !is_unwanted;
     const uint64_t named =
         request_named(ha) == 0 ? 0 : find_complete(ha, stopped, request_named(ha));
     /* Only this node can bring its last WAL into the archive of a cluster that is demoted. */

@@ -229,6 +229,8 @@ MUTANTS = [
      "ha/postgres.c", "last->standby || !ha->raft.member ||", "last->standby ||"),
     ("rule-35-named", "replicas follow a primary that had lost WAL, or are rewound to it",
      "ha/next_primary.c", "    command.torn = status->torn;\n", ""),
+    ("failover-in-place", "a failover in a pause starts the stopped primary again",
+     "ha/watch_primary.c", "&& !is_unwanted;", "&& (!is_unwanted || true);"),
     ("rule-35-inherited", "the next epoch of torn tables passes for whole",
      "ha/cluster.c", "    while (grant != NULL && !grant->torn) {\n        grant = cluster_parent_of(cluster, grant);",
      "    while (grant != NULL && !grant->torn) {\n        grant = NULL;"),

@@ -312,6 +312,20 @@ static void test_the_history_names_a_node_that_had_more_than_the_one_asked_for(v
         lab_newest(lab, COMMAND_GRANT)->command.reason, "asked for, but \"n3\" has more WAL; "));
 }
 
+/* People have stopped it for their work on that machine. */
+static void test_a_failover_does_not_start_the_stopped_primary_again(void **state)
+{
+    (void)state;
+    postgres(CANDIDATE)->stalled = postgres(OTHER)->stalled = true;
+    lab->write_bytes = 1000;
+    lab_run(lab, 2000);
+    lab_shut_down_by_hand(lab, PRIMARY);
+    lab_run(lab, 1000);
+    lab_ask(lab, OTHER, &failover);
+    lab_until(lab, second_epoch_serves, LONG_MS);
+    assert_int_equal(lab_primary(lab), CANDIDATE);
+}
+
 /* Its node has said that it is gone, and the leader may have handed over because of that. */
 static void test_what_ended_before_a_pause_is_not_left_to_users(void **state)
 {
@@ -784,6 +798,7 @@ int main(void)
         TEST(test_a_failover_that_was_asked_for_before_a_pause_comes_first),
         TEST(test_a_failover_from_before_a_pause_does_not_overrule_it),
         TEST(test_the_history_names_a_node_that_had_more_than_the_one_asked_for),
+        TEST(test_a_failover_does_not_start_the_stopped_primary_again),
         TEST(test_what_ended_before_a_pause_is_not_left_to_users),
         TEST(test_a_daemon_that_is_stopped_leaves_postgresql_running),
         TEST(test_a_replica_streams_after_each_start),
