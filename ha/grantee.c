@@ -83,6 +83,9 @@ static const char *why_refused(const struct ha *ha)
     if (postgres_is_disowned(ha)) {
         return "it has replayed a timeline that no primary of this cluster has begun";
     }
+    if (postgres_has_alien_wal(ha)) {
+        return "it has replayed the WAL of a primary that has other tables";
+    }
     if (grant->data_dir_id != 0 && facts->record.data_dir_id != grant->data_dir_id) {
         return "this is not the data directory that was granted";
     }

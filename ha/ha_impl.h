@@ -444,6 +444,8 @@ bool postgres_is_forked(const struct ha *ha);
 /* Rule 36: its WAL is on a timeline that no primary of this cluster has begun. An archive brings
  * one, if a copy of the cluster was promoted and writes there too. */
 bool postgres_is_disowned(const struct ha *ha);
+/* It is disowned, or has WAL that was written for other tables than its own (rule 35). */
+bool postgres_has_alien_wal(const struct ha *ha);
 
 /* Rule 33: somebody has run pg_resetwal on these files. Their WAL has none of the last commits, and
  * its end says nothing about them. */

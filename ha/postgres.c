@@ -495,6 +495,22 @@ bool postgres_is_disowned(const struct ha *ha)
            ha_settled(ha);
 }
 
+/* Rule 35. While its daemon was away, it got the WAL of a primary that has other tables. */
+static bool has_crossed_tear(const struct ha *ha)
+{
+    const struct pg_record *record = &ha->facts.record;
+    const uint64_t known = u64_max(record->marker_epoch, record->follow_epoch);
+
+    return record->follow_epoch != 0 && known < ha->cluster.last.epoch &&
+           postgres_marker(ha) > known &&
+           cluster_has_tear_between(&ha->cluster, known, postgres_marker(ha));
+}
+
+bool postgres_has_alien_wal(const struct ha *ha)
+{
+    return postgres_is_disowned(ha) || has_crossed_tear(ha);
+}
+
 bool postgres_is_forked(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;

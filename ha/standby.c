@@ -177,7 +177,7 @@ static void pledge(struct ha *ha)
         pledge_with(ha, (struct pg_position){.lsn = 0}); /* It can be made from outside. */
         return;
     }
-    if (facts->data != PG_DATA_VALID || facts->record.forked || postgres_is_disowned(ha) ||
+    if (facts->data != PG_DATA_VALID || facts->record.forked || postgres_has_alien_wal(ha) ||
         !action_may_start(ha)) {
         return;
     }
@@ -483,6 +483,8 @@ static bool is_rewind_due(const struct ha *ha)
 /* What only this node has would be lost, and nobody has allowed that. */
 static void stay_diverged(struct ha *ha, enum rejoin rejoin)
 {
+    const bool is_across_tear = cluster_has_tear_between(
+        &ha->cluster, ha->facts.record.marker_epoch, ha->cluster.last.epoch);
     const char *reason = "use_pg_rewind is off";
     /* A standby leader cannot be asked to rebuild itself. */
     const char *help = ha_is_mine(ha)
@@ -490,10 +492,14 @@ static void stay_diverged(struct ha *ha, enum rejoin rejoin)
                            : "`pgbatonctl reinit` would rebuild the node";
     char why[PG_TEXT_SIZE];
 
+    /* PostgreSQL sees no difference between the tables, and would stream on. */
+    if (is_across_tear && ha->facts.conninfo_set && ha->facts.run != PG_RUN_STOPPED) {
+        action_start(ha, (struct pg_action){.kind = PG_ACTION_CUT}, "a primary had lost WAL");
+        return;
+    }
     if (is_torn(ha)) {
         reason = "it has lost WAL, and its tables may have changes from that";
-    } else if (cluster_has_tear_between(
-                   &ha->cluster, ha->facts.record.marker_epoch, ha->cluster.last.epoch)) {
+    } else if (is_across_tear) {
         reason = "a primary had lost WAL, so check first which node has whole tables";
     } else if (has_rewind_failed(ha)) {
         reason = ha->why_no_rewind;

@@ -105,7 +105,7 @@ bool status_has_useless_fork(const struct ha *ha)
 
     return ha->cluster.phase != CLUSTER_NONE &&
            ((is_stopped ? postgres_is_forked(ha) : facts->record.forked) ||
-            postgres_is_disowned(ha));
+            postgres_has_alien_wal(ha));
 }
 
 static void fill_postgres(const struct ha *ha, struct ha_status *status)

@@ -751,6 +751,24 @@ static bool may_keep_test_copy(const struct sim_node *node, uint64_t epoch)
     return was_granted && node->ha->followed_epoch == 0;
 }
 
+/* Its WAL has the first commit of torn tables, and its own tables are not a copy of these. */
+static bool has_wal_of_other_tables(const struct sim_node *node)
+{
+    const struct cluster *cluster = ha_cluster(node->ha);
+
+    for (uint32_t i = 0; i < cluster->history_count; i++) {
+        const struct cluster_grant *grant = &cluster->history[i];
+
+        if (grant->served && node->world->epochs[sim_place(grant->epoch)].torn &&
+            grant->served_at.timeline == pg_model_timeline(&node->pg) &&
+            grant->served_at.lsn <= pg_model_lsn(node->pg.wal.count) &&
+            node->pg.tear < grant->epoch && node->pg.record.follow_epoch != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void check_start(struct sim_node *node, const struct pg_action *action)
 {
     const struct cluster *cluster = ha_cluster(node->ha);
@@ -770,6 +788,9 @@ void check_start(struct sim_node *node, const struct pg_action *action)
     CHECK(
         node, !pg_model_has_test_copy(&node->pg) || may_keep_test_copy(node, action->epoch),
         "rule 36: it is promoted with the rows of a test copy");
+    CHECK(
+        node, !has_wal_of_other_tables(node),
+        "rule 35: it is promoted with WAL that was written for other tables");
 }
 
 void check_armed(struct sim_node *node, uint64_t epoch)
@@ -880,6 +901,7 @@ void check_writable(struct sim_node *node, uint64_t epoch)
     const uint64_t given_up_place = find_given_up(world, epoch);
 
     check_timeline(node, epoch);
+    epoch_of(node, epoch)->torn = node->pg.tear == epoch;
     if (check_has_successor(node, epoch)) {
         return; /* A late start, under a lease that still runs. What its successor wrote is there.
                  */

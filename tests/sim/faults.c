@@ -525,6 +525,7 @@ static void rot_wal(struct world *world)
     had_count = victim->pg.wal.count;
     pg_model_lose_wal(&victim->pg, prng_between(&world->prng, 1, 300), marker_lsn);
     check_wal_rotted(victim, had_count);
+    world->torn = victim->pg.torn && prng_chance(&world->prng, 50) ? victim : NULL;
 }
 
 /* It does harm only if the other standbys lack that WAL. So first they are cut off for a while. */
@@ -597,6 +598,23 @@ static void ask_for_primary(struct world *world, enum cluster_request_kind kind)
     if (kind == CLUSTER_REQUEST_FAILOVER || command.request.from != 0) {
         faults_ask(node, &command);
     }
+}
+
+/* Rule 35: the operator does not wait for the replica that has all WAL. */
+static void name_torn(struct world *world)
+{
+    struct sim_node *node = world->torn;
+
+    if (!sim_is_awake(node) || node->ended || node->ha->pledged_epoch == 0 ||
+        has_paused_writer(world)) {
+        return;
+    }
+    world->torn = NULL;
+    faults_ask(
+        node, &(struct command){
+                  .kind = COMMAND_REQUEST_SET,
+                  .request = {.kind = CLUSTER_REQUEST_FAILOVER, .to = node->id}
+    });
 }
 
 static bool takes_config(const struct sim_node *node)
@@ -970,6 +988,9 @@ void faults_tick(struct world *world)
     if (world->rot_us != 0 && world->now_us >= world->rot_us) {
         rot_wal(world);
     }
+    if (world->torn != NULL) {
+        name_torn(world);
+    }
     if (world->doomed != NULL && !world->doomed->pg.bypassed) {
         if (world->doomed->powered) {
             node_power_off(world->doomed, span(world));
@@ -1030,7 +1051,7 @@ void faults_end(struct world *world)
     world->storm_us = u64_min(world->storm_us, world->now_us); /* A lease may still end by it. */
     world->remote_us = 0;
     world->aim.step = SIM_STEP_NONE;
-    world->doomed = NULL;
+    world->doomed = world->torn = NULL;
     world->rot_us = TIME_NEVER;
     world->swap_wanted = false;
     for (uint32_t i = 0; i < world->node_count; i++) {

@@ -335,6 +335,7 @@ struct sim_epoch {
     uint64_t served_us;   /* When the first node applied SERVING. */
     uint64_t flushed_lsn; /* Of its WAL, as the log says. A restarted node knows it too. */
     uint32_t timeline;    /* That it began by a promotion; 0: none. */
+    bool torn;            /* Its tables have changes of WAL that is lost. */
     uint32_t proposal_count;
     struct sim_proposal proposals[4];
     struct sim_proposal proposal; /* The one that was decided. */
@@ -387,6 +388,7 @@ struct world {
     uint64_t commit_count; /* Acknowledged and not known to be lost. */
     uint64_t commit_space;
     struct sim_commit *commits;
+    struct sim_node *torn; /* A primary that has lost WAL, and that an operator will name. */
     uint64_t rot_us; /* When SIM_FAULT_PG_WAL_ROTS strikes, which it does once; 0: not planned. */
     struct sim_node *doomed;   /* It loses power when its synchronous_standby_names are set back. */
     uint64_t sync_ended_index; /* The newest entry that ended synchronous replication. */

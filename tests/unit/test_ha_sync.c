@@ -1614,6 +1614,30 @@ static void test_no_replica_follows_a_named_primary_that_had_lost_wal(void **sta
     lab_until(lab, lab_all_is_well, 10 * TTL_MS);
 }
 
+/* Its daemon stood still, so nobody has cut its stream from the same node. */
+static void test_a_replica_that_has_streamed_from_torn_tables_is_no_candidate(void **state)
+{
+    struct lab_node *node;
+
+    (void)state;
+    lose_wal_and_the_best_replica();
+    name_in_a_failover(1);
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    lab_run(lab, TTL_MS);
+    node = lab_node(lab, 3);
+    node->pg.upstream = 1;
+    node->pg.facts.conninfo_set = true;
+    node->pg.timeline = lab_node(lab, 1)->pg.timeline;
+    node->pg.lsn = lab_node(lab, 1)->pg.lsn;
+    lab_run(lab, TTL_MS);
+    assert_false(node->pg.facts.conninfo_set);
+    assert_int_equal(ha_known_status(node->ha, 3)->data, PG_DATA_PARTIAL);
+    lab_power_off(lab, 1);
+    lab_power_on(lab, 2);
+    lab_run(lab, 10 * TTL_MS);
+    assert_int_equal(node->ha->pledged_epoch, 2);
+}
+
 static bool first_is_promoted(const struct lab *any)
 {
     return any->nodes[0].pg.action.kind == PG_ACTION_PROMOTE;
@@ -2263,6 +2287,7 @@ int main(void)
         TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline),
         TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof),
         cmocka_unit_test(test_no_replica_follows_a_named_primary_that_had_lost_wal),
+        cmocka_unit_test(test_a_replica_that_has_streamed_from_torn_tables_is_no_candidate),
         cmocka_unit_test(test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof),
         cmocka_unit_test(test_a_slow_standby_that_commits_wait_for_gives_way),
         cmocka_unit_test(test_the_proof_names_an_older_rule_that_still_counts),
