@@ -112,6 +112,17 @@ static const char *why_keep(const struct ha *ha, uint64_t node)
                                       "first remove those that are lost";
 }
 
+/* An operator has named the wrong node, and that node has no grant. */
+static bool corrects_failover(const struct ha *ha, const struct command *command)
+{
+    const struct cluster_request *pending = &ha->cluster.request;
+
+    return command->kind == COMMAND_REQUEST_SET &&
+           command->request.kind == CLUSTER_REQUEST_FAILOVER &&
+           pending->kind == CLUSTER_REQUEST_FAILOVER && pending->id != command->request.id &&
+           ha->cluster.phase == CLUSTER_REVOKED && ha_settled(ha);
+}
+
 /* Leader: NULL if the command may be proposed, else why not. */
 static const char *why_not(const struct ha *ha, const struct command *command)
 {
@@ -123,7 +134,7 @@ static const char *why_not(const struct ha *ha, const struct command *command)
     switch (command->kind) {
     case COMMAND_REQUEST_SET:
         if (cluster_request_stands(cluster, ha->wall_ms) &&
-            cluster->request.id != command->request.id) {
+            cluster->request.id != command->request.id && !corrects_failover(ha, command)) {
             return "another switchover or failover is pending";
         }
         if (command->request.kind == CLUSTER_REQUEST_SWITCHOVER &&
@@ -164,6 +175,15 @@ static const char *why_not(const struct ha *ha, const struct command *command)
     return "this command cannot be requested";
 }
 
+static void propose(struct ha *ha, const struct command *command)
+{
+    if (ha->update->proposal_count < HA_PROPOSALS_MAX) {
+        ha->proposals[ha->update->proposal_count] = *command;
+        ha->proposals[ha->update->proposal_count].wall_ms = ha->wall_ms;
+        ha->update->proposal_count++;
+    }
+}
+
 /* True if it was proposed or is void by now; false with a reason if it must not be. */
 static bool lead(struct ha *ha, const struct command *command, const char **reason)
 {
@@ -184,11 +204,17 @@ static bool lead(struct ha *ha, const struct command *command, const char **reas
         }
         return true;
     }
-    if (ha->update->proposal_count < HA_PROPOSALS_MAX) {
-        ha->proposals[ha->update->proposal_count] = *command;
-        ha->proposals[ha->update->proposal_count].wall_ms = ha->wall_ms;
-        ha->update->proposal_count++;
+    if (corrects_failover(ha, command)) {
+        const struct cluster_request *pending = &ha->cluster.request;
+        const struct command clear = {
+            .kind = COMMAND_REQUEST_CLEAR,
+            .request = *pending,
+            .outcome = {.id = pending->id, .code = 409, .text = "replaced by another request"},
+        };
+
+        propose(ha, &clear);
     }
+    propose(ha, command);
     return true;
 }
 
@@ -293,6 +319,17 @@ static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
                            "the nodes that are down, or repair the network" IF_LOST;
 }
 
+/* A failover may lose commits, and the node that brings the majority back may have them. */
+static bool is_given_up(const struct ha *ha, const struct ha_ask *ask)
+{
+    const bool is_failover = ask->command.kind == COMMAND_REQUEST_SET &&
+                             ask->command.request.kind == CLUSTER_REQUEST_FAILOVER;
+
+    return time_since(ha->now_ms, ask->since_ms) > ASK_PATIENCE_MS ||
+           (is_failover && ha->cluster.request.id != ask->id && ha->raft.leader_id == 0 &&
+            !hears_majority(ha, 0));
+}
+
 void asks_tick(struct ha *ha)
 {
     for (uint32_t i = 0; i < HA_ASKS_MAX; i++) {
@@ -301,7 +338,7 @@ void asks_tick(struct ha *ha)
         if (ask->id == 0 || is_decided(ha, ask)) {
             continue;
         }
-        if (time_since(ha->now_ms, ask->since_ms) > ASK_PATIENCE_MS) {
+        if (is_given_up(ha, ask)) {
             end(ha, ask, 503, why_unknown(ha, ask));
         } else if (ha->now_ms >= ask->next_send_ms) {
             send(ha, ask);

@@ -562,6 +562,7 @@ static bool set_request(struct cluster *cluster, const struct command *command)
         end_request(cluster, 409, "replaced by another request");
     }
     cluster->request = *request;
+    cluster->request.set_wall_ms = command->wall_ms;
     cluster->request.granted_epoch = 0;
     return true;
 }

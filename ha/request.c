@@ -15,6 +15,21 @@
 /* An hour that is over for longer is not made up for: nobody expects the switchover any more. */
 #define LATE_MS 15000
 
+/* For the change of a leader. With PATIENCE_MS this is the time for which an operator waits. */
+#define NO_LEADER_MS 5000
+
+/* A failover may lose commits. If it has waited for a majority, the node with these commits may be
+ * back, and the operator has given up. Only the leader's clock is asked, as others may differ. */
+static bool is_stale(const struct ha *ha)
+{
+    const struct cluster_request *request = &ha->cluster.request;
+
+    return ha->raft.leader && request->kind == CLUSTER_REQUEST_FAILOVER &&
+           request->set_wall_ms != 0 &&
+           time_since(ha->wall_ms, request->set_wall_ms) >
+               time_since(ha->now_ms, ha->led_since_ms) + NO_LEADER_MS;
+}
+
 /* In a pause nothing happens by itself. A standby cluster is not paused. */
 static bool falls_into_pause(const struct ha *ha)
 {
@@ -43,7 +58,7 @@ uint64_t request_named(const struct ha *ha)
     /* In a standby cluster nothing can be lost. */
     const bool decides = request->kind == CLUSTER_REQUEST_FAILOVER || ha->cluster.last.standby;
 
-    return decides && request_is_due(ha) ? request->to : 0;
+    return decides && request_is_due(ha) && !is_stale(ha) ? request->to : 0;
 }
 
 static void describe(
@@ -151,6 +166,10 @@ void request_tick(struct ha *ha)
     }
     if (falls_into_pause(ha)) {
         end_request(ha, "the cluster is paused");
+        return;
+    }
+    if (is_stale(ha)) {
+        end_request(ha, "the voters had no majority for a while: look at `list`, and ask again");
         return;
     }
     why_not = request_judge(ha, request, why, sizeof why);

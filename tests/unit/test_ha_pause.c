@@ -326,6 +326,61 @@ static void test_a_failover_does_not_start_the_stopped_primary_again(void **stat
     assert_int_equal(lab_primary(lab), CANDIDATE);
 }
 
+/* The operator has read the warning that another node has more WAL. */
+static void test_a_second_failover_replaces_one_that_has_no_grant_yet(void **state)
+{
+    struct command second = failover;
+
+    (void)state;
+    lab_power_off(lab, PRIMARY);
+    lab_run(lab, LONG_MS);
+    postgres(CANDIDATE)->fails_to_cut = true;
+    lab_ask(lab, OTHER, &failover);
+    lab_run(lab, 1000);
+    assert_true(is_revoked(lab));
+    second.request.id = 8;
+    second.request.to = OTHER;
+    lab_ask(lab, OTHER, &second);
+    lab_until(lab, second_epoch_serves, LONG_MS);
+    lab_run(lab, 100);
+    assert_string_equal(lab_reply(lab, OTHER, 7)->text, "replaced by another request");
+    assert_int_equal(lab_reply(lab, OTHER, 8)->code, 200);
+    assert_int_equal(lab_primary(lab), OTHER);
+}
+
+/* The operator starts the node with all commits next, and does not expect this request any more. */
+static void test_a_failover_does_not_wait_for_a_majority(void **state)
+{
+    (void)state;
+    lab_power_off(lab, PRIMARY);
+    lab_power_off(lab, OTHER);
+    lab_run(lab, LONG_MS);
+    lab_ask(lab, CANDIDATE, &failover);
+    lab_run(lab, 100);
+    assert_non_null(lab_reply(lab, CANDIDATE, 7));
+    assert_non_null(strstr(lab_reply(lab, CANDIDATE, 7)->text, "nothing was changed"));
+}
+
+static void test_a_failover_is_not_made_when_the_majority_is_back_much_later(void **state)
+{
+    (void)state;
+    postgres(CANDIDATE)->stalled = true;
+    lab->write_bytes = 1000;
+    lab_run(lab, 2000);
+    lab_power_off(lab, PRIMARY);
+    lab_run(lab, LONG_MS);
+    postgres(CANDIDATE)->fails_to_cut = true;
+    lab_ask(lab, OTHER, &failover);
+    lab_until(lab, is_revoked, LONG_MS);
+    lab_power_off(lab, CANDIDATE);
+    lab_run(lab, 30000);
+    postgres(CANDIDATE)->fails_to_cut = false;
+    lab_power_on(lab, CANDIDATE);
+    lab_until(lab, second_epoch_serves, 2 * LONG_MS);
+    assert_int_equal(lab_primary(lab), OTHER);
+    assert_non_null(strstr(cluster_outcome(lab_cluster(lab), 7)->text, "ask again"));
+}
+
 /* Its node has said that it is gone, and the leader may have handed over because of that. */
 static void test_what_ended_before_a_pause_is_not_left_to_users(void **state)
 {
@@ -799,6 +854,9 @@ int main(void)
         TEST(test_a_failover_from_before_a_pause_does_not_overrule_it),
         TEST(test_the_history_names_a_node_that_had_more_than_the_one_asked_for),
         TEST(test_a_failover_does_not_start_the_stopped_primary_again),
+        TEST(test_a_second_failover_replaces_one_that_has_no_grant_yet),
+        TEST(test_a_failover_does_not_wait_for_a_majority),
+        TEST(test_a_failover_is_not_made_when_the_majority_is_back_much_later),
         TEST(test_what_ended_before_a_pause_is_not_left_to_users),
         TEST(test_a_daemon_that_is_stopped_leaves_postgresql_running),
         TEST(test_a_replica_streams_after_each_start),

@@ -1648,10 +1648,10 @@ static bool first_is_writable(const struct lab *any)
     return any->nodes[0].pg.facts.writable;
 }
 
-/* It lost power before it served, and the node with all commits is back since. */
-static void test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof(void **state)
+/* It lost power before it served, and the node with all commits is back since. Returns what the
+ * operator is told. */
+static const char *fail_to_promote_the_named_node(uint64_t outage_ms)
 {
-    (void)state;
     lose_wal_and_the_best_replica();
     lab->write_bytes = 0;
     lab_node(lab, 1)->pg.promote_ms = 300;
@@ -1662,13 +1662,20 @@ static void test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof(void
     lab_power_off(lab, 3);
     lab_power_off(lab, 1);
     lab->log_stalled = false;
-    lab_run(lab, 10 * TTL_MS);
+    lab_run(lab, outage_ms);
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_on(lab, id);
     }
     lab_until(lab, lab_somebody_serves, 15 * TTL_MS);
     assert_int_equal(lab_primary(lab), 2);
-    assert_non_null(strstr(cluster_outcome(lab_cluster(lab), 7)->text, "instead of \"n1\""));
+    return cluster_outcome(lab_cluster(lab), 7)->text;
+}
+
+static void test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof(void **state)
+{
+    (void)state;
+    assert_non_null(strstr(fail_to_promote_the_named_node(100), "instead of \"n1\""));
+    assert_non_null(strstr(fail_to_promote_the_named_node(10 * TTL_MS), "ask again"));
 }
 
 /* It moves the end of the WAL to the next segment. */
