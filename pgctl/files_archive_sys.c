@@ -12,6 +12,7 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
+#include "pgctl/history.h"
 
 #define STATUS_DIR "pg_wal/archive_status"
 #define READY      ".ready"
@@ -145,6 +146,8 @@ enum status files_look_at_wal(
     return status;
 }
 
+#define OTHER_CONTENTS "the file in the archive has other contents"
+
 static bool have_same_bytes(FILE *a, FILE *b)
 {
     char bytes_a[BUFSIZ];
@@ -170,13 +173,31 @@ static enum status compare(const char *own_path, const char *restored_path, stru
         status = files_sys_err(err, "open", own == NULL ? own_path : restored_path);
     } else {
         if (!have_same_bytes(own, restored)) {
-            status = ERR(err, REFUSED, "the file in the archive has other contents");
+            status = ERR(err, REFUSED, OTHER_CONTENTS);
         }
         (void)fclose(restored); /* Both were only read. */
     }
     if (own != NULL) {
         (void)fclose(own);
     }
+    return status;
+}
+
+static enum status compare_histories(
+    const char *own_path, const char *restored_path, struct err *err)
+{
+    char *own = NULL;
+    char *restored = NULL;
+    enum status status = file_read_alloc(own_path, HISTORY_BYTES_MAX, &own, NULL, err);
+
+    if (status == STATUS_OK) {
+        status = file_read_alloc(restored_path, HISTORY_BYTES_MAX, &restored, NULL, err);
+    }
+    if (status == STATUS_OK && !history_is_same(own, restored)) {
+        status = ERR(err, REFUSED, OTHER_CONTENTS);
+    }
+    free(own);
+    free(restored);
     return status;
 }
 
@@ -193,7 +214,8 @@ enum status files_compare_restored(const struct files *files, const char *name, 
     }
     if (status == STATUS_OK) {
         files_act_begin(files);
-        status = compare(own, restored, err);
+        status = text_ends_with(name, ".history") ? compare_histories(own, restored, err)
+                                                  : compare(own, restored, err);
         (void)unlink(restored); /* If it stays, the next command replaces it. */
         files_act_end(files);
     }

@@ -70,6 +70,20 @@ uint32_t history_cluster(const char *text)
     return (uint32_t)(last_part(text).next_name >> 32);
 }
 
+bool history_is_same(const char *one, const char *other)
+{
+    struct part a;
+    struct part b;
+
+    while (next_part(&one, &a)) {
+        if (!next_part(&other, &b) || a.timeline != b.timeline || a.end_lsn != b.end_lsn ||
+            a.next_name != b.next_name) {
+            return false;
+        }
+    }
+    return !next_part(&other, &b);
+}
+
 bool history_ends_briefly(const char *text, uint32_t segment_bytes, struct pg_position *end)
 {
     struct part part;

@@ -28,6 +28,10 @@ uint64_t history_name(uint32_t cluster, uint64_t random);
  * versions drew the whole name at random, so their timelines seem to be those of strangers. */
 uint32_t history_cluster(const char *text);
 
+/* True if both tell of the same timelines. The name of a timeline that begins later does not count:
+ * only the node that was promoted has it in this file. */
+MUST_CHECK bool history_is_same(const char *one, const char *other);
+
 /* True if the last timeline of this history began and ended in one segment. `end` is where it
  * ended. */
 MUST_CHECK bool history_ends_briefly(

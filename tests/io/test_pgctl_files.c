@@ -1764,6 +1764,25 @@ static void test_a_history_that_a_power_cut_has_emptied_comes_back(void **state)
     assert_text(world, "pg_wal/00000002.history", "another");
 }
 
+/* The daemon said that the archive may lack it, and asked for a new backup. */
+static void test_the_name_of_the_next_timeline_makes_no_other_history(void **state)
+{
+    static const char text[] = "1\t0/3000000\tno recovery target specified\n";
+    static const char *const others[] = {"", "1\t0/3000008\tno recovery target specified\n"};
+    struct world *world = *state;
+
+    fill(world);
+    put(world, "pg_wal/00000002.history", text);
+    test_ok(files_name_timeline(&world->files, 2, 77, &world->err), &world->err);
+    put(world, "pg_wal/" FILES_RESTORED, text);
+    test_ok(files_compare_restored(&world->files, "00000002.history", &world->err), &world->err);
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        put(world, "pg_wal/" FILES_RESTORED, others[i]);
+        assert_int_equal(
+            files_compare_restored(&world->files, "00000002.history", &world->err), STATUS_REFUSED);
+    }
+}
+
 /* --- Timelines that are skipped. --- */
 
 static void archive_skipped(struct world *world, bool is_refused)
@@ -2032,6 +2051,7 @@ int main(void)
         TEST(test_a_record_is_read_as_it_was_written),
         TEST(test_a_history_that_somebody_removes_comes_back),
         TEST(test_a_history_that_a_power_cut_has_emptied_comes_back),
+        TEST(test_the_name_of_the_next_timeline_makes_no_other_history),
         TEST(test_skipped_timelines_are_archived_unless_the_archive_has_them),
         TEST(test_a_skipped_timeline_is_never_the_newest_of_a_standby),
         TEST(test_a_timeline_without_wal_is_forgotten),
