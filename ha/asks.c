@@ -112,15 +112,19 @@ static const char *why_keep(const struct ha *ha, uint64_t node)
                                       "first remove those that are lost";
 }
 
-/* An operator has named the wrong node, and that node has no grant. */
-static bool corrects_failover(const struct ha *ha, const struct command *command)
+/* There is no primary that could be at work on the pending request. An operator may have named the
+ * wrong node in it, or have asked for a switchover. */
+static bool replaces_pending(const struct ha *ha, const struct command *command)
 {
-    const struct cluster_request *pending = &ha->cluster.request;
+    const struct cluster *cluster = &ha->cluster;
+    const bool has_no_primary =
+        cluster->phase == CLUSTER_REVOKED ||
+        (cluster->phase == CLUSTER_SERVING && ha_fresh_status(ha, cluster->last.node) == NULL);
 
     return command->kind == COMMAND_REQUEST_SET &&
            command->request.kind == CLUSTER_REQUEST_FAILOVER &&
-           pending->kind == CLUSTER_REQUEST_FAILOVER && pending->id != command->request.id &&
-           ha->cluster.phase == CLUSTER_REVOKED && ha_settled(ha);
+           cluster_request_stands(cluster, ha->wall_ms) &&
+           cluster->request.id != command->request.id && has_no_primary && ha_settled(ha);
 }
 
 /* Leader: NULL if the command may be proposed, else why not. */
@@ -134,7 +138,7 @@ static const char *why_not(const struct ha *ha, const struct command *command)
     switch (command->kind) {
     case COMMAND_REQUEST_SET:
         if (cluster_request_stands(cluster, ha->wall_ms) &&
-            cluster->request.id != command->request.id && !corrects_failover(ha, command)) {
+            cluster->request.id != command->request.id && !replaces_pending(ha, command)) {
             return "another switchover or failover is pending";
         }
         if (command->request.kind == CLUSTER_REQUEST_SWITCHOVER &&
@@ -204,7 +208,7 @@ static bool lead(struct ha *ha, const struct command *command, const char **reas
         }
         return true;
     }
-    if (corrects_failover(ha, command)) {
+    if (replaces_pending(ha, command)) {
         const struct cluster_request *pending = &ha->cluster.request;
         const struct command clear = {
             .kind = COMMAND_REQUEST_CLEAR,

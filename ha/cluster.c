@@ -543,7 +543,7 @@ bool cluster_request_stands(const struct cluster *cluster, uint64_t wall_ms)
            cluster->request.scheduled_wall_ms <= wall_ms;
 }
 
-static bool set_request(struct cluster *cluster, const struct command *command)
+static bool set_request(struct cluster *cluster, const struct command *command, uint64_t index)
 {
     const struct cluster_request *request = &command->request;
 
@@ -563,6 +563,7 @@ static bool set_request(struct cluster *cluster, const struct command *command)
     }
     cluster->request = *request;
     cluster->request.set_wall_ms = command->wall_ms;
+    cluster->request.set_index = index;
     cluster->request.granted_epoch = 0;
     return true;
 }
@@ -1127,7 +1128,7 @@ static bool apply(
     case COMMAND_HANDOVER:
         return hand_over(cluster, command, term, index);
     case COMMAND_REQUEST_SET:
-        return set_request(cluster, command);
+        return set_request(cluster, command, index);
     case COMMAND_REQUEST_CLEAR:
         return clear_request(cluster, command);
     case COMMAND_CONFIG_SET:

@@ -150,7 +150,8 @@ struct cluster_request {
     uint64_t from;              /* The node that must be primary now; 0: any. */
     uint64_t to;                /* Candidate; 0: the best. */
     uint64_t scheduled_wall_ms; /* 0: now. */
-    uint64_t set_wall_ms;       /* When a leader took it; 0: an older version has not noted it. */
+    uint64_t set_wall_ms;       /* When a leader took it, and its entry in the log. ... */
+    uint64_t set_index;         /* ... Both are 0 in the snapshot of an older version. */
     uint64_t granted_epoch;     /* Granted for it. When this epoch serves, the request ends. */
 };
 

@@ -83,6 +83,7 @@ struct field {
         FIELD_UINT(key "to", type, member.to),                                            \
         FIELD_UINT(key "at", type, member.scheduled_wall_ms),                             \
         FIELD_UINT(key "set", type, member.set_wall_ms),                                  \
+        FIELD_UINT(key "index", type, member.set_index),                                  \
         FIELD_UINT(key "granted", type, member.granted_epoch)
 #define FIELDS_OUTCOME(key, type, member)                                             \
     FIELD_UINT(key "id", type, member.id), FIELD_UINT(key "code", type, member.code), \

@@ -762,6 +762,9 @@ bool request_is_late(const struct ha *ha);
  * that lacks much must not win only because the request named it.
  */
 uint64_t request_named(const struct ha *ha);
+/* The last word of the primary was that it serves and knows the request. So whoever asked has
+ * counted on a hand-over. */
+bool request_met_primary(const struct ha *ha);
 /* Returns CHOOSE_ELIGIBLE if the request could be carried out now. Otherwise it returns the mildest
  * reason against it, and writes all reasons into `why` for people. */
 enum choose_why_not request_judge(

@@ -421,17 +421,26 @@ static uint64_t find_from_before(const struct ha *ha, struct choose_input *input
     return running != 0 ? running : primary;
 }
 
-/* An operator has named a node whose grant then failed. That may be long ago, so a node that needs
- * no operator goes first now. */
+/* An operator has named a node while a primary could still hand over all its WAL, or the grant to
+ * that node has failed since. Then nobody has chosen a loss, so a node that needs no operator goes
+ * first. */
 static uint64_t find_next(const struct ha *ha, struct choose_input *input)
 {
-    if (input->named != 0 && input->named == request_named(ha) &&
-        ha->cluster.request.granted_epoch != 0) {
-        const uint64_t named = input->named;
+    const struct cluster_request *request = &ha->cluster.request;
+    const uint64_t named = input->named;
+
+    if (named != 0 && named == request_named(ha) && !ha->cluster.last.standby &&
+        (request->granted_epoch != 0 || request_met_primary(ha))) {
         uint64_t node;
 
         input->named = 0;
         node = choose_primary(input);
+        for (uint32_t i = 0; i < input->count; i++) {
+            if (input->candidates[i].node == named && request->granted_epoch == 0 &&
+                input->candidates[i].why_not == CHOOSE_ELIGIBLE) {
+                node = named;
+            }
+        }
         input->named = named;
         if (node != 0) {
             return node;

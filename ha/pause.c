@@ -242,12 +242,13 @@ bool pause_plan(struct ha *ha)
 }
 
 /* The primary cannot say any more that its guard has a deadline: only a failover to another node
- * helps, and an operator decides it. */
+ * helps, and an operator decides it. One who asked while the primary served has not looked yet. */
 bool pause_is_overruled(const struct ha *ha)
 {
     const uint64_t primary = ha->cluster.last.node;
 
-    return request_named(ha) != 0 && request_named(ha) != primary && ha_is_absent(ha, primary);
+    return request_named(ha) != 0 && request_named(ha) != primary && ha_is_absent(ha, primary) &&
+           !request_met_primary(ha);
 }
 
 bool pause_is_known_guarded(const struct ha *ha, const struct ha_status *primary)

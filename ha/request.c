@@ -61,6 +61,14 @@ uint64_t request_named(const struct ha *ha)
     return decides && request_is_due(ha) && !is_stale(ha) ? request->to : 0;
 }
 
+bool request_met_primary(const struct ha *ha)
+{
+    const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);
+    const uint64_t index = ha->cluster.request.set_index;
+
+    return index != 0 && primary != NULL && primary->writable && primary->applied_index >= index;
+}
+
 static void describe(
     const struct ha *ha, uint64_t node, enum choose_why_not why_not, struct text *text)
 {

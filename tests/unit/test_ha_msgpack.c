@@ -92,6 +92,7 @@ static void some_request(struct cluster_request *request)
     request->to = some_u64();
     request->scheduled_wall_ms = some_u64();
     request->set_wall_ms = some_u64();
+    request->set_index = some_u64();
     request->granted_epoch = some_u64();
 }
 

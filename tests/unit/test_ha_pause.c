@@ -348,6 +348,37 @@ static void test_a_second_failover_replaces_one_that_has_no_grant_yet(void **sta
     assert_int_equal(lab_primary(lab), OTHER);
 }
 
+static void test_a_failover_replaces_a_switchover_whose_primary_is_lost(void **state)
+{
+    (void)state;
+    postgres(OTHER)->stalled = true; /* So the switchover waits. */
+    lab->write_bytes = 1000000;
+    lab_run(lab, 1000);
+    lab_switchover(lab, OTHER, PRIMARY, OTHER, 8);
+    lab_run(lab, 100);
+    lab_power_off(lab, PRIMARY);
+    lab_run(lab, 2 * TTL_MS);
+    lab_ask(lab, OTHER, &failover);
+    lab_until(lab, candidate_serves, LONG_MS);
+    assert_int_equal(lab_reply(lab, OTHER, 8)->code, 409);
+}
+
+/* The request waits for the named node to catch up. The primary may only be cut off, and write on.
+ */
+static void test_a_failover_from_a_healthy_primary_does_not_overrule_the_pause(void **state)
+{
+    (void)state;
+    postgres(CANDIDATE)->stalled = true;
+    lab->write_bytes = 1000000;
+    lab_run(lab, 1000);
+    lab_ask(lab, OTHER, &failover);
+    lab_run(lab, 2000);
+    lab_daemon_dies(lab, PRIMARY);
+    lab_run(lab, 2 * LONG_MS);
+    assert_int_equal(lab_cluster(lab)->epoch, 1);
+    assert_int_equal(lab_reply(lab, OTHER, 7)->code, 503);
+}
+
 /* The operator starts the node with all commits next, and does not expect this request any more. */
 static void test_a_failover_does_not_wait_for_a_majority(void **state)
 {
@@ -855,6 +886,8 @@ int main(void)
         TEST(test_the_history_names_a_node_that_had_more_than_the_one_asked_for),
         TEST(test_a_failover_does_not_start_the_stopped_primary_again),
         TEST(test_a_second_failover_replaces_one_that_has_no_grant_yet),
+        TEST(test_a_failover_replaces_a_switchover_whose_primary_is_lost),
+        TEST(test_a_failover_from_a_healthy_primary_does_not_overrule_the_pause),
         TEST(test_a_failover_does_not_wait_for_a_majority),
         TEST(test_a_failover_is_not_made_when_the_majority_is_back_much_later),
         TEST(test_what_ended_before_a_pause_is_not_left_to_users),

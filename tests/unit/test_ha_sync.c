@@ -1678,6 +1678,23 @@ static void test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof(void
     assert_non_null(strstr(fail_to_promote_the_named_node(10 * TTL_MS), "ask again"));
 }
 
+/* The request waits for the named node to catch up, and the primary is lost meanwhile. */
+static void test_a_failover_from_a_healthy_primary_is_no_leave_to_lose_commits(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_ON, false);
+    assert_names(1, "\"n2\"");
+    lab_node(lab, 3)->pg.stalled = true;
+    lab->write_bytes = 1000000;
+    lab_run(lab, 1000);
+    name_in_a_failover(3);
+    lab_run(lab, 2000);
+    assert_int_equal(lab_cluster(lab)->request.to, 3);
+    lab_power_off(lab, 1);
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 2);
+}
+
 /* It moves the end of the WAL to the next segment. */
 static void reset_wal(uint64_t id)
 {
@@ -2296,6 +2313,7 @@ int main(void)
         cmocka_unit_test(test_no_replica_follows_a_named_primary_that_had_lost_wal),
         cmocka_unit_test(test_a_replica_that_has_streamed_from_torn_tables_is_no_candidate),
         cmocka_unit_test(test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof),
+        cmocka_unit_test(test_a_failover_from_a_healthy_primary_is_no_leave_to_lose_commits),
         cmocka_unit_test(test_a_slow_standby_that_commits_wait_for_gives_way),
         cmocka_unit_test(test_the_proof_names_an_older_rule_that_still_counts),
         cmocka_unit_test(test_people_read_that_a_connected_standby_gets_nothing),
