@@ -314,6 +314,18 @@ uint64_t cluster_next_epoch(const struct cluster *cluster)
     return u64_max(cluster->epoch + 1, cluster->era_epoch);
 }
 
+bool cluster_has_branch_after(const struct cluster *cluster, uint64_t epoch)
+{
+    for (uint32_t i = 1; i < cluster->history_count; i++) {
+        const struct cluster_grant *before = &cluster->history[i - 1];
+
+        if (before->epoch > epoch && cluster->history[i].parent < before->epoch) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint32_t cluster_free_timeline(const struct cluster *cluster)
 {
     return own_timeline(cluster, &cluster->last);

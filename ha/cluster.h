@@ -379,6 +379,8 @@ const struct cluster_sync *cluster_newest_sync(const struct cluster *cluster);
 bool cluster_same_standbys(const struct cluster_sync *a, const struct cluster_sync *b);
 /* The newest grant that served, even if the history no longer has it. NULL: no grant has served. */
 const struct cluster_grant *cluster_last_served(const struct cluster *cluster);
+/* True if some grant after this epoch is one that the next grant did not continue. */
+bool cluster_has_branch_after(const struct cluster *cluster, uint64_t epoch);
 /* The timeline that the newest grant may begin: no grant before it can have begun the same one. */
 uint32_t cluster_free_timeline(const struct cluster *cluster);
 /* True if the files with this record follow a primary of this cluster, and no grant can have

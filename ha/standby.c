@@ -18,6 +18,7 @@
 #define REINIT_MS         5000  /* By then commits wait for another standby, if there is one. */
 #define STRANDED_MS       3000  /* An action that waits for a node that is primary no more. */
 #define TRIAL_MS          30000 /* Of the settings, before a restart. */
+#define NO_STREAM_MS      2000  /* A standby that follows streams by then. */
 #define LATE_GRANT_MS     1000  /* A grant may come so much later than its timeline. */
 #define REWIND_AGAIN_MS   1000  /* After a refused rewind, doubled with each of them ... */
 #define REWIND_PATIENT_MS 60000 /* ... up to this. */
@@ -768,6 +769,16 @@ static bool seeks_lost_timeline(const struct ha *ha, const struct pg_upstream *u
            rejoin_decide(&ha->cluster, upstream->timeline, &followed, begin) != REJOIN_FOLLOW;
 }
 
+/* It may also have seen such a timeline in the archive, or before this daemon started. Then only
+ * its failure tells. */
+static bool may_seek_lost_timeline(const struct ha *ha, const struct pg_upstream *upstream)
+{
+    return ha->sought_epoch != upstream->epoch && !upstream->unproven &&
+           postgres_position(ha).timeline < upstream->timeline && replay_is_told(&ha->facts) &&
+           time_since(ha->now_ms, ha->followed_ms) >= NO_STREAM_MS &&
+           cluster_has_branch_after(&ha->cluster, ha->facts.record.marker_epoch);
+}
+
 /* The other site may have begun a timeline with the number of ours. PostgreSQL would see no
  * difference in what is not replayed yet, so the end has to be known first. */
 static bool may_hide_namesake(const struct ha *ha, const struct pg_upstream *upstream)
@@ -812,7 +823,8 @@ static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
     }
     if (rejoin != REJOIN_FOLLOW) {
         mend(ha, rejoin, upstream);
-    } else if (!follows && seeks_lost_timeline(ha, upstream)) {
+    } else if (follows ? may_seek_lost_timeline(ha, upstream) : seeks_lost_timeline(ha, upstream)) {
+        ha->sought_epoch = upstream->epoch;
         action_stop_server(ha, PG_STOP_FAST, "only a restart ends its search for a lost timeline");
     } else if (!follows) { /* NOLINT(bugprone-branch-clone): the order of the cases matters. */
         follow_now(ha, &source);

@@ -955,6 +955,35 @@ static void test_a_standby_forgets_the_timeline_of_a_primary_that_nobody_continu
     assert_int_equal(lab_node(lab, 3)->noted[HA_NOTE_DIVERGED], 0);
 }
 
+static bool second_is_promoted(const struct lab *any)
+{
+    return any->nodes[1].pg.action.kind == PG_ACTION_PROMOTE;
+}
+
+/* A hand-over cuts no standby, so restore_command brings the history of that timeline. */
+static void test_a_standby_forgets_a_lost_timeline_that_it_has_from_the_archive(void **state)
+{
+    struct lab_pg *pg;
+    uint64_t starts;
+
+    (void)state;
+    running(3);
+    pg = &lab_node(lab, 3)->pg;
+    starts = pg->start_count;
+    lab_node(lab, 1)->settings.failover_priority = 2;
+    lab_switchover(lab, 1, 1, 2, 7);
+    lab_until(lab, second_is_promoted, 5000);
+    lab_power_off(lab, 2);
+    pg->aim = 2;
+    pg->gets_no_wal = true;
+    lab_until(lab, third_epoch_serves, 5 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 1);
+    lab_run(lab, 10 * TTL_MS);
+    assert_int_equal(pg->start_count, starts + 1); /* A second restart would not help. */
+    pg->gets_no_wal = false;
+    lab_until(lab, lab_all_is_well, 2000);
+}
+
 /* The server has been down for long, and its files are looked at only now. */
 static void test_a_new_daemon_waits_until_it_knows_where_wal_ends(void **state)
 {
@@ -4121,6 +4150,7 @@ int main(void)
         TEST(test_a_wall_clock_that_is_set_costs_a_primary_nothing),
         TEST(test_what_an_old_upstream_still_sent_is_seen_when_nothing_comes_from_the_new_one),
         TEST(test_a_standby_forgets_the_timeline_of_a_primary_that_nobody_continues),
+        TEST(test_a_standby_forgets_a_lost_timeline_that_it_has_from_the_archive),
         TEST(test_a_new_daemon_waits_until_it_knows_where_wal_ends),
         TEST(test_a_standby_that_tells_an_old_timeline_is_not_taken_for_diverged),
         TEST(test_an_old_primary_that_hangs_is_not_waited_for_by_who_has_all_of_it),
