@@ -194,6 +194,7 @@ struct ha {
     struct pg_upstream followed; /* ... and this is it. */
     uint64_t forked_dir_id;      /* This data directory has WAL that the primary has dropped. */
     uint64_t disowned_ms;        /* Since when the leader tells of no grant for its timeline. */
+    uint64_t ahead_ms;           /* Since when its timeline is later than that of the primary. */
     uint64_t sought_epoch;       /* It was restarted in this epoch, to forget a timeline. */
     uint64_t rewound_epoch;      /* pg_rewind was successful in this epoch. */
     uint64_t followed_ms;        /* When the upstream was set last. */

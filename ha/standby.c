@@ -930,6 +930,23 @@ static void restart(struct ha *ha)
     }
 }
 
+/*
+ * After a standstill the daemon knows only old grants, and what it hears first is old too. So if it
+ * knows no grant for its timeline, and that timeline may have the name of this cluster, the grant
+ * gets some time to arrive. `since_ms` keeps when the wait began.
+ */
+static bool awaits_grant(const struct ha *ha, bool lacks_grant, uint64_t *since_ms)
+{
+    const struct pg_origin *origin = &ha->facts.origin;
+    const bool is_strangers =
+        origin->timeline == pg_facts_timeline(&ha->facts) && origin->cluster != ha->raft.cluster;
+
+    if (!lacks_grant || *since_ms == 0) {
+        *since_ms = lacks_grant ? ha->now_ms : 0;
+    }
+    return lacks_grant && !is_strangers && time_since(ha->now_ms, *since_ms) < LATE_GRANT_MS;
+}
+
 static void follow(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -937,6 +954,7 @@ static void follow(struct ha *ha)
     const bool writable = (facts->run == PG_RUN_UP && facts->sql_ok && !facts->in_recovery) ||
                           (facts->writable_start && facts->run != PG_RUN_STOPPED);
     struct pg_upstream upstream;
+    bool is_ahead;
 
     ASSERT(cluster_grantee(&ha->cluster) != 0);
     ASSERT(cluster_grantee(&ha->cluster) != ha->self || ha->cluster.last.standby);
@@ -969,7 +987,8 @@ static void follow(struct ha *ha)
     if (facts->data != PG_DATA_VALID) {
         return;
     }
-    if (tail_fetch(ha)) {
+    is_ahead = !upstream.unproven && pg_facts_timeline(facts) > upstream.timeline;
+    if (awaits_grant(ha, is_ahead, &ha->ahead_ms) || tail_fetch(ha)) {
         return;
     }
     if (ha->restart_wanted && facts->run == PG_RUN_UP && facts->start_id == ha->restart_start_id) {
@@ -1057,8 +1076,7 @@ static bool end_remains(struct ha *ha)
 }
 
 /* Rule 36. The next grant may take the same number for its timeline, so the record has to remember
- * it. But a stream may bring the timeline of a grant before the log does. And after a standstill
- * the words of the leader are old, so a timeline that may have our name gets time for its grant. */
+ * it. But a stream may bring the timeline of a grant before the log does. */
 static void remember_if_disowned(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -1067,18 +1085,11 @@ static void remember_if_disowned(struct ha *ha)
                                  (facts->run == PG_RUN_STOPPED || !facts->conninfo_set);
     const bool has_only_archive =
         facts->restores_wal && !text_equal(facts->receiver_state, "streaming");
-    const bool is_strangers = facts->origin.timeline == pg_facts_timeline(facts) &&
-                              facts->origin.cluster != ha->raft.cluster;
+    const bool is_disowned = (has_no_upstream || has_only_archive) && postgres_is_disowned(ha) &&
+                             leader != NULL && leader->log_epoch == ha->cluster.epoch &&
+                             leader->applied_index <= ha->applied_index;
 
-    if (!((has_no_upstream || has_only_archive) && postgres_is_disowned(ha) && leader != NULL &&
-          leader->log_epoch == ha->cluster.epoch && leader->applied_index <= ha->applied_index)) {
-        ha->disowned_ms = 0;
-        return;
-    }
-    if (ha->disowned_ms == 0) {
-        ha->disowned_ms = ha->now_ms;
-    }
-    if (is_strangers || time_since(ha->now_ms, ha->disowned_ms) >= LATE_GRANT_MS) {
+    if (!awaits_grant(ha, is_disowned, &ha->disowned_ms) && is_disowned) {
         ha->forked_dir_id = facts->record.data_dir_id;
     }
 }
