@@ -166,6 +166,28 @@ static bool is_on_the_way(
     return decide_for_marker(cluster, primary_timeline, grant->epoch, record, end) == REJOIN_FOLLOW;
 }
 
+/* The same for the timeline of a promotion that never served. Only the start of the grant that went
+ * on from there tells of it. */
+static bool is_on_unserved_way(
+    const struct cluster *cluster, const struct pg_record *record, struct pg_position end)
+{
+    const struct cluster_grant *marked = cluster_grant_of(cluster, record->marker_epoch);
+    const struct cluster_grant *grant = &cluster->last;
+    bool is_continued = false;
+
+    if (marked == NULL || !marked->served || marked->standby ||
+        end.timeline <= marked->served_at.timeline || record->follow_epoch <= marked->epoch ||
+        was_granted_since(cluster, record, marked->epoch) ||
+        cluster_era(marked->epoch) != cluster_era(grant->epoch)) {
+        return false;
+    }
+    while (grant != NULL && grant->epoch > marked->epoch && !grant->standby) {
+        is_continued |= grant->start.timeline == end.timeline && end.lsn <= grant->start.lsn;
+        grant = cluster_parent_of(cluster, grant);
+    }
+    return is_continued && grant == marked;
+}
+
 /* The upstream was replaced and followed the next primary, and sent its WAL on. No two nodes begin
  * the same timeline (cluster_free_timeline()). */
 static bool came_through_upstream(
@@ -203,7 +225,8 @@ enum rejoin rejoin_decide(
         return decide_for_marker(cluster, primary_timeline, record->follow_epoch, record, end);
     }
     if (came_through_upstream(cluster, primary_timeline, record, end) ||
-        is_on_the_way(cluster, primary_timeline, record, end)) {
+        is_on_the_way(cluster, primary_timeline, record, end) ||
+        is_on_unserved_way(cluster, record, end)) {
         return REJOIN_FOLLOW;
     }
     /* Nobody knows which timelines the lost nodes of an older era began. */

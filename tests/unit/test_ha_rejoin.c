@@ -339,6 +339,28 @@ static void test_who_catches_up_through_an_epoch_in_between_follows(void **state
     assert_int_not_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_FOLLOW);
 }
 
+/* A was promoted, and its daemon died before the first commit. The next grant went on from there.
+ */
+static void test_who_catches_up_through_a_promotion_that_never_served_follows(void **state)
+{
+    struct pg_record record = {
+        .data_dir_id = C * 10, .marker_epoch = 1, .follow_epoch = 3, .follow_timeline = 3};
+    const struct pg_position end = {.timeline = 2, .lsn = 300};
+    const struct pg_position past_the_end = {.timeline = 2, .lsn = 301};
+
+    (void)state;
+    grant(1, B, 0, 100, 1);
+    grant(2, A, 1, 200, 0);
+    grant(3, A, 1, 300, 3);
+    assert_int_equal(
+        rejoin_decide(&cluster, 3, &record, end), REJOIN_REWIND); /* From timeline 1. */
+    cluster.last.start.timeline = cluster.history[2].start.timeline = 2;
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_FOLLOW);
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, past_the_end), REJOIN_REWIND);
+    record.follow_epoch = 1; /* Nobody has compared its WAL with the line. */
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_REWIND);
+}
+
 /* Nodes that were lost may have used the same timelines. */
 static void test_who_was_lost_does_not_catch_up_through_a_later_era(void **state)
 {
@@ -566,6 +588,7 @@ int main(void)
         TEST(test_a_hidden_switch_counts_past_restarts_in_place_and_not_past_a_known_one),
         TEST(test_who_streams_and_has_not_got_the_first_commit_follows),
         TEST(test_who_catches_up_through_an_epoch_in_between_follows),
+        TEST(test_who_catches_up_through_a_promotion_that_never_served_follows),
         TEST(test_who_was_lost_does_not_catch_up_through_a_later_era),
         TEST(test_who_streamed_from_a_branch_that_was_given_up_does_not_follow),
         TEST(test_a_timeline_of_its_own_making_is_not_taken_for_the_one_it_followed),
