@@ -751,13 +751,14 @@ static bool may_keep_test_copy(const struct sim_node *node, uint64_t epoch)
     return was_granted && node->ha->followed_epoch == 0;
 }
 
-/* Its WAL has the first commit of torn tables, and its own tables are not a copy of these. */
+/* Its WAL has the first commit of torn tables, and its own tables are not a copy of these. A
+ * standby cluster has the tables of the other site, and its numbers of timelines too. */
 static bool has_wal_of_other_tables(const struct sim_node *node)
 {
     const struct cluster *cluster = ha_cluster(node->ha);
 
-    for (uint32_t i = 0; i < cluster->history_count; i++) {
-        const struct cluster_grant *grant = &cluster->history[i];
+    for (uint32_t i = cluster->history_count; i > 0 && !cluster->history[i - 1].standby; i--) {
+        const struct cluster_grant *grant = &cluster->history[i - 1];
 
         if (grant->served && node->world->epochs[sim_place(grant->epoch)].torn &&
             grant->served_at.timeline == pg_model_timeline(&node->pg) &&
