@@ -16,6 +16,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
+#include "pgctl/history.h"
 #include "pgctl/wal.h"
 
 static bool is_dot(const char *name)
@@ -183,7 +184,7 @@ static char *read_history(const char *wal_dir, uint32_t timeline)
 static uint64_t find_begin(const char *wal_dir, uint32_t timeline)
 {
     char *history = read_history(wal_dir, timeline);
-    const uint64_t lsn = history != NULL ? wal_history_begin(history) : 0;
+    const uint64_t lsn = history != NULL ? history_begin(history) : 0;
 
     free(history);
     return lsn;
@@ -209,7 +210,7 @@ static bool goes_on(
     char *history = read_history(wal_dir, timeline);
     const bool continues = history != NULL && controldata_goes_on(control, timeline, history);
 
-    *begin = continues ? wal_history_begin(history) : 0;
+    *begin = continues ? history_begin(history) : 0;
     free(history);
     return continues;
 }

@@ -72,22 +72,6 @@ uint32_t wal_history_timeline(const char *history, uint64_t lsn, uint32_t newest
     return newest;
 }
 
-uint64_t wal_history_begin(const char *history)
-{
-    uint64_t begin_lsn = 0;
-
-    for (const char *line = history; line != NULL; line = strchr(line, '\n')) {
-        uint32_t timeline = 0;
-        uint64_t end_lsn = 0;
-
-        line += *line == '\n';
-        if (parse_switch(line, &timeline, &end_lsn)) {
-            begin_lsn = end_lsn;
-        }
-    }
-    return begin_lsn;
-}
-
 bool wal_segment_timeline(const char *name, uint32_t *timeline)
 {
     const struct wal_shape any = {.segment_bytes = 1};

@@ -34,9 +34,6 @@ MUST_CHECK bool wal_segment_timeline(const char *name, uint32_t *timeline);
  */
 uint32_t wal_history_timeline(const char *history, uint64_t lsn, uint32_t newest);
 
-/* Where the timeline begins to which this history file belongs. 0 if no line says so. */
-uint64_t wal_history_begin(const char *history);
-
 #define WAL_SEGMENT_NAME_SIZE 25
 
 /* Writes the name of the segment that contains `lsn`. */

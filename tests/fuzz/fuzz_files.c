@@ -27,7 +27,7 @@ static void read_histories(const char *text, size_t size)
         ASSERT(fork_lsn == end.lsn);
     }
     ASSERT(wal_history_timeline(text, end.lsn, 4) != 0);
-    (void)wal_history_begin(text);
+    (void)history_begin(text);
     (void)history_cluster(text);
 }
 

@@ -24,6 +24,7 @@
 #include "base/time.h"
 #include "conf/load_sys.h"
 #include "pgctl/files_sys.h"
+#include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/priority_sys.h"
 #include "pgctl/proc_sys.h"
@@ -3955,7 +3956,7 @@ static void receive_part_of_timeline(bool has_first_page)
     test_path(path, b->data, history);
     memset(bytes, 0, sizeof bytes);
     test_ok(file_read(path, bytes, sizeof bytes, NULL, &err), &err);
-    begin = wal_history_begin(bytes);
+    begin = history_begin(bytes);
     test_path(path, a->data, history);
     test_ok(file_replace(path, bytes, strlen(bytes), 0644, &err), &err);
     assert_int_equal(stat(a->data, &owner), 0);

@@ -121,6 +121,13 @@ static void test_an_archive_needs_the_whole_segments_and_the_histories_of_the_li
     }
 }
 
+static void test_a_timeline_begins_where_the_last_line_says(void **state)
+{
+    (void)state;
+    assert_int_equal(history_begin(THREE "4\t1/6000028\tx\n" NAME("1")), 0x106000028);
+    assert_int_equal(history_begin("# nothing\n"), 0);
+}
+
 static void test_the_last_name_tells_the_cluster(void **state)
 {
     (void)state;
@@ -139,6 +146,7 @@ int main(void)
         cmocka_unit_test(test_the_line_behind_an_empty_one_is_read_once),
         cmocka_unit_test(test_an_archive_needs_the_whole_segments_and_the_histories_of_the_line),
         cmocka_unit_test(test_twins_have_one_number_one_beginning_and_two_names),
+        cmocka_unit_test(test_a_timeline_begins_where_the_last_line_says),
         cmocka_unit_test(test_the_last_name_tells_the_cluster),
     };
 

@@ -141,8 +141,6 @@ static void test_a_history_says_to_which_timeline_a_position_belongs(void **stat
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(wal_history_timeline(history, cases[i].lsn, 7), cases[i].timeline);
     }
-    assert_int_equal(wal_history_begin(history), 0x106000028);
-    assert_int_equal(wal_history_begin("# nothing\n"), 0);
     assert_int_equal(wal_history_timeline("", 5, 3), 3);
     assert_int_equal(wal_history_timeline("1 0/", 5, 3), 3);
 }
