@@ -181,8 +181,9 @@ static int confirm_asynchronous(const struct change *change, const struct node *
     return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
 }
 
-/* Commits may have waited only for a replica that does not tell where its WAL ends. A primary that
- * runs hands over all its WAL, and with synchronous_mode on each synchronous replica has it. */
+/* A replica that does not tell where its WAL ends may be the only one with some commits. A primary
+ * that runs hands over all its WAL, and with synchronous_mode on each synchronous replica has it.
+ */
 static const struct node *find_untold(const struct node *cluster, const struct node *candidate)
 {
     const struct node *members = tree_child(cluster, "members");
@@ -193,7 +194,8 @@ static const struct node *find_untold(const struct node *cluster, const struct n
         return NULL;
     }
     for (; member != NULL; member = member->next) {
-        if (member != candidate && is_synchronous(member) && !member_has_lag(member)) {
+        if (member != candidate && !member_is_leader(member) && !member_has_lag(member) &&
+            !text_equal(member_field(member, "role"), "witness")) {
             return member;
         }
     }
@@ -213,8 +215,8 @@ static void tell_who_is_ahead(const struct change *change, const struct node *cl
             member_field(ahead, "name"), change->candidate);
     } else if (untold != NULL) {
         (void)printf(
-            "\"%s\" is a synchronous replica and may have more WAL than \"%s\": start it, and name "
-            "it instead, or acknowledged commits may be lost\n",
+            "\"%s\" does not tell where its WAL ends, and may have more than \"%s\": if you can, "
+            "start it first, or commits may be lost\n",
             member_field(untold, "name"), change->candidate);
     }
 }

@@ -700,8 +700,10 @@ def test_a_failover_names_a_node_that_has_more(cluster):
     assert '"n3" has more WAL than "n2"' in well(
         cluster.ctl("failover", "--candidate", "n2", "--force"))
     cluster.view["members"][1].update(state="stopped", lag="unknown")
-    assert '"n2" is a synchronous replica and may have more WAL than "n3"' in well(
-        cluster.ctl("failover", "--candidate", "n3", "--force"))
+    for role in ("sync_standby", "replica"):
+        cluster.view["members"][1]["role"] = role
+        assert '"n2" does not tell where its WAL ends, and may have more than "n3"' in well(
+            cluster.ctl("failover", "--candidate", "n3", "--force"))
 
 
 STREAMING = {"state": "running", "replication_state": "streaming"}
