@@ -212,6 +212,13 @@ static bool is_left_alone(const struct ha *ha)
            ha->followed.node == cascade_choose(ha);
 }
 
+/* The node that an operator has named gets what the stopped primary has not sent. */
+static bool fetch_for_request(struct ha *ha)
+{
+    return request_is_due(ha) && ha->cluster.request.to == ha->self && ha_settled(ha) &&
+           action_may_start(ha) && tail_fetch(ha);
+}
+
 /* While the primary is restarted or moved in a pause, no PAUSE stands for a moment. A new cluster
  * has to be made first. */
 static bool is_paused(const struct ha *ha)
@@ -238,7 +245,7 @@ bool pause_plan(struct ha *ha)
         }
         return false;
     }
-    return close_files(ha) || is_left_alone(ha);
+    return close_files(ha) || fetch_for_request(ha) || is_left_alone(ha);
 }
 
 /* The primary cannot say any more that its guard has a deadline: only a failover to another node

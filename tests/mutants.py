@@ -243,6 +243,8 @@ MUTANTS = [
      "ha/cluster.c", "request.set_wall_ms = command->wall_ms;", "request.set_wall_ms = 0;"),
     ("failover-waits", "a failover waits for a majority",
      "ha/asks.c", "(is_failover && ha->cluster", "(is_failover && false && ha->cluster"),
+    ("failover-no-tail", "in a pause the named node does not fetch the last WAL of the primary",
+     "ha/pause.c", "ha->cluster.request.to == ha->self &&", "false &&"),
     ("failover-in-place", "a failover in a pause starts the stopped primary again",
      "ha/watch_primary.c", "&& !is_unwanted;", "&& (!is_unwanted || true);"),
     ("rule-35-inherited", "the next epoch of torn tables passes for whole",

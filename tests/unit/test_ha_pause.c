@@ -326,6 +326,20 @@ static void test_a_failover_does_not_start_the_stopped_primary_again(void **stat
     assert_int_equal(lab_primary(lab), CANDIDATE);
 }
 
+static void test_a_named_node_fetches_the_last_wal_of_the_stopped_primary(void **state)
+{
+    (void)state;
+    postgres(CANDIDATE)->stalled = postgres(OTHER)->stalled = true;
+    postgres(CANDIDATE)->fetches = true;
+    lab->write_bytes = 1000;
+    lab_run(lab, 2000);
+    lab_shut_down_by_hand(lab, PRIMARY);
+    lab_run(lab, 1000);
+    lab_ask(lab, OTHER, &failover);
+    lab_until(lab, candidate_serves, LONG_MS);
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 1); /* So it had all WAL. */
+}
+
 /* The operator has read the warning that another node has more WAL. */
 static void test_a_second_failover_replaces_one_that_has_no_grant_yet(void **state)
 {
@@ -888,6 +902,7 @@ int main(void)
         TEST(test_a_second_failover_replaces_one_that_has_no_grant_yet),
         TEST(test_a_failover_replaces_a_switchover_whose_primary_is_lost),
         TEST(test_a_failover_from_a_healthy_primary_does_not_overrule_the_pause),
+        TEST(test_a_named_node_fetches_the_last_wal_of_the_stopped_primary),
         TEST(test_a_failover_does_not_wait_for_a_majority),
         TEST(test_a_failover_is_not_made_when_the_majority_is_back_much_later),
         TEST(test_what_ended_before_a_pause_is_not_left_to_users),
