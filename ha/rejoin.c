@@ -166,9 +166,13 @@ static bool is_on_the_way(
     return decide_for_marker(cluster, primary_timeline, grant->epoch, record, end) == REJOIN_FOLLOW;
 }
 
-/* The same for the timeline of a promotion that never served. Only the start of the grant that went
- * on from there tells of it. */
-static bool is_on_unserved_way(
+/*
+ * Its WAL ends on a later timeline than that of its marker, and a grant of the line went on from
+ * there. If the promotion to that timeline never served, the node must have been told to follow
+ * since. Otherwise somebody may have promoted it by hand to the same number, and nothing shows
+ * that.
+ */
+static bool is_before_later_start(
     const struct cluster *cluster, const struct pg_record *record, struct pg_position end)
 {
     const struct cluster_grant *marked = cluster_grant_of(cluster, record->marker_epoch);
@@ -176,14 +180,18 @@ static bool is_on_unserved_way(
     bool is_continued = false;
 
     if (marked == NULL || !marked->served || marked->standby ||
-        end.timeline <= marked->served_at.timeline || record->follow_epoch <= marked->epoch ||
+        end.timeline <= marked->served_at.timeline || record->follow_epoch < marked->epoch ||
         was_granted_since(cluster, record, marked->epoch) ||
-        cluster_era(marked->epoch) != cluster_era(grant->epoch)) {
+        cluster_may_be_foreign(cluster, grant, marked->epoch, NULL)) {
         return false;
     }
-    while (grant != NULL && grant->epoch > marked->epoch && !grant->standby) {
-        is_continued |= grant->start.timeline == end.timeline && end.lsn <= grant->start.lsn;
-        grant = cluster_parent_of(cluster, grant);
+    while (grant != NULL && grant->epoch > marked->epoch) {
+        const struct cluster_grant *parent = cluster_parent_of(cluster, grant);
+        const bool has_served = parent != NULL && parent->served_at.timeline == end.timeline;
+
+        is_continued |= (has_served || record->follow_epoch > marked->epoch) &&
+                        grant->start.timeline == end.timeline && end.lsn <= grant->start.lsn;
+        grant = parent;
     }
     return is_continued && grant == marked;
 }
@@ -226,7 +234,7 @@ enum rejoin rejoin_decide(
     }
     if (came_through_upstream(cluster, primary_timeline, record, end) ||
         is_on_the_way(cluster, primary_timeline, record, end) ||
-        is_on_unserved_way(cluster, record, end)) {
+        is_before_later_start(cluster, record, end)) {
         return REJOIN_FOLLOW;
     }
     /* Nobody knows which timelines the lost nodes of an older era began. */

@@ -121,7 +121,7 @@ MUTANTS = [
      "ha/standby.c", "is_ahead = !upstream.unproven &&", "is_ahead = false &&"),
     ("archived-timeline", "a standby asks for ever for a lost timeline from the archive",
      "ha/standby.c", "return ha->sought_epoch != upstream->epoch &&", "return false &&"),
-    ("unserved-way", "a standby follows with WAL behind the point where a grant went on",
+    ("later-start", "a standby follows with WAL behind the point where a grant went on",
      "ha/rejoin.c", " && end.lsn <= grant->start.lsn;", ";"),
     ("rule-32-twins", "pg_rewind may take the timelines of two sites for one", "pgctl/history.c",
      "if (their_part.next_name != our_part.next_name) {", "if (false) {"),

@@ -361,6 +361,24 @@ static void test_who_catches_up_through_a_promotion_that_never_served_follows(vo
     assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_REWIND);
 }
 
+/* The daemon of C was away for two switchovers. Its server has gone on with the first of them. */
+static void test_who_has_got_an_epoch_in_between_through_its_upstream_follows(void **state)
+{
+    struct pg_record record = {
+        .data_dir_id = C * 10, .marker_epoch = 1, .follow_epoch = 1, .follow_timeline = 1};
+    const struct pg_position end = {.timeline = 2, .lsn = 300};
+    const struct pg_position past_the_end = {.timeline = 2, .lsn = 301};
+
+    (void)state;
+    grant(1, B, 0, 100, 1);
+    grant(2, A, 1, 200, 2);
+    grant(3, B, 2, 300, 3);
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_FOLLOW);
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, past_the_end), REJOIN_REWIND);
+    record.follow_epoch = 0; /* It may be a backup, of any branch. */
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_REWIND);
+}
+
 /* Nodes that were lost may have used the same timelines. */
 static void test_who_was_lost_does_not_catch_up_through_a_later_era(void **state)
 {
@@ -589,6 +607,7 @@ int main(void)
         TEST(test_who_streams_and_has_not_got_the_first_commit_follows),
         TEST(test_who_catches_up_through_an_epoch_in_between_follows),
         TEST(test_who_catches_up_through_a_promotion_that_never_served_follows),
+        TEST(test_who_has_got_an_epoch_in_between_through_its_upstream_follows),
         TEST(test_who_was_lost_does_not_catch_up_through_a_later_era),
         TEST(test_who_streamed_from_a_branch_that_was_given_up_does_not_follow),
         TEST(test_a_timeline_of_its_own_making_is_not_taken_for_the_one_it_followed),
