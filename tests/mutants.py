@@ -345,7 +345,7 @@ MUTANTS = [
      "ha/pause.c", "cluster_older_is_over(cluster) && !is_node_named(ha)) {",
      "cluster_older_is_over(cluster)) {"),
     ("pause-files-open", "a replaced primary can be started writable", "ha/pause.c",
-     "return close_files(ha) || is_left_alone(ha);", "return is_left_alone(ha);"),
+     "return close_files(ha) || fetch", "return fetch"),
     ("pause-found-late", "a primary that was started just before the end gets no lease",
      "ha/pause.c", "if (unguarded_runs(ha) || (why", "if ((why"),
     ("rule-27-once", "a guard is free again for the same pause", "pgctl/guard/deadline.c",
