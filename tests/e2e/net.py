@@ -32,6 +32,7 @@ _libc.ptrace.argtypes = [ctypes.c_long, ctypes.c_long, ctypes.c_void_p, ctypes.c
 _libc.ptrace.restype = ctypes.c_long
 _numbers = itertools.count(1)
 _children = weakref.WeakValueDictionary()  # Each Popen with a session of its own, by pid.
+_starting = []  # One item for each of them whose pid we do not know yet.
 
 
 def run(*command):
@@ -68,10 +69,19 @@ def adopt_orphans():
     signal.signal(signal.SIGCHLD, lambda *_: _reap_orphans())
 
 
-def leave_to_popen(process):
-    """Call this for each Popen with a session of its own. Else its exit status may be lost."""
-    _children[process.pid] = process
-    return process
+def popen_in_session(command, **options):
+    """A Popen with a session of its own. We do not take it for an orphan, even if it ends at once.
+
+    Otherwise we would reap it, and Popen would say that its exit status was 0.
+    """
+    _starting.append(command)
+    try:
+        process = subprocess.Popen(command, start_new_session=True, **options)
+        _children[process.pid] = process
+        return process
+    finally:
+        _starting.remove(command)
+        signal.raise_signal(signal.SIGCHLD)  # For the orphans that have died meanwhile.
 
 
 def _is_popens(pid):
@@ -87,10 +97,10 @@ def _reap_orphans():
 
 
 def _is_dead_orphan(pid):
-    """Our own children are Popen's to reap: those in our session, and those of leave_to_popen()."""
+    """Our own children are Popen's to reap: those in our session, and popen_in_session()."""
     try:
         is_dead = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is not None
-        return is_dead and not _is_popens(pid) and os.getsid(pid) != os.getsid(0)
+        return is_dead and not _starting and not _is_popens(pid) and os.getsid(pid) != os.getsid(0)
     except (ChildProcessError, ProcessLookupError):
         return False
 
@@ -233,8 +243,7 @@ class Net:
     def popen(self, host, command, **options):
         """Starts a command on the host, in a session of its own."""
         enter = ["nsenter", f"--net=/run/netns/{self.prefix}{host}", "--"]
-        return leave_to_popen(
-            subprocess.Popen([*enter, *command], start_new_session=True, **options))
+        return popen_in_session([*enter, *command], **options)
 
     def pids(self, host):
         return _pids(self.prefix + host)

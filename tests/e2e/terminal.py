@@ -5,11 +5,10 @@ import os
 import pty
 import select
 import signal
-import subprocess
 import termios
 import time
 
-from net import leave_to_popen
+from net import popen_in_session
 
 SECONDS = 20  # For the next words of the program.
 
@@ -28,9 +27,9 @@ class Terminal:
 
     def __init__(self, command, env=None):
         self.master, slave = pty.openpty()
-        self.process = leave_to_popen(subprocess.Popen(
+        self.process = popen_in_session(
             command, stdin=slave, stdout=slave, stderr=slave, env=env, close_fds=True,
-            start_new_session=True, preexec_fn=take_terminal))
+            preexec_fn=take_terminal)
         os.close(slave)
         self.screen = ""
         self.read = 0  # How much of the screen was looked at.

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
@@ -250,3 +251,17 @@ def test_a_gap_lasts_until_the_end_if_nothing_was_written_after_it():
                     Write(1.5, 9.0, "unknown", 3, "a")]
 
     assert Stub(stopped=4.0).longest_gap() == 2.5
+
+
+def test_the_exit_status_of_a_child_that_ends_at_once_is_kept(monkeypatch):
+    class Slow(subprocess.Popen):
+        """On a busy machine the child has ended before Popen returns."""
+
+        def __init__(self, *arguments, **options):
+            super().__init__(*arguments, **options)
+            os.waitid(os.P_PID, self.pid, os.WEXITED | os.WNOWAIT)
+            signal.raise_signal(signal.SIGCHLD)
+
+    net.adopt_orphans()
+    monkeypatch.setattr(subprocess, "Popen", Slow)
+    assert net.popen_in_session(["false"]).wait() == 1
