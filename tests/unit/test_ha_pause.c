@@ -316,7 +316,7 @@ static void test_the_history_names_a_node_that_had_more_than_the_one_asked_for(v
 static void test_a_failover_does_not_start_the_stopped_primary_again(void **state)
 {
     (void)state;
-    postgres(CANDIDATE)->stalled = postgres(OTHER)->stalled = true;
+    postgres(CANDIDATE)->gets_no_wal = postgres(OTHER)->gets_no_wal = true;
     lab->write_bytes = 1000;
     lab_run(lab, 2000);
     lab_shut_down_by_hand(lab, PRIMARY);
