@@ -2109,42 +2109,37 @@ static void test_a_replica_with_a_timeline_from_outside_does_not_take_over(void 
     }
 }
 
-/* Seed 7335194. */
-static void test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork(void **state)
+static void get_a_timeline_before_its_grant(bool has_archive, uint32_t named_by)
 {
     struct lab_pg *pg;
 
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     pg = &lab_node(lab, 3)->pg;
     pg->clone_count = 0;
     lab_power_off(lab, 1);
     lab_run(lab, 3 * TTL_MS / 4);
     assert_true(lab_cluster(lab)->phase == CLUSTER_REVOKED && pg->facts.conninfo_set);
+    pg->named_by = named_by;
+    pg->facts.restores_wal = has_archive;
     pg->timeline = 2;
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_false(pg->facts.record.forked);
     assert_int_equal(pg->clone_count, 0);
 }
 
+/* Seed 7335194. */
+static void test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork(void **state)
+{
+    (void)state;
+    get_a_timeline_before_its_grant(false, 0);
+}
+
 /* To a daemon that hears old words of the leader, the grant seems to come after its timeline (seeds
  * 8257719, 8453950 and 8504049). */
 static void test_a_timeline_with_our_name_is_no_fork_if_its_grant_comes_late(void **state)
 {
-    struct lab_pg *pg;
-
     (void)state;
-    running(3, HA_SYNC_OFF, false);
-    pg = &lab_node(lab, 3)->pg;
-    pg->clone_count = 0;
-    lab_power_off(lab, 1);
-    lab_run(lab, 3 * TTL_MS / 4);
-    pg->named_by = LAB_CLUSTER;
-    pg->facts.restores_wal = true;
-    pg->timeline = 2;
-    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
-    assert_false(pg->facts.record.forked);
-    assert_int_equal(pg->clone_count, 0);
+    get_a_timeline_before_its_grant(true, LAB_CLUSTER);
 }
 
 /* A hand-over needs no pledge, so restore_command works until the promotion. */
