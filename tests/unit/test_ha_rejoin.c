@@ -377,6 +377,12 @@ static void test_who_has_got_an_epoch_in_between_through_its_upstream_follows(vo
     assert_int_equal(rejoin_decide(&cluster, 3, &record, past_the_end), REJOIN_REWIND);
     record.follow_epoch = 0; /* It may be a backup, of any branch. */
     assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_REWIND);
+    record.follow_epoch = 1;
+    record.data_dir_id = A * 10; /* It may have written this itself. */
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_REWIND);
+    record.data_dir_id = C * 10;
+    cluster.history[1].parent = 0; /* The line does not come from its marker. */
+    assert_int_not_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_FOLLOW);
 }
 
 /* Nodes that were lost may have used the same timelines. */

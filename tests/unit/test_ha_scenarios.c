@@ -973,6 +973,7 @@ static void test_a_standby_forgets_a_lost_timeline_that_it_has_from_the_archive(
     lab_node(lab, 1)->settings.failover_priority = 2;
     lab_switchover(lab, 1, 1, 2, 7);
     lab_until(lab, second_is_promoted, 5000);
+    assert_int_equal(lab_node(lab, 2)->pg.action.cluster, LAB_CLUSTER);
     lab_power_off(lab, 2);
     pg->aim = 2;
     pg->gets_no_wal = true;
