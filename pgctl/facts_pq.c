@@ -19,6 +19,8 @@
  *
  * pg_stat_get_wal_receiver() does not show a receiver that still connects; its process is there.
  *
+ * Version 17 has changed the capital letters in the names of the waits for WAL.
+ *
  * WAL senders that stream come first, since only so many have a place in the facts.
  *
  * It is prepared, because a change of primary asks it every few milliseconds.
@@ -69,7 +71,10 @@ static const char status_query[] =
     " EXISTS (SELECT FROM process WHERE wait_event OPERATOR(pg_catalog.=) 'relation'"
     " OR wait_event OPERATOR(pg_catalog.=) 'object') AS lock_waits,"
     " (SELECT pg_catalog.min(backend_xid::pg_catalog.text::pg_catalog.int8) FROM process"
-    " WHERE wait_event OPERATOR(pg_catalog.=) 'SyncRep') AS waiting_xid)"
+    " WHERE wait_event OPERATOR(pg_catalog.=) 'SyncRep') AS waiting_xid,"
+    " EXISTS (SELECT FROM process WHERE pg_catalog.lower(wait_event) OPERATOR(pg_catalog.=)"
+    " ANY ('{walwrite,walsync,walinitwrite,walinitsync,walinsert}'::pg_catalog.text[]))"
+    " AS flush_waits)"
     " SELECT server.*, sender.* FROM server LEFT JOIN ("
     "SELECT p.application_name, pg_catalog.pg_get_userbyid(p.usesysid),"
     " pg_catalog.host(p.client_addr), s.state, s.sync_state, s.sync_priority,"
@@ -192,6 +197,7 @@ enum column {
     COLUMN_INSERT_LSN,
     COLUMN_LOCK_WAITS,
     COLUMN_WAITING_XID,
+    COLUMN_FLUSH_WAITS,
     COLUMN_REPLICA_NAME,
     COLUMN_REPLICA_USER,
     COLUMN_REPLICA_ADDRESS,
@@ -387,6 +393,7 @@ static void read_server(struct reader *reader, struct facts_pq *memory, struct p
     memory->conf_load_wall_ms = read_time(reader, COLUMN_CONF_LOAD_TIME);
 
     memory->wal_waits = read_wal_waits(reader);
+    memory->flush_waits = read_bool(reader, COLUMN_FLUSH_WAITS);
     memory->replay_waits_for_all = startup_waits(reader, "ProcSignalBarrier");
     memory->lock_waits = read_bool(reader, COLUMN_LOCK_WAITS);
     memory->waiting_xid = (uint32_t)read_number(reader, COLUMN_WAITING_XID, 0, UINT32_MAX);

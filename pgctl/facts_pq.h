@@ -41,6 +41,7 @@ struct facts_pq {
     bool is_prepared;          /* The last status query has worked, so the session has its plan. */
     bool conninfo_in_effect;   /* primary_conninfo or restore_command is set in the server. */
     bool wal_waits;            /* A primary has written WAL that is not on its disk yet. */
+    bool flush_waits;          /* A process is writing WAL to the disk, or waits for its turn. */
     bool replay_waits_for_all; /* Replay waits until every session has closed its files. */
     bool lock_waits;         /* A session waits for a lock on a relation, a database or the like. */
     uint32_t waiting_xid;    /* The lowest one whose commit waits for a standby; 0: none does. */

@@ -154,8 +154,8 @@ struct pg_facts {
     enum pg_unfit unfit; /* As a log-in and a commit of our own have shown, see probe_uv.c ... */
     uint64_t unfit_since_ms;
     char why_unfit[PG_TEXT_SIZE]; /* ... and what is wrong; "" if it is fit. */
-    /* Primary: for how long no WAL got to its disk although some waited, as two status queries have
-     * shown. A server that is only slow moves on. */
+    /* Primary: for how long no WAL got to its disk although a process tried it, as two status
+     * queries have shown. A server that is only slow moves on. */
     uint64_t wal_stood_ms;
     bool mute; /* A standby that lets nobody in yet, not even the daemon. Its files and the titles
                 * of its processes tell what SQL would. */

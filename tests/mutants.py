@@ -970,6 +970,10 @@ MUTANTS = [
      "ha/watch_primary.c", "judge_again(ha) == CHOOSE_ELIGIBLE &&", "heard &&"),
     ("files-old", "the last primary goes on with an old copy of its files, and newer rows are lost",
      "ha/watch_primary.c", "} else if (files == FILES_OLD) {", "} else if (false) {"),
+    ("disk-idle", "WAL that nobody tries to flush passes for a disk that stands still",
+     "pgctl/local/probe_uv.c", "memory->wal_waits && memory->flush_waits", "memory->wal_waits"),
+    ("disk-stuck", "processes that wait for their turn to write WAL are not seen",
+     "pgctl/facts_pq.c", "'{walwrite,walsync,", "'{walsync,"),
 ]
 
 # What only a test against the real thing can notice: processes, and the order of writes.
@@ -978,6 +982,8 @@ IO_TESTS = {
     "guard-margin": "test_guard",
     "guard-leaves-backends": "test_guard",
     "promote-directory": "test_pgctl_protect",
+    "disk-idle": "test_pgctl_local",
+    "disk-stuck": "test_pgctl_local",
     "signal-unwatched": "test_pgctl_local",
     "orphans-beside-stopped-guard": "test_pgctl_local",
     "signal-late": "test_pgctl_local",

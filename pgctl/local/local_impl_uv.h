@@ -236,6 +236,7 @@ struct probe {
     /* WAL that waits to be flushed. */
     uint64_t flushed_lsn;
     uint64_t stalled_ms; /* Since when it does not move; 0: nothing waits. */
+    uint64_t stuck_ms;   /* The same while a process tries to flush it. */
 };
 
 /* The first of the sessions that were told to end, and since when it is told so. */

@@ -169,19 +169,28 @@ static void begin(struct local *local, bool writes)
 
 /* --- Signs. --- */
 
+static void note_wait(uint64_t *since_ms, bool waits, bool has_moved, uint64_t now_ms)
+{
+    if (!waits) {
+        *since_ms = 0;
+    } else if (*since_ms == 0 || has_moved) {
+        *since_ms = now_ms;
+    }
+}
+
+/* The WAL of an open transaction may stay unflushed for 15 s, because nobody needs it on the disk.
+ * That is a reason to try a commit, but it says nothing about the disk. */
 void probe_note_status(struct local *local)
 {
     struct probe *probe = &local->probe;
-    const uint64_t flushed_lsn = local->facts.position.lsn;
+    const struct facts_pq *memory = &local->memory;
+    const bool has_moved = probe->flushed_lsn != local->facts.position.lsn;
+    const uint64_t now_ms = clock_boot_ms();
 
-    if (!local->memory.wal_waits) {
-        probe->stalled_ms = 0;
-    } else if (probe->stalled_ms == 0 || probe->flushed_lsn != flushed_lsn) {
-        probe->stalled_ms = clock_boot_ms();
-    }
-    probe->flushed_lsn = flushed_lsn;
-    local->facts.wal_stood_ms =
-        probe->stalled_ms == 0 ? 0 : time_since(clock_boot_ms(), probe->stalled_ms);
+    note_wait(&probe->stalled_ms, memory->wal_waits, has_moved, now_ms);
+    note_wait(&probe->stuck_ms, memory->wal_waits && memory->flush_waits, has_moved, now_ms);
+    probe->flushed_lsn = local->facts.position.lsn;
+    local->facts.wal_stood_ms = probe->stuck_ms == 0 ? 0 : time_since(now_ms, probe->stuck_ms);
 }
 
 static bool has_sign(const struct local *local)

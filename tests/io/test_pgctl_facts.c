@@ -637,7 +637,7 @@ static void test_settings_that_harm_only_a_later_standby_are_told(void **state)
 
 /* --- On rows made up here, in the order of the query's columns --- */
 
-#define COLUMNS 27
+#define COLUMNS 28
 
 static const char *const standby_row[COLUMNS] = {
     "t",
@@ -659,6 +659,7 @@ static const char *const standby_row[COLUMNS] = {
     NULL,
     "f",
     NULL,
+    "f",
     NULL,
     NULL,
     NULL,
@@ -776,6 +777,7 @@ static void test_a_cell_that_makes_no_sense_changes_nothing(void **state)
         {16, "0/"                      },
         {17, NULL                      },
         {18, "f"                       },
+        {19, NULL                      },
     };
 
     (void)state;
@@ -834,10 +836,10 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
 
         memcpy(row, standby_row, sizeof standby_row);
         (void)snprintf(names[i], sizeof names[i], "n%u", i);
-        row[19] = names[i];
-        row[21] = "10.0.0.1";
-        row[24] = "2";
-        row[25] = "0/3000000";
+        row[20] = names[i];
+        row[22] = "10.0.0.1";
+        row[25] = "2";
+        row[26] = "0/3000000";
     }
     test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
     assert_int_equal(facts.replica_count, PG_REPLICAS_MAX);
@@ -847,7 +849,7 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
     assert_int_equal(facts.replicas[15].sync_priority, 2);
     assert_int_equal(facts.replicas[15].flushed_lsn, 0x3000000);
     /* A bad cell is found in a later row, too. */
-    cells[5 * COLUMNS + 24] = "many";
+    cells[5 * COLUMNS + 25] = "many";
     assert_int_equal(facts_pq_read(&memory, &result, &facts, &err), STATUS_INVALID);
 }
 

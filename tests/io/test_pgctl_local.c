@@ -1141,24 +1141,69 @@ static void test_a_server_that_serves_nobody_is_found(void **state)
     WAIT_FOR(a, a->facts.login_fault[0] == '\0');
 }
 
-/* Nobody flushes what a session did not wait for. */
-static void test_wal_that_stands_still_is_noticed(void **state)
+static bool has_ended(pid_t child, int *result)
+{
+    return waitpid(child, result, WNOHANG) == child;
+}
+
+static void wait_for_status_queries(const struct node_under_test *node, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const uint64_t query_ms = node->local->query_ms;
+
+        WAIT_FOR(node, node->local->query_ms != query_ms);
+    }
+}
+
+/* An open transaction leaves such WAL, too. But then the WAL writer takes it in the end. */
+static void test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk(void **state)
 {
     char pid[16];
 
     (void)state;
     sql(a, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'", pid, sizeof pid);
+    WAIT_SQL(
+        a, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'walwriter'",
+        "WalWriterMain");
     assert_int_equal(kill((pid_t)atoi(pid), SIGSTOP), 0);
     sql(a, "SET synchronous_commit = off; SELECT pg_logical_emit_message(true, 'test', 'late')",
         NULL, 0);
-    WAIT_FOR(a, a->facts.wal_stood_ms > 0);
+    WAIT_FOR(a, a->local->memory.wal_waits);
+    wait_for_status_queries(a, 1);
     assert_int_equal(kill((pid_t)atoi(pid), SIGCONT), 0);
-    WAIT_FOR(a, a->facts.wal_stood_ms == 0);
+    assert_int_equal(a->facts.wal_stood_ms, 0);
 }
 
-static bool has_ended(pid_t child, int *result)
+/* With commit_delay a session sleeps most of the time, and keeps all others from the disk. */
+static void test_wal_that_stands_still_is_noticed(void **state)
 {
-    return waitpid(child, result, WNOHANG) == child;
+    static const char commits[] =
+        "DO $$ BEGIN SET commit_siblings = 0; SET commit_delay = 100000; FOR i IN 1..6000 LOOP"
+        " PERFORM pg_logical_emit_message(true, 'test', 'slow'); COMMIT; END LOOP; END $$";
+    const pid_t clients[] = {
+        query_start("postgres", a->port, commits), query_start("postgres", a->port, commits)};
+    char pid[16] = "";
+    int result = 0;
+
+    (void)state;
+    WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'", "2");
+    for (uint32_t tries = 0; tries < 20 && a->facts.wal_stood_ms == 0; tries++) {
+        sql(a,
+            "SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'"
+            " ORDER BY wait_event IS NOT DISTINCT FROM 'WALWrite' LIMIT 1",
+            pid, sizeof pid);
+        assert_int_equal(kill((pid_t)atoi(pid), SIGSTOP), 0);
+        wait_for_status_queries(a, 3);
+        assert_int_equal(kill((pid_t)atoi(pid), SIGCONT), 0);
+    }
+    assert_int_not_equal(a->facts.wal_stood_ms, 0);
+    WAIT_FOR(a, a->facts.wal_stood_ms == 0);
+    sql(a,
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+        " WHERE query LIKE 'DO $$ BEGIN SET%'",
+        NULL, 0);
+    WAIT_FOR(a, has_ended(clients[0], &result));
+    WAIT_FOR(a, has_ended(clients[1], &result));
 }
 
 /* Every user may wait for such a lock, and who logs in waits behind him. */
@@ -4595,6 +4640,7 @@ int main(void)
         cmocka_unit_test(test_our_defaults_give_way_to_settings),
         cmocka_unit_test(test_a_refused_connection_is_tried_again_in_peace),
         cmocka_unit_test(test_a_server_that_serves_nobody_is_found),
+        cmocka_unit_test(test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk),
         cmocka_unit_test(test_wal_that_stands_still_is_noticed),
         cmocka_unit_test(test_a_tenant_who_waits_for_the_catalogue_keeps_nobody_from_logging_in),
         cmocka_unit_test(test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_for_it),
