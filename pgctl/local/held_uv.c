@@ -37,7 +37,9 @@
 #define AGAIN_MS 60000
 #define DEAF_MS  3000 /* On a busy machine a session may take a while to end. */
 
-#define BLIND_MS 12000 /* Well before the cluster gives up a primary that does not answer. */
+/* Together they end well before the cluster gives up a primary that does not answer. */
+#define BLIND_MS   12000
+#define IN_VAIN_MS 6000
 
 #define LOOK_MS      250
 #define PROMOTION_MS 2000 /* A promotion sleeps for so long only if somebody is in its way. */
@@ -46,7 +48,7 @@
 /*
  * The sessions that wait for a lock on a table of the catalogue (their ids are below 16384) or on a
  * database (1262 is pg_database), while another session waits for the weak lock of a reader there.
- * `OR_HAVE` adds those that have such a lock.
+ * `OR_HAVE` adds those that have such a lock. A prepared transaction has no pid, and comes last.
  */
 #define WAITERS_QUERY(OR_HAVE)                                                        \
     "WITH lock AS MATERIALIZED ("                                                     \
@@ -61,7 +63,7 @@
     " AND strong.database OPERATOR(pg_catalog.=) weak.database"                       \
     " AND strong.locktype OPERATOR(pg_catalog.=) weak.locktype"                       \
     " WHERE weak.is_weak AND NOT weak.granted AND NOT strong.is_weak"                 \
-    " AND (NOT strong.granted" OR_HAVE ")"
+    " AND (NOT strong.granted" OR_HAVE ") ORDER BY strong.pid"
 
 static const char waiters_query[] = WAITERS_QUERY("");
 
@@ -76,7 +78,8 @@ static const char lockers_query[] =
                   "SELECT '0'::pg_catalog.oid UNION ALL SELECT datid"
                   " FROM pg_catalog.pg_stat_get_activity(pg_catalog.pg_backend_pid())))"
                   " AND NOT EXISTS (SELECT FROM pg_catalog.pg_stat_get_activity(strong.pid)"
-                  " WHERE wait_event OPERATOR(pg_catalog.=) 'SyncRep'))");
+                  " WHERE pid OPERATOR(pg_catalog.=) strong.pid"
+                  " AND wait_event OPERATOR(pg_catalog.=) 'SyncRep'))");
 
 /* The processes that run code of users: their sessions, but also parallel workers, and autovacuum,
  * which computes the expressions of their indexes. */
@@ -226,6 +229,12 @@ void held_watch_standby(struct local *local)
 
 /* --- Locks on the catalogue. --- */
 
+static bool own_role_waits(const struct local *local)
+{
+    return proc_role_waits(
+        (pid_t)local->status.server_pid, local->conf->scope, local_superuser(local));
+}
+
 static void on_waiters(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -233,7 +242,12 @@ static void on_waiters(void *owner, const struct sql_result *result)
 
     if (result->failure != SQL_FAILURE_NONE) {
         log_debug("%s", result->text); /* Asked again with the next answer. */
-    } else if (result->row_count == 0) {
+        return;
+    }
+    held->asked_ms = 0;
+    held->by_prepared = result->row_count > 0 && read_pid(result, result->row_count - 1) == 0 &&
+                        own_role_waits(local);
+    if (result->row_count == 0 || read_pid(result, 0) == 0) {
         held->since_ms = 0;
     } else if (held->since_ms == 0) {
         held->since_ms = clock_boot_ms();
@@ -251,6 +265,12 @@ static void on_waiters(void *owner, const struct sql_result *result)
     }
 }
 
+void held_forget(struct local *local)
+{
+    local->held.since_ms = local->held.asked_ms = 0;
+    local->held.by_prepared = false;
+}
+
 void held_watch(struct local *local)
 {
     /* The status does not show who waits for a lock before he is logged in. */
@@ -259,8 +279,11 @@ void held_watch(struct local *local)
 
     /* A standby refuses such statements at once. */
     if (local->facts.in_recovery || (!local->memory.lock_waits && !is_silent)) {
-        local->held.since_ms = 0;
+        held_forget(local);
         return;
+    }
+    if (local->held.asked_ms == 0) {
+        local->held.asked_ms = clock_boot_ms();
     }
     if (sql_query(
             local->watch, is_silent ? lockers_query : waiters_query, LOCAL_QUERY_MS, on_waiters,
@@ -269,20 +292,21 @@ void held_watch(struct local *local)
     }
 }
 
-/* Many changes of the catalogue make all sessions read it again. Then our question waits too. */
-void held_watch_primary(struct local *local)
+/* Our question reads the catalogue, too. The status query does so only after many changes of it. */
+static bool is_blind(const struct local *local)
 {
-    const pid_t server = (pid_t)local->status.server_pid;
-    const char *scope = local->conf->scope;
-    pid_t oldest;
+    const uint64_t now_ms = clock_boot_ms();
 
-    if (!local->facts.writable || local->dynamic.pause || local->query_ms == 0 ||
-        time_since(clock_boot_ms(), local->query_ms) < BLIND_MS ||
-        !proc_role_waits(server, scope, local_superuser(local))) {
-        local->held.busy = (struct told){.pid = 0};
-        return;
-    }
-    oldest = proc_end_busy(server, scope, local_superuser(local));
+    return (local->query_ms != 0 && time_since(now_ms, local->query_ms) >= BLIND_MS) ||
+           (local->facts.unfit == PG_UNFIT_SILENT && local->held.asked_ms != 0 &&
+            time_since(now_ms, local->held.asked_ms) >= BLIND_MS);
+}
+
+static void end_busy(struct local *local)
+{
+    const pid_t oldest =
+        proc_end_busy((pid_t)local->status.server_pid, local->conf->scope, local_superuser(local));
+
     if (oldest != 0 && oldest != local->held.busy.pid) {
         log_warning(
             "all clients that are not idle are ended, because one has locked the catalogue, and "
@@ -290,6 +314,31 @@ void held_watch_primary(struct local *local)
             (long)oldest);
     }
     kill_if_deaf(local, &local->held.busy, oldest);
+}
+
+/* A client can look idle while it has a lock, and idle ones can take the place of those that were
+ * ended. So in the end none is spared: the next primary would not have them either. */
+void held_watch_primary(struct local *local)
+{
+    struct held *held = &local->held;
+    const bool blind = is_blind(local);
+
+    if (blind) {
+        held->by_prepared = false; /* It may have ended. */
+    } else if (local->facts.unfit != PG_UNFIT_SILENT || held->by_prepared) {
+        held->busy_ms = 0;
+    }
+    if (!local->facts.writable || local->dynamic.pause || (!blind && held->busy_ms == 0) ||
+        !own_role_waits(local)) {
+        held->busy = (struct told){.pid = 0};
+        return;
+    }
+    held->busy_ms = held->busy_ms == 0 ? clock_boot_ms() : held->busy_ms;
+    if (time_since(clock_boot_ms(), held->busy_ms) < IN_VAIN_MS) {
+        end_busy(local);
+    } else {
+        held_end_all(local, &held->busy, "the catalogue is still locked");
+    }
 }
 
 /* --- All locks. --- */

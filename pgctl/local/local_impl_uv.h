@@ -249,8 +249,11 @@ struct told {
 struct held {
     uint64_t since_ms;     /* One waits for the catalogue since then; 0: none, as far as we know. */
     uint64_t signalled_ms; /* When we ended the last one, or its statement; 0: never. */
+    uint64_t asked_ms;     /* The question for such sessions has no answer since then; 0: it has. */
+    bool by_prepared;      /* The last answer: our log-in waits for a prepared transaction. */
     struct told told;
-    struct told busy;   /* See held_watch_primary(). */
+    struct told busy;   /* See held_watch_primary() ... */
+    uint64_t busy_ms;   /* ... which began to end clients then; 0: it has not. */
     struct told unread; /* See held_watch_standby(). */
     uint64_t unread_ms; /* When it last looked for them; TIME_NEVER: it looks now. */
 };
@@ -1037,6 +1040,9 @@ void probe_forget(struct local *local);
 /* Ends the wait of sessions that hold up all log-ins. It is called with each answer to the status
  * query. */
 void held_watch(struct local *local);
+
+/* Forgets what held_watch() has found. */
+void held_forget(struct local *local);
 
 /* At each tick: if a lock keeps a primary from answering us at all, its busy clients are ended. */
 void held_watch_primary(struct local *local);

@@ -53,8 +53,11 @@ static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
         probe->last == SQL_FAILURE_TIMEOUT) {
         text_copy_cut(
             why, PG_TEXT_SIZE,
-            probe->writes ? "a log-in and a commit do not come back"
-                          : "a log-in does not come back");
+            local->held.by_prepared
+                ? "a prepared transaction has locked the catalogue, and nobody can log in: use "
+                  "COMMIT PREPARED or ROLLBACK PREPARED in a session that is still open"
+            : probe->writes ? "a log-in and a commit do not come back"
+                            : "a log-in does not come back");
         return PG_UNFIT_SILENT;
     }
     if (probe->last == SQL_FAILURE_DAMAGE || probe->last == SQL_FAILURE_FULL) {
@@ -70,6 +73,10 @@ static void tell(struct local *local)
     char why[PG_TEXT_SIZE];
     const enum pg_unfit unfit = judge(local, why);
 
+    /* The next primary would have the same lock, and no session that could end it. */
+    if (unfit == PG_UNFIT_SILENT && local->held.by_prepared) {
+        facts->unfit_since_ms = clock_boot_ms();
+    }
     if (unfit == facts->unfit && text_equal(why, facts->why_unfit)) {
         return;
     }
@@ -200,6 +207,7 @@ static bool has_sign(const struct local *local)
 
     return probe->last != SQL_FAILURE_NONE || time_since(now_ms, local->query_ms) >= SILENT_MS ||
            (probe->stalled_ms != 0 && time_since(now_ms, probe->stalled_ms) >= SILENT_MS) ||
+           (local->held.asked_ms != 0 && time_since(now_ms, local->held.asked_ms) >= SILENT_MS) ||
            (probe->look_running && time_since(now_ms, probe->look_ms) >= SILENT_MS) ||
            proc_is_stopped((pid_t)local->status.server_pid);
 }

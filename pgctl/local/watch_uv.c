@@ -710,6 +710,7 @@ static void forget_server(struct local *local)
     checkpoint_cancel(local);
     sync_forget(local);
     probe_forget(local);
+    held_forget(local);
     missing_forget(local);
     libraries_forget(local);
     logical_forget(local);
@@ -723,7 +724,7 @@ static void forget_server(struct local *local)
     facts->replay_idle = false;
     facts->former_port = 0;
     local->paused_ms = 0;
-    local->held.since_ms = local->replay.held_ms = 0;
+    local->replay.held_ms = 0;
     facts->pending_restart_reason[0] = facts->receiver_state[0] = '\0';
     facts->position = (struct pg_position){0};
     facts->received_lsn = facts->replayed_lsn = facts->whole_lsn = facts->marker_lsn = 0;
