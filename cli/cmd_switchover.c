@@ -189,7 +189,7 @@ static const struct node *find_untold(const struct node *cluster, const struct n
     const struct node *members = tree_child(cluster, "members");
     const struct node *member = members == NULL ? NULL : members->first;
 
-    if (text_equal(member_field(member_find_leader(cluster), "state"), "running") ||
+    if (member_leader_hands_over(cluster) ||
         text_equal(member_field(candidate, "role"), "sync_standby")) {
         return NULL;
     }
@@ -218,6 +218,10 @@ static void tell_who_is_ahead(const struct change *change, const struct node *cl
             "\"%s\" does not tell where its WAL ends, and may have more than \"%s\": if you can, "
             "start it first, or commits may be lost\n",
             member_field(untold, "name"), change->candidate);
+    }
+    if ((ahead != NULL || untold != NULL) &&
+        text_equal(member_field(member_find_leader(cluster), "state"), "running")) {
+        (void)printf("This does not matter if the primary still runs.\n");
     }
 }
 

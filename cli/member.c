@@ -127,13 +127,19 @@ static bool has_more_wal(const struct node *a, const struct node *b)
     return member_number(a, "lag") < member_number(b, "lag");
 }
 
+bool member_leader_hands_over(const struct node *cluster)
+{
+    return text_equal(member_field(member_find_leader(cluster), "state"), "running") &&
+           !member_flag(cluster, "pause");
+}
+
 const struct node *member_ahead_of(const struct node *cluster, const struct node *member)
 {
     const struct node *leader = member_find_leader(cluster);
     const struct node *members = tree_child(cluster, "members");
     const struct node *most = member;
 
-    if (!member_has_lag(member) || text_equal(member_field(leader, "state"), "running") ||
+    if (!member_has_lag(member) || member_leader_hands_over(cluster) ||
         text_equal(member_field(leader, "role"), "standby_leader")) {
         return NULL;
     }

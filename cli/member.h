@@ -39,8 +39,12 @@ bool member_has_role(const struct node *member, const char *role);
  * that is known. */
 bool member_has_lag(const struct node *member);
 
+/* True if a primary runs, which hands over all its WAL. One that was lost a moment ago is still
+ * listed as running. Then a node with all commits goes first, but not in a pause. */
+bool member_leader_hands_over(const struct node *cluster);
+
 /* The member that has the most WAL, if it has more than this one has. NULL: there is none, or a
- * primary runs, which hands over all that it has. */
+ * primary hands over all that it has. */
 const struct node *member_ahead_of(const struct node *cluster, const struct node *member);
 
 /* Why a switchover to this member would be refused now; "" if it would be accepted. The nodes judge

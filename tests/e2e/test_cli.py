@@ -689,6 +689,15 @@ def test_failover_to_an_asynchronous_node_has_to_be_meant(cluster):
     assert cluster["n1"].body("POST /failover") == {"candidate": "n3"}
 
 
+def test_a_failover_in_a_pause_does_not_trust_that_the_primary_runs(cluster):
+    """For some seconds a lost primary is listed as it was."""
+    cluster.answer_all("POST /failover", 200, "Successfully failed over")
+    assert "more WAL" not in well(cluster.ctl("failover", "--candidate", "n3", "--force"))
+    cluster.view["pause"] = True
+    said = well(cluster.ctl("failover", "--candidate", "n3", "--force"))
+    assert '"n2" has more WAL than "n3"' in said and "if the primary still runs" in said
+
+
 def test_a_failover_names_a_node_that_has_more(cluster):
     cluster.view["members"][0]["state"] = "unknown"  # The cluster is paused, say.
     cluster.answer_all("POST /failover", 200, "Successfully failed over")
