@@ -645,6 +645,14 @@ MUST_CHECK enum status files_read_piece(
 MUST_CHECK enum status files_write_piece(
     const struct files *files, const struct files_piece *piece, uint8_t *wal, struct err *err);
 
+/*
+ * After pg_rewind from a server on `timeline`. It keeps our segment in which the WAL parts, with
+ * our own records behind the fork. PostgreSQL replays them if it finds no segment of the next
+ * timeline there. So in that case the first of them loses its length. No server may run.
+ */
+MUST_CHECK enum status files_end_at_forks(
+    const struct files *files, struct wal_shape shape, uint32_t timeline, struct err *err);
+
 /* The segments end at `limit`. Finds the end of the last whole record in them; see
  * wal_page_find_end(). It does not look before `start_lsn`, and the status is NOT_FOUND then. */
 MUST_CHECK enum status files_find_whole_end(

@@ -126,6 +126,42 @@ enum status files_write_piece(
     return status;
 }
 
+static bool has_segment(const struct files *files, const struct files_piece *piece)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+    bool exists;
+
+    files_act_begin(files);
+    exists = find_segment(files, piece, path, &err) == STATUS_OK && file_exists(path);
+    files_act_end(files);
+    return exists;
+}
+
+enum status files_end_at_forks(
+    const struct files *files, struct wal_shape shape, uint32_t timeline, struct err *err)
+{
+    uint8_t no_length[sizeof(uint32_t)] = {0};
+    struct files_piece fork = {.shape = shape, .size_bytes = sizeof no_length};
+    char *history = NULL;
+    enum status status = files_read_history(files, timeline, &history, err);
+    const char *rest = history;
+
+    while (status == STATUS_OK && history_next_end(&rest, &fork.at)) {
+        const char *later = rest;
+        struct files_piece next = fork;
+
+        next.at.timeline = history_next_end(&later, &next.at) ? next.at.timeline : timeline;
+        next.at.lsn = fork.at.lsn;
+        if (fork.at.lsn % sizeof no_length == 0 && has_segment(files, &fork) &&
+            !has_segment(files, &next)) {
+            status = files_write_piece(files, &fork, no_length, err);
+        }
+    }
+    free(history);
+    return status;
+}
+
 static enum status pad(const char *path, const char *name, const void *context, struct err *err)
 {
     const struct wal_shape *shape = context;

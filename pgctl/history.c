@@ -60,6 +60,17 @@ uint64_t history_begin(const char *text)
     return last_part(text).end_lsn;
 }
 
+bool history_next_end(const char **text, struct pg_position *end)
+{
+    struct part part;
+
+    if (!next_part(text, &part)) {
+        return false;
+    }
+    *end = (struct pg_position){.timeline = part.timeline, .lsn = part.end_lsn};
+    return true;
+}
+
 uint64_t history_name(uint32_t cluster, uint64_t random)
 {
     return (uint64_t)cluster << 32 | (uint32_t)random;

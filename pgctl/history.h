@@ -21,6 +21,10 @@
 /* Where the timeline with this history begins; 0: the text does not say. */
 uint64_t history_begin(const char *text);
 
+/* Reads where the next timeline of a history was left, and moves `text` behind its line. False
+ * after the last one. */
+MUST_CHECK bool history_next_end(const char **text, struct pg_position *end);
+
 /* The name for a timeline that `cluster` begins. */
 uint64_t history_name(uint32_t cluster, uint64_t random);
 

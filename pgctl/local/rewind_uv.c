@@ -56,6 +56,9 @@ static enum status work_finish(struct job *job, struct err *err)
         record->data_dir_id = clock_random_u64();
         record->follow_epoch = 0;
         status = files_clean_copied(&job->files, err);
+        if (status == STATUS_OK) {
+            status = files_end_at_forks(&job->files, job->shape, job->timelines.next, err);
+        }
         if (status != STATUS_OK) {
             return status;
         }
@@ -86,6 +89,8 @@ static void finish_rewind(struct local *local, bool has_rewound)
     job = local_conf_job(local, after_finish, &err);
     job->work = work_finish;
     job->fresh = has_rewound;
+    job->shape = archive_shape(local);
+    job->timelines.next = local->remote_timeline;
     job->is_foreign = local->action.upstream.remote;
     job->record = local->old_record;
     /* The checkpoint of the recovery before it is still there, and nobody else has it. */
@@ -133,8 +138,7 @@ static void check_file_copies(struct local *local, uint64_t from_lsn)
 
     job->record_at.lsn = from_lsn;
     job->may_fail = true;
-    job->shape = (struct wal_shape){
-        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    job->shape = archive_shape(local);
     job_submit_action(job);
 }
 
@@ -490,12 +494,12 @@ static void compare_timelines(struct local *local, uint32_t source_timeline)
 {
     char query[160];
 
+    local->remote_timeline = source_timeline;
     if (own_timeline(local) == source_timeline) {
         refuse(local, "pg_rewind", "it finds no difference between files of one timeline");
     } else if (own_timeline(local) == 1 || source_timeline == 1) {
         recover(local);
     } else {
-        local->remote_timeline = source_timeline;
         (void)snprintf(
             query, sizeof query,
             "SELECT pg_catalog.encode("

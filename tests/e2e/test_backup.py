@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from lab import Lab, POSTGRES_PORT, own_by_postgres
+from test_rejoin import diverge
 
 
 def make_dir(path):
@@ -200,3 +201,27 @@ def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():
         gate.unlink()
         lab.wait_for(lambda: lab.sql(primary, "SHOW synchronous_standby_names") != [("former",)],
                      "the names of the daemon")
+
+
+def test_a_rewound_node_does_not_replay_its_own_wal_if_only_the_archive_has_the_fork():
+    with Lab() as lab:
+        archive = make_dir(lab.dir / "archive")
+        for node in lab.nodes.values():
+            node.change_settings({"postgresql": {
+                "parameters": {"archive_mode": "on", "archive_command": archive_command(archive)},
+                "recovery_conf": {"restore_command": f"cp {archive}/%f %p"}}})
+        lab.start()
+        lab.wait_until_healthy()
+        old, new, inside, alone = diverge(lab)
+        fork = lab.sql(new, "SELECT pg_walfile_name(pg_switch_wal() - 1)")[0][0]
+        lab.sql(new, "CHECKPOINT")
+        lab.wait_for(lambda: (archive / fork).exists(), "the segment in the archive")
+        (lab.node(new).data / "pg_wal" / fork).unlink(missing_ok=True)  # As if it were recycled.
+        before = lab.node(old).log.stat().st_size
+
+        lab.net.heal()
+        lab.wait_until_healthy()
+        log = lab.node(old).log.read_bytes()[before:].decode()
+        assert 'action="rewind" done' in log and "action: clone" not in log
+        query = "SELECT count(*) FROM probe WHERE writer = %s AND id = ANY(%s)"
+        assert lab.sql(old, query, inside.writer, alone) == [(0,)]
