@@ -60,6 +60,11 @@ static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
                             : "a log-in does not come back");
         return PG_UNFIT_SILENT;
     }
+    /* The clients that wait for the disk may have all connections, so that ours is refused. */
+    if (local->facts.sql_ok && local->facts.wal_stood_ms >= SILENT_MS) {
+        text_copy_cut(why, PG_TEXT_SIZE, "no WAL gets to its disk");
+        return PG_UNFIT_SILENT;
+    }
     if (probe->last == SQL_FAILURE_DAMAGE || probe->last == SQL_FAILURE_FULL) {
         text_copy_cut(why, PG_TEXT_SIZE, probe->why);
         return PG_UNFIT_BROKEN;
@@ -82,11 +87,14 @@ static void tell(struct local *local)
     }
     if (unfit == PG_FIT) {
         facts->unfit_since_ms = 0;
-        log_info("PostgreSQL serves again");
+        if (!local->stop_asked) { /* A stop ends our log-in, too. */
+            log_info("PostgreSQL serves again");
+        }
     } else {
         if (facts->unfit == PG_FIT) {
-            facts->unfit_since_ms =
-                unfit == PG_UNFIT_SILENT ? local->probe.began_ms : clock_boot_ms();
+            facts->unfit_since_ms = unfit == PG_UNFIT_SILENT && local->probe.sql != NULL
+                                        ? local->probe.began_ms
+                                        : clock_boot_ms();
         }
         log_warning("PostgreSQL lives, but cannot serve: %s", why);
     }

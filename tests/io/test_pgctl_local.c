@@ -1187,6 +1187,9 @@ static void test_wal_that_stands_still_is_noticed(void **state)
 
     (void)state;
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'", "2");
+    /* The daemon makes no log-in, as if all connections were in use. */
+    WAIT_FOR(a, a->local->probe.sql == NULL);
+    a->local->probe.ended_ms = clock_boot_ms() + PATIENCE_MS;
     for (uint32_t tries = 0; tries < 20 && a->facts.wal_stood_ms == 0; tries++) {
         sql(a,
             "SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'"
@@ -1194,10 +1197,16 @@ static void test_wal_that_stands_still_is_noticed(void **state)
             pid, sizeof pid);
         assert_int_equal(kill((pid_t)atoi(pid), SIGSTOP), 0);
         wait_for_status_queries(a, 3);
-        assert_int_equal(kill((pid_t)atoi(pid), SIGCONT), 0);
+        if (a->facts.wal_stood_ms == 0) {
+            assert_int_equal(kill((pid_t)atoi(pid), SIGCONT), 0);
+        }
     }
     assert_int_not_equal(a->facts.wal_stood_ms, 0);
-    WAIT_FOR(a, a->facts.wal_stood_ms == 0);
+    WAIT_FOR(a, a->facts.unfit == PG_UNFIT_SILENT);
+    assert_string_equal(a->facts.why_unfit, "no WAL gets to its disk");
+    assert_int_equal(kill((pid_t)atoi(pid), SIGCONT), 0);
+    WAIT_FOR(a, a->facts.wal_stood_ms == 0 && a->facts.unfit == PG_FIT);
+    a->local->probe.ended_ms = 0;
     sql(a,
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
         " WHERE query LIKE 'DO $$ BEGIN SET%'",
