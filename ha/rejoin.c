@@ -170,14 +170,18 @@ static bool is_on_the_way(
  * Its WAL ends on a later timeline than that of its marker, and a grant of the line went on from
  * there. If the promotion to that timeline never served, the node must have been told to follow
  * since. Otherwise somebody may have promoted it by hand to the same number, and nothing shows
- * that.
+ * that. Or it has come to the timeline of the primary, past the one that it was told to follow.
  */
-static bool is_before_later_start(
-    const struct cluster *cluster, const struct pg_record *record, struct pg_position end)
+static bool has_gone_along_line(
+    const struct cluster *cluster, uint32_t primary_timeline, const struct pg_record *record,
+    struct pg_position end)
 {
     const struct cluster_grant *marked = cluster_grant_of(cluster, record->marker_epoch);
     const struct cluster_grant *grant = &cluster->last;
-    bool is_continued = false;
+    const struct cluster_grant *followed = cluster_grant_of(cluster, record->follow_epoch);
+    bool is_continued = followed != NULL && !record->restored &&
+                        followed->served_at.timeline == record->follow_timeline &&
+                        end.timeline == primary_timeline && end.timeline > record->follow_timeline;
 
     if (marked == NULL || !marked->served || marked->standby ||
         end.timeline <= marked->served_at.timeline || record->follow_epoch < marked->epoch ||
@@ -234,7 +238,7 @@ enum rejoin rejoin_decide(
     }
     if (came_through_upstream(cluster, primary_timeline, record, end) ||
         is_on_the_way(cluster, primary_timeline, record, end) ||
-        is_before_later_start(cluster, record, end)) {
+        has_gone_along_line(cluster, primary_timeline, record, end)) {
         return REJOIN_FOLLOW;
     }
     /* Nobody knows which timelines the lost nodes of an older era began. */

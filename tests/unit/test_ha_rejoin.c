@@ -385,6 +385,32 @@ static void test_who_has_got_an_epoch_in_between_through_its_upstream_follows(vo
     assert_int_not_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_FOLLOW);
 }
 
+/* The same, but the server has gone on with both. The daemon has read of the first one alone. */
+static void test_who_was_told_to_follow_an_epoch_that_it_had_passed_follows(void **state)
+{
+    struct pg_record record = {
+        .data_dir_id = C * 10, .marker_epoch = 1, .follow_epoch = 2, .follow_timeline = 2};
+    const struct pg_position end = {.timeline = 3, .lsn = 400};
+
+    (void)state;
+    grant(1, B, 0, 100, 1);
+    grant(2, A, 1, 200, 2);
+    grant(3, B, 2, 300, 3);
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_FOLLOW);
+    record.follow_epoch = 0; /* It may be a backup, of any branch. */
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_CLONE);
+    record.follow_epoch = 2;
+    record.restored = true;
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_CLONE);
+    record.restored = false;
+    record.follow_timeline = 3; /* A namesake of the primary's timeline. */
+    (void)set_up(state);
+    grant(1, B, 0, 100, 1);
+    grant(2, A, 1, 200, 3);
+    grant(3, B, 1, 200, 3);
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_CLONE);
+}
+
 /* Nodes that were lost may have used the same timelines. */
 static void test_who_was_lost_does_not_catch_up_through_a_later_era(void **state)
 {
@@ -614,6 +640,7 @@ int main(void)
         TEST(test_who_catches_up_through_an_epoch_in_between_follows),
         TEST(test_who_catches_up_through_a_promotion_that_never_served_follows),
         TEST(test_who_has_got_an_epoch_in_between_through_its_upstream_follows),
+        TEST(test_who_was_told_to_follow_an_epoch_that_it_had_passed_follows),
         TEST(test_who_was_lost_does_not_catch_up_through_a_later_era),
         TEST(test_who_streamed_from_a_branch_that_was_given_up_does_not_follow),
         TEST(test_a_timeline_of_its_own_making_is_not_taken_for_the_one_it_followed),
