@@ -197,6 +197,7 @@ struct ha {
     uint64_t ahead_ms;           /* Since when its timeline is later than that of the primary. */
     uint64_t sought_epoch;       /* It was restarted in this epoch, to forget a timeline. */
     uint64_t rewound_epoch;      /* pg_rewind was successful in this epoch. */
+    uint64_t diverged_epoch;     /* It may not follow in this epoch, and waits for a person. */
     uint64_t followed_ms;        /* When the upstream was set last. */
     uint64_t strayed_epoch;      /* The server that it was to follow has other WAL ... */
     uint64_t strayed_lsn;        /* ... from here on. */

@@ -167,7 +167,7 @@ static void forgive_failures(struct ha *ha)
     }
     /* A fork may stream as if all were well. */
     if (ha->failures == 0 && ha->failed_in_a_row == 0 && ha->facts.run == PG_RUN_UP &&
-        !ha->facts.record.forked &&
+        !ha->facts.record.forked && (ha->diverged_epoch == 0 || ha->diverged_epoch != epoch) &&
         (ha->facts.writable || text_equal(ha->facts.receiver_state, "streaming"))) {
         ha->why_failed[0] = '\0';
     }
@@ -243,7 +243,7 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         damage_note_copy(ha);
         return;
     case PG_ACTION_FOLLOW:
-        ha->strayed_epoch = 0;
+        ha->strayed_epoch = ha->diverged_epoch = 0;
         if (ha->action.upstream.unproven) {
             ha->rewound_epoch = 0; /* If the primary outside changes, another one may help. */
         }

@@ -508,6 +508,7 @@ static void stay_diverged(struct ha *ha, enum rejoin rejoin)
         ASSERT(rejoin == REJOIN_CLONE);
         reason = "pg_rewind cannot tell where";
     }
+    ha->diverged_epoch = ha->cluster.epoch;
     (void)snprintf(why, sizeof why, "its WAL diverged; %s: %.75s", help, reason);
     if (!text_equal(ha->why_failed, why)) {
         text_copy_cut(ha->why_failed, sizeof ha->why_failed, why);

@@ -2254,6 +2254,27 @@ static bool all_is_well_without_a_fork(const struct lab *any)
     return lab_all_is_well(any);
 }
 
+static void test_a_replica_that_streams_and_may_not_follow_says_so_once_and_for_good(void **state)
+{
+    struct lab_node *node;
+
+    (void)state;
+    running(3);
+    node = lab_node(lab, a_replica());
+    lab->dynamic.clone_diverged = node->ha->dynamic.clone_diverged = false;
+    lab->dynamic.clone_without_wal = node->ha->dynamic.clone_without_wal = false;
+    node->pg.facts.record.marker_epoch = 9; /* No grant tells of it. */
+    node->pg.facts.record.follow_epoch = 0;
+    lab_run(lab, 5000);
+    assert_string_equal(node->pg.facts.receiver_state, "streaming");
+    assert_non_null(strstr(node->ha->why_failed, "pgbatonctl reinit"));
+    assert_int_equal(node->noted[HA_NOTE_ACTION_FAILED], 1);
+    node->pg.facts.record.marker_epoch = 1;
+    lab_until(lab, lab_all_is_well, 5000);
+    lab_run(lab, 1000);
+    assert_string_equal(node->ha->why_failed, "");
+}
+
 /* By its position it would be the best one, and it lacks rows. */
 static void test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended(void **state)
 {
@@ -4229,6 +4250,7 @@ int main(void)
         cmocka_unit_test(test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary),
         cmocka_unit_test(test_wal_of_a_cluster_before_is_not_taken_for_that_of_a_new_epoch),
         TEST(test_copies_that_became_the_primary_are_not_counted_as_failures),
+        TEST(test_a_replica_that_streams_and_may_not_follow_says_so_once_and_for_good),
         TEST(test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended),
         TEST(test_a_replica_that_somebody_has_started_on_the_next_timeline_is_cloned),
         TEST(test_a_copy_of_the_primary_that_somebody_has_started_does_not_follow),
