@@ -475,6 +475,17 @@ static bool is_timeline_of_another(const struct ha *ha, uint32_t timeline)
     return false;
 }
 
+/* In a pause people may recover the primary to a point in time. But the files of a grantee that has
+ * not begun are a replica's, and may have the same foreign timeline as ours. */
+static bool may_vouch(const struct ha *ha, const struct ha_status *primary)
+{
+    const struct cluster_grant *last = &ha->cluster.last;
+
+    return primary != NULL && primary->data == PG_DATA_VALID &&
+           (last->served || pause_is_set(ha) ||
+            u64_max(primary->writable_epoch, primary->marker_epoch) >= last->epoch);
+}
+
 bool postgres_is_disowned(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -483,9 +494,7 @@ bool postgres_is_disowned(const struct ha *ha)
     /* Only a pledge ends its restore_command. So a grantee may get WAL after it was chosen. */
     const bool is_unpromoted =
         ha->followed_epoch != 0 && facts->in_recovery && !facts->writable_start;
-    /* In a pause people may recover the primary to a point in time. */
-    const bool primary_has_it = primary != NULL && primary->position.timeline == timeline &&
-                                primary->data == PG_DATA_VALID &&
+    const bool primary_has_it = may_vouch(ha, primary) && primary->position.timeline == timeline &&
                                 !(is_unpromoted && ha->cluster.last.node == ha->self);
 
     /* Only an operator can choose a restored backup anyway. */

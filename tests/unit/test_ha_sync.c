@@ -2162,6 +2162,26 @@ static void test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_ch
     assert_int_equal(lab_node(lab, 2)->noted[HA_NOTE_REFUSES_GRANT], 1);
 }
 
+/* Seed 9549761: the grantee came back with a copy of the files of such a replica. */
+static void test_a_grantee_that_never_began_vouches_for_no_timeline(void **state)
+{
+    struct ha *ha;
+
+    (void)state;
+    running(3, HA_SYNC_OFF, false);
+    ha = lab_node(lab, 3)->ha;
+    ha->facts.position.timeline = 7;
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        struct ha_status *status = &ha->peers[i].status;
+
+        status->position.timeline = 7;
+        status->writable_epoch = status->marker_epoch = 0;
+    }
+    assert_false(postgres_is_disowned(ha)); /* People may have recovered the primary. */
+    ha->cluster.last.served = false;
+    assert_true(postgres_is_disowned(ha));
+}
+
 /* The replica judges its own timeline only while it has applied all of its log. */
 static void test_the_leader_hands_over_to_no_replica_with_a_later_timeline(void **state)
 {
@@ -2303,6 +2323,7 @@ int main(void)
         TEST(test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork),
         TEST(test_a_timeline_with_our_name_is_no_fork_if_its_grant_comes_late),
         TEST(test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice),
+        TEST(test_a_grantee_that_never_began_vouches_for_no_timeline),
         TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline),
         TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof),
         cmocka_unit_test(test_no_replica_follows_a_named_primary_that_had_lost_wal),
