@@ -948,6 +948,14 @@ static bool awaits_grant(const struct ha *ha, bool lacks_grant, uint64_t *since_
     return lacks_grant && !is_strangers && time_since(ha->now_ms, *since_ms) < LATE_GRANT_MS;
 }
 
+/* The leader's status, if it is fresh and tells of no epoch that we lack; else NULL. */
+static const struct ha_status *leader_of_our_epoch(const struct ha *ha)
+{
+    const struct ha_status *leader = ha_fresh_status(ha, ha->raft.leader_id);
+
+    return leader != NULL && leader->log_epoch == ha->cluster.epoch ? leader : NULL;
+}
+
 static void follow(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -989,6 +997,9 @@ static void follow(struct ha *ha)
         return;
     }
     is_ahead = !upstream.unproven && pg_facts_timeline(facts) > upstream.timeline;
+    if (leader_of_our_epoch(ha) == NULL) {
+        ha->ahead_ms = 0; /* No grant is late while it cannot come. */
+    }
     if (awaits_grant(ha, is_ahead, &ha->ahead_ms) || tail_fetch(ha)) {
         return;
     }
@@ -1081,14 +1092,13 @@ static bool end_remains(struct ha *ha)
 static void remember_if_disowned(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
-    const struct ha_status *leader = ha_fresh_status(ha, ha->raft.leader_id);
+    const struct ha_status *leader = leader_of_our_epoch(ha);
     const bool has_no_upstream = ha->cluster.phase == CLUSTER_REVOKED &&
                                  (facts->run == PG_RUN_STOPPED || !facts->conninfo_set);
     const bool has_only_archive =
         facts->restores_wal && !text_equal(facts->receiver_state, "streaming");
     const bool is_disowned = (has_no_upstream || has_only_archive) && postgres_is_disowned(ha) &&
-                             leader != NULL && leader->log_epoch == ha->cluster.epoch &&
-                             leader->applied_index <= ha->applied_index;
+                             leader != NULL && leader->applied_index <= ha->applied_index;
 
     if (!awaits_grant(ha, is_disowned, &ha->disowned_ms) && is_disowned) {
         ha->forked_dir_id = facts->record.data_dir_id;

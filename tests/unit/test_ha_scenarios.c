@@ -1002,6 +1002,25 @@ static void test_a_standby_on_a_later_timeline_of_ours_waits_for_that_grant(void
     assert_int_not_equal(node->noted[HA_NOTE_DIVERGED], 0); /* It was a copy of whole machines. */
 }
 
+static void test_no_grant_is_late_while_the_leader_is_not_heard(void **state)
+{
+    struct lab_node *node;
+
+    (void)state;
+    running(3);
+    node = lab_node(lab, 3);
+    node->cut = true;
+    lab_run(lab, TTL_MS);
+    node->pg.gets_no_wal = true;
+    node->pg.named_by = LAB_CLUSTER;
+    node->pg.timeline = 3;
+    lab_run(lab, 5000);
+    assert_int_equal(node->noted[HA_NOTE_DIVERGED], 0);
+    node->cut = false;
+    lab_run(lab, 5000);
+    assert_int_not_equal(node->noted[HA_NOTE_DIVERGED], 0);
+}
+
 /* The server has been down for long, and its files are looked at only now. */
 static void test_a_new_daemon_waits_until_it_knows_where_wal_ends(void **state)
 {
@@ -4191,6 +4210,7 @@ int main(void)
         TEST(test_a_standby_forgets_the_timeline_of_a_primary_that_nobody_continues),
         TEST(test_a_standby_forgets_a_lost_timeline_that_it_has_from_the_archive),
         TEST(test_a_standby_on_a_later_timeline_of_ours_waits_for_that_grant),
+        TEST(test_no_grant_is_late_while_the_leader_is_not_heard),
         TEST(test_a_new_daemon_waits_until_it_knows_where_wal_ends),
         TEST(test_a_standby_that_tells_an_old_timeline_is_not_taken_for_diverged),
         TEST(test_an_old_primary_that_hangs_is_not_waited_for_by_who_has_all_of_it),
