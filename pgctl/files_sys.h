@@ -648,7 +648,8 @@ MUST_CHECK enum status files_write_piece(
 /*
  * After pg_rewind from a server on `timeline`. It keeps our segment in which the WAL parts, with
  * our own records behind the fork. PostgreSQL replays them if it finds no segment of the next
- * timeline there. So in that case the first of them loses its length. No server may run.
+ * timeline there. So in that case the first of them loses its length, and the segment is not
+ * archived. No server may run.
  */
 MUST_CHECK enum status files_end_at_forks(
     const struct files *files, struct wal_shape shape, uint32_t timeline, struct err *err);

@@ -138,11 +138,24 @@ static bool has_segment(const struct files *files, const struct files_piece *pie
     return exists;
 }
 
+/* An archive may have the segment as it was, and would refuse this one for ever. */
+static enum status end_segment(
+    const struct files *files, const struct files_piece *fork, struct err *err)
+{
+    uint8_t no_length[sizeof(uint32_t)] = {0};
+    char name[WAL_SEGMENT_NAME_SIZE];
+    enum status status;
+
+    ASSERT(fork->size_bytes == sizeof no_length);
+    wal_segment_print(fork->at.timeline, fork->at.lsn, fork->shape, name);
+    status = files_mark_archived(files, name, err);
+    return status == STATUS_OK ? files_write_piece(files, fork, no_length, err) : status;
+}
+
 enum status files_end_at_forks(
     const struct files *files, struct wal_shape shape, uint32_t timeline, struct err *err)
 {
-    uint8_t no_length[sizeof(uint32_t)] = {0};
-    struct files_piece fork = {.shape = shape, .size_bytes = sizeof no_length};
+    struct files_piece fork = {.shape = shape, .size_bytes = sizeof(uint32_t)};
     char *history = NULL;
     enum status status = files_read_history(files, timeline, &history, err);
     const char *rest = history;
@@ -153,9 +166,9 @@ enum status files_end_at_forks(
 
         next.at.timeline = history_next_end(&later, &next.at) ? next.at.timeline : timeline;
         next.at.lsn = fork.at.lsn;
-        if (fork.at.lsn % sizeof no_length == 0 && has_segment(files, &fork) &&
+        if (fork.at.lsn % fork.size_bytes == 0 && has_segment(files, &fork) &&
             !has_segment(files, &next)) {
-            status = files_write_piece(files, &fork, no_length, err);
+            status = end_segment(files, &fork, err);
         }
     }
     free(history);

@@ -225,3 +225,6 @@ def test_a_rewound_node_does_not_replay_its_own_wal_if_only_the_archive_has_the_
         assert 'action="rewind" done' in log and "action: clone" not in log
         query = "SELECT count(*) FROM probe WHERE writer = %s AND id = ANY(%s)"
         assert lab.sql(old, query, inside.writer, alone) == [(0,)]
+        # With archive_mode=always it would be offered, and the archive may have another copy.
+        own = lab.node(old).data / "pg_wal" / f"00000001{fork[8:]}"
+        assert (own.parent / "archive_status" / f"{own.name}.done").exists() or not own.exists()
