@@ -29,7 +29,13 @@ def roles(lab):
 
 
 def wait_for_roles(lab, *wanted):
-    lab.wait_for(lambda: roles(lab) == sorted(wanted), f"the roles {wanted}")
+    """Of members that run. A daemon that has just started shows the roles of its last run."""
+    def have_them():
+        members = lab.members().values()
+        return (sorted(m["role"] for m in members) == sorted(wanted)
+                and all(m["state"] in ("running", "streaming") for m in members))
+
+    lab.wait_for(have_them, f"the roles {wanted}")
 
 
 def wait_for_checks(lab, name, wanted):
