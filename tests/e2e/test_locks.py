@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import time
 
 import psycopg2
 import pytest
@@ -98,6 +97,6 @@ def test_a_prepared_transaction_with_such_a_lock_is_named_and_causes_no_failover
     dba = lab.connect(primary).cursor()
     dba.execute("BEGIN; LOCK pg_db_role_setting; PREPARE TRANSACTION 'x'")
     lab.wait_for(lambda: "ROLLBACK PREPARED" in lab.ctl("list").stdout, "the reason in `list`")
-    time.sleep(timeout)
+    lab.wait_while(lambda: lab.status(primary, "/primary") == 200, timeout, "the primary stays")
     dba.execute("ROLLBACK PREPARED 'x'")
     lab.patch_config({"primary_probe_timeout": None})
