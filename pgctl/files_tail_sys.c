@@ -166,6 +166,7 @@ enum status files_end_at_forks(
 
         next.at.timeline = history_next_end(&later, &next.at) ? next.at.timeline : timeline;
         next.at.lsn = fork.at.lsn;
+        /* No record begins at an odd position, and a piece there could cross the segment's end. */
         if (fork.at.lsn % fork.size_bytes == 0 && has_segment(files, &fork) &&
             !has_segment(files, &next)) {
             status = end_segment(files, &fork, err);

@@ -1044,7 +1044,8 @@ void held_watch(struct local *local);
 /* Forgets what held_watch() has found. */
 void held_forget(struct local *local);
 
-/* At each tick: if a lock keeps a primary from answering us at all, its busy clients are ended. */
+/* At each tick: if a lock keeps us from asking a primary who has it, its busy clients are ended,
+ * and later the idle ones too. */
 void held_watch_primary(struct local *local);
 
 /* At each tick: if a standby stands still, the sessions whose clients read nothing are ended. */
