@@ -485,6 +485,12 @@
       "at once.")                                                                                  \
     X("master_start_timeout", "", SECONDS, master_start_timeout_ms, "0..86400", NULL, "300",       \
       RELOAD, "The old name of primary_start_timeout.")                                            \
+    X("keep_primary_after_crash", "", BOOL, keep_primary_after_crash, "", "false", NULL, RELOAD,   \
+      "After a crash of PostgreSQL the primary always starts again on its own node, if it can. "   \
+      "Otherwise a replica takes over if nothing is lost by that.")                                \
+    X("end_blocking_sessions", "", BOOL, end_blocking_sessions, "", "true", NULL, RELOAD,          \
+      "The daemon may end sessions that keep everybody from logging in or a replica from "         \
+      "replaying. With false it only names them in list.")                                         \
     X("primary_probe_timeout", "", SECONDS, primary_probe_timeout_ms, "0..86400", "30", NULL,      \
       RELOAD,                                                                                      \
       "A primary that lives but lets nobody log in or commit is replaced after this time. With 0 " \

@@ -163,6 +163,10 @@ bootstrap:
     #primary_start_timeout: 300
     # The old name of primary_start_timeout. (0..86400; reload)
     #master_start_timeout: 300
+    # After a crash of PostgreSQL the primary always starts again on its own node, if it can. Otherwise a replica takes over if nothing is lost by that. (default false; reload)
+    #keep_primary_after_crash: false
+    # The daemon may end sessions that keep everybody from logging in or a replica from replaying. With false it only names them in list. (default true; reload)
+    #end_blocking_sessions: true
     # A primary that lives but lets nobody log in or commit is replaced after this time. With 0 it is not. (0..86400; default 30; reload)
     #primary_probe_timeout: 30
     # A fast stop of a primary that takes longer becomes an immediate one. 0 stands for 30 s. (0..86400; default 0; reload)
