@@ -524,6 +524,8 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms);
 /* Notes that the primary of this node has died. True if it has died too often and must give way. */
 bool unfit_note_death(struct ha *ha);
 void unfit_tick(struct ha *ha);
+/* True if the primary is to give way and no signal would end it. Then it sends no rounds. */
+bool unfit_lets_lease_end(const struct ha *ha);
 /* Another node may take over, and lacks no more than maximum_lag_on_failover. */
 bool unfit_has_replacement(const struct ha *ha);
 
@@ -612,6 +614,10 @@ void supply_clone_ended(struct ha *ha, bool succeeded);
  * longer each time. */
 void supply_note_copy(struct ha *ha);
 bool supply_may_copy(const struct ha *ha);
+/* True if two other nodes of this cluster run with whole data. */
+bool supply_has_spare_copies(const struct ha *ha);
+/* True if a rewind or clone that nobody has asked for has to wait. Then `why_failed` says why. */
+bool supply_holds_back(struct ha *ha, enum pg_action_kind kind);
 
 /* --- tail.c --- */
 

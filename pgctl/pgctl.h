@@ -20,7 +20,7 @@
 #define PG_TEXT_SIZE 160
 
 enum pg_data {
-    PG_DATA_UNKNOWN, /* We have not looked at it yet. */
+    PG_DATA_UNKNOWN, /* We have not looked at it yet, or not since a clone that failed. */
     PG_DATA_EMPTY,   /* There is no directory, or it is empty. */
     PG_DATA_VALID,   /* It has a control file that can be read. */
     PG_DATA_PARTIAL, /* An initdb, clone or rewind did not end. It must be made again. */
@@ -114,11 +114,21 @@ struct pg_origin {
     uint32_t cluster;  /* As in pg_action; 0: the timeline has no name. */
 };
 
+/* The logical slots of the settings that a primary does not have, so that no failover loses them.
+ */
+struct pg_unmade_slots {
+    uint32_t names_crc; /* Of the names of all logical slots of the settings, in their order. */
+    uint64_t bits[4];   /* One for each of these names. */
+};
+
 struct pg_facts {
     enum pg_data data;
     enum pg_lost lost;
     char why_broken[PG_TEXT_SIZE]; /* Why `data` is BROKEN; "" if it is not. */
-    uint64_t system_identifier;    /* From the control file; 0 unknown. */
+    /* Why the old files could not be kept during a clone; "" if nothing speaks against it. */
+    char why_not_kept[PG_TEXT_SIZE];
+    uint64_t no_rewind_epoch; /* A rewind to this epoch would give wrong data; 0: none is known. */
+    uint64_t system_identifier; /* From the control file; 0 unknown. */
     struct pg_record record;
     struct pg_high_water high_water;
     struct pg_origin origin; /* Of pg_facts_timeline(). It comes a moment after that timeline. */
@@ -130,6 +140,7 @@ struct pg_facts {
     bool foreign;            /* Somebody else has started it here, where only the guard should. */
     bool crashed;            /* It is STOPPED although nobody asked for it. */
     bool ended_from_outside; /* With `crashed`: somebody has shut it down or killed it. */
+    bool stopped_by_hand;    /* With `crashed`: somebody has asked it to stop, in whatever mode. */
     uint64_t stopped_since_ms;
     /* A standby that ended again and again was started to find out why. Its log is for the daemon
      * only. */
@@ -147,6 +158,7 @@ struct pg_facts {
     struct pg_position control_end; /* The WAL reaches at least this far (controldata_end()). */
     struct pg_position wal_end;     /* The end of valid WAL in the files; lsn 0: not known. */
     uint64_t redo_bytes;            /* From the redo position of the last checkpoint to wal_end. */
+    bool wal_waits; /* A whole segment waits for the archive. It is known before wal_end is. */
 
     /* From SQL, while UP. */
     bool sql_ok;         /* The last status query succeeded. */
@@ -157,6 +169,10 @@ struct pg_facts {
     /* Primary: for how long no WAL got to its disk although a process tried it, as two status
      * queries have shown. A server that is only slow moves on. */
     uint64_t wal_stood_ms;
+    /* A process of the server has not come back from its disk between two looks. No signal ends it.
+     */
+    bool waits_for_disk;
+    char blockers[PG_TEXT_SIZE]; /* Which session holds up log-ins or replay; "" if none does. */
     bool mute; /* A standby that lets nobody in yet, not even the daemon. Its files and the titles
                 * of its processes tell what SQL would. */
     bool keeps_clients_out; /* A standby that was killed for a session lets only the daemon in. */
@@ -236,6 +252,11 @@ struct pg_facts {
     bool slots_ready;             /* All copies of logical slots can be used. */
     bool slots_unready;           /* A failover to this standby would lose a logical slot. */
     char lone_slot[PG_NAME_SIZE]; /* A logical slot that only this primary has; or "". */
+    /* A STOPPED primary: a slot in its files of which replicas get no copy, so that a failover
+     * loses it; "" if there is none. It is set before `wal_end`. */
+    char uncopied_slot[PG_NAME_SIZE];
+    struct pg_unmade_slots unmade_slots; /* Of the last time that this server was the primary. */
+    uint32_t permanent_slot_count;       /* `permanent_slots` has only the first ones of these. */
     char slots_fault[PG_TEXT_SIZE]; /* What is wrong with the logical slots; "" if nothing is. */
     char permanent_slots[PG_PERMANENT_SIZE]; /* Primary: "name lsn,name lsn", where they are. */
     uint32_t replica_count;                  /* pg_stat_replication of this server. */
@@ -310,8 +331,9 @@ enum pg_action_kind {
     PG_ACTION_PREPARE_STOP,
     PG_ACTION_STOP,   /* As `stop` says. It ends when no process of the tree is left. */
     PG_ACTION_REWIND, /* To `upstream`. No server runs. After a failure data may be PARTIAL. */
-    /* Empty the directory, and copy `upstream`. If its node is 0, there is nothing to copy: restore
-     * a backup, and recover it as far as the archive goes. */
+    /* Copy `upstream`. The old files come back if that fails, and it is REFUSED if they cannot be
+     * kept. If its node is 0, there is nothing to copy: restore a backup, and recover it as far as
+     * the archive goes. */
     PG_ACTION_CLONE,
     /* The standby gets the WAL up to `end` from the daemon of `upstream`, whose server has died,
      * and replays it. It gives up as soon as nothing moves. */
@@ -387,6 +409,7 @@ struct pg_action {
     /* START_PRIMARY, PROMOTE: so far the primary before it is known to have written, and
      * subscribers may have read all of that; 0: it was this server. */
     uint64_t passed_lsn;
+    struct pg_unmade_slots unmade_slots; /* PROMOTE: as the last primary has told them. */
     enum pg_stop stop;
     bool hurries;   /* CUT: from now on nothing delays replay. */
     bool observed;  /* START_STANDBY: see pg_facts. */
@@ -394,8 +417,10 @@ struct pg_action {
     bool renews_id; /* START_STANDBY: the data directory first gets another data_dir_id. */
     bool prepared;  /* STOP: PREPARE_STOP came before, so do not run before_stop again. */
     bool restarts; /* PREPARE_STOP: the same server starts again. REFUSED: its files forbid that. */
-    bool is_replaced;          /* TAKE_BACK: another node is the primary already. */
-    bool basebackup_only;      /* CLONE: use no other method of the settings. */
+    bool is_replaced;      /* TAKE_BACK: another node is the primary already. */
+    bool basebackup_only;  /* CLONE: use no other method of the settings. */
+    bool is_reinit;        /* CLONE: an operator has asked for it, so the old files go at once. */
+    bool has_spare_copies; /* CLONE: the old files may go first if they cannot be kept. */
     enum pg_demotion demotion; /* FOLLOW the other site. */
     /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`
      * does. */
@@ -441,6 +466,8 @@ struct pg_slot {
 struct pg_slots {
     uint32_t count;
     struct pg_slot items[PG_SLOTS_MAX];
+    uint64_t primary;     /* The node that knows where the readers of permanent slots are. */
+    bool needs_no_copies; /* Of logical slots: no failover would gain from them. */
     struct pg_position unarchived; /* For a standby: what the facts of its primary say. */
 };
 

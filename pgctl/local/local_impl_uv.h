@@ -169,6 +169,10 @@ struct stop {
     uint64_t pressed_ms;       /* When a harder mode was last used. */
     uint64_t moved_ms;         /* When `state` or `progress` last changed. */
     uint32_t progress;         /* A hash of the positions of the WAL senders and the archiver. */
+    bool knows_senders;        /* PostgreSQL has told which WAL senders must get to the end: */
+    uint32_t sender_count;
+    pid_t senders[PG_REPLICAS_MAX];
+    bool has_ended_readers; /* The log has said that the other ones are ended. */
 };
 
 /* Settings of another PostgreSQL may have many that this one does not know. */
@@ -237,6 +241,11 @@ struct probe {
     uint64_t flushed_lsn;
     uint64_t stalled_ms; /* Since when it does not move; 0: nothing waits. */
     uint64_t stuck_ms;   /* The same while a process tries to flush it. */
+    /* See facts.waits_for_disk. */
+    pid_t disk_pid;
+    uint64_t disk_switches;
+    bool is_blocked;     /* The log-in waits for a lock, which is no fault of the server. */
+    uint64_t blocked_ms; /* When it last did; 0: never. */
 };
 
 /* The first of the sessions that were told to end, and since when it is told so. */
@@ -252,10 +261,12 @@ struct held {
     uint64_t asked_ms;     /* The question for such sessions has no answer since then; 0: it has. */
     bool by_prepared;      /* The last answer: our log-in waits for a prepared transaction. */
     struct told told;
-    struct told busy;   /* See held_watch_primary() ... */
-    uint64_t busy_ms;   /* ... which began to end clients then; 0: it has not. */
-    struct told unread; /* See held_watch_standby(). */
-    uint64_t unread_ms; /* When it last looked for them; TIME_NEVER: it looks now. */
+    struct told busy;     /* See held_watch_primary() ... */
+    uint64_t busy_ms;     /* ... which began to end clients then; 0: it has not. */
+    struct told unread;   /* See held_watch_standby(). */
+    uint64_t unread_ms;   /* When it last looked for them; TIME_NEVER: it looks now. */
+    bool has_blocker;     /* The last answer: readers of the catalogue wait for a session. */
+    uint64_t answered_ms; /* When the server last answered a status query, even with an error. */
 };
 
 /* Sessions that hold up the replay of a standby; see replay_uv.c. */
@@ -408,6 +419,7 @@ struct logical_slot {
     uint64_t unready_ms;    /* Since when it is not ready; 0: it is. */
     char why[PG_TEXT_SIZE]; /* Why it is not, or why the primary has none. */
     bool was_passed;        /* Primary: its subscriber has confirmed WAL that was not here yet. */
+    bool must_block;        /* Primary: it was lost, and the promotion could not block its name. */
 };
 
 struct logical {
@@ -420,9 +432,12 @@ struct logical {
     uint64_t making_ms;   /* Since when the slot `at` is being made; 0: it is not. */
     uint64_t epoch;       /* Of the server that is followed. */
     uint64_t node;
-    struct sql *sql;            /* To that server, or to the database of a slot. */
-    char trouble[PG_TEXT_SIZE]; /* Why that server does not tell its slots; "" if it does. */
-    uint64_t trouble_ms;        /* Since when. */
+    struct sql *sql;             /* To that server, or to the database of a slot. */
+    char trouble[PG_TEXT_SIZE];  /* Why that server does not tell its slots; "" if it does. */
+    uint64_t trouble_ms;         /* Since when. */
+    char database[PG_NAME_SIZE]; /* That of `sql`; "" if `sql` goes to another server. */
+    uint32_t names_crc;          /* See struct pg_unmade_slots. */
+    bool has_placed;             /* This round has begun a copy, so a restart waits for the next. */
     void (*settled)(struct local *local); /* The action's; called when the slots are settled. */
 };
 
@@ -529,6 +544,8 @@ struct local {
     uint64_t query_ms;      /* When the last status query succeeded. */
     struct missing missing;
     struct held held;
+    struct sessions *sessions; /* Private to sessions_uv.c. */
+    struct clone *clone; /* Private to clone_uv.c, on the heap; NULL before the first clone. */
     struct replay replay;
     struct keep_out keep_out;
     uint64_t mute_ms;       /* For mute_uv.c: since when nothing is left to replay; 0: something
@@ -723,7 +740,8 @@ struct local {
     struct logical logical;
     struct pg_slots slots;
     bool slots_known;
-    bool slots_failed; /* The last statement failed, so the next one creates no slot. */
+    bool slots_failed;             /* The last statement failed, so the next one creates no slot. */
+    struct slot_round *slot_round; /* Private to slots_uv.c. */
     bool slots_running;
     uint64_t slots_ms;
 };
