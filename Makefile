@@ -123,6 +123,9 @@ ALL_CFLAGS  = -std=c11 -D_GNU_SOURCE -I. -g -pthread -MMD -MP $(CODE_FLAGS) $(PK
 	$(CFLAGS_$(MODE)) $(CFLAGS)
 ALL_LDFLAGS = -pthread -Wl,--as-needed $(CFLAGS_$(MODE)) $(LDFLAGS_$(MODE)) $(CFLAGS) $(LDFLAGS)
 
+# Installs what this machine lacks of the lists in packages/ that have these names.
+install_packages = tests/install-packages.sh $(1:%=packages/%.txt)
+
 # --- Targets for people. ---
 
 .DEFAULT_GOAL := all
@@ -143,11 +146,11 @@ build-tests: all $(UNIT) $(IO)
 
 # Install the Debian packages that developers need and this machine lacks.
 deps:
-	@tests/install-packages.sh packages.txt packages-dev.txt
+	@$(call install_packages,build server demo dev)
 
 # Install only those that a server needs.
 deps-server:
-	@tests/install-packages.sh packages.txt
+	@$(call install_packages,build server)
 
 # The limits here and in tests/run-check.sh end what hangs. They are many times what a step needs:
 # a busy machine must not fail a test.
@@ -205,23 +208,24 @@ e2e:
 
 # A running cluster moves from Debian's Patroni and etcd to pgbaton.
 e2e-patroni: deps
-	@tests/install-packages.sh tests/bench/packages-patroni.txt
+	@$(call install_packages,patroni)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/from_patroni.py
 
 # The recipes of docs/backup.md, with Debian's pgBackRest.
 e2e-backup: deps
-	@tests/install-packages.sh tests/e2e/packages-backup.txt
+	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/pgbackrest.py
 
 # The packages, installed, upgraded and removed in new systems with systemd; and docs/appliance.md.
 e2e-install: deps deb rpm
+	@$(call install_packages,machines)
 	@$(PYTHON) -m pytest -q tests/e2e/install.py tests/e2e/appliance.py
 
 # The guard in a virtual machine, which its watchdog may reset.
 vm:
-	@tests/install-packages.sh tests/vm/packages.txt
+	@$(call install_packages,vm)
 	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
 
@@ -258,7 +262,7 @@ check:
 
 # A cluster of three nodes on this machine, to try things out.
 demo:
-	@$(MAKE) --no-print-directory deps
+	@$(call install_packages,build server demo)
 	@$(MAKE) --no-print-directory MODE=release OUT=build/release all
 	@PGBATON_BUILD=$(abspath build/release) tests/demo.sh start
 
@@ -269,7 +273,7 @@ demo-stop:
 # Write gaps and costs, into docs/measurements.md: make bench BENCH="--runs 3 --with-patroni".
 bench:
 	@$(MAKE) --no-print-directory deps
-	@tests/install-packages.sh packages-bench.txt
+	@$(call install_packages,bench)
 	@$(MAKE) --no-print-directory MODE=release OUT=build/release all
 	@PGBATON_BUILD=$(abspath build/release) timeout -k 60 3000 $(PYTHON) -B tests/bench/bench.py $(BENCH)
 
@@ -327,12 +331,12 @@ install:
 
 # Make a Debian package, build/deb/pgbaton_VERSION_ARCH.deb.
 deb:
-	@tests/install-packages.sh packages.txt packages-deb.txt
+	@$(call install_packages,build deb)
 	@debian/build.sh
 
 # Make an rpm package, build/rpm/pgbaton-VERSION.ARCH.rpm.
 rpm:
-	@command -v rpmbuild >/dev/null || tests/install-packages.sh packages.txt packages-rpm.txt
+	@command -v rpmbuild >/dev/null || $(call install_packages,build rpm)
 	@rpm/build.sh
 
 # This list.

@@ -3,41 +3,73 @@
 #
 # Installs the Debian packages that the files name, one a line, and this machine lacks. Quick when
 # there is nothing to do, and then no package server is asked.
+#
+# The demo and the tests start the servers they need themselves. So no service starts because of
+# this script, now or at the next boot, and PostgreSQL makes no cluster. The settings that prevent
+# it last only while apt runs.
 set -eu
 policy=/usr/sbin/policy-rc.d
+no_cluster=/etc/postgresql-common/createcluster.d/pgbaton-install.conf
 
-missing=
-# shellcheck disable=SC2013 # One word a line.
-for package in $(sed 's/#.*//' "$@"); do
-    status=$(dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | head -n 1) || true
-    [ "$status" = installed ] || missing="$missing $package"
-done
+# The names of the installed packages and of those that they provide, one a line.
+installed() {
+    dpkg-query -W -f '${db:Status-Status} ${Package}, ${Provides}\n' |
+        sed -n 's/^installed //p' | tr ',' '\n' | awk 'NF { print $1 }'
+    # Any version will do, and the package of this name may bring a second one.
+    for program in /usr/lib/postgresql/*/bin/initdb; do
+        [ ! -x "$program" ] || echo postgresql
+    done
+}
+
+# The links by which systemd or SysV init starts services at boot, one a line.
+boot_links() {
+    for link in /etc/systemd/system/multi-user.target.wants/*.service /etc/rc2.d/S*; do
+        [ ! -L "$link" ] || echo "$link"
+    done
+}
+
+restore() {
+    [ -z "$own_policy" ] || rm -f "$policy"
+    rm -f "$no_cluster"
+    for folder in $own_folders; do
+        rmdir --ignore-fail-on-non-empty "$folder"
+    done
+    for link in $(boot_links | grep -vxF "$links_before"); do
+        case $link in
+        *.service) rm -f "$link" && echo "${link##*/} is installed, and will not start at boot" ;;
+        *) update-rc.d "${link##*/S??}" disable ;;
+        esac
+    done
+}
+
+lists=$(sed 's/#.*//' "$@")
+missing=$(echo "$lists" | awk 'NF && !seen[$1]++ { print $1 }' | grep -vxF "$(installed)" | xargs)
 [ -n "$missing" ] || exit 0
 
-echo "installing:$missing"
 if [ "$(id -u)" -ne 0 ]; then
-    command -v sudo >/dev/null || { echo "run as root: apt-get install$missing" >&2; exit 1; }
+    command -v sudo >/dev/null || { echo "run as root: apt-get install $missing" >&2; exit 1; }
+    echo "sudo is needed to install: $missing"
     exec sudo "$0" "$@"
 fi
+echo "installing: $missing"
+export DEBIAN_FRONTEND=noninteractive PATH="$PATH:/usr/sbin:/sbin"
+umask 022
 
-# The tests start the servers they need themselves: neither HAProxy nor PostgreSQL is to run as a
-# service of this machine because of us, and PostgreSQL is not to make a cluster either.
+links_before=$(boot_links)
+own_policy=
+own_folders=
+trap restore EXIT
+trap 'exit 1' INT TERM HUP
 if [ ! -e "$policy" ]; then
-    trap 'rm -f "$policy"' EXIT
-    trap 'exit 1' INT TERM HUP
+    own_policy=yes
     printf '#!/bin/sh\nexit 101\n' >"$policy"
     chmod 755 "$policy"
 fi
-export DEBIAN_FRONTEND=noninteractive
+for folder in "${no_cluster%/*/*}" "${no_cluster%/*}"; do
+    [ -d "$folder" ] || { mkdir "$folder" && own_folders="$folder $own_folders"; }
+done
+echo 'create_main_cluster = false' >"$no_cluster"
+
 apt-get update -qq
-case " $missing " in
-*" postgresql "*)
-    if [ ! -e /etc/postgresql-common/createcluster.conf ]; then
-        apt-get install -y -q --no-install-recommends postgresql-common
-        sed -i 's/^#* *create_main_cluster.*/create_main_cluster = false/' \
-            /etc/postgresql-common/createcluster.conf
-    fi
-    ;;
-esac
 # shellcheck disable=SC2086 # A list of names, to be split.
 apt-get install -y -q --no-install-recommends $missing
