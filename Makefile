@@ -75,8 +75,9 @@ FORMATTED := $(wildcard $(foreach f,$(FOLDERS) tests/unit tests/io tests/lib tes
 # --- Flags. The compiler and pkg-config are asked only when something is to be compiled, so ---
 # --- that `make deps` works on a machine that has neither. ---
 
-NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-install \
-	e2e-patroni failovers fmt fmt-check fuzz help includes install model mutants rpm soak switchovers vm
+NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
+	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install model mutants \
+	rpm soak switchovers vm
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -131,7 +132,7 @@ install_packages = tests/install-packages.sh $(1:%=packages/%.txt)
 .DEFAULT_GOAL := all
 .SECONDARY:
 .DELETE_ON_ERROR:
-.PHONY: $(NO_BUILD) all build-all build-clusters build-fuzz build-tests docs io keys purity sim tidy unit
+.PHONY: $(NO_BUILD) all build-all build-clusters build-fuzz build-tests docs io keys lint purity sim tidy unit
 
 # The programs: pgbaton, pgbaton-guard, pgbatonctl.
 all: $(LIBS) $(PROGRAMS)
@@ -212,13 +213,19 @@ e2e-patroni: deps
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/from_patroni.py
 
+# Clusters of every release are upgraded, and what their users wrote is replayed against this build.
+e2e-releases: deps
+	@$(call install_packages,releases)
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra tests/e2e/releases.py
+
 # The recipes of docs/backup.md, with Debian's pgBackRest.
 e2e-backup: deps
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/pgbackrest.py
 
-# The packages, installed, upgraded and removed in new systems with systemd; and docs/appliance.md.
+# The packages, installed, upgraded and removed in new systems with systemd; and docs/quickstart.md.
 e2e-install: deps deb rpm
 	@$(call install_packages,machines)
 	@$(PYTHON) -m pytest -q tests/e2e/install.py tests/e2e/appliance.py
@@ -230,7 +237,6 @@ vm:
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
 
 # Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5
-drill: UPGRADE_FROM := 3f8dc8a
 drill:
 	@$(MAKE) --no-print-directory MODE=debug all $(DRILL)
 	@old=$$(tests/build-old.sh $(UPGRADE_FROM)) && \
@@ -270,16 +276,17 @@ demo:
 demo-stop:
 	@tests/demo.sh stop
 
-# Write gaps and costs, into docs/measurements.md: make bench BENCH="--runs 3 --with-patroni".
+# Write gaps and costs, into docs/performance.md: make bench BENCH="--runs 3 --with-patroni".
 bench:
 	@$(MAKE) --no-print-directory deps
 	@$(call install_packages,bench)
 	@$(MAKE) --no-print-directory MODE=release OUT=build/release all
 	@PGBATON_BUILD=$(abspath build/release) timeout -k 60 3000 $(PYTHON) -B tests/bench/bench.py $(BENCH)
 
-# Write conf/pgbaton.yaml anew from the list of keys.
-docs: $(OUT)/tests/io/test_conf_load_sys
+# Write conf/pgbaton.yaml and the pages of docs/reference anew, from the keys and the programs.
+docs: $(OUT)/tests/io/test_conf_load_sys all
 	@REWRITE=1 tests/run-tests.sh 300 $<
+	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -B docs/reference/generate.py
 
 # Format all C files in place.
 fmt:
@@ -307,6 +314,11 @@ tidy: $(FLAGS)
 	@printf '%s\n' $(SRC) | xargs -P 2 -n 4 sh -c '$(CLANG_TIDY) --quiet "$$@" -- \
 		-std=c11 -D_GNU_SOURCE -I. $(PKG_CFLAGS) 2>/dev/null' tidy
 
+# The linters, on the files that the revision be2ee98 does not have; or: make lint FILES="a.c b.py"
+lint: $(FLAGS)
+	@$(PYTHON) -B tests/lint/linters.py --since=be2ee98 --clang-tidy=$(CLANG_TIDY) \
+		--cflags='-D_GNU_SOURCE $(PKG_CFLAGS)' $(FILES)
+
 # Remove what was built.
 clean:
 	rm -rf build
@@ -321,8 +333,9 @@ install:
 		$(TO)/share/bash-completion/completions
 	install -m 755 build/release/pgbaton build/release/pgbaton-guard build/release/pgbatonctl $(TO)/bin
 	sed 's|/usr/local/|$(PREFIX)/|' conf/pgbaton.service >$(TO)/lib/systemd/system/pgbaton.service
-	install -m 644 LICENSE docs/appliance.md docs/backup.md docs/operations.md \
-		docs/compatibility.md $(DOC)
+	install -m 644 LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md $(DOC)
+	for page in $$(find docs -name '*.md'); do install -D -m 644 $$page $(DOC)/$$page || exit; done
+	ln -sfn examples $(DOC)/conf
 	install -m 644 $(wildcard conf/*.yaml conf/*.cfg conf/*.conf) $(DOC)/examples
 	docs/man/page.sh docs/man/pgbatonctl.1 build/release/pgbatonctl >$(MAN)/man1/pgbatonctl.1
 	docs/man/page.sh docs/man/pgbaton.8 build/release/pgbaton >$(MAN)/man8/pgbaton.8

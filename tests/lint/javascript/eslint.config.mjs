@@ -1,0 +1,11 @@
+// The rules for our JavaScript, which runs in a browser.
+import js from "@eslint/js";
+import globals from "globals";
+
+export default [
+    js.configs.recommended,
+    {
+        languageOptions: { globals: globals.browser },
+        rules: { eqeqeq: "error", "no-var": "error", "prefer-const": "error" },
+    },
+];

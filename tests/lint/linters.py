@@ -1,0 +1,147 @@
+"""Runs the linters on the files that a revision does not have: `make lint`.
+
+It works on the tree in the current folder, with the rules of the tree that it is part of. The last
+line counts the linters that had files to read.
+"""
+
+import argparse
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+from concurrent import futures
+from typing import NamedTuple
+
+import history
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+NODE_SOURCE = ROOT / "tests/lint/javascript"
+NODE_FOLDER = ROOT / "build/javascript"
+
+SUFFIXES = {".c": "c", ".h": "c", ".cpp": "c++", ".py": "python", ".sh": "shell", ".bash": "shell",
+            ".js": "javascript", ".mjs": "javascript", ".cjs": "javascript"}
+INTERPRETERS = {rb"(ba|da|k)?sh": "shell", rb"python[0-9.]*": "python", rb"node(js)?": "javascript"}
+# The Python in these folders of tests/ is tools. All other Python in tests/ is tests.
+TOOL_FOLDERS = ("tests", "tests/bench", "tests/lint")
+
+
+class Run(NamedTuple):
+    linter: str
+    command: list[str]
+
+
+def language(path: pathlib.Path) -> str | None:
+    if path.resolve().parent == NODE_SOURCE:
+        return None  # The settings of ESLint, whose imports exist only in NODE_FOLDER.
+    if path.suffix == ".h" and any(path.parent.glob("*.cpp")):
+        return "c++"
+    if path.suffix in SUFFIXES:
+        return SUFFIXES[path.suffix]
+    with path.open("rb") as file:
+        line = file.readline(200)
+    for interpreter, name in INTERPRETERS.items():
+        if re.match(rb"#!(.*[/ ])?" + interpreter + rb"(\s|$)", line):
+            return name
+    return None
+
+
+def is_test(path: pathlib.Path) -> bool:
+    return path.name.startswith("test_") or (
+        path.parts[0] == "tests" and str(path.parent) not in TOOL_FOLDERS)
+
+
+def install_node_linters() -> None:
+    """In build/, once for each state of the lock file."""
+    lock = (NODE_SOURCE / "package-lock.json").read_bytes()
+    installed = NODE_FOLDER / "installed.json"
+    shutil.copytree(NODE_SOURCE, NODE_FOLDER, dirs_exist_ok=True)
+    if not installed.exists() or installed.read_bytes() != lock:
+        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund",
+                        "--prefer-offline", "--loglevel=error"], cwd=NODE_FOLDER, check=True)
+        installed.write_bytes(lock)
+
+
+def plan(files: list[pathlib.Path], clang_tidy: str, cflags: list[str]) -> list[Run]:
+    languages = {path: language(path) for path in files}
+
+    def written_in(name: str, wanted: Callable[[pathlib.Path], bool] = bool) -> list[str]:
+        return [f"./{path}" for path in files if languages[path] == name and wanted(path)]
+
+    # A new header is read by itself, so no header is judged through the file that includes it.
+    tidy = [clang_tidy, "--quiet", f"--config-file={ROOT}/.clang-tidy", "--header-filter=^$"]
+    runs = [Run("clang-tidy", [*tidy, file, "--", "-x", name, standard, "-I.", *cflags])
+            for name, standard in (("c", "-std=c11"), ("c++", "-std=c++17"))
+            for file in written_in(name)]
+    if python := written_in("python"):
+        runs.append(Run("flake8", [sys.executable, "-m", "flake8", "--jobs=1",
+                                   f"--config={ROOT}/.flake8", *python]))
+    # One by one, because two scripts may have the same name. They may call old code without types.
+    runs += [Run("mypy", [sys.executable, "-m", "mypy", "--strict", "--allow-untyped-calls",
+                          "--follow-imports=silent", "--ignore-missing-imports",
+                          f"--cache-dir={ROOT}/build/mypy", file])
+             for file in written_in("python", lambda path: not is_test(path))]
+    if shell := written_in("shell"):
+        runs.append(Run("shellcheck", ["shellcheck", "--external-sources", *shell]))
+    if javascript := written_in("javascript"):
+        programs = NODE_FOLDER / "node_modules/.bin"
+        runs.append(Run("eslint", [f"{programs}/eslint", "--max-warnings=0", "--config",
+                                   f"{NODE_FOLDER}/eslint.config.mjs", *javascript]))
+        runs.append(Run("tsc", [f"{programs}/tsc", "--allowJs", "--checkJs", "--noEmit", "--strict",
+                                "--skipLibCheck", "--target", "es2022", "--module", "es2022",
+                                "--moduleResolution", "bundler", *javascript]))
+    return runs
+
+
+def complaint(run: Run) -> str:
+    """Empty if the linter is content."""
+    try:
+        result = subprocess.run(run.command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                text=True, errors="replace")
+    except FileNotFoundError:
+        return f'there is no program {run.command[0]}; run "make deps"\n'
+    if result.returncode == 0:
+        return ""
+    return result.stdout or f"{shlex.join(run.command)} ended with {result.returncode}\n"
+
+
+def lint(runs: list[Run]) -> bool:
+    if any(run.linter == "eslint" for run in runs):
+        try:
+            install_node_linters()
+        except (OSError, subprocess.CalledProcessError) as error:
+            sys.exit(f'npm, which "make deps" installs, cannot install ESLint and tsc: {error}')
+    complaints = {run.linter: "" for run in runs}
+    with futures.ThreadPoolExecutor(2) as pool:
+        for run, text in zip(runs, pool.map(complaint, runs)):
+            complaints[run.linter] += text
+    for linter, text in complaints.items():
+        print(f"FAILED  {linter}\n{text}" if text else f"ok      {linter}")
+    failed = sum(map(bool, complaints.values()))
+    print(f"{len(complaints) - failed} passed, {failed} failed, 0 skipped")
+    return failed == 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--since", required=True, metavar="REVISION")
+    parser.add_argument("--clang-tidy", default="clang-tidy", metavar="PROGRAM")
+    parser.add_argument("--cflags", default="", help="what the C files need beside -I.")
+    parser.add_argument("files", nargs="*", type=pathlib.Path, help="only these, new or not")
+    options = parser.parse_args()
+
+    for path in options.files:
+        if not path.is_file() or path.is_absolute():
+            parser.error(f"{path} is no file of this tree; name it from the top of the tree")
+    if not options.files and not history.has(options.since):
+        print(f"skipped: there is no git history with {options.since}, which tells new files from "
+              "old ones\n0 passed, 0 failed, 1 skipped")
+        return 0
+    files = options.files or [pathlib.Path(name) for name in history.new_files(options.since)]
+    return 0 if lint(plan(files, options.clang_tidy, shlex.split(options.cflags))) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
