@@ -377,12 +377,24 @@ uint64_t cluster_grantee(const struct cluster *cluster)
     UNREACHABLE();
 }
 
+static bool is_over_before(const struct cluster *cluster, const struct cluster_grant *grant)
+{
+    return grant->fenced || (grant->served && !grant->proven) ||
+           cluster->over_epoch == grant->epoch;
+}
+
 bool cluster_older_is_over(const struct cluster *cluster)
 {
-    const struct cluster_grant *last = &cluster->last;
+    return cluster->last.epoch == 0 || is_over_before(cluster, &cluster->last);
+}
 
-    return last->epoch == 0 || last->fenced || (last->served && !last->proven) ||
-           cluster->over_epoch == last->epoch;
+bool cluster_goes_on(const struct cluster *cluster)
+{
+    const struct cluster_grant *last = &cluster->last;
+    const struct cluster_grant *before =
+        last->epoch > 1 ? cluster_grant_of(cluster, last->epoch - 1) : NULL;
+
+    return before != NULL && before->node == last->node && is_over_before(cluster, before);
 }
 
 uint64_t cluster_ttl_max(const struct cluster *cluster)

@@ -332,6 +332,10 @@ uint64_t cluster_grantee(const struct cluster *cluster);
  */
 bool cluster_older_is_over(const struct cluster *cluster);
 
+/* Rule 4: true if the newest grant is for the node of the epoch before, and no lease that is older
+ * than that epoch can still run. */
+bool cluster_goes_on(const struct cluster *cluster);
+
 /* The longest ttl that this state names. A wait must cover it. */
 uint64_t cluster_ttl_max(const struct cluster *cluster);
 

@@ -252,6 +252,9 @@ void ha_apply(struct ha *ha, uint64_t index, uint64_t term, const struct command
     if (command->kind == COMMAND_SERVING) {
         ha->serving_index = index;
     }
+    if (command->kind == COMMAND_RESUME) {
+        ha->seen_ms = ha->now_ms; /* In a pause the primary owed nobody a round. */
+    }
     if (command->kind == COMMAND_GRANT && command->node == old_node && ha->raft.leader) {
         ha->regranted_ms = ha->now_ms;
     }

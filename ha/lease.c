@@ -14,14 +14,13 @@ void lease_voter_init(struct lease_voter *voter, uint64_t now_ms)
 }
 
 uint64_t lease_voter_wait_until(
-    const struct lease_voter *voter, uint64_t node, uint64_t epoch, bool holds_serving,
+    const struct lease_voter *voter, uint64_t node, uint64_t epoch, bool knows_older,
     uint64_t ttl_max_ms)
 {
     uint64_t until_ms = voter->forgotten_until_ms;
 
-    /* Rule 4: what this voter answered before its last start it does not know. SERVING in the
-     * log proves that the lease of this epoch ran, so that whatever was older had ended. */
-    if (!holds_serving) {
+    /* Rule 4: what this voter answered before its last start it does not know. */
+    if (!knows_older) {
         until_ms = u64_max(until_ms, time_add(voter->start_ms, time_lengthen(ttl_max_ms)));
     }
     for (uint32_t i = 0; i < voter->count; i++) {
@@ -66,6 +65,19 @@ static void remember(
     *oldest = (struct lease_answer){.node = node, .epoch = epoch, .until_ms = until_ms};
 }
 
+/* SERVING in the log proves that the lease of this epoch ran, so whatever was older had ended. And
+ * no node waits for its own lease: a primary whose daemon was restarted would not live to see the
+ * end of that wait. */
+bool lease_must_wait(
+    const struct lease_voter *voter, const struct lease_log *log, uint64_t node, uint64_t epoch,
+    uint64_t now_ms)
+{
+    const bool knows_older = log->holds_serving || log->goes_on;
+
+    return !log->is_at_once &&
+           now_ms < lease_voter_wait_until(voter, node, epoch, knows_older, log->ttl_max_ms);
+}
+
 enum lease_verdict lease_voter_judge(
     struct lease_voter *voter, const struct lease_log *log, uint64_t node, uint64_t epoch,
     uint64_t ttl_ms, uint64_t now_ms)
@@ -83,8 +95,7 @@ enum lease_verdict lease_voter_judge(
     if (ttl_ms == 0 || ttl_ms > log->ttl_max_ms) {
         return LEASE_REFUSE_TTL; /* Rule 3. */
     }
-    if (!log->is_at_once &&
-        now_ms < lease_voter_wait_until(voter, node, epoch, log->holds_serving, log->ttl_max_ms)) {
+    if (lease_must_wait(voter, log, node, epoch, now_ms)) {
         return LEASE_REFUSE_WAIT;
     }
     remember(voter, node, epoch, ttl_ms, now_ms);
@@ -134,6 +145,12 @@ void lease_holder_drop(struct lease_holder *holder)
     *holder = (struct lease_holder){.start_id = holder->start_id, .number = holder->number};
 }
 
+/* When the lease ends that this round gives. */
+static uint64_t end_of(const struct lease_flight *flight)
+{
+    return flight->sent_ms + time_shorten(flight->ttl_ms);
+}
+
 void lease_holder_send(
     struct lease_holder *holder, uint64_t ttl_ms, uint64_t now_ms, struct ha_round *round)
 {
@@ -142,6 +159,9 @@ void lease_holder_send(
     ASSERT(holder->epoch != 0 && ttl_ms > 0);
     holder->number++;
     flight = &holder->flights[holder->number % LEASE_ROUNDS_MAX];
+    if (flight->number != 0 && end_of(flight) == holder->expires_ms) {
+        holder->farthest = *flight;
+    }
     *flight = (struct lease_flight){.number = holder->number, .sent_ms = now_ms, .ttl_ms = ttl_ms};
     holder->next_send_ms = now_ms + u64_max(ttl_ms / 10, 1);
     *round = (struct ha_round){
@@ -151,12 +171,6 @@ void lease_holder_send(
         .start_id = holder->start_id,
         .number = holder->number,
     };
-}
-
-/* When the lease ends that this round gives. */
-static uint64_t end_of(const struct lease_flight *flight)
-{
-    return flight->sent_ms + time_shorten(flight->ttl_ms);
 }
 
 static bool has_answered(const struct lease_flight *flight, uint64_t node)
@@ -224,6 +238,10 @@ bool lease_holder_answer(
           failsafe_answered(holder, flight, members, now_ms))) {
         return false;
     }
+    /* The voters learn of a completed round from the next one. They have waited for this one. */
+    if (!lease_holder_runs(holder, now_ms)) {
+        holder->next_send_ms = now_ms;
+    }
     holder->completed_number = flight->number;
     holder->completed_sent_ms = flight->sent_ms;
     holder->by_failsafe = !majority_answered(flight, members);
@@ -241,8 +259,9 @@ bool lease_holder_runs(const struct lease_holder *holder, uint64_t now_ms)
 /* Answers that came after the lease was taken count as well. */
 bool lease_holder_stands(const struct lease_holder *holder, const struct lease_members *members)
 {
-    for (uint32_t i = 0; i < LEASE_ROUNDS_MAX; i++) {
-        const struct lease_flight *flight = &holder->flights[i];
+    for (uint32_t i = 0; i <= LEASE_ROUNDS_MAX; i++) {
+        const struct lease_flight *flight =
+            i < LEASE_ROUNDS_MAX ? &holder->flights[i] : &holder->farthest;
 
         if (flight->number != 0 && end_of(flight) >= holder->expires_ms &&
             majority_answered(flight, members)) {

@@ -38,6 +38,7 @@ struct lease_log {
     uint64_t epoch;        /* The highest in the log, even if it is not committed or durable. */
     bool holds_grant;      /* The entry that grants the epoch of the round is on disk. */
     bool holds_serving;    /* SERVING of this epoch is on disk too. */
+    bool goes_on;          /* Every older lease that may still run is one of the same node. */
     bool is_at_once;       /* This grant is fenced or proven, so nobody waits for an older lease. */
     uint64_t ttl_max_ms;   /* The longest ttl that the log names. */
     bool position_checked; /* The log was compared with a majority since the start. */
@@ -61,10 +62,16 @@ enum lease_verdict lease_voter_judge(
     uint64_t ttl_ms, uint64_t now_ms);
 
 /* The time at which condition (iii) will be met for `node` in `epoch`; 0 if it is met already.
- * It does not consider whether the grant is fenced or proven. */
+ * `knows_older`: the log shows that no older lease of another node runs. It does not consider
+ * whether the grant is fenced or proven. */
 uint64_t lease_voter_wait_until(
-    const struct lease_voter *voter, uint64_t node, uint64_t epoch, bool holds_serving,
+    const struct lease_voter *voter, uint64_t node, uint64_t epoch, bool knows_older,
     uint64_t ttl_max_ms);
+
+/* True if condition (iii) or rule 4 keeps the voter from answering `node` in `epoch` now. */
+bool lease_must_wait(
+    const struct lease_voter *voter, const struct lease_log *log, uint64_t node, uint64_t epoch,
+    uint64_t now_ms);
 
 const char *lease_verdict_name(enum lease_verdict verdict);
 
@@ -90,6 +97,8 @@ struct lease_holder {
         uint32_t count;
         uint64_t answered[CLUSTER_MEMBERS_MAX];
     } flights[LEASE_ROUNDS_MAX];
+    /* While ttl gets shorter, the round that gave the lease may have left `flights`. */
+    struct lease_flight farthest;
 };
 
 /* The membership in which a lease is counted. It is the newest one in the log. */

@@ -46,6 +46,7 @@ static struct lease_log look_up(const struct ha *ha, const struct ha_round *roun
         last->grant_index == round->grant_index && last->grant_index <= ha->durable_index) {
         log.holds_grant = true;
         log.is_at_once = last->fenced || last->proven;
+        log.goes_on = cluster_goes_on(&ha->cluster);
         log.holds_serving = last->served && ha->serving_index <= ha->durable_index;
     }
     ASSERT(log.epoch >= last->epoch && log.ttl_max_ms > 0);
@@ -159,12 +160,11 @@ static struct lease_members lease_membership(const struct ha *ha)
     return members;
 }
 
-/* While ttl changes, the guard may still have the longer lease of the daemon before this one, and
- * nothing here tells which voters gave it. */
+/* While ttl gets shorter, the guard may have a lease of the daemon before this one that ends later
+ * than ours. Nothing here tells which voters gave it. */
 static bool may_have_longer_lease(const struct ha *ha)
 {
-    return ha->cluster.ttl_other_ms != 0 &&
-           time_since(ha->now_ms, ha->start_ms) < time_lengthen(cluster_ttl_max(&ha->cluster));
+    return ha->holder.expires_ms < time_add(ha->start_ms, time_shorten(ha->cluster.ttl_ms));
 }
 
 bool rounds_lease_stands(const struct ha *ha)
@@ -236,9 +236,7 @@ static bool has_waited(const struct ha *ha)
     };
     const struct lease_log log = look_up(ha, &round);
 
-    return log.is_at_once ||
-           ha->now_ms >= lease_voter_wait_until(
-                             &ha->voter, ha->self, last->epoch, log.holds_serving, log.ttl_max_ms);
+    return !lease_must_wait(&ha->voter, &log, ha->self, last->epoch, ha->now_ms);
 }
 
 /* As long as is borne, and then for what comes after it; see grantee.c. */
@@ -346,9 +344,16 @@ uint64_t rounds_soon(const struct ha *ha)
     return cluster_ttl_max(&ha->cluster) * 3 / 10;
 }
 
+/* A daemon that is restarted has ttl/2 from its end, which came at some time between two rounds. If
+ * its PostgreSQL has ended too, nobody is to come back. */
 static uint64_t late_ms(const struct ha *ha)
 {
-    return cluster_ttl_max(&ha->cluster) / 2;
+    const struct ha_peer *primary = ha_peer(ha, ha->cluster.last.node);
+    const uint64_t ttl_ms = cluster_ttl_max(&ha->cluster);
+    const uint64_t lived_ms =
+        primary == NULL || ha->upstream_ended ? 0 : time_since(primary->down_ms, ha->seen_ms);
+
+    return ttl_ms / 2 + u64_min(lived_ms, ttl_ms / 10);
 }
 
 bool rounds_ceased(const struct ha *ha)

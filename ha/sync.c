@@ -376,6 +376,14 @@ static void note_trailing(struct ha *ha)
     }
 }
 
+/* When the primary dies its standbys stream no more, and that must not change the rule. Rule 25 is
+ * not needed: it does not matter which voters have given the lease. */
+static bool serves_here(const struct ha *ha)
+{
+    return ha_is_mine(ha) && ha->cluster.phase == CLUSTER_SERVING && !ha->cluster.last.standby &&
+           lease_holder_runs(&ha->holder, ha->now_ms) && ha->facts.run == PG_RUN_UP;
+}
+
 void sync_tick(struct ha *ha)
 {
     static const struct cluster_sync nobody = {.wanted = 0};
@@ -386,8 +394,7 @@ void sync_tick(struct ha *ha)
     ASSERT(ha->raft.leader);
     note_streams(ha);
     note_trailing(ha);
-    /* When the primary dies its standbys stream no more, and that must not change the rule. */
-    if (!upkeep_serves(ha) || ha->facts.run != PG_RUN_UP || cluster->last.standby) {
+    if (!serves_here(ha)) {
         return;
     }
     choose(ha, cluster->last.node, true, &command.sync);

@@ -379,20 +379,24 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     }
 }
 
+/* What a node has said in a pause does not count after it: no rounds were needed then. */
+static bool suspects(const struct ha *ha, const struct ha_status *status)
+{
+    return status != NULL && status->suspects_epoch == ha->cluster.epoch && !status->left_alone;
+}
+
 static bool majority_suspects(const struct ha *ha)
 {
     uint32_t voters = 0;
-    uint32_t suspects = 0;
+    uint32_t count = 0;
 
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
-
         if (ha->raft.members[i].voter) {
             voters++;
-            suspects += status != NULL && status->suspects_epoch == ha->cluster.epoch ? 1 : 0;
+            count += suspects(ha, ha_fresh_status(ha, ha->raft.members[i].id)) ? 1 : 0;
         }
     }
-    return suspects * 2 > voters;
+    return count * 2 > voters;
 }
 
 /*

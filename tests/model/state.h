@@ -69,6 +69,8 @@ typedef uint8_t u8;
     X(ttl_granted, 1, "3: or until a primary serves that was granted after the change")           \
     X(wait_for_older, 1, "(iii): waits for the leases that its answers gave to another node")     \
     X(wait_after_start, 1, "4: a voter that restarted waits, unless SERVING is in its log")       \
+    X(same_node, 1, "4: nor for a grant that goes on, but only on the node of the epoch before")  \
+    X(goes_on_over, 1, "4: and only if all leases before that epoch are over")                    \
     X(wait_after_join, 1, "4, 16: becoming a member is a start: that member waits, too")          \
     X(named, 1, "5: acts by a membership only if it names its own store, not one before")         \
     X(cut_lasts, 1, "8: a standby that pledged and starts again stays without an upstream")       \
@@ -530,6 +532,15 @@ static bool is_older_over(const state &s, int epoch, int count)
            (in_log(s, ENTRY_SERVING, epoch, count) && !(s.log[at].proven && opt.own_bit));
 }
 
+/* Rule 4: true if every older lease that may still run is one of the grantee itself. */
+static bool goes_on(const state &s, int epoch, int count)
+{
+    const int before = grantee(s, epoch - 1);
+
+    return before != NOBODY && (before == grantee(s, epoch) || !opt.same_node) &&
+           (is_older_over(s, epoch - 1, count) || !opt.goes_on_over);
+}
+
 /* Condition (iii). */
 static bool may_follow_older(const state &s, int i, int epoch)
 {
@@ -544,7 +555,7 @@ static bool may_follow_older(const state &s, int i, int epoch)
             return false;
         }
     }
-    return waited_after_start(s, n) || holds_serving(s, i, epoch);
+    return waited_after_start(s, n) || holds_serving(s, i, epoch) || goes_on(s, epoch, n.has);
 }
 
 static bool may_answer(const state &s, int i, int epoch)

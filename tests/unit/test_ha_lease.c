@@ -55,15 +55,15 @@ static void test_each_condition_of_its_own_refuses(void **state)
         uint64_t ttl_ms;
         enum lease_verdict verdict;
     } cases[] = {
-        {{5, true, true, false, TTL_MS, false},    TTL_MS, LEASE_REFUSE_NOT_CHECKED},
-        {{6, true, true, false, TTL_MS, true},     TTL_MS, LEASE_REFUSE_NEWER_EPOCH},
-        {{5, false, true, false, TTL_MS, true},    TTL_MS, LEASE_REFUSE_NO_GRANT   },
-        {{5, true, true, false, TTL_MS - 1, true}, TTL_MS, LEASE_REFUSE_TTL        },
-        {{5, true, true, false, TTL_MS, true},     0,      LEASE_REFUSE_TTL        },
-        {{5, true, false, false, TTL_MS, true},    TTL_MS, LEASE_REFUSE_WAIT       },
-        {{5, true, false, true, TTL_MS, true},     TTL_MS, LEASE_ANSWER            },
-        {{5, true, true, false, TTL_MS, true},     TTL_MS, LEASE_ANSWER            },
-        {{5, true, true, false, TTL_MS, true},     1,      LEASE_ANSWER            },
+        {{5, true, true, false, false, TTL_MS, false},    TTL_MS, LEASE_REFUSE_NOT_CHECKED},
+        {{6, true, true, false, false, TTL_MS, true},     TTL_MS, LEASE_REFUSE_NEWER_EPOCH},
+        {{5, false, true, false, false, TTL_MS, true},    TTL_MS, LEASE_REFUSE_NO_GRANT   },
+        {{5, true, true, false, false, TTL_MS - 1, true}, TTL_MS, LEASE_REFUSE_TTL        },
+        {{5, true, true, false, false, TTL_MS, true},     0,      LEASE_REFUSE_TTL        },
+        {{5, true, false, false, false, TTL_MS, true},    TTL_MS, LEASE_REFUSE_WAIT       },
+        {{5, true, false, false, true, TTL_MS, true},     TTL_MS, LEASE_ANSWER            },
+        {{5, true, true, false, false, TTL_MS, true},     TTL_MS, LEASE_ANSWER            },
+        {{5, true, true, false, false, TTL_MS, true},     1,      LEASE_ANSWER            },
     };
 
     (void)state;

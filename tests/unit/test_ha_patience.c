@@ -1,0 +1,190 @@
+/*
+ * Ordinary work on a healthy cluster costs neither its primary nor its writes: a daemon that is
+ * restarted, a pause that ends, a ttl that changes.
+ */
+#include <string.h>
+
+#include "ha/ha_impl.h"
+#include "tests/lib/ha_lab.h"
+
+#define TTL_MS      UINT64_C(2000)
+#define LONG_TTL_MS UINT64_C(30000)
+#define PRIMARY     1
+
+static struct lab *lab;
+
+static void start(enum ha_sync_mode mode, uint64_t ttl_ms)
+{
+    lab = lab_new(3);
+    lab->dynamic.sync_mode = mode;
+    lab->dynamic.sync_node_count = 1;
+    lab->dynamic.ttl_ms = ttl_ms;
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run(lab, 2 * TTL_MS);
+    assert_int_equal(lab_primary(lab), PRIMARY);
+}
+
+/* Tells the daemons of what the test has put into lab->dynamic. */
+static void publish_settings(void)
+{
+    static uint64_t last_id = 100;
+    const char *text = lab->dynamic.pause ? "{\"pause\":true}" : "{}";
+
+    lab_ask(
+        lab, lab->leader,
+        &(struct command){
+            .kind = COMMAND_CONFIG_SET,
+            .id = ++last_id,
+            .config = text,
+            .config_size = (uint32_t)strlen(text),
+            .config_version = lab_cluster(lab)->config_version,
+        });
+    lab_run(lab, 100);
+}
+
+static void restart_daemon(uint64_t away_ms)
+{
+    lab_daemon_dies(lab, PRIMARY);
+    lab_run(lab, away_ms);
+    lab_daemon_starts(lab, PRIMARY);
+}
+
+static void assert_same_server_serves(uint64_t start_id)
+{
+    lab_run(lab, 3 * TTL_MS);
+    assert_true(lab_all_is_well(lab));
+    assert_int_equal(lab_primary(lab), PRIMARY);
+    assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.start_id, start_id);
+}
+
+static uint64_t server_start_id(void)
+{
+    return lab_node(lab, PRIMARY)->pg.facts.start_id;
+}
+
+/* Wherever between two rounds it ends. The steps of the lab are the way of its first rounds. */
+static void test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing(void **state)
+{
+    (void)state;
+    for (uint64_t phase_ms = 0; phase_ms < TTL_MS / 10; phase_ms += 4 * (uint64_t)LAB_STEP_MS) {
+        for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
+            start(mode, TTL_MS);
+            const uint64_t start_id = server_start_id();
+
+            lab_run(lab, phase_ms);
+            restart_daemon(TTL_MS / 2 - 6 * (uint64_t)LAB_STEP_MS);
+            assert_same_server_serves(start_id);
+            assert_int_equal(lab_cluster(lab)->epoch, 1);
+        }
+    }
+}
+
+static void test_a_daemon_that_is_back_after_the_revocation_keeps_its_server(void **state)
+{
+    (void)state;
+    start(HA_SYNC_OFF, TTL_MS);
+    const uint64_t start_id = server_start_id();
+
+    restart_daemon(TTL_MS * 65 / 100);
+    assert_same_server_serves(start_id);
+    assert_int_equal(lab_cluster(lab)->epoch, 2);
+}
+
+static void test_silence_in_a_pause_is_not_held_against_the_primary(void **state)
+{
+    (void)state;
+    for (int hears_resume = 0; hears_resume < 2; hears_resume++) {
+        start(HA_SYNC_OFF, TTL_MS);
+        const uint64_t start_id = server_start_id();
+
+        lab->dynamic.pause = true;
+        publish_settings();
+        lab_run(lab, TTL_MS);
+        lab_daemon_dies(lab, PRIMARY);
+        lab_run(lab, 3 * TTL_MS);
+        lab->dynamic.pause = false;
+        publish_settings();
+        lab_daemon_starts(lab, PRIMARY);
+        /* The statuses of the pause are the newest ones that the leader has. */
+        for (int step = 0; step < 100 && hears_resume == 0 && lab_cluster(lab)->pause_index != 0;
+             step++) {
+            lab_step(lab);
+            for (uint32_t i = 0; i < lab->message_count; i++) {
+                lab->messages[i].completed_number = 0;
+            }
+        }
+        assert_same_server_serves(start_id);
+        assert_int_equal(lab_cluster(lab)->epoch, 1);
+    }
+}
+
+static bool waits_for_nobody(const struct lab *any)
+{
+    return any->nodes[PRIMARY - 1].pg.sync.wanted == 0;
+}
+
+static bool visitor_has_joined(const struct lab *any)
+{
+    return any->visitor_joined;
+}
+
+static void shorten_ttl(void)
+{
+    lab->dynamic.ttl_ms = TTL_MS;
+    publish_settings();
+    assert_int_equal(lab_cluster(lab)->ttl_other_ms, TTL_MS);
+}
+
+static void test_commits_wait_for_no_stopped_replica_while_ttl_gets_shorter(void **state)
+{
+    (void)state;
+    start(HA_SYNC_QUORUM, LONG_TTL_MS);
+    shorten_ttl();
+    restart_daemon(100);
+    lab_run(lab, TTL_MS);
+    assert_false(waits_for_nobody(lab));
+    lab_node(lab, 2)->pg.hangs = lab_node(lab, 3)->pg.hangs = true;
+    lab_shut_down_by_hand(lab, 2);
+    lab_shut_down_by_hand(lab, 3);
+    lab_until(lab, waits_for_nobody, 5000);
+}
+
+/* The second time the round that gave the long lease is no longer among the newest ones. */
+static void test_a_node_joins_while_ttl_gets_shorter(void **state)
+{
+    (void)state;
+    for (uint64_t after_ms = 0; after_ms < LONG_TTL_MS; after_ms += LONG_TTL_MS / 2) {
+        start(HA_SYNC_OFF, LONG_TTL_MS);
+        shorten_ttl();
+        lab_run(lab, after_ms);
+        lab->visitor = (struct ha_stranger){.id = 9, .empty = true};
+        lab_until(lab, visitor_has_joined, 1000);
+    }
+}
+
+/* Rule 25: nobody knows which voters gave the lease that the guard may still have. */
+static void test_no_node_joins_beside_a_longer_lease_of_the_daemon_before(void **state)
+{
+    (void)state;
+    start(HA_SYNC_OFF, LONG_TTL_MS);
+    shorten_ttl();
+    restart_daemon(100);
+    lab->visitor = (struct ha_stranger){.id = 9, .empty = true};
+    lab_run(lab, LONG_TTL_MS * 2 / 3);
+    assert_false(lab->visitor_joined);
+    lab_until(lab, visitor_has_joined, LONG_TTL_MS / 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing),
+        cmocka_unit_test(test_a_daemon_that_is_back_after_the_revocation_keeps_its_server),
+        cmocka_unit_test(test_silence_in_a_pause_is_not_held_against_the_primary),
+        cmocka_unit_test(test_commits_wait_for_no_stopped_replica_while_ttl_gets_shorter),
+        cmocka_unit_test(test_a_node_joins_while_ttl_gets_shorter),
+        cmocka_unit_test(test_no_node_joins_beside_a_longer_lease_of_the_daemon_before),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
