@@ -132,7 +132,8 @@ install_packages = tests/install-packages.sh $(1:%=packages/%.txt)
 .DEFAULT_GOAL := all
 .SECONDARY:
 .DELETE_ON_ERROR:
-.PHONY: $(NO_BUILD) all build-all build-clusters build-fuzz build-tests docs io keys lint purity sim tidy unit
+.PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-tests docs io keys lint \
+	purity sim tidy unit
 
 # The programs: pgbaton, pgbaton-guard, pgbatonctl.
 all: $(LIBS) $(PROGRAMS)
@@ -230,6 +231,11 @@ e2e-install: deps deb rpm
 	@$(call install_packages,machines)
 	@$(PYTHON) -m pytest -q tests/e2e/install.py tests/e2e/appliance.py
 
+# The commands of the README, each in an empty Debian 12, from a clone of what is committed.
+e2e-fresh:
+	@$(call install_packages,machines)
+	@$(PYTHON) -m pytest -q -ra tests/e2e/fresh.py
+
 # The guard in a virtual machine, which its watchdog may reset.
 vm:
 	@$(call install_packages,vm)
@@ -269,7 +275,7 @@ check:
 # A cluster of three nodes on this machine, to try things out.
 demo:
 	@$(call install_packages,build server demo)
-	@$(MAKE) --no-print-directory MODE=release OUT=build/release all
+	@$(MAKE) --no-print-directory -j$$(nproc) MODE=release OUT=build/release all
 	@PGBATON_BUILD=$(abspath build/release) tests/demo.sh start
 
 # End what `make demo` began.
@@ -382,7 +388,17 @@ $(OUT)/libcli.a: $(CLI_SRC:%.c=$(OUT)/%.o)
 $(OUT)/libtest.a: $(TEST_LIB_SRC:%.c=$(OUT)/%.o)
 	$(archive)
 
-$(OUT)/pgbaton: $(OUT)/daemon/main.o $(OUT)/libpgbaton.a
+# Written only when the revision has changed.
+$(OUT)/revision.txt: always
+	@mkdir -p $(@D)
+	@revision=$$(base/revision.sh) && \
+		{ [ -e $@ ] && [ "$$revision" = "$$(cat $@)" ] || echo "$$revision" >$@; }
+
+# In a program it takes the place of the library's base/revision.o, which knows no revision.
+$(OUT)/revision.o: base/revision.c base/revision.h base/name.h $(OUT)/revision.txt $(FLAGS)
+	$(call say,CC) $(CC) $(ALL_CFLAGS) -DREVISION="\"$$(cat $(OUT)/revision.txt)\"" -c $< -o $@
+
+$(OUT)/pgbaton: $(OUT)/daemon/main.o $(OUT)/revision.o $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) -lm
 
 # No libraries: the guard is locked into memory and has to stay small. Static, which halves it, and
@@ -390,7 +406,7 @@ $(OUT)/pgbaton: $(OUT)/daemon/main.o $(OUT)/libpgbaton.a
 GUARD_LDFLAGS_debug   := -static-pie
 GUARD_LDFLAGS_release := -static-pie
 
-$(OUT)/pgbaton-guard: $(OUT)/pgctl/guard/main.o $(OUT)/libguard.a $(OUT)/libpgbaton.a
+$(OUT)/pgbaton-guard: $(OUT)/pgctl/guard/main.o $(OUT)/revision.o $(OUT)/libguard.a $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(filter-out -pie,$(ALL_LDFLAGS)) $(GUARD_LDFLAGS_$(MODE)) -o $@ $^
 
 # The clock of a node that is drilled can be set, which a static program would not notice.
@@ -406,7 +422,7 @@ $(OUT)/tests/jepsen/hardware.so: tests/jepsen/hardware.c $(FLAGS)
 $(OUT)/tests/vm/daemon: $(OUT)/tests/vm/daemon.o $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(filter-out -pie,$(ALL_LDFLAGS)) -static-pie -o $@ $^
 
-$(OUT)/pgbatonctl: $(OUT)/cli/main.o $(OUT)/libcli.a $(OUT)/libpgbaton.a
+$(OUT)/pgbatonctl: $(OUT)/cli/main.o $(OUT)/revision.o $(OUT)/libcli.a $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) -lm
 
 $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(OUT)/libtest.a $(LIBS)

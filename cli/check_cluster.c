@@ -187,11 +187,18 @@ void check_synchronous(
 
 typedef const char *version_of(const struct check_member *member, char text[64]);
 
-/* NOLINTNEXTLINE(readability-non-const-parameter): it is a version_of. */
+/* As --version has it. A node of version 0.1.0 tells no revision. */
 static const char *program_version(const struct check_member *member, char text[64])
 {
-    (void)text;
-    return member_field(member->state, "version");
+    const char *revision = member_field(member->state, "revision");
+    struct text out;
+
+    text_init(&out, text, 64);
+    text_addf(&out, "%s", member_field(member->state, "version"));
+    if (revision[0] != '\0') {
+        text_addf(&out, "+%s", revision);
+    }
+    return text;
 }
 
 static const char *server_version(const struct check_member *member, char text[64])

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/name.h"
+#include "base/revision.h"
 #include "cli/cmd.h"
 #include "cli/options_sys.h"
 
@@ -175,7 +176,7 @@ int main(int argc, char **argv)
         return help(specs, ARRAY_SIZE(specs), true);
     }
     if (version) {
-        (void)printf(CTL_NAME " version " PRODUCT_VERSION "\n");
+        (void)printf(CTL_NAME " version %s\n", product_full_version());
         return CTL_OK;
     }
     if (first == argc) {

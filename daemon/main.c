@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/name.h"
+#include "base/revision.h"
 #include "conf/load_sys.h"
 #include "daemon/certificates.h"
 #include "daemon/daemon_uv.h"
@@ -126,7 +127,7 @@ int main(int argc, char *argv[])
     case GENERATE_CONFIG:
         return generate_config(arguments.path, arguments.dsn);
     case TELL_VERSION:
-        (void)printf(PRODUCT_NAME " " PRODUCT_VERSION "\n");
+        (void)printf(PRODUCT_NAME " %s\n", product_full_version());
         return 0;
     case HELP:
         usage(stdout);

@@ -11,6 +11,7 @@ tree=$out/pgbaton
 rm -rf "$out"
 mkdir -p "$tree"
 tar -c --exclude=./build --exclude=./.git . | tar -x -C "$tree"
+base/revision.sh >"$tree/base/revision.txt"
 cd "$tree"
 version=$(sed -n 's/^#define PRODUCT_VERSION "\(.*\)"/\1/p' base/name.h)
 case $(dpkg-parsechangelog -S Version) in

@@ -13,9 +13,11 @@ grep -qx "Version: *$version" rpm/pgbaton.spec || {
     exit 1
 }
 rm -rf "$out"
-mkdir -p "$out/SOURCES"
-tar -c -z -f "$out/SOURCES/pgbaton-$version.tar.gz" --exclude=./build --exclude=./.git \
-    --transform="s,^[.],pgbaton-$version," .
+tree=$out/SOURCES/pgbaton-$version
+mkdir -p "$tree"
+tar -c --exclude=./build --exclude=./.git . | tar -x -C "$tree"
+base/revision.sh >"$tree/base/revision.txt"
+tar -c -z -f "$tree.tar.gz" -C "$out/SOURCES" "pgbaton-$version"
 rpmbuild -bb $foreign --define "_topdir $out" rpm/pgbaton.spec
 mv "$out"/RPMS/*/*.rpm "$out"
 rm -rf "$out/BUILD" "$out/BUILDROOT" "$out/RPMS" "$out/SOURCES" "$out/SPECS" "$out/SRPMS"

@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/name.h"
+#include "base/revision.h"
 #include "pgctl/guard/loop_sys.h"
 #include "pgctl/guard/note_sys.h"
 #include "pgctl/guard/reaper_sys.h"
@@ -108,7 +109,7 @@ static int parse_options(int argc, char **argv, struct loop_options *options)
             (void)fputs(usage, stdout);
             return EXIT_SUCCESS;
         case VERSION:
-            (void)puts(GUARD_NAME " " PRODUCT_VERSION);
+            (void)printf(GUARD_NAME " %s\n", product_full_version());
             return EXIT_SUCCESS;
         default:
             (void)fputs(usage, stderr);

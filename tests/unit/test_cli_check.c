@@ -280,6 +280,14 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
     }
 }
 
+static void test_another_revision_of_the_same_version_is_told(void **state)
+{
+    struct fixture *fixture = *state;
+
+    check_changed(fixture, STATE_OF_N2, "\"time_ms\"", "\"revision\": \"1e23456\", \"time_ms\"");
+    expect(fixture, CHECK_WARNING, "n1 has 0.1.0, n2 has 0.1.0+1e23456");
+}
+
 static void test_commits_on_fewer_nodes_than_may_be_lost_are_told(void **state)
 {
     static const struct {
@@ -611,6 +619,7 @@ int main(void)
         cmocka_unit_test(test_a_certificate_warns_a_month_before_its_end),
         cmocka_unit_test(test_a_healthy_cluster_is_ok),
         cmocka_unit_test(test_each_fault_of_a_cluster_has_its_line),
+        cmocka_unit_test(test_another_revision_of_the_same_version_is_told),
         cmocka_unit_test(test_commits_on_fewer_nodes_than_may_be_lost_are_told),
         cmocka_unit_test(test_nodes_that_still_look_for_each_other_are_not_blamed),
         cmocka_unit_test(test_a_member_that_haproxy_does_not_know_is_named),
