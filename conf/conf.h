@@ -23,7 +23,7 @@
 
 /* Nine voters, and a few learners beside them. */
 #define CONF_PARTNERS_MAX 15
-#define CONF_SLOTS_MAX    64
+#define CONF_SLOTS_MAX    256
 #define CONF_POOLERS_MAX  16
 
 /* For the databases of a PgBouncer: how many, and the bytes of the name and the options of one. */

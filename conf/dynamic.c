@@ -122,7 +122,9 @@ static void read_slot(struct conf_slots *slots, const struct node *node, struct 
         return;
     }
     if (slots->count == CONF_SLOTS_MAX) {
-        problem_error(problems, node, "more than %d slots; give fewer", CONF_SLOTS_MAX);
+        problem_error(
+            problems, node, "\"%s\" is one slot too many; give at most %d", slot.name,
+            CONF_SLOTS_MAX);
         return;
     }
     slots->items[slots->count++] = slot;

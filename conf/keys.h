@@ -122,7 +122,8 @@
       "every caller must.")                                                                        \
     X("restapi.allowlist", "RESTAPI_ALLOWLIST", WORDS, restapi.allowlist, "", NULL,                \
       "[10.0.0.0/24]", RELOAD,                                                                     \
-      "Only these hosts and networks may change something. Without a list all may.")               \
+      "Only these hosts and networks may change something. Without a list, a login or client "     \
+      "certificates, only root and PostgreSQL's user may, on the node itself.")                    \
     X("restapi.allowlist_include_members", "RESTAPI_ALLOWLIST_INCLUDE_MEMBERS", BOOL,              \
       restapi.allowlist_include_members, "", "false", NULL, RELOAD,                                \
       "The members of the cluster may change something, too.")                                     \
@@ -489,8 +490,9 @@
       "After a crash of PostgreSQL the primary always starts again on its own node, if it can. "   \
       "Otherwise a replica takes over if nothing is lost by that.")                                \
     X("end_blocking_sessions", "", BOOL, end_blocking_sessions, "", "true", NULL, RELOAD,          \
-      "The daemon may end sessions that keep everybody from logging in or a replica from "         \
-      "replaying. With false it only names them in list.")                                         \
+      "The daemon may end sessions of users that keep everybody from logging in or a replica "     \
+      "from replaying. With false it only names them in list, as it does with those of "           \
+      "superusers. A session that holds up a change of primary is always ended.")                  \
     X("primary_probe_timeout", "", SECONDS, primary_probe_timeout_ms, "0..86400", "30", NULL,      \
       RELOAD,                                                                                      \
       "A primary that lives but lets nobody log in or commit is replaced after this time. With 0 " \
@@ -517,9 +519,11 @@
     X("pause", "", BOOL, pause, "", "false", NULL, RELOAD,                                         \
       "Nothing happens by itself: no failover, and nobody starts or stops PostgreSQL.")            \
     X("member_slots_ttl", "", SECONDS, member_slots_ttl_ms, "0..31536000", "30min", NULL, RELOAD,  \
-      "The slot of a member that has vanished is kept this long.")                                 \
+      "The slot of a member that has vanished is kept this long, and so is an unknown slot "       \
+      "whose reader has left.")                                                                    \
     X("slots", "", MAP, slots, "", NULL, "{archive: {type: physical}}", RELOAD,                    \
-      "Every node has these slots, so that a reader or subscriber goes on at the next primary.")   \
+      "Every node has these slots, so that a reader or subscriber goes on at the next "            \
+      "primary. There may be 256.")                                                                \
     X("permanent_slots", "", MAP, permanent_slots, "", NULL, "{}", RELOAD,                         \
       "The old name of slots.")                                                                    \
     X("permanent_replication_slots", "", MAP, permanent_replication_slots, "", NULL, "{}", RELOAD, \

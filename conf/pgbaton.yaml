@@ -69,7 +69,7 @@ restapi:
   #ciphers: SECURE128:-VERS-ALL:+VERS-TLS1.3
   # With optional, a caller that changes something must show a certificate. With required, every caller must. (none|optional|required; default none; restart)
   #verify_client: none
-  # Only these hosts and networks may change something. Without a list all may. (reload)
+  # Only these hosts and networks may change something. Without a list, a login or client certificates, only root and PostgreSQL's user may, on the node itself. (reload)
   #allowlist: [10.0.0.0/24]
   # The members of the cluster may change something, too. (default false; reload)
   #allowlist_include_members: false
@@ -165,7 +165,7 @@ bootstrap:
     #master_start_timeout: 300
     # After a crash of PostgreSQL the primary always starts again on its own node, if it can. Otherwise a replica takes over if nothing is lost by that. (default false; reload)
     #keep_primary_after_crash: false
-    # The daemon may end sessions that keep everybody from logging in or a replica from replaying. With false it only names them in list. (default true; reload)
+    # The daemon may end sessions of users that keep everybody from logging in or a replica from replaying. With false it only names them in list, as it does with those of superusers. A session that holds up a change of primary is always ended. (default true; reload)
     #end_blocking_sessions: true
     # A primary that lives but lets nobody log in or commit is replaced after this time. With 0 it is not. (0..86400; default 30; reload)
     #primary_probe_timeout: 30
@@ -187,9 +187,9 @@ bootstrap:
     #failsafe_mode: false
     # Nothing happens by itself: no failover, and nobody starts or stops PostgreSQL. (default false; reload)
     #pause: false
-    # The slot of a member that has vanished is kept this long. (0..31536000; default 30min; reload)
+    # The slot of a member that has vanished is kept this long, and so is an unknown slot whose reader has left. (0..31536000; default 30min; reload)
     #member_slots_ttl: 30min
-    # Every node has these slots, so that a reader or subscriber goes on at the next primary. (reload)
+    # Every node has these slots, so that a reader or subscriber goes on at the next primary. There may be 256. (reload)
     #slots: {archive: {type: physical}}
     # The old name of slots. (reload)
     #permanent_slots: {}

@@ -351,7 +351,7 @@ static void test_more_slots_than_there_is_room_for_are_refused(void **state)
         (void)snprintf(yaml + length, sizeof yaml - length, "  s%d: {}\n", i);
     }
     dynamic = read_yaml(settings, yaml);
-    settings_assert_error(settings, "slots.s64: more than 64 slots");
+    settings_assert_error(settings, "slots.s256: \"s256\" is one slot too many");
     assert_int_equal(dynamic.permanent.count, CONF_SLOTS_MAX);
 }
 
