@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "ha/ha_impl.h"
+#include "pgctl/standby_name.h"
 
 /* A primary that stops as planned still sends this much in a moment. So nothing is lost, whatever
  * maximum_lag_on_failover says. */
@@ -150,7 +151,7 @@ static bool gets_wal(const struct ha *ha, const struct ha_status *status)
     }
     for (uint32_t i = 0; i < facts->replica_count; i++) {
         if (text_equal(facts->replicas[i].state, "streaming") &&
-            text_equal(facts->replicas[i].application_name, name)) {
+            standby_name_is_of(facts->replicas[i].application_name, name)) {
             return true;
         }
     }

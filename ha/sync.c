@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "pgctl/standby_name.h"
 
 #define LOST_MS   1000 /* A standby that lost its stream may have it back by then. */
 #define HANG_MS   3000 /* A disk that is busy goes on by then. */
@@ -340,7 +341,7 @@ static void note_streams(struct ha *ha)
 static uint64_t find_confirmed(const struct ha *ha, const struct ha_peer *peer)
 {
     for (uint32_t i = 0; i < ha->facts.replica_count && ha->facts.writable; i++) {
-        if (text_equal(ha->facts.replicas[i].application_name, ha_name(ha, peer->id))) {
+        if (standby_name_is_of(ha->facts.replicas[i].application_name, ha_name(ha, peer->id))) {
             return ha->facts.replicas[i].flushed_lsn;
         }
     }

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "pgctl/standby_name.h"
 
 /* A name of PostgreSQL (NAMEDATALEN) is at most this long, without NUL. */
 #define IDENTIFIER_MAX 63
@@ -133,11 +134,13 @@ static size_t decode_character(const char *bytes, uint32_t *code)
     return length;
 }
 
-/* A standby of this name would have to be named so on purpose. */
-#define NOBODY "\"not_primary\""
+#define NOBODY "\"" STANDBY_NAME_NOBODY "\""
 
-static void add_standby_name(struct text *out, const char *name)
+static void add_standby_name(struct text *out, const char *member)
 {
+    char buffer[PG_NAME_SIZE];
+    const char *name = standby_name_of(member, buffer);
+
     text_add(out, "\"");
     for (; *name != '\0'; name++) {
         text_add(out, *name == '"' ? "\"" : "");
@@ -153,7 +156,7 @@ bool pg_has_twins(const struct pg_facts *facts, const char *name)
     for (uint32_t i = 0; i < facts->replica_count; i++) {
         const struct pg_replica *replica = &facts->replicas[i];
 
-        if (replica->flushed_lsn == 0 || !text_equal_nocase(replica->application_name, name)) {
+        if (replica->flushed_lsn == 0 || !standby_name_is_of(replica->application_name, name)) {
             continue;
         }
         if (address != NULL && !text_equal(address, replica->client_address)) {

@@ -25,6 +25,7 @@
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/position.h"
 #include "pgctl/proc_sys.h"
+#include "pgctl/standby_name.h"
 
 #define EVERY_MS  100
 #define ALONE_MS  5000 /* By then a majority has decided whether they go on without standbys. */
@@ -418,7 +419,7 @@ void sync_tend_mute(struct local *local)
 static bool is_named(const struct pg_sync *rule, const char *name)
 {
     for (uint32_t i = 0; i < rule->count; i++) {
-        if (text_equal_nocase(rule->standbys[i].name, name)) {
+        if (standby_name_is_of(name, rule->standbys[i].name)) {
             return true;
         }
     }
