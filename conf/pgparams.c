@@ -10,6 +10,8 @@
 /* The size of a WAL segment that wal_keep_segments is counted in. */
 #define SEGMENT_BYTES (INT64_C(16) << 20)
 
+#define TITLE_SWITCH "update_process_title"
+
 enum rule {
     RULE_COUNT, /* A whole number, at least `least`. */
     RULE_BOOL,
@@ -398,6 +400,19 @@ static void put_fixed(struct builder *builder)
     put(builder, "hot_standby", "on", true);
     /* Nobody but the daemon decides whether a crashed primary goes on as one. */
     put(builder, "restart_after_crash", "off", true);
+    /* Only the titles of its processes tell the state of a server that lets nobody in. */
+    put(builder, TITLE_SWITCH, "on", true);
+}
+
+static void warn_of_titles(struct problems *problems, const struct node *node)
+{
+    bool is_on = false;
+
+    if (!node_bool(node, &is_on) || !is_on) {
+        problem_warning(
+            problems, node,
+            "stays on, because the daemon reads the titles of PostgreSQL's processes; remove it");
+    }
 }
 
 /*
@@ -466,6 +481,10 @@ static bool is_users(struct builder *builder, const struct node *node, bool is_r
         builder->input->is_synchronous);
     if (why != NULL) {
         problem_warning(builder->problems, node, "is left out: it %s", why);
+        return false;
+    }
+    if (text_equal_nocase(name, TITLE_SWITCH)) {
+        warn_of_titles(builder->problems, node);
         return false;
     }
     if (overrules(node) != NULL) {
@@ -641,6 +660,14 @@ bool pgparams_is_daemons(const char *name)
            text_equal_nocase(name, "ident_file");
 }
 
+bool pgparams_ends_recovery(const char *name)
+{
+    const struct own *found = find_own(name);
+
+    return found != NULL && (text_starts_with(found->name, "recovery_target") ||
+                             text_ends_with(found->name, "trigger_file"));
+}
+
 /* With this parameter a synchronous_mode does not keep its promise. */
 static bool risks_commits(const struct node *node)
 {
@@ -706,6 +733,8 @@ static void warn_of_surprise(struct problems *problems, const struct node *node)
 
     if (found != NULL) {
         problem_warning(problems, node, SETS_IT, found->instead);
+    } else if (text_equal_nocase(node->key, TITLE_SWITCH)) {
+        warn_of_titles(problems, node);
     } else if (
         text_equal_nocase(node->key, "unix_socket_directories") && has_data_dir(node->text)) {
         /* It takes the socket of its source for a file, and cannot read it. */

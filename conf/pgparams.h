@@ -140,6 +140,9 @@ bool pgparams_is_shared(const char *name);
 /* True for each parameter that only the daemon's own files or command line may set. */
 bool pgparams_is_daemons(const char *name);
 
+/* True for each parameter with which a standby may end its recovery, and so become a writer. */
+bool pgparams_ends_recovery(const char *name);
+
 /* The value of a parameter, NULL if it is not set. */
 const char *pgparams_find(const struct pgparams *pgparams, const char *name);
 
