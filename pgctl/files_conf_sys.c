@@ -15,6 +15,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "conf/hba.h"
+#include "pgctl/files_conf_sys.h"
 #include "pgctl/files_impl_sys.h"
 #include "pgctl/settings.h"
 
@@ -393,7 +394,9 @@ enum status files_give_back_auto(const struct files *files, struct err *err)
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-enum status files_clean_auto(const struct files *files, bool *cleaned, struct err *err)
+static enum status clean_auto(
+    const struct files *files, void (*strip)(const char *file_text, struct text *out),
+    bool *cleaned, struct err *err)
 {
     char *text = NULL;
     char *stripped = NULL;
@@ -401,7 +404,7 @@ enum status files_clean_auto(const struct files *files, bool *cleaned, struct er
 
     *cleaned = false;
     files_act_begin(files);
-    status = read_and_strip(files, AUTO_CONF, settings_strip_auto, &text, &stripped, err);
+    status = read_and_strip(files, AUTO_CONF, strip, &text, &stripped, err);
     /* The line that closes the directory is ours, and is taken away elsewhere. */
     if (status == STATUS_OK && !settings_is_closed(text) && !text_equal(text, stripped)) {
         *cleaned = true;
@@ -411,6 +414,16 @@ enum status files_clean_auto(const struct files *files, bool *cleaned, struct er
     free(text);
     free(stripped);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+enum status files_clean_auto(const struct files *files, bool *cleaned, struct err *err)
+{
+    return clean_auto(files, settings_strip_auto, cleaned, err);
+}
+
+enum status files_clean_auto_in_pause(const struct files *files, bool *cleaned, struct err *err)
+{
+    return clean_auto(files, settings_strip_recovery_ends, cleaned, err);
 }
 
 enum status files_take_libraries(const struct files *files, bool *taken, struct err *err)

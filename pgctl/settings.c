@@ -79,6 +79,12 @@ static bool is_for_auto(const char *name, const char *value)
     return !pgparams_is_daemons(name) && !closes(name, value);
 }
 
+static bool is_no_recovery_end(const char *name, const char *value)
+{
+    (void)value;
+    return !pgparams_ends_recovery(name);
+}
+
 static bool is_no_library(const char *name, const char *value)
 {
     (void)value;
@@ -112,6 +118,11 @@ static void copy_lines(
 void settings_strip_auto(const char *file_text, struct text *out)
 {
     copy_lines(file_text, is_for_auto, out);
+}
+
+void settings_strip_recovery_ends(const char *file_text, struct text *out)
+{
+    copy_lines(file_text, is_no_recovery_end, out);
 }
 
 void settings_strip_libraries(const char *file_text, struct text *out)

@@ -42,6 +42,9 @@ bool settings_is_closed(const char *file_text);
  */
 void settings_strip_auto(const char *file_text, struct text *out);
 
+/* The same without the lines with which a standby ends its recovery by itself. */
+void settings_strip_recovery_ends(const char *file_text, struct text *out);
+
 /* The same without the lines that name libraries for each session to load. */
 void settings_strip_libraries(const char *file_text, struct text *out);
 
