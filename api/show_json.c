@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/name.h"
+#include "base/revision.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "base/when.h"
@@ -904,6 +905,7 @@ char *show_state_text(const struct show *show)
     put_text(root, "name", show->name);
     put_text(root, "scope", show->scope);
     put_text(root, "version", PRODUCT_VERSION);
+    put_text(root, "revision", product_revision());
     put_id(root, "node", show->view->self);
     put_number(root, "time_ms", show->wall_ms);
     put(root, "epoch", make_epoch(show));

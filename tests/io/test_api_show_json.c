@@ -1,3 +1,4 @@
+#include "base/name.h"
 #include "tests/lib/test.h"
 
 #include <jansson.h>
@@ -9,7 +10,7 @@
 #include "tests/fake/api_node.h"
 
 /* What stands at the end of each answer. */
-#define PRODUCT "\"pgbaton\": {\"version\": \"0.1.0\"}"
+#define PRODUCT "\"pgbaton\": {\"version\": \"" PRODUCT_VERSION "\"}"
 
 static struct api_node node;
 
