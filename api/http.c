@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/url.h"
 
 #define LENGTH_DIGITS_MAX 18 /* A number with this many digits always fits into 64 bits. */
 
@@ -152,6 +153,8 @@ static const struct {
     {"Expect",            HTTP_EXPECT           },
     {"Host",              HTTP_HOST             },
     {"If-Match",          HTTP_IF_MATCH         },
+    {URL_HEADER_CLUSTER,  HTTP_MEANT_CLUSTER    },
+    {URL_HEADER_MEMBER,   HTTP_MEANT_MEMBER     },
     {"Origin",            HTTP_ORIGIN           },
     {"Sec-Fetch-Site",    HTTP_SEC_FETCH_SITE   },
     {"Transfer-Encoding", HTTP_TRANSFER_ENCODING},
@@ -381,6 +384,7 @@ static const char *reason_of(uint32_t code)
         {411, "Length Required"                },
         {412, "Precondition Failed"            },
         {413, "Content Too Large"              },
+        {421, "Misdirected Request"            },
         {422, "Unprocessable Content"          },
         {431, "Request Header Fields Too Large"},
         {500, "Internal Server Error"          },

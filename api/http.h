@@ -23,6 +23,8 @@ enum http_header {
     HTTP_FORWARDED, /* Any header that only a proxy writes. */
     HTTP_HOST,
     HTTP_IF_MATCH,
+    HTTP_MEANT_CLUSTER,
+    HTTP_MEANT_MEMBER,
     HTTP_ORIGIN,
     HTTP_SEC_FETCH_SITE,
     HTTP_TRANSFER_ENCODING,

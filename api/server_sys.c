@@ -5,6 +5,7 @@
  */
 #include "api/server_sys.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -24,6 +25,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/url.h"
 
 #define VIEW_MS      50
 #define ALLOW_MS     1000  /* How old the addresses of members in the allowlist may be. */
@@ -602,6 +604,36 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
     passed_free(memory);
 }
 
+/* True if the header is missing, or has this name. */
+static bool names(const char *header, const char *name)
+{
+    char escaped[3 * CONF_NAME_MAX];
+    struct text text;
+
+    text_init(&text, escaped, sizeof escaped);
+    url_add_escaped(&text, name);
+    return header == NULL || text_equal(header, escaped);
+}
+
+/* An address may lead to another node than the caller thinks: it was given to another machine, or
+ * it is that of a proxy. */
+static bool is_meant(const struct server *server, const struct http_request *request)
+{
+    return names(request->headers[HTTP_MEANT_CLUSTER], server->conf->scope) &&
+           names(request->headers[HTTP_MEANT_MEMBER], server->conf->name);
+}
+
+static void answer_misdirected(struct server *server, struct conn *conn)
+{
+    char sentence[2 * CONF_NAME_MAX + 128];
+
+    (void)snprintf(
+        sentence, sizeof sentence,
+        "nothing was done, because this address leads to member \"%s\" of cluster \"%s\"",
+        server->conf->name, server->conf->scope);
+    answer_sentence(server, conn, 421, sentence);
+}
+
 static void change(
     struct server *server, struct conn *conn, const struct route *route,
     const struct http_request *request, const char *body, size_t body_bytes)
@@ -622,6 +654,8 @@ static void change(
         answer_sentence(server, conn, auth_code(verdict), auth_text(verdict));
     } else if (request->body_bytes > SERVER_BODY_MAX) {
         answer_sentence(server, conn, 413, "the body is larger than 64 KiB");
+    } else if (!is_meant(server, request)) {
+        answer_misdirected(server, conn);
     } else {
         api_handle(server->api, &call, &made, &action);
         begin(server, &(struct asker){.conn = conn}, &made, &action, repeat_new(&call));

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "base/url.h"
 
 #define CONNECT_TIMEOUT_MS 2000L
 #define BODY_BYTES_MAX     ((size_t)8 << 20)
@@ -175,6 +176,11 @@ static CURLcode set_transfer(CURL *curl, struct exchange *exchange, char *messag
     return code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_HEADERDATA, exchange);
 }
 
+static bool only_asks(const struct client_request *request)
+{
+    return text_equal(request->method, "GET") || text_equal(request->method, "OPTIONS");
+}
+
 static CURLcode set_request(
     CURL *curl, const struct client_request *request, const struct curl_slist *headers)
 {
@@ -182,6 +188,11 @@ static CURLcode set_request(
 
     if (code == CURLE_OK && request->body != NULL) {
         code = curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body);
+    }
+    /* If a connection that was used before ends without an answer, libcurl sends the request again.
+     * It never does so on a new connection. */
+    if (code == CURLE_OK && !only_asks(request)) {
+        code = curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
     }
     code = code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     code = code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
@@ -222,12 +233,30 @@ static bool add_header(struct curl_slist **headers, const char *header)
     return true;
 }
 
+static bool add_name(struct curl_slist **headers, const char *header, const char *name)
+{
+    char line[1024];
+    struct text text;
+
+    if (!is_set(name)) {
+        return true;
+    }
+    text_init(&text, line, sizeof line);
+    text_addf(&text, "%s: ", header);
+    url_add_escaped(&text, name);
+    return !text_overflowed(&text) && add_header(headers, line);
+}
+
 static bool make_headers(const struct client_request *request, struct curl_slist **headers)
 {
     char if_match[CLIENT_ETAG_SIZE + 16];
     struct text text;
 
     if (request->body != NULL && !add_header(headers, "Content-Type: application/json")) {
+        return false;
+    }
+    if (!add_name(headers, URL_HEADER_CLUSTER, request->cluster) ||
+        !add_name(headers, URL_HEADER_MEMBER, request->member)) {
         return false;
     }
     if (!is_set(request->if_match)) {

@@ -4,6 +4,7 @@
  * An answer with any code is a success here. The caller decides what the code means. If something
  * failed before the request was sent, the status is STATUS_IO, and the caller may ask another node.
  * If something failed later, it is STATUS_TIMEOUT: the node may have carried out the request.
+ * A request that may change something is sent at most once.
  */
 #ifndef PGBATON_CLI_CLIENT_CURL_H
 #define PGBATON_CLI_CLIENT_CURL_H
@@ -33,7 +34,10 @@ struct client_request {
     const char *url;
     const char *body;     /* JSON; NULL: none. */
     const char *if_match; /* An entity tag from an earlier answer; NULL or empty: none. */
-    uint64_t timeout_ms;  /* For the whole exchange. */
+    /* A node that has other names than these does nothing, and answers 421. NULL or empty: any. */
+    const char *cluster;
+    const char *member;
+    uint64_t timeout_ms; /* For the whole exchange. */
     /* It is called about once a second until the answer comes, and may send other requests. NULL:
      * nothing is. */
     void (*waiting)(void *owner);

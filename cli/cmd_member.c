@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/url.h"
 #include "cli/cmd.h"
 #include "cli/invite.h"
 #include "cli/member.h"
@@ -16,6 +17,7 @@
 
 #define ROWS_MAX      32
 #define QUESTION_SIZE 256
+#define PATH_SIZE     256
 
 static bool says(const struct node *member, const char *key)
 {
@@ -100,15 +102,21 @@ static bool is_confirmed(const struct node *member)
 
 static int remove_member(struct ctl *ctl, const struct node *member)
 {
-    char path[QUESTION_SIZE];
+    char path[PATH_SIZE];
     const struct ctl_request request = {
         .method = "DELETE", .path = path, .timeout_ms = CTL_ACTION_MS};
     const char *name = member_field(member, "name");
     struct client_answer answer;
+    struct text text;
     struct err err;
     int status = CTL_FAILED;
 
-    (void)snprintf(path, sizeof path, "/members/%.200s", name);
+    text_init(&text, path, sizeof path);
+    text_add(&text, "/members/");
+    url_add_escaped(&text, name); /* Otherwise "n1#old" would remove n1. */
+    if (text_overflowed(&text)) {
+        return ctl_error("the name \"%s\" is too long for a member", name);
+    }
     if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
         status = ctl_fail(&err);
     } else if (answer.code == 200) {

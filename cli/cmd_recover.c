@@ -76,14 +76,18 @@ static int end_pause(struct ctl *ctl)
 {
     char name[] = "resume";
     char *words[] = {name, NULL};
+    const struct nodes own = ctl->nodes;
     struct node *config = NULL;
     struct err err;
+    int status;
 
     if (ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     warn_of_strict_mode(config);
-    return member_flag(config, "pause") ? cmd_resume(ctl, 1, words) : CTL_OK;
+    status = member_flag(config, "pause") ? cmd_resume(ctl, 1, words) : CTL_OK;
+    ctl->nodes = own; /* What an old member says does not count any more. */
+    return status;
 }
 
 /*
@@ -158,8 +162,7 @@ int cmd_recover(struct ctl *ctl, int argc, char **argv)
     if (result != OPTIONS_OK || first != argc) {
         return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
     }
-    ctl->nodes.count = ctl->nodes.count > 1 ? 1 : ctl->nodes.count; /* This node, and no other. */
-    if (ctl_get(ctl, "/state", &state, NULL, &err) != STATUS_OK) {
+    if (ctl_choose_own_node(ctl, &state, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     name = member_field(state, "name");

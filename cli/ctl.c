@@ -1,6 +1,5 @@
 #include "cli/ctl.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,7 +7,9 @@
 
 #include "base/assert.h"
 #include "base/name.h"
+#include "base/url.h"
 #include "cli/member.h"
+#include "cli/place_sys.h"
 #include "conf/tree_json.h"
 
 #define TREE_BYTES ((size_t)64 << 20) /* Touched only as far as it is used. */
@@ -59,6 +60,7 @@ enum status ctl_configure(
     if (status != STATUS_OK) {
         return status;
     }
+    ctl->scope = settings->scope;
     client = (struct client_settings){
         .username = settings->username,
         .password = settings->password,
@@ -171,6 +173,64 @@ enum status ctl_get(
     return status;
 }
 
+static bool is_on_this_machine(const char *url)
+{
+    char host[NODES_URL_SIZE];
+    char address[NODES_URL_SIZE];
+
+    return nodes_bare_host(url, host, sizeof host) &&
+           place_find_address(host, address, sizeof address) && place_is_here(address);
+}
+
+/* NULL if several nodes can be meant. */
+static const char *find_own_url(const struct ctl *ctl)
+{
+    const char *found = NULL;
+    uint32_t count = 0;
+
+    if (ctl->settings.own_url[0] != '\0') {
+        return ctl->settings.own_url;
+    }
+    for (uint32_t i = 0; i < ctl->nodes.count; i++) {
+        if (is_on_this_machine(ctl->nodes.urls[i])) {
+            found = ctl->nodes.urls[i];
+            count++;
+        }
+    }
+    return count == 1 ? found : NULL;
+}
+
+enum status ctl_choose_own_node(struct ctl *ctl, struct node **state, struct err *err)
+{
+    const char *wanted = ctl->settings.own_name;
+    const char *url = find_own_url(ctl);
+    const char *name;
+    enum status status;
+
+    if (url == NULL) {
+        return ERR(
+            err, INVALID,
+            "this command acts on one node, and the settings do not say on which; name it with -d "
+            "HOST before the command, or give the settings of that node with -c FILE");
+    }
+    memmove(ctl->nodes.urls[0], url, strlen(url) + 1);
+    ctl->nodes.count = 1;
+    status = ctl_get(ctl, "/state", state, NULL, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    name = member_field(*state, "name");
+    if (wanted[0] != '\0' && !text_equal(wanted, name)) {
+        return ERR(
+            err, INVALID,
+            "the settings are those of \"%s\", but \"%s\" answers at %s; correct "
+            "restapi.connect_address, or name the node with -d HOST",
+            wanted, name, ctl->nodes.urls[0]);
+    }
+    ctl->only_node = name;
+    return STATUS_OK;
+}
+
 /* The base of the member's own API. */
 static enum status member_base(
     const struct node *member, char base[NODES_URL_SIZE], struct err *err)
@@ -262,13 +322,14 @@ enum status ctl_cluster(struct ctl *ctl, const char *name, struct node **cluster
     if (name[0] != '\0' && !text_equal(name, scope)) {
         return refuse_name(*cluster, name, scope, err);
     }
+    ctl->scope = scope;
     learn_nodes(ctl, *cluster);
     return STATUS_OK;
 }
 
 static enum status send_one(
-    struct ctl *ctl, const char *base, const struct ctl_request *request, const char *body,
-    struct client_answer *answer, struct err *err)
+    struct ctl *ctl, const char *base, const char *member, const struct ctl_request *request,
+    const char *body, struct client_answer *answer, struct err *err)
 {
     char url[URL_SIZE];
     const struct client_request call = {
@@ -276,6 +337,8 @@ static enum status send_one(
         .url = url,
         .body = body,
         .if_match = request->if_match,
+        .cluster = ctl->scope,
+        .member = member,
         .timeout_ms = request->timeout_ms,
         .waiting = request->waiting,
         .owner = request->owner,
@@ -302,10 +365,16 @@ static enum status body_text(const struct node *body, char **data, struct err *e
     return tree_json_print(body, 0, &text, err);
 }
 
-/* A node that nobody reaches, or that takes changes from elsewhere only, has done nothing. */
+/* The node takes changes only from elsewhere, or it is not the one that was meant. */
+static bool is_turned_away(enum status status, const struct client_answer *answer)
+{
+    return status == STATUS_OK && (answer->code == 403 || answer->code == 421);
+}
+
+/* A node that nobody reaches has done nothing either. */
 static bool is_untouched(enum status status, const struct client_answer *answer)
 {
-    return status == STATUS_IO || (status == STATUS_OK && answer->code == 403);
+    return status == STATUS_IO || is_turned_away(status, answer);
 }
 
 enum status ctl_send(
@@ -322,7 +391,7 @@ enum status ctl_send(
     status = ERR(err, IO, "no address of a node is known");
     for (uint32_t i = 0; is_untouched(status, answer) && i < ctl->nodes.count; i++) {
         client_answer_deinit(answer);
-        status = send_one(ctl, ctl->nodes.urls[i], request, body, answer, err);
+        status = send_one(ctl, ctl->nodes.urls[i], ctl->only_node, request, body, answer, err);
     }
 
 out:
@@ -330,16 +399,14 @@ out:
     return status;
 }
 
-/* "/members/n2/restart" for "/restart", with all but letters and digits of the name escaped. */
+/* "/members/n2/restart" for "/restart". */
 static bool member_path(const struct node *member, const char *path, char *out, size_t size)
 {
     struct text text;
 
     text_init(&text, out, size);
     text_add(&text, "/members/");
-    for (const char *c = member_field(member, "name"); *c != '\0'; c++) {
-        text_addf(&text, isalnum((unsigned char)*c) ? "%c" : "%%%02x", (unsigned char)*c);
-    }
+    url_add_escaped(&text, member_field(member, "name"));
     text_add(&text, path);
     return !text_overflowed(&text);
 }
@@ -361,9 +428,8 @@ enum status ctl_send_to(
     if (status != STATUS_OK) {
         goto out;
     }
-    status = send_one(ctl, base, request, body, answer, err);
-    if (status == STATUS_OK && answer->code == 403 &&
-        member_path(member, request->path, path, sizeof path)) {
+    status = send_one(ctl, base, member_field(member, "name"), request, body, answer, err);
+    if (is_turned_away(status, answer) && member_path(member, request->path, path, sizeof path)) {
         struct ctl_request passed = *request;
 
         passed.path = path;

@@ -35,10 +35,12 @@ struct ctl {
     struct settings settings;
     struct nodes nodes;
     struct client *client;
-    struct tree tree;  /* It has everything that was parsed or built. */
-    struct text text;  /* It collects what will be printed. ctl_print() empties it. */
-    char *tree_memory; /* Owned. */
-    char *text_memory; /* Owned. */
+    const char *scope;     /* Changes are only for the cluster with this name; NULL or "": any. */
+    const char *only_node; /* See ctl_choose_own_node(). NULL: any node may take a change. */
+    struct tree tree;      /* It has everything that was parsed or built. */
+    struct text text;      /* It collects what will be printed. ctl_print() empties it. */
+    char *tree_memory;     /* Owned. */
+    char *text_memory;     /* Owned. */
 };
 
 typedef int ctl_command(struct ctl *ctl, int argc, char **argv);
@@ -49,6 +51,14 @@ void ctl_destroy(struct ctl *ctl);
 /* Reads the settings and makes the client. `insecure` is the option with that name. */
 MUST_CHECK enum status ctl_configure(
     struct ctl *ctl, const char *path, const char *hosts, bool insecure, struct err *err);
+
+/*
+ * For a command that acts on one node and has no name of a member among its arguments. From now on
+ * only this node takes changes. It is the first one of -d, or else the one that the settings are
+ * for, or else the only one of ctl.hosts that can be meant. It fails if that is not clear, or if
+ * another node answers in its place. `state` is its GET /state.
+ */
+MUST_CHECK enum status ctl_choose_own_node(struct ctl *ctl, struct node **state, struct err *err);
 
 /* Sends a GET to one node after the other, until one answers 200. `etag` has CLIENT_ETAG_SIZE bytes
  * or is NULL. */
@@ -96,7 +106,8 @@ MUST_CHECK enum status ctl_send(
     struct ctl *ctl, const struct ctl_request *request, struct client_answer *answer,
     struct err *err);
 
-/* The same for this member. If it takes no changes from here, a node that does passes them on. */
+/* The same for this member, and never for another one. If it takes no changes from here, or if its
+ * address leads to another node, a node that takes changes passes them on. */
 MUST_CHECK enum status ctl_send_to(
     struct ctl *ctl, const struct node *member, const struct ctl_request *request,
     struct client_answer *answer, struct err *err);

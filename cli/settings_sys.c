@@ -18,6 +18,7 @@ struct source {
 };
 
 static const struct source scope_source = {"SCOPE", "scope", NULL, NULL};
+static const struct source name_source = {"NAME", "name", NULL, NULL};
 static const struct source address_source = {
     "RESTAPI_CONNECT_ADDRESS", "restapi.connect_address", NULL, NULL};
 static const struct source partners_source = {
@@ -184,18 +185,25 @@ static void add_partners(
     }
 }
 
-/* Asked in this order: what the command line says, ctl.hosts, our own node, its partners. False if
- * none of them names a node: then it is the one on this machine. */
-static bool take_nodes(const struct node *root, const char *hosts, struct nodes *nodes)
+static const char *scheme_of(const struct node *root)
+{
+    return text_of(root, &api_certfile_source)[0] != '\0' ? "https" : "http";
+}
+
+/* Asked in this order: what the command line says, ctl.hosts, our own node, its partners. If none
+ * of them names a node, it is the one on this machine. */
+static void take_nodes(
+    const struct node *root, const char *hosts, struct settings *settings, struct nodes *nodes)
 {
     const char *own = text_of(root, &address_source);
-    const char *scheme = text_of(root, &api_certfile_source)[0] != '\0' ? "https" : "http";
+    const char *scheme = scheme_of(root);
     const char *port = nodes_port(own, API_PORT);
     const struct node *list = tree_get(root, "ctl.hosts");
 
     if (hosts != NULL) {
         nodes_add_list(nodes, hosts, scheme, port);
-        return true;
+        text_copy_cut(settings->own_url, NODES_URL_SIZE, nodes->count > 0 ? nodes->urls[0] : "");
+        return;
     }
     if (node_text(list) != NULL) {
         nodes_add_list(nodes, node_text(list), scheme, port);
@@ -204,13 +212,16 @@ static bool take_nodes(const struct node *root, const char *hosts, struct nodes 
             nodes_add_list(nodes, node_text(item) == NULL ? "" : node_text(item), scheme, port);
         }
     }
+    settings->own_name = text_of(root, &name_source);
+    if (!nodes_base(own, scheme, port, settings->own_url)) {
+        text_copy_cut(settings->own_url, NODES_URL_SIZE, nodes->count == 1 ? nodes->urls[0] : "");
+    }
     nodes_add_list(nodes, own, scheme, port);
     add_partners(nodes, root, scheme, port);
-    if (nodes->count == 0) {
+    settings->no_nodes = nodes->count == 0;
+    if (settings->no_nodes) {
         nodes_add(nodes, "127.0.0.1", scheme, port);
-        return false;
     }
-    return true;
 }
 
 /* The first of the places where a file is looked for, as a text of the tree; NULL if none. */
@@ -242,7 +253,7 @@ enum status settings_read(
     struct node *root = NULL;
     enum status status;
 
-    *settings = (struct settings){.scope = "", .verbose = is_verbose()};
+    *settings = (struct settings){.scope = "", .own_name = "", .verbose = is_verbose()};
     nodes->count = 0;
     if (path == NULL) {
         path = find_default(tree);
@@ -257,7 +268,7 @@ enum status settings_read(
     settings->postgresql = tree_get(root, "postgresql");
     status = take_texts(tree, root, settings, err);
     if (status == STATUS_OK) {
-        settings->no_nodes = !take_nodes(root, hosts, nodes);
+        take_nodes(root, hosts, settings, nodes);
     }
     return status;
 }

@@ -17,6 +17,9 @@
 struct settings {
     const char *path; /* The file that was read; NULL: there is none. */
     const char *scope;
+    /* The node that a command for one node acts on, as the base of a URL; "": nothing names one. */
+    char own_url[NODES_URL_SIZE];
+    const char *own_name;          /* The name that it must have; "": any. */
     const struct node *postgresql; /* The section of a node's file; NULL: there is none. */
     const char *username;
     const char *password;
