@@ -18,6 +18,7 @@
 #include "pgctl/programs_sys.h"
 #include "pgctl/quote.h"
 #include "pgctl/settings.h"
+#include "pgctl/standby_name.h"
 #include "pgctl/trial.h"
 #include "pgctl/version.h"
 
@@ -449,10 +450,12 @@ static void add_application_name(const struct local *local, struct text *conninf
     const bool has_site =
         local->upstream.remote && local->dynamic.synchronous_mode != CONF_SYNC_OFF;
     char name[PG_NAME_SIZE];
+    char own[PG_NAME_SIZE];
 
     (void)snprintf(
         name, sizeof name, "%.20s%s%.*s", has_site ? local->conf->scope : "", has_site ? "/" : "",
-        has_site ? 42 : PG_NAME_SIZE - 1, or_default(local->upstream.own_name, local->conf->name));
+        has_site ? 42 : PG_NAME_SIZE - 1,
+        standby_name_of(or_default(local->upstream.own_name, local->conf->name), own));
     quote_conninfo(conninfo, "application_name", name);
 }
 
@@ -507,14 +510,17 @@ static void add_upstream(const struct local *local, bool restores, struct text *
     settings_add(out, "primary_slot_name", local->pg.use_slots ? slot : "");
 }
 
-static void add_sync(const struct local *local, struct text *out)
+/* Where the daemon has no names, those of the user count. They stand among the parameters. */
+static void add_sync(const struct local *local, const struct pgparams *pgparams, struct text *out)
 {
     char names[PG_SYNC_SIZE];
     struct text text;
 
     text_init(&text, names, sizeof names);
     pg_sync_names(&local->sync.wanted, &text);
-    settings_add(out, "synchronous_standby_names", names);
+    if (text.length > 0 || pgparams_find(pgparams, "synchronous_standby_names") == NULL) {
+        settings_add(out, "synchronous_standby_names", names);
+    }
 }
 
 /* A standby whose restore_command is not found ends, and so does each one that is cloned. Without
@@ -653,7 +659,7 @@ static void add_conf(const struct local *local, const struct pgparams *pgparams,
     text_add(out, "\n");
     restores = add_recovery(local, pgparams, out);
     add_upstream(local, restores, out);
-    add_sync(local, out);
+    add_sync(local, pgparams, out);
     if (local->holds_writes) {
         settings_add(out, "default_transaction_read_only", "on");
     }
