@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/files_conf_sys.h"
 #include "pgctl/history.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
@@ -225,7 +226,9 @@ static void keep_protected(struct local *local, const struct files_look *look)
 /* After a stop somebody may start the server by hand. It must not find a recovery target then. */
 static enum status keep_signals(struct job *job, struct err *err)
 {
-    const enum status status = files_clean_auto(&job->files, &job->cleaned, err);
+    const enum status status = job->leaves_open
+                                   ? files_clean_auto_in_pause(&job->files, &job->cleaned, err)
+                                   : files_clean_auto(&job->files, &job->cleaned, err);
 
     if (status != STATUS_OK) {
         return status;
@@ -276,8 +279,8 @@ static void after_keep_signals(struct local *local, struct job *job)
         log_warning(
             "ALTER SYSTEM has set parameters that only the daemon sets, and they are removed "
             "from postgresql.auto.conf. Put recovery_min_apply_delay or restore_command into "
-            "postgresql.recovery_conf of the settings file; use synchronous_mode in place of "
-            "synchronous_standby_names");
+            "postgresql.recovery_conf of the settings file, and synchronous_standby_names into "
+            "postgresql.parameters, or use synchronous_mode");
         sync_suspect(local);
         local_signal_reload(local);
     }
