@@ -548,12 +548,14 @@ struct local {
     struct clone *clone; /* Private to clone_uv.c, on the heap; NULL before the first clone. */
     struct replay replay;
     struct keep_out keep_out;
-    uint64_t mute_ms;       /* For mute_uv.c: since when nothing is left to replay; 0: something
-                             * is ... */
-    uint64_t mute_lsn;      /* ... and the segment that was replayed last. */
-    pid_t mute_pid;         /* The idle receiver for which its WAL was measured; 0: none. */
-    bool was_mute;          /* It let nobody in when its promotion began. */
-    uint64_t first_sync_id; /* The pg_sync with which the server was started. */
+    uint64_t mute_ms;          /* For mute_uv.c: since when nothing is left to replay; 0: something
+                                * is ... */
+    uint64_t mute_lsn;         /* ... and the segment that was replayed last. */
+    pid_t mute_pid;            /* The idle receiver for which its WAL was measured; 0: none. */
+    uint64_t mute_measured_ms; /* When its WAL was last measured because no title tells its end. */
+    bool mute_is_outdated;     /* The measurement that runs began before the last cut. */
+    bool was_mute;             /* It let nobody in when its promotion began. */
+    uint64_t first_sync_id;    /* The pg_sync with which the server was started. */
     struct libraries libraries;
     struct edits edits;
     uint64_t reloaded_ms; /* When we last asked for a reload. */
