@@ -13,8 +13,12 @@
 # A process is ours if its program is one of `programs` and its working directory is in the
 # demo's: a daemon is started in the directory of its node and stays there, its guard inherits
 # it, and PostgreSQL works in its data directory. So nothing is missed because somebody
-# restarted it, and a shell or an editor of yours in there is left alone.
+# restarted it, and a shell or an editor of yours in there is left alone. A daemon has passwords
+# in its memory, so only root sees where it works. Others know it by the file that it was given.
+#
+# The demo needs no root. It runs as the user who started it, whoever gives the later commands.
 set -eu
+PATH=$PATH:/usr/sbin:/sbin # HAProxy is there, and Debian gives these folders only to root.
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 build=${PGBATON_BUILD:-$root/build/release}
@@ -38,13 +42,25 @@ fail() {
 
 # --- Processes. ---
 
+# program_of PID: the name of its program; nothing if it has ended.
+program_of() {
+    exe=$(readlink "/proc/$1/exe" || tr '\0' '\n' <"/proc/$1/cmdline" | sed -n 1p)
+    exe=${exe% (deleted)}
+    echo "${exe##*/}"
+} 2>/dev/null
+
 # pids_in DIRECTORY: our processes that work in it or below it.
 pids_in() {
-    { find /proc/[0-9]*/cwd -prune \( -lname "$1" -o -lname "$1/*" \) 2>/dev/null || true; } |
-        while read -r cwd; do
-            exe=$(readlink "${cwd%/cwd}/exe" 2>/dev/null) || continue
-            exe=${exe% (deleted)}
-            case $programs in *" ${exe##*/} "*) cwd=${cwd%/cwd} && echo "${cwd#/proc/}" ;; esac
+    {
+        find /proc/[0-9]*/cwd -prune \( -lname "$1" -o -lname "$1/*" \) || true
+        for each in $nodes; do
+            case $demo/n$each/ in
+            "$1"/*) grep -lzxF "$demo/n$each.yml" /proc/[0-9]*/cmdline || true ;;
+            esac
+        done
+    } 2>/dev/null | cut -d / -f 3 | sort -u |
+        while read -r pid; do
+            case $programs in *" $(program_of "$pid") "*) echo "$pid" ;; esac
         done
 }
 
@@ -53,9 +69,7 @@ of() {
     wanted=$1
     shift
     for pid in "$@"; do
-        exe=$(readlink "/proc/$pid/exe" 2>/dev/null) || continue
-        exe=${exe% (deleted)}
-        [ "${exe##*/}" != "$wanted" ] || echo "$pid"
+        [ "$(program_of "$pid")" != "$wanted" ] || echo "$pid"
     done
 }
 
@@ -136,7 +150,7 @@ secret() { od -An -N16 -tx1 /dev/urandom | tr -d ' \n'; }
 
 find_postgres() {
     found=$(find /usr/lib/postgresql/*/bin -name initdb 2>/dev/null | sort -V | tail -n 1)
-    [ -n "$found" ] || fail 'PostgreSQL is not installed; run "make deps"'
+    [ -n "$found" ] || fail 'PostgreSQL is not installed; run "make demo"'
     dirname "$found"
 }
 
@@ -274,7 +288,7 @@ check_tools() {
         [ -x "$build/$program" ] || fail "there is no $build/$program; run \"make demo\""
     done
     for program in haproxy curl ss flock setsid ipcs; do
-        command -v "$program" >/dev/null || fail "there is no program \"$program\"; run \"make deps\""
+        command -v "$program" >/dev/null || fail "there is no program \"$program\"; run \"make demo\""
     done
 }
 
@@ -544,6 +558,18 @@ start_node() {
 
 usage() { sed -n '2s/^# //p' "$0" >&2; exit 2; }
 
+# Only the owner of a demo sees its processes, and only the owner's daemons can use its files.
+become_owner() {
+    is_ours && [ ! -O "$demo" ] || return 0
+    owner=$(stat -c %U "$demo")
+    set -- -u "$owner" -- env "PGBATON_DEMO=$demo" "PGBATON_BUILD=$build" "$root/tests/demo.sh" "$@"
+    [ "$(id -u)" -ne 0 ] || exec runuser "$@"
+    command -v sudo >/dev/null || fail "the demo in $demo belongs to $owner; run this as $owner"
+    echo "The demo in $demo belongs to $owner, so sudo is needed." >&2
+    exec sudo "$@"
+}
+
+become_owner "$@"
 case ${1:-} in
 start) [ $# -eq 1 ] || usage; start ;;
 stop) [ $# -eq 1 ] || usage; stop ;;

@@ -14,7 +14,7 @@ chroot "$1" apt-get install --yes --download-only --install-recommends /packages
 """
 
 # pivot_root leaves the old root in /mnt, and the machine gets rid of it.
-BOOT = """
+ENTER = """
 mount --make-rprivate /
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/root"
 cd "$2/root"
@@ -34,8 +34,15 @@ ln -s /proc/self/fd dev/fd
 hostname "$3"
 pivot_root . mnt
 umount --lazy mnt
-exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin /sbin/init
 """
+BOOT = ENTER + "exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin /sbin/init\n"
+
+
+def bootstrap(folder, suite, *options):
+    """The smallest Debian, in `folder`. The options are those of mmdebstrap."""
+    mirror = "http://deb.debian.org/debian"
+    subprocess.run(["nice", "mmdebstrap", "--variant=minbase", "--dpkgopt=force-unsafe-io", *options,
+                    suite, folder, mirror], check=True, timeout=900)
 
 
 def make_debian(folder, suite, package, more):
@@ -44,11 +51,9 @@ def make_debian(folder, suite, package, more):
     It gets no security updates: pg_upgrade refuses to go from a PostgreSQL of today to a newer
     major version of last month.
     """
-    mirror = "http://deb.debian.org/debian"
     hook = FILL_CACHE.format(package=package, more=more)
-    options = ["--variant=minbase", "--include=systemd-sysv,dbus,iproute2,procps",
-               "--skip=cleanup/apt", "--dpkgopt=force-unsafe-io", f"--customize-hook={hook}"]
-    subprocess.run(["nice", "mmdebstrap", *options, suite, folder, mirror], check=True, timeout=900)
+    bootstrap(folder, suite, "--include=systemd-sysv,dbus,iproute2,procps", "--skip=cleanup/apt",
+              f"--customize-hook={hook}")
 
 
 def control_groups():

@@ -1,0 +1,134 @@
+"""`make demo` and `make deb` as a new user meets them: in an empty Debian 12, from a clone.
+
+`make e2e-fresh` runs this on what is committed. It needs root and Debian's package servers, and it
+takes minutes, so `make check` does not. The systems share the network of this machine, so the ports
+of the demo must be free.
+"""
+
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+
+import pytest
+
+from whole_machine import ENTER, bootstrap
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+USER = "dba"
+DEMO = "/var/tmp/pgbaton-demo"
+SERVERS = {"pgbaton", "pgbaton-guard", "postgres", "haproxy"}
+# The first process only reaps orphans. It ends with its input, and the kernel then ends all others.
+INIT = ENTER + "echo $$; cat >/dev/null; exit"
+
+
+def empty_debian():
+    """Made once. It has what gets and runs a Makefile, and what a server has anyway."""
+    folder = ROOT / "build/debian/empty"
+    if not folder.exists():
+        new = folder.with_suffix(".new")
+        shutil.rmtree(new, ignore_errors=True)
+        new.parent.mkdir(parents=True, exist_ok=True)
+        bootstrap(new, "bookworm", "--include=git,make,sudo,systemd-sysv")
+        new.rename(folder)
+    return folder
+
+
+class System:
+    """An empty Debian with a user who has sudo and a clone. What it writes goes to `folder`."""
+
+    def __init__(self, folder):
+        for part in ("upper/etc", "upper/srv", "work", "root"):
+            (folder / part).mkdir(parents=True)
+        for name in ("hosts", "resolv.conf"):
+            shutil.copy(f"/etc/{name}", folder / "upper/etc")
+        subprocess.run(["git", "clone", "--quiet", "--bare", "--depth=1", f"file://{ROOT}",
+                        folder / "upper/srv/pgbaton.git"], check=True)
+        self.process = subprocess.Popen(
+            ["unshare", "--cgroup", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child",
+             "sh", "-ec", INIT, "init", empty_debian(), folder, socket.gethostname()],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        assert self.process.stdout.readline() == "1\n", "the system does not start"
+        pid = self.process.pid
+        self.init = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().strip()
+        self.run(f"chmod 1777 /dev/shm; useradd --create-home --shell /bin/bash {USER}; "
+                 f"echo '{USER} ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/{USER}; "
+                 f"chown -R {USER}: /srv/pgbaton.git")
+        self.run("git clone --quiet file:///srv/pgbaton.git", USER)
+
+    def run(self, script, user="root"):
+        """Runs a script that must succeed in a login shell, and returns its output."""
+        done = subprocess.run(
+            ["nsenter", "--target", self.init, "--all", "--", "env", "-i",
+             "/usr/sbin/runuser", "--login", user, "--command", f"set -e; {script}"],
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            timeout=3000)
+        assert done.returncode == 0, f"{script}: {done.stdout[-6000:]}"
+        return done.stdout
+
+    def type(self, command):
+        """As the user, in the clone."""
+        return self.run(f"cd pgbaton; {command}", USER)
+
+    def packages(self):
+        return set(self.run("dpkg-query -W -f '${Package}\\n'").split())
+
+    def started_at_boot(self):
+        return self.run("find /etc/systemd/system/multi-user.target.wants /etc/rc?.d "
+                        "-name '*.service' -o -name 'S*' | sort")
+
+    def servers(self):
+        return SERVERS & set(self.run("cat /proc/[0-9]*/comm || true").split())
+
+    def stop(self):
+        self.process.communicate(timeout=60)
+
+
+@pytest.fixture(name="system")
+def make_system(tmp_path):
+    system = System(tmp_path)
+    yield system
+    system.stop()
+
+
+def revision(system):
+    return system.type("git rev-parse HEAD")[:7]
+
+
+def try_the_demo(system, sudo):
+    """The commands of the README. Only the first one is given with `sudo`."""
+    assert "all members run, and port 5000 takes writes" in system.type(f"{sudo} make demo")
+    assert system.servers() == SERVERS
+    ctl = f"{sudo} build/release/pgbatonctl -c {DEMO}/n1.yml"
+    assert f"+{revision(system)} on all nodes" in system.type(f"{ctl} check || true")
+    system.type(f"{ctl} switchover --force")
+    primary = re.search(r"(n\d) .*Leader", system.type("tests/demo.sh status"))[1]
+    system.type(f"tests/demo.sh kill {primary}")
+    assert system.run("cat /proc/[0-9]*/comm || true").split().count("pgbaton") == 2
+    assert "all members run" in system.type(f"tests/demo.sh start-node {primary}")
+    system.type("make demo-stop")
+    assert system.servers() == set()
+    system.run(f"test ! -e {DEMO}")
+
+
+def test_the_demo_works_for_a_user_and_for_root_and_leaves_only_what_it_runs(system):
+    before = system.started_at_boot()
+    try_the_demo(system, sudo="")
+    try_the_demo(system, sudo="sudo")
+
+    assert not system.packages() & {"clang", "g++", "pgbouncer", "python3", "debhelper", "npm"}
+    assert system.started_at_boot() == before
+    assert system.run("pg_lsclusters --no-header") == ""
+    system.run("test ! -e /usr/sbin/policy-rc.d")
+    assert system.run("grep -r '^create_main_cluster' /etc/postgresql-common || true") == ""
+    assert system.type("git status --porcelain") == ""
+
+
+def test_the_package_is_built_and_installed_and_knows_its_revision(system):
+    system.type("make deb")
+    assert not system.packages() & {"clang", "postgresql", "haproxy"}
+    system.type("sudo apt-get install --yes --no-install-recommends ./build/deb/pgbaton_*.deb")
+    version = system.run("dpkg-query -W -f '${Version}' pgbaton").split("-")[0]
+    for program in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
+        assert system.run(f"{program} --version").split()[-1] == f"{version}+{revision(system)}"
