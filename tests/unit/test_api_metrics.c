@@ -63,7 +63,7 @@ static const struct sample samples[] = {
     {"patroni_is_paused",                    "0",              "0",              "0"         },
     {"patroni_postgres_state",               "5",              "5",              "12"        },
     {"patroni_failover_priority",            "1",              "1",              "0"         },
-    {"pgbaton_version",                      "000100",         "000100",         "000100"    },
+    {"pgbaton_version",                      "000200",         "000200",         "000200"    },
     {"pgbaton_epoch",                        "4",              "4",              "0"         },
     {"pgbaton_lease",                        "1",              "0",              "0"         },
     {"pgbaton_lease_left_seconds",           "1.900",          "0",              "0"         },
