@@ -105,6 +105,7 @@ $(OUT)/flags-$(notdir $(lastword $(CC))).mk: tests/lint/warnings.txt Makefile
 		printf 'PKG_CFLAGS := %s\n' "$$($(PKG_CONFIG) --cflags $(PACKAGES))"; \
 		printf 'PKG_LIBS := %s\n' "$$($(PKG_CONFIG) --libs $(PACKAGES))"; \
 		printf 'TEST_LIBS := %s\n' "$$($(PKG_CONFIG) --libs cmocka 2>/dev/null)"; \
+		! command -v ld.gold >/dev/null || echo 'TEST_LINKER := -fuse-ld=gold'; \
 	} >$@.new
 	@mv $@.new $@
 
@@ -132,8 +133,8 @@ install_packages = tests/install-packages.sh $(1:%=packages/%.txt)
 .DEFAULT_GOAL := all
 .SECONDARY:
 .DELETE_ON_ERROR:
-.PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-tests docs io keys lint \
-	purity sim tidy unit
+.PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-io build-tests docs io keys \
+	lint purity sim tidy unit
 
 # The programs: pgbaton, pgbaton-guard, pgbatonctl.
 all: $(LIBS) $(PROGRAMS)
@@ -144,7 +145,9 @@ build-all: build-tests build-clusters
 # What the simulator, the end-to-end tests and the drills run.
 build-clusters: all $(SIM) $(DRILL)
 
-build-tests: all $(UNIT) $(IO)
+build-tests: build-io $(UNIT)
+
+build-io: all $(IO)
 
 # Install the Debian packages that developers need and this machine lacks.
 deps:
@@ -267,7 +270,7 @@ switchovers:
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/switchovers.py
 
-# Everything a change must pass; ends in "N passed, N failed".
+# Everything a change must pass; ends in "N passed, N failed, N skipped".
 check:
 	@$(MAKE) --no-print-directory deps
 	@tests/run-check.sh
@@ -425,10 +428,11 @@ $(OUT)/tests/vm/daemon: $(OUT)/tests/vm/daemon.o $(OUT)/libpgbaton.a
 $(OUT)/pgbatonctl: $(OUT)/cli/main.o $(OUT)/revision.o $(OUT)/libcli.a $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) -lm
 
+# There are very many of these, and gold links one in a third of the time.
 $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(OUT)/libtest.a $(LIBS)
-	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
+	$(call say,LD) $(CC) $(ALL_LDFLAGS) $(TEST_LINKER) -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
 $(OUT)/tests/io/%: $(OUT)/tests/io/%.o $(OUT)/libtest.a $(LIBS)
-	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
+	$(call say,LD) $(CC) $(ALL_LDFLAGS) $(TEST_LINKER) -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
 
 $(OUT)/tests/fuzz/%: $(OUT)/tests/fuzz/%.o $(LIBS)
 	$(call say,LD) $(CC) $(ALL_LDFLAGS) -fsanitize=fuzzer -o $@ $^ $(PKG_LIBS) -lm

@@ -2,9 +2,9 @@
 # Usage: run-tests.sh SECONDS PROGRAM...
 #
 # Runs test programs that speak TAP (cmocka's), each for at most SECONDS, and ends in a line
-# "N passed, N failed". What a program says is kept beside it in PROGRAM.log; of one that failed,
-# what failed is shown first, then what it said up to there. A test that was announced and has not
-# passed counts as failed: a program that crashes half way cannot hide the tests behind the crash.
+# "N passed, N failed, N skipped". What a program says is kept beside it in PROGRAM.log; of one that
+# failed, what failed is shown first, then what it said up to there. A test that was announced and
+# has not passed counts as failed: a program that crashes half way cannot hide the tests behind it.
 #
 # With JOBS=2 in the environment, two programs run at the same time.
 set -u
@@ -28,17 +28,20 @@ if [ "${JOBS:-1}" -gt 1 ]; then
     printf '%s\n' "$@" |
         xargs -n 1 -P "$JOBS" sh -c 'report=$(JOBS=1 "$0" "$1" "$2"); printf "%s\n" "$report"' "$0" "$limit" |
         awk -v missing=$# '
-            /^[0-9]+ passed, [0-9]+ failed$/ { passed += $1; failed += $3; missing--; next }
+            /^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$/ {
+                passed += $1; failed += $3; skipped += $5; missing--; next
+            }
             { print; fflush() }
             END {
                 failed += missing
-                print passed + 0 " passed, " failed " failed"
+                print passed + 0 " passed, " failed " failed, " skipped + 0 " skipped"
                 exit failed > 0
             }'
     exit
 fi
 passed=0
 failed=0
+all_skipped=0
 for program in "$@"; do
     log=$program.log
     CMOCKA_MESSAGE_OUTPUT=TAP timeout -k 5 "$limit" "$program" >"$log" 2>&1
@@ -57,6 +60,7 @@ for program in "$@"; do
     set_counts $counts
     passed=$((passed + ok))
     failed=$((failed + bad))
+    all_skipped=$((all_skipped + ${skipped:-0}))
     if [ "$bad" -eq 0 ]; then
         printf 'ok      %s (%s%s)\n' "${program##*/}" "$ok" "${skipped:+, skipped: $skipped}"
     else
@@ -65,5 +69,5 @@ for program in "$@"; do
         show_failure "$log" | sed 's/^/    /'
     fi
 done
-echo "$passed passed, $failed failed"
+echo "$passed passed, $failed failed, $all_skipped skipped"
 [ "$failed" -eq 0 ]

@@ -2,8 +2,4 @@
 # Fails if the service has more rights than docs/decisions/0031-sandbox.md says: 2.9 of 10 points.
 set -eu
 cd "$(dirname "$0")/../.."
-if ! command -v systemd-analyze >/dev/null; then
-    echo "NOT RUN: this machine has no systemd-analyze"
-    exit
-fi
 systemd-analyze security --no-pager --offline=true --threshold=29 conf/pgbaton.service

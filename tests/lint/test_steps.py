@@ -1,0 +1,40 @@
+"""The last line of `make check` counts what its steps did, and what they did not do."""
+
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+PYTEST = f"pytest_step python 600 {sys.executable} -m pytest -q -ra"
+FILES = {
+    "test_some.py": "import pytest\ndef test_a(): pass\ndef test_b(): pytest.skip('no disk')\n",
+    "test_bad.py": "def test_a(): raise OSError\ndef test_b(no_such_fixture): pass\n",
+    "test_none.py": "",
+    "tap": "#!/bin/sh\nprintf '1..3\\nok 1 - a\\nok 2 - b\\nnot ok 3 # SKIP c\\n'\n",
+}
+
+
+@pytest.mark.parametrize("steps, passed, failed, skipped, words", [
+    ("step a 600 true; skip b 'no such server'", 1, 0, 1, "skipped b\n    no such server\n"),
+    ("late() { skip a why; step b 600 false; }; behind late; finish late", 0, 1, 1, "FAILED  b"),
+    ("counted a 600 echo '12 passed, 0 failed'", 12, 0, 0, "ok      a: 12 passed ("),
+    ("counted a 600 echo '0 passed, 0 failed, 1 skipped'", 0, 0, 1, "skipped a"),
+    ("counted a 600 true", 0, 1, 0, "FAILED  a"),
+    ("counted a 600 sh -c 'echo 3 passed, 0 failed; exit 1'", 3, 1, 0, "FAILED  a"),
+    (f"counted a 600 {TESTS}/run-tests.sh 600 ./tap ./tap", 4, 0, 2, "tap (2, skipped: 1)"),
+    (f"counted a 600 env JOBS=2 {TESTS}/run-tests.sh 600 ./tap", 2, 0, 1, "2 passed, 1 skipped"),
+    (f"{PYTEST} test_some.py", 1, 0, 1, "no disk"),
+    (f"{PYTEST} test_some.py test_bad.py", 1, 2, 1, "FAILED  python"),
+    (f"{PYTEST} test_none.py", 0, 1, 0, "FAILED  python"),
+])
+def test_the_last_line_has_all_counts(tmp_path, steps, passed, failed, skipped, words):
+    for name, text in FILES.items():
+        (tmp_path / name).write_text(text)
+    (tmp_path / "tap").chmod(0o755)
+    done = subprocess.run(["sh", "-uc", f"logs=logs; . {TESTS}/steps.sh; {steps}; sum_up"],
+                          cwd=tmp_path, stdout=subprocess.PIPE, text=True)
+    assert done.stdout.splitlines()[-1] == f"{passed} passed, {failed} failed, {skipped} skipped"
+    assert words in done.stdout
+    assert (done.returncode != 0) == (failed > 0)
