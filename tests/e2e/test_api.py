@@ -64,6 +64,13 @@ def test_without_a_login_the_command_line_works_for_the_whole_cluster(lab):
     lab.wait_until_healthy()
 
 
+def test_the_programs_and_the_state_name_the_same_version_and_revision(lab):
+    state = lab.state("n1")
+    full = f"{state['version']}+{state['revision']}".rstrip("+")
+    for program in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
+        assert subprocess.check_output([BUILD / program, "--version"], text=True).split()[-1] == full
+
+
 def test_the_parser_of_prometheus_reads_the_metrics(lab):
     """A dashboard for Patroni finds its metrics, each with the name of the node."""
     lab.wait_until_healthy()
