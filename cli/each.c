@@ -28,20 +28,33 @@ static int report(const struct each_call *call, const char *name, struct client_
     return CTL_FAILED;
 }
 
-int each_send_one(struct ctl *ctl, const struct node *member, const struct each_call *call)
+/* `to` is NULL if any node may take the request. */
+static int send_and_report(
+    struct ctl *ctl, const struct node *to, const char *name, const struct each_call *call)
 {
-    const char *name = member_field(member, "name");
     struct client_answer answer;
     struct err err;
+    const enum status sent = to != NULL ? ctl_send_to(ctl, to, &call->request, &answer, &err)
+                                        : ctl_send(ctl, &call->request, &answer, &err);
     int status = CTL_FAILED;
 
-    if (ctl_send_to(ctl, member, &call->request, &answer, &err) == STATUS_OK) {
+    if (sent == STATUS_OK) {
         status = report(call, name, &answer);
     } else {
         (void)printf("Failed: %s for member %s, (%s)\n", call->action, name, err.text);
     }
     client_answer_deinit(&answer);
     return status;
+}
+
+int each_send_one(struct ctl *ctl, const struct node *member, const struct each_call *call)
+{
+    return send_and_report(ctl, member, member_field(member, "name"), call);
+}
+
+int each_send_about(struct ctl *ctl, const struct node *member, const struct each_call *call)
+{
+    return send_and_report(ctl, NULL, member_field(member, "name"), call);
 }
 
 int each_send(struct ctl *ctl, const struct selection *selection, const struct each_call *call)

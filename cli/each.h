@@ -27,6 +27,10 @@ struct each_call {
 MUST_CHECK int each_send_one(
     struct ctl *ctl, const struct node *member, const struct each_call *call);
 
+/* The same for a request about this member that the cluster decides. Any node takes it. */
+MUST_CHECK int each_send_about(
+    struct ctl *ctl, const struct node *member, const struct each_call *call);
+
 /*
  * Sends the request to all selected members, one after the other, and prints each result. Returns
  * CTL_FAILED if it failed for any of them.

@@ -130,7 +130,7 @@ static int switch_over(struct ctl *ctl, const struct node *leader)
     if (tree_full(&ctl->tree)) {
         return ctl_error("out of memory");
     }
-    if (each_send_one(ctl, leader, &call) != CTL_OK ||
+    if (each_send_about(ctl, leader, &call) != CTL_OK ||
         wait_until_it_streams(ctl, leader, &pending) != CTL_OK) {
         return CTL_FAILED;
     }
