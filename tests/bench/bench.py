@@ -1,8 +1,8 @@
-"""Measures a cluster; see docs/measurements.md for what, and `--help`.
+"""Measures a cluster; see docs/performance.md for what, and `--help`.
 
 Everything goes to build/bench/results.json as it is found, what the nodes logged during each run
-to build/bench/logs; a whole run also writes docs/measurements.md. A scenario that fails is part
-of the result.
+to build/bench/logs; a whole run also writes the table of docs/performance.md, and all its figures to
+build/bench/details.md. A scenario that fails is part of the result.
 """
 
 import argparse
@@ -31,7 +31,7 @@ import scenarios  # noqa: E402
 import systems  # noqa: E402
 
 OUT = lab.ROOT / "build/bench"
-PAGE = lab.ROOT / "docs/measurements.md"
+PAGE = lab.ROOT / "docs/performance.md"
 IDLE_SECONDS = 60
 PATRONI_IDLE_SECONDS = 30
 # Seconds for the scenarios of one system; what does not fit is left out.
@@ -128,7 +128,7 @@ def run_system(name, options, results):
 
 def install_patroni():
     subprocess.run(
-        [str(lab.ROOT / "tests/install-packages.sh"), str(HERE / "packages-patroni.txt")],
+        [str(lab.ROOT / "tests/install-packages.sh"), str(lab.ROOT / "packages/patroni.txt")],
         check=True,
     )
 
@@ -147,10 +147,15 @@ def failures(results):
                 yield name, figure, value["error"]
 
 
+def publish(results):
+    (OUT / "details.md").write_text(report.details(results))
+    report.update(PAGE, results)
+
+
 def main():
     options = arguments()
     if options.report:
-        report.update(PAGE, json.loads((OUT / "results.json").read_text()))
+        publish(json.loads((OUT / "results.json").read_text()))
         return 0
     # End with everything taken down when `timeout` or an operator wants so.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
@@ -171,7 +176,7 @@ def main():
     results["failures"] = list(failures(results))
     save(results)
     if not options.only and not options.systems:
-        report.update(PAGE, results)
+        publish(results)
     print(report.gap_table(results))
     print(f"{len(results['failures'])} failures, {results['took']:.0f} s; {OUT}/results.json")
     return 1 if results["failures"] else 0

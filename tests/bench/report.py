@@ -1,4 +1,4 @@
-"""The results as a page of tables."""
+"""The results as tables: one for docs/performance.md, and all of them for developers."""
 
 import statistics
 
@@ -7,8 +7,9 @@ import client
 import figures
 import scenarios
 
-# From this heading on the page is written by hand.
-HAND_WRITTEN = "## Budgets\n"
+# The page is written by hand, except for what stands between these lines.
+BEGIN = "<!-- `make bench` writes from here. -->\n"
+END = "<!-- `make bench` writes to here. -->\n"
 
 TITLES = {scenario.name: scenario.title for scenario in scenarios.SCENARIOS}
 BY_NAME = {scenario.name: scenario for scenario in scenarios.SCENARIOS}
@@ -84,24 +85,47 @@ def gap_table(results, name=None):
     return table(head, rows)
 
 
-def comparison(results):
-    """Medians of all systems side by side."""
-    names = list(results["systems"])
-    rows = []
-    for scenario, title in TITLES.items():
-        cells = []
-        for name in names:
-            fine = good(results["systems"][name].get("scenarios", {}).get(scenario, []))
-            cells.append(" / ".join(
-                seconds(statistics.median(values)) if values else "-"
-                for values in (
-                    [run["gap"]["multi"] for run in fine],
-                    [run["gap"]["haproxy"] for run in fine],
-                    [run["whole"] for run in fine],
-                )
-            ))
-        rows.append([title, *cells])
-    return table(["", *(results["systems"][name]["title"] for name in names)], rows)
+def median_and_range(values):
+    if len(values) < 2:
+        return f"{values[0]:.2f}" if values else "-"
+    return f"{statistics.median(values):.2f} ({min(values):.2f} to {max(values):.2f})"
+
+
+def idle_cost(system, key, unit, digits):
+    """The sum over the programs of a node, on the node where it is largest."""
+    nodes = (has(system, "idle", "nodes") or {}).values()
+    sums = [sum(program[key] for program in node["programs"].values()) for node in nodes]
+    return f"{max(sums) / unit:.{digits}f}" if sums else "-"
+
+
+def summary(results):
+    """All systems side by side."""
+    systems = list(results["systems"].values())
+
+    def runs(system, scenario):
+        return good(system.get("scenarios", {}).get(scenario, []))
+
+    def times(title, scenario, of):
+        return [title, *(median_and_range([of(run) for run in runs(s, scenario)]) for s in systems)]
+
+    def every_run(system):
+        return [run for scenario in TITLES for run in runs(system, scenario)]
+
+    def checks(system):
+        figure = has(system, "GET /primary")
+        return f"{figure['per_second']:,.0f}" if figure else "-"
+
+    rows = [times(title, name, lambda run: run["gap"]["haproxy"]) for name, title in TITLES.items()]
+    rows += [
+        times("link cut, with a multi-host string", "link", lambda run: run["gap"]["multi"]),
+        times("until a lost node streams again", "node", lambda run: run["whole"]),
+        ["most rows lost", *(max((r["lost"] for r in every_run(s)), default="-") for s in systems)],
+        ["runs of each fault", *(max(len(runs(s, name)) for name in TITLES) for s in systems)],
+        ["idle: memory of a node, MB", *(idle_cost(s, "rss", 1e6, 0) for s in systems)],
+        ["idle: % of a core", *(idle_cost(s, "cpu_percent", 1, 1) for s in systems)],
+        ["`GET /primary` a second", *map(checks, systems)],
+    ]
+    return table(["", *(system["title"] for system in systems)], rows)
 
 
 def steps_table(runs):
@@ -191,42 +215,27 @@ def machine_text(results):
         for s in results["systems"].values() if "settings" in s
     )
     return (
-        f"- {m['date']}, revision {m['revision']}, release build.\n"
+        f"- A release build of revision {m['revision']}.\n"
         f"- {m['cores']} cores ({m['cpu']}), {m['memory']} of memory, Linux {m['kernel']}, "
         f"{m['filesystem']}; load average at the start {m['load']:.2f}.\n"
         f"- {versions}.\n"
         f"- Data checksums, and asynchronous replication except where \"quorum\" stands, with these "
         f"settings:\n{settings}"
-        f"- It took {results['took']:.0f} s.\n"
     )
 
 
 METHOD = f"""\
-`make bench BENCH="--with-patroni"` writes this page down to the heading "Budgets"; the text from there on is written by
-hand. The raw figures are in `build/bench/results.json`. Times are in seconds, min / median / max, unless a table says
+docs/performance.md has the method. Times are in seconds, min / median / max, unless a table says
 otherwise.
 
-- Three nodes and a client run on one machine, each in its own network namespace, so they share its cores and its disk.
-  To lose a node, the test sends SIGKILL to every process of its namespace; its addresses still refuse connections. To
-  cut a link, the test drops every packet.
-- *Gap* is the longest time between two acknowledged writes. During the same fault, three clients write a row every 4 ms
-  each. *Any host* tries all hosts at the same time and shows what the cluster itself needs. It gives up a
+- *Any host* tries all hosts at the same time and shows what the cluster itself needs. It gives up a
   connection that has not answered for {client.ANSWER_SECONDS} s. *Multi-host string* is
   libpq with `{scenarios.MULTI_HOST_OPTIONS}`.
-  If a link is cut, libpq needs a second to notice it, and one more to give up on the node that is cut off. *HAProxy*
-  goes through the shipped `conf/haproxy.cfg`, so its intervals between health checks are part of the figure. Under
-  pgbench, the four clients of pgbench go through HAProxy too.
 - *All nodes stream again* is the time until the new primary shows all other nodes in state `streaming`. It begins with
   the fault, or when the lost node is started or the link repaired.
-- *Rows lost* are rows that were acknowledged and are missing afterwards.
-- *Quorum* means `synchronous_mode: quorum`. There a node is lost after its PostgreSQL has been the primary for a
-  minute. In the first minute the others wait for five missed rounds in place of three.
 - *Floor* is what PostgreSQL alone needs for the same steps (the sum of the medians below), plus the lease if the old
   primary may still serve.
-- Every run begins with a complete cluster and a CHECKPOINT. The scenarios take turns, so that a slow minute of the
-  machine does not affect only one of them. With Patroni there are as many rounds as fit into its time.
-- In the idle measurements there is no client and no HAProxy. HTTP is measured against the primary with one thread of
-  `wrk`, {figures.WRK_CONNECTIONS} connections that stay open, for {figures.WRK_SECONDS} s. A decided entry is measured
+- HTTP is measured with {figures.WRK_CONNECTIONS} connections for {figures.WRK_SECONDS} s. A decided entry is measured
   by {figures.COMMITS} calls to the leader, one after the other.
 """
 
@@ -238,12 +247,15 @@ def failure_text(results):
 
 
 def update(path, results):
-    """Writes the measured part of the page anew and keeps the part that is written by hand."""
-    _, heading, rest = path.read_text().partition(HAND_WRITTEN)
-    path.write_text(f"{page(results)}\n{heading}{rest}")
+    """Writes the table of the page anew, with the machine on which it was measured."""
+    before, rest = path.read_text().split(BEGIN)
+    _, after = rest.split(END)
+    failures = f"\nThese failed:\n\n{failure_text(results)}" if results["failures"] else ""
+    measured = f"{summary(results)}\n{machine_text(results)}{failures}"
+    path.write_text(f"{before}{BEGIN}\n{measured}\n{END}{after}")
 
 
-def page(results):
+def details(results):
     ours = results["systems"].get("pgbaton", {})
     parts = ["# Measurements\n", machine_text(results), "## Method\n", METHOD]
     parts += ["## Write gap under pgbaton\n", gap_table(results, "pgbaton")]
@@ -251,16 +263,8 @@ def page(results):
     if quorum:
         parts += ["### With synchronous commits\n", gap_table(results, "pgbaton-quorum")]
     others = [name for name in results["systems"] if not name.startswith("pgbaton")]
-    if others:
-        parts += [
-            "## Beside Patroni and etcd\n",
-            "Medians: gap with the multi-host string / gap through HAProxy / until all nodes stream "
-            "again.\n",
-            comparison(results),
-        ]
-        for name in others:
-            title = results["systems"][name]["title"]
-            parts += [f"### {title}: every figure\n", gap_table(results, name)]
+    for name in others:
+        parts += [f"## {results['systems'][name]['title']}\n", gap_table(results, name)]
     parts += ["## PostgreSQL's floor\n", floor_table(results)]
     parts += ["## In normal operation\n", idle_table(results)]
     parts += ["## Health checks\n", http_table(results)]

@@ -1,4 +1,4 @@
-"""docs/appliance.md on three machines with systemd: each command stands on that page.
+"""The quick start on three machines with systemd: each command stands in the manual.
 
 `make e2e-install` runs this after install.py. test_setup.py covers more, without systemd.
 """
@@ -12,12 +12,13 @@ from concurrent import futures
 
 import pytest
 
+import manual
 import net
 from install import NAMES, PACKAGES, ROOT, debian, find_package, install
 from whole_machine import Machine
 
 VIP = "10.77.0.50"
-PAGE = (ROOT / "docs/appliance.md").read_text()
+PAGE = "".join(map(manual.page, ("quickstart", "membership", "upgrades")))
 SECONDS = 120
 
 
@@ -158,7 +159,7 @@ def test_one_command_on_each_machine_upgrades_postgresql(appliance):
     for machine in appliance.machines.values():  # It works only at this path.
         parent = f"/proc/{machine.init}/root{pathlib.Path(folder).parent}"
         subprocess.run(["sh", "-ec", 'mkdir -p "$1"; cp -a "$0" "$1"', folder, parent], check=True)
-    words = command("pgbatonctl upgrade").split() + ["--bin-dir", f"{folder}/bin", "--force"]
+    words = command("pgbatonctl upgrade --to 18$").split() + ["--bin-dir", f"{folder}/bin", "--force"]
     primary = appliance.leader("n1")
     upgrade, code = appliance.begin(primary, *words)
     options = ["--from", appliance.net.addresses[primary]]

@@ -19,7 +19,7 @@ def recipe(heading, kind, lab, node):
     text = re.search(rf"```{kind}\n(.*?)```", section, re.DOTALL)[1]
     for path, ours in {
         "/srv/backup": lab.dir / "backup",
-        "/var/lib/postgresql/15/demo": node.data,
+        "/var/lib/postgresql/15/ha": node.data,
         "/var/run/postgresql": node.home,
         "localhost": node.address,
     }.items():

@@ -1,41 +1,21 @@
-"""Three empty machines become a cluster by three commands, those of docs/appliance.md.
-
-Each machine is a network namespace with /etc, /run, /var/lib and /var/log of its own. A small
-`systemctl` starts the daemon as the service does.
-"""
+"""Three empty machines become a cluster by three commands, those of docs/quickstart.md."""
 
 import contextlib
-import json
-import os
-import pathlib
 import re
-import shutil
 import socket
-import subprocess
-import time
 
 import psycopg2
 import pytest
-import yaml
 
+import manual
 import net
-from lab import BUILD, ROOT, PATIENCE, POLL_SECONDS, clean_environment
+from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from lab import ROOT, PATIENCE
 
 NAMES = ("n1", "n2", "n3")
 VIP = "10.77.0.50"
-SETTINGS = "etc/pgbaton/pgbaton.yaml"
 
-PAGE = (ROOT / "docs/appliance.md").read_text()
-
-SYSTEMCTL = """#!/bin/sh
-case "$*" in
-*--now*)
-    caps=+net_admin,+net_raw
-    setsid setpriv --reuid=postgres --regid=postgres --init-groups --inh-caps=$caps \\
-        --ambient-caps=$caps pgbaton /etc/pgbaton/pgbaton.yaml </dev/null >>/var/log/pgbaton 2>&1 &
-    ;;
-esac
-"""
+PAGE = manual.page("quickstart") + manual.page("membership")
 
 
 def command(begin, **places):
@@ -46,96 +26,10 @@ def command(begin, **places):
     return line.replace("10.0.0.", net.SUBNET).split()
 
 
-class Machine:
-    """A host with folders of its own, on which PostgreSQL is installed and nothing else is."""
-
-    def __init__(self, network, name, folder, programs):
-        self.net, self.name, self.root, self.programs = network, name, folder, programs
-        folder.mkdir()
-        self.env = clean_environment() | {"PATH": f"{programs}:{os.environ['PATH']}"}
-        (folder / "etc/systemd/system").mkdir(parents=True)
-        for file in ("passwd", "group", "hosts", "ld.so.cache", "nsswitch.conf"):
-            shutil.copy(f"/etc/{file}", folder / "etc")
-        for path in ("run/postgresql", "var/lib/postgresql", "var/log"):
-            (folder / path).mkdir(parents=True)
-            if path.endswith("postgresql"):
-                shutil.chown(folder / path, "postgres", "postgres")
-        self.boot()
-
-    def boot(self):
-        binds = "".join(f"mount --bind {self.root}/{path} /{path}; "
-                        for path in ("etc", "run", "var/lib", "var/log"))
-        self.holder = self.net.popen(
-            self.name, ["unshare", "--mount", "sh", "-ec", f"{binds} echo; exec sleep infinity"],
-            stdout=subprocess.PIPE)
-        self.holder.stdout.readline()
-
-    def cut_power(self):
-        self.net.kill_all(self.name)
-        self.holder.wait()
-
-    def lose(self):
-        """It burns. The same host gets a new machine."""
-        self.cut_power()
-        self.root.rename(self.root.with_suffix(".burnt"))
-        return Machine(self.net, self.name, self.root, self.programs)
-
-    def popen(self, *command):
-        inside = ["nsenter", f"--mount=/proc/{self.holder.pid}/ns/mnt", "--", *command]
-        return self.net.popen(self.name, inside, env=self.env, text=True, stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-
-    def run(self, *command, stdin=""):
-        """Its exit status and what it says."""
-        process = self.popen(*command)
-        said, _ = process.communicate(stdin, timeout=PATIENCE)
-        return process.returncode, said
-
-    def settings(self):
-        return yaml.safe_load((self.root / SETTINGS).read_text())
-
-    def log(self):
-        with contextlib.suppress(FileNotFoundError):
-            return (self.root / "var/log/pgbaton").read_text()[-6000:]
-
-
 @pytest.fixture(name="machines", scope="module")
-def empty_machines():
-    network = net.Net([*NAMES, "stranger"])
-    folder = pathlib.Path(net.make_dir())
-    programs = folder / "bin"
-    programs.mkdir()
-    for name in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
-        shutil.copy(BUILD / name, programs)
-    (programs / "systemctl").write_text(SYSTEMCTL)
-    (programs / "systemctl").chmod(0o755)
-    machines = {}
-    try:
-        for name in (*NAMES, "stranger"):
-            machines[name] = Machine(network, name, folder / name, programs)
+def four_machines():
+    with empty_machines([*NAMES, "stranger"]) as machines:
         yield machines
-    finally:
-        for machine in machines.values():
-            print(machine.name, machine.log())
-        network.close()
-        net.remove_dir(folder)
-
-
-def read_code(process):
-    """What the first machine shows for the others."""
-    said = ""
-    for line in process.stdout:
-        said += line
-        if match := re.search(r"this code: ([a-z0-9-]{19})$", line):
-            return match[1]
-    raise AssertionError(said)
-
-
-def wait_for(condition, what):
-    end = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < end, f"no {what}"
-        time.sleep(POLL_SECONDS)
 
 
 def write(machines, name="n1"):
@@ -186,11 +80,6 @@ def test_three_commands_make_a_cluster_with_a_floating_address(machines):
         assert rights.read_text() == (ROOT / "conf/vip.conf").read_text()
     status, said = machines["n1"].run("haproxy", "-c", "-f", "/etc/pgbaton/haproxy.cfg")
     assert status == 0, said
-
-
-def members(machine):
-    status, said = machine.run("pgbatonctl", "list", "-f", "json")
-    return {m["Member"]: m for m in json.loads(said)} if status == 0 else {}
 
 
 def test_a_burnt_machine_is_replaced(machines):

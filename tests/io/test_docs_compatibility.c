@@ -1,7 +1,7 @@
 /*
- * docs/compatibility.md says what users of Patroni find here. Each `name` in a row with the word
- * "yes" is asked for: settings in the tables of conf/, calls, fields and metrics in api/, commands
- * and their options in the help of the programs.
+ * docs/dev/compatibility.md says what users of Patroni find here. Each `name` in a row with the
+ * word "yes" is asked for: settings in the tables of conf/, calls, fields and metrics in api/,
+ * commands and their options in the help of the programs.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +19,7 @@
 #include "tests/fake/api_node.h"
 #include "tests/lib/test.h"
 
-#define PAGE      "docs/compatibility.md"
+#define PAGE      "docs/dev/compatibility.md"
 #define NAME_SIZE 256
 #define NAMES_MAX 1024
 

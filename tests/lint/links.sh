@@ -3,6 +3,7 @@
 # a link, a heading that a link goes to, a path in `backquotes` that begins with a folder of ours
 # and ends like a file, or, in a README.md, the name of a source file of its folder. Paths with a
 # * or a < are patterns and are left alone. Links to other sites are not followed.
+# The manual is installed without the sources, so its links must stay within what is installed.
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -37,6 +38,15 @@ anchors() {
         tr '[:upper:]' '[:lower:]' | sed 's/[^a-z0-9 _-]//g; s/ /-/g'
 }
 
+# What `make install` puts below share/doc.
+is_installed() {
+    case $(realpath --relative-to=. "$1") in
+    docs/*.md | conf/*.yaml | conf/*.cfg | conf/*.conf) return 0 ;;
+    LICENSE | README.md | CHANGELOG.md | CONTRIBUTING.md | SECURITY.md) return 0 ;;
+    esac
+    return 1
+}
+
 check() {
     file=$1 line=$2 kind=$3 what=$4
     if [ "$kind" = path ]; then
@@ -48,6 +58,8 @@ check() {
     if [ -z "$target" ]; then target=$file; else target=$(dirname "$file")/$target; fi
     if [ ! -e "$target" ]; then
         echo "$file:$line: the link leads nowhere: $what"
+    elif is_installed "$file" && ! is_installed "$target"; then
+        echo "$file:$line: the package does not have the target of this link: $what"
     elif [ "$what" != "${what#*#}" ] && ! anchors "$target" | grep -qxF -- "${what#*#}"; then
         echo "$file:$line: no such heading: $what"
     fi

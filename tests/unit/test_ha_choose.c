@@ -317,7 +317,7 @@ static void test_the_order_of_the_candidates_does_not_matter(void **state)
 static void test_every_reason_is_in_the_documentation(void **state)
 {
     static char page[200000];
-    FILE *file = fopen("docs/operations.md", "r");
+    FILE *file = fopen("docs/troubleshooting.md", "r");
 
     (void)state;
     assert_non_null(file);
@@ -329,7 +329,7 @@ static void test_every_reason_is_in_the_documentation(void **state)
         (void)snprintf(
             row, sizeof row, "\n| %s |", choose_why_not_text((enum choose_why_not)why_not));
         if (why_not != CHOOSE_PRIMARY && strstr(page, row) == NULL) {
-            fail_msg("docs/operations.md does not have the row \"%s\"", row + 1);
+            fail_msg("docs/troubleshooting.md does not have the row \"%s\"", row + 1);
         }
     }
 }

@@ -1,0 +1,245 @@
+"""Writes the pages of this folder from the programs. `make docs` runs it.
+
+The commands and the settings are what the programs print. The routes and the metrics come from
+their tables in api/. rest.toml has the words for each route, and must match that table.
+"""
+
+import itertools
+import os
+import pathlib
+import re
+import subprocess
+import tomllib
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+BUILD = pathlib.Path(os.environ.get("PGBATON_BUILD", ROOT / "build/debug"))
+NOTICE = "<!-- `make docs` writes this page, see docs/reference/generate.py. Do not edit it. -->"
+
+
+def output(program: str, *arguments: str) -> str:
+    return subprocess.run([BUILD / program, *arguments], check=True, text=True,
+                          stdout=subprocess.PIPE).stdout
+
+
+def prose(text: str) -> str:
+    """Markdown would take <data_dir> for a tag."""
+    return text.replace("<", "&lt;")
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [head, ["---"] * len(head), *rows]
+    cells = ([cell.replace("|", "\\|") for cell in line] for line in lines)
+    return "\n".join(f"| {' | '.join(line)} |" for line in cells)
+
+
+def block(text: str) -> str:
+    return f"```text\n{text.strip()}\n```"
+
+
+def page(title: str, parts: Iterable[str]) -> str:
+    return "\n\n".join([f"# {title}", NOTICE, *(part.strip() for part in parts)]) + "\n"
+
+
+# --- Commands ---
+
+CLI_HEAD = """
+`pgbatonctl` asks the nodes by HTTP. On a node it needs no options, but it must be able to read the
+settings, so use `sudo`. `CLUSTER` is `scope` of the settings, which `setup` calls `ha`.
+
+It ends with status 0 if it has done what you asked, 1 if it has failed or was refused, and 2 if the
+command line is wrong. `check` ends with 0 if all is ok, 1 for warnings, and 2 if something is
+wrong. `PGBATONCTL_CONFIG_FILE` stands for `--config-file`, and `LOGLEVEL=DEBUG` shows each request.
+"""
+
+DAEMON_TAIL = """
+SIGHUP reloads the settings. SIGTERM and SIGINT hand the primary over, stop PostgreSQL, and end the
+daemon. After SIGKILL PostgreSQL runs on, and the next daemon takes it over.
+"""
+
+
+def commands() -> dict[str, str]:
+    """The purpose of each command of pgbatonctl."""
+    listed = output("pgbatonctl", "--help").split("\nCommands:\n")[1]
+    return dict(re.findall(r"^  ([a-z-]+) +(.+)$", listed, re.MULTILINE))
+
+
+def cli_page() -> str:
+    purposes = commands()
+    parts = [CLI_HEAD, block(output("pgbatonctl", "--help").split("\nCommands:\n")[0])]
+    parts.append(table(["command", "purpose"],
+                       ([f"[`{name}`](#{name})", text] for name, text in purposes.items())))
+    for name in purposes:
+        parts += [f"## {name}", block(output("pgbatonctl", name, "--help"))]
+    parts += ["## The daemon", block(output("pgbaton", "--help")), DAEMON_TAIL]
+    return page("Commands", parts)
+
+
+# --- Settings ---
+
+SETTINGS_HEAD = """
+The settings of a node are in `/etc/pgbaton/pgbaton.yaml`. A dot in a key stands for one level of
+YAML. [`pgbaton.yaml`](../../conf/pgbaton.yaml) has the same keys with examples. Times are seconds
+and sizes are bytes, unless they have a unit, as in `500ms` or `16MB`.
+
+A change takes effect after a [reload](../maintenance.md#change-settings), after a
+[restart of the daemon](../maintenance.md#restart-only-the-daemon), or in a new cluster only.
+"""
+
+CLUSTER_HEAD = """
+All nodes share these. Change them with `pgbatonctl edit-config`. A new cluster takes them from
+`bootstrap.dcs` of the settings file.
+"""
+
+CLUSTER_PREFIX = "bootstrap.dcs."
+NO_EFFECT = "no effect"
+
+
+class Setting(NamedTuple):
+    path: str
+    sentence: str
+    allowed: str
+    default: str
+    when: str
+
+
+def read_setting(path: str, comment: str) -> Setting:
+    """The comment is "Sentence. (allowed; default VALUE; when)", or has fewer parts."""
+    sentence, _, brackets = comment.removesuffix(")").rpartition(". (")
+    if not sentence:
+        raise ValueError(f"the sample has no sentence and brackets for {path}: {comment}")
+    *facts, when = brackets.split("; ")
+    defaults = [fact for fact in facts if re.match("default (?!port )", fact)]
+    allowed = ", ".join(fact for fact in facts if fact not in defaults).replace("|", ", ")
+    default = "".join(f"`{fact.removeprefix('default ')}`" for fact in defaults)
+    return Setting(path, prose(f"{sentence}."), allowed, default, when)
+
+
+def settings() -> Iterator[Setting]:
+    """In the sample each key has one line of comment before it, and a section has none."""
+    sections: list[str] = []
+    comment = ""
+    for line in output("pgbaton", "--generate-sample-config").splitlines():
+        if match := re.fullmatch(r"( *)#?(\w+):( .*)?", line):
+            sections[len(match[1]) // 2:] = [match[2]]
+            if match[3]:
+                yield read_setting(".".join(sections), comment)
+        comment = line.strip().removeprefix("# ")
+
+
+def section_of(setting: Setting) -> str:
+    section, dot, _ = setting.path.partition(".")
+    return section if dot else "General"
+
+
+def settings_table(chosen: Iterable[Setting]) -> str:
+    return table(["key", "what it does", "values", "default", "takes effect"],
+                 ([f"`{path.removeprefix(CLUSTER_PREFIX)}`", *rest] for path, *rest in chosen))
+
+
+def settings_page() -> str:
+    every = list(settings())
+    effective = [one for one in every if one.when != NO_EFFECT]
+    shared = [one for one in effective if one.path.startswith(CLUSTER_PREFIX)]
+    local = [one for one in effective if one not in shared]
+    parts = [SETTINGS_HEAD, "## The configuration of the cluster", CLUSTER_HEAD,
+             settings_table(one._replace(when="edit-config") for one in shared),
+             "## The settings of a node"]
+    for section in dict.fromkeys(map(section_of, local)):
+        parts += [f"### {section}",
+                  settings_table(one for one in local if section_of(one) == section)]
+    parts += ["## Settings without an effect", "Files of Patroni may keep these.",
+              table(["key", "why"], ([f"`{one.path.removeprefix(CLUSTER_PREFIX)}`", one.sentence]
+                                     for one in every if one.when == NO_EFFECT))]
+    return page("Settings", parts)
+
+
+# --- Metrics ---
+
+METRICS_HEAD = """
+`GET /metrics` of each node has these, with the labels `scope` and `name`. Those that begin with
+`patroni_` are the ones of Patroni. [Monitoring](../monitoring.md#alerts) explains the alerts.
+"""
+
+
+def metrics() -> Iterator[tuple[str, str, str]]:
+    """The name, the type and the help of each."""
+    source = (ROOT / "api/metrics.c").read_text()
+    for prefix, array in (("pgbaton", "own"), ("patroni", "known")):
+        entries = source.split(f"struct metric {array}[] = {{")[1].split("\n};")[0]
+        for kind, name, text in re.findall(r'(GAUGE|COUNTER)\(\s*(\w+),((?:\s*"[^"]*")+)', entries):
+            yield f"{prefix}_{name}", kind.lower(), "".join(re.findall('"([^"]*)"', text))
+
+
+def metrics_page() -> str:
+    rows = ([f"`{name}`", kind, prose(text)] for name, kind, text in metrics())
+    return page("Metrics", [METRICS_HEAD, table(["metric", "type", "meaning"], rows)])
+
+
+# --- HTTP ---
+
+def rest() -> dict[str, Any]:
+    return tomllib.loads((HERE / "rest.toml").read_text())
+
+
+def routes() -> dict[str, str]:
+    """For each "METHOD /path", whether it has a body: none, optional or required."""
+    found = re.findall(r'\{"([A-Z]+)", +"(\w+)", +ROUTE_(\w+), +ROUTE_BODY_(\w+),',
+                       (ROOT / "api/route.c").read_text())
+    return {f"{method} /{segment}": body.lower()
+            for method, segment, kind, body in found if kind != "UNKNOWN"}
+
+
+def route_of(call: dict[str, Any]) -> str:
+    """Only the first segment of a path chooses the route."""
+    return "/".join(call["request"].split("/")[:2])
+
+
+def require_same(what: str, program: set[str], described: set[str]) -> None:
+    if program != described:
+        raise ValueError(f"docs/reference/rest.toml lacks the {what} {sorted(program - described)},"
+                         f" and has too many: {sorted(described - program)}")
+
+
+def check_rest(text: dict[str, Any]) -> None:
+    require_same("routes", set(routes()), {route_of(call) for call in text["call"]})
+    checks = re.findall(r'\{"/?([\w-]+)", +HEALTH_', (ROOT / "api/health.c").read_text())
+    # health.c finds the last three without its tables.
+    require_same("health checks", {*checks, "", "read-only", "health"},
+                 set(re.findall(r"`/([\w-]*)`", " ".join(text["health"]))))
+    fields = re.findall(r'(?:field_text\(body|read_flag\(body|text_equal\(field->key), "([\w-]+)"',
+                        (ROOT / "api/request.c").read_text())
+    described = itertools.chain.from_iterable(call.get("fields", {}) for call in text["call"])
+    require_same("fields", set(fields), set(described))
+
+
+def describe_call(call: dict[str, Any]) -> Iterator[str]:
+    yield f"### {call['request']}"
+    body = routes()[route_of(call)]
+    yield call["text"].strip() + ("" if body == "none" else f" The body is {body}.")
+    if "fields" in call:
+        yield table(["field", "meaning"],
+                    ([f"`{name}`", text] for name, text in call["fields"].items()))
+    if "status" in call:
+        yield block(f"> {call['request']} {call.get('body', '')}".rstrip() +
+                    f"\n< {call['status']} {call.get('answer', '').strip()}")
+
+
+def rest_page() -> str:
+    text = rest()
+    check_rest(text)
+    parts = [text["head"], "## Health checks", text["health_head"],
+             table(["path", "answers 200 if"], text["health"].items()), "## Calls"]
+    for call in text["call"]:
+        parts += describe_call(call)
+    return page("HTTP", parts)
+
+
+PAGES = {"cli.md": cli_page, "settings.md": settings_page, "metrics.md": metrics_page,
+         "rest.md": rest_page}
+
+if __name__ == "__main__":
+    for file, make in PAGES.items():
+        (HERE / file).write_text(make())

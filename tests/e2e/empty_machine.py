@@ -1,0 +1,134 @@
+"""Machines that have only the programs, as after the installation of the package.
+
+Each is a network namespace with /etc, /run, /var/lib and /var/log of its own. A small `systemctl`
+starts and stops the daemon as the service does.
+"""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+
+import yaml
+
+import net
+from lab import BUILD, PATIENCE, POLL_SECONDS, clean_environment
+
+SETTINGS = "etc/pgbaton/pgbaton.yaml"
+
+SYSTEMCTL = """#!/bin/sh
+case "$*" in
+"enable --now"*pgbaton)
+    caps=+net_admin,+net_raw
+    export HOME=/var/lib/postgresql
+    setsid setpriv --reuid=postgres --regid=postgres --init-groups --inh-caps=$caps \\
+        --ambient-caps=$caps pgbaton /etc/pgbaton/pgbaton.yaml </dev/null >>/var/log/pgbaton 2>&1 &
+    echo $! >/run/pgbaton.pid
+    ;;
+"stop pgbaton" | "disable --now pgbaton")
+    read -r pid </run/pgbaton.pid
+    kill "$pid" && timeout 90 tail --pid="$pid" --sleep-interval=0.05 -f /dev/null
+    ;;
+esac
+"""
+
+
+class Machine:
+    """A host with folders of its own, on which PostgreSQL is installed and nothing else is."""
+
+    def __init__(self, network, name, folder, programs):
+        self.net, self.name, self.root, self.programs = network, name, folder, programs
+        folder.mkdir()
+        self.env = clean_environment() | {"PATH": f"{programs}:{os.environ['PATH']}"}
+        (folder / "etc/systemd/system").mkdir(parents=True)
+        for file in ("passwd", "group", "hosts", "ld.so.cache", "nsswitch.conf"):
+            shutil.copy(f"/etc/{file}", folder / "etc")
+        for path in ("run/postgresql", "var/lib/postgresql", "var/log"):
+            (folder / path).mkdir(parents=True)
+            if path.endswith("postgresql"):
+                shutil.chown(folder / path, "postgres", "postgres")
+        self.boot()
+
+    def boot(self):
+        binds = "".join(f"mount --bind {self.root}/{path} /{path}; "
+                        for path in ("etc", "run", "var/lib", "var/log"))
+        self.holder = self.net.popen(
+            self.name, ["unshare", "--mount", "sh", "-ec", f"{binds} echo; exec sleep infinity"],
+            stdout=subprocess.PIPE)
+        self.holder.stdout.readline()
+
+    def cut_power(self):
+        self.net.kill_all(self.name)
+        self.holder.wait()
+
+    def lose(self):
+        """It burns. The same host gets a new machine."""
+        self.cut_power()
+        self.root.rename(self.root.with_suffix(".burnt"))
+        return Machine(self.net, self.name, self.root, self.programs)
+
+    def popen(self, *command):
+        inside = ["nsenter", f"--mount=/proc/{self.holder.pid}/ns/mnt", "--", *command]
+        return self.net.popen(self.name, inside, env=self.env, text=True, stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def run(self, *command, stdin=""):
+        """Its exit status and what it says."""
+        process = self.popen(*command)
+        said, _ = process.communicate(stdin, timeout=PATIENCE)
+        return process.returncode, said
+
+    def settings(self):
+        return yaml.safe_load((self.root / SETTINGS).read_text())
+
+    def log(self):
+        with contextlib.suppress(FileNotFoundError):
+            return (self.root / "var/log/pgbaton").read_text()[-6000:]
+
+
+@contextlib.contextmanager
+def empty_machines(names):
+    network = net.Net(names)
+    folder = pathlib.Path(net.make_dir())
+    programs = folder / "bin"
+    programs.mkdir()
+    for name in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
+        shutil.copy(BUILD / name, programs)
+    (programs / "systemctl").write_text(SYSTEMCTL)
+    (programs / "systemctl").chmod(0o755)
+    machines = {}
+    try:
+        for name in names:
+            machines[name] = Machine(network, name, folder / name, programs)
+        yield machines
+    finally:
+        for machine in machines.values():
+            print(machine.name, machine.log())
+        network.close()
+        net.remove_dir(folder)
+
+
+def read_code(process):
+    """What the first machine shows for the others."""
+    said = ""
+    for line in process.stdout:
+        said += line
+        if match := re.search(r"this code: ([a-z0-9-]{19})$", line):
+            return match[1]
+    raise AssertionError(said)
+
+
+def wait_for(condition, what):
+    end = time.monotonic() + PATIENCE
+    while not condition():
+        assert time.monotonic() < end, f"no {what}"
+        time.sleep(POLL_SECONDS)
+
+
+def members(machine):
+    status, said = machine.run("pgbatonctl", "list", "-f", "json")
+    return {m["Member"]: m for m in json.loads(said)} if status == 0 else {}

@@ -1,0 +1,229 @@
+"""The commands and samples of the users' pages, on a cluster from `setup`, from a replica."""
+
+import json
+import re
+import shutil
+
+import pytest
+import yaml
+
+import manual
+import net
+from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from lab import PATIENCE, POSTGRES_PROGRAMS, merge
+from manual import generate
+
+NAMES = ("n1", "n2", "n3")
+
+# Lines that begin so are not run one by one. These run them, or the reason is given.
+ELSEWHERE = {
+    r"sudo pgbatonctl (setup|join|member add|member remove)": "the tests of this file",
+    r"sudo (systemctl (stop|disable --now) pgbaton|find|rm -rf|systemctl daemon-reload)": "too",
+    r"sudo pgbatonctl (member replace|recover)": "test_setup.py",
+    r"sudo pgbatonctl upgrade": "test_major_upgrade.py",
+    r"sudo pgbatonctl (promote|demote)-cluster": "test_sites.py",
+    r"sudo pgbatonctl state load": "test_cli.py",
+    r"sudo pgbatonctl adopt": "from_patroni.py",
+    r"pgbackrest|curl .* pgbackrest|pgbatonctl failover": "pgbackrest.py",
+    r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
+    r"sudo modprobe|echo .* sudo tee": "they change the kernel that all tests share",
+    r"make bench": "it takes twenty minutes",
+}
+
+COMMANDS = dict.fromkeys(
+    line for page in manual.PAGES for line in manual.lines(page.read_text())
+    if not any(re.match(pattern, line) for pattern in ELSEWHERE))
+
+
+def here(text):
+    """With the addresses of this test, and as root."""
+    return text.replace("10.0.0.", net.SUBNET).removeprefix("sudo ")
+
+
+def line_of(page, begin):
+    return next(here(line) for line in manual.lines(manual.page(page)) if begin in line)
+
+
+def shell(machine, line, stdin=""):
+    return machine.run("sh", "-c", f"cd /var/log && {line}", stdin=stdin)
+
+
+def succeed(machine, line, stdin=""):
+    status, said = shell(machine, line, stdin)
+    assert status == 0, f"{machine.name}: {line}: {said}"
+    return said
+
+
+class Cluster:
+    def __init__(self, machines):
+        self.machines = machines
+        self.names = set(NAMES)
+
+    def whole(self):
+        """Waits until commits wait for all replicas. Returns the primary, and then the replicas."""
+        found = {}
+
+        def is_whole():
+            found.clear()
+            found.update(members(self.machines[min(self.names)]))
+            states = sorted((member["Role"], member["State"]) for member in found.values())
+            return set(found) == self.names and states == [
+                ("Leader", "running"), *[("Quorum Standby", "streaming")] * (len(found) - 1)]
+
+        wait_for(is_whole, "whole cluster")
+        names = sorted(found, key=lambda name: found[name]["Role"] != "Leader")
+        return [self.machines[name] for name in names]
+
+    def invite(self, machine, line, guests):
+        inviting = machine.popen(*line.split())
+        code = read_code(inviting)
+        join = line_of("quickstart", "pgbatonctl join").split()[:-1]
+        for name in guests:
+            succeed(self.machines[name], " ".join([*join, machine.net.addresses[machine.name]]),
+                    f"{code}\n")
+        assert inviting.wait(timeout=PATIENCE) == 0
+
+
+@pytest.fixture(name="cluster", scope="module")
+def cluster_from_setup():
+    with empty_machines([*NAMES, "n4"]) as machines:
+        cluster = Cluster(machines)
+        cluster.invite(machines["n1"], line_of("quickstart", "pgbatonctl setup"), NAMES[1:])
+        # Whatever else the machine does shall cause no failover.
+        succeed(cluster.whole()[1], line_of("concepts", "ttl=5") + " --force")
+        for name in NAMES:
+            make_certificate(machines[name])
+        yield cluster
+
+
+def make_certificate(machine):
+    """For its address, in the places that security.md names."""
+    authority, folder = machine.root.parent / "ca", (machine.root / SETTINGS).parent
+    new = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+           "-nodes")
+    if not authority.with_suffix(".crt").exists():
+        net.run(*new, "-subj", "/CN=ca", "-keyout", f"{authority}.key", "-out", f"{authority}.crt")
+    net.run(*new, "-subj", f"/CN={machine.name}", "-CA", f"{authority}.crt",
+            "-CAkey", f"{authority}.key", "-addext", "basicConstraints=CA:FALSE",
+            "-addext", f"subjectAltName=IP:{machine.net.addresses[machine.name]}",
+            "-keyout", f"{folder}/node.key", "-out", f"{folder}/node.crt")
+    shutil.copy(f"{authority}.crt", folder)
+    shutil.chown(folder / "node.key", "postgres")
+
+
+@pytest.mark.parametrize("line", COMMANDS)
+def test_the_command_works_on_a_replica(cluster, line):
+    primary, replica, other = cluster.whole()
+    line = re.sub(rf"\b{primary.name}\b", other.name, here(line))  # The pages name replicas.
+    program, command, *words = line.split()
+    if program == "pgbatonctl" and "--force" in generate.output(program, command, "--help"):
+        line += "" if words[:1] == ["dump"] else " --force"
+    if command == "check":  # These machines have no watchdog, which is a warning.
+        wait_for(lambda: shell(replica, line)[0] in (0, 1), "check without something wrong")
+    else:
+        succeed(replica, line)
+
+
+def shape(value):
+    """The paths of all fields."""
+    if isinstance(value, dict):
+        return {(key, *rest) for key, inner in value.items() for rest in shape(inner) | {()}}
+    return set().union(*map(shape, value)) if isinstance(value, list) else set()
+
+
+@pytest.mark.parametrize("call", [call for call in generate.rest()["call"] if "status" in call],
+                         ids=lambda call: call["request"])
+def test_the_call_gets_the_answer_of_the_reference(cluster, call):
+    method, path = call["request"].split()
+    body = ["-d", call["body"]] if "body" in call else []
+    _, said = cluster.whole()[1].run("curl", "-s", "-w", r"\n%{http_code}", "-X", method, *body,
+                                     f"http://localhost:8008{path}")
+    answer, status = said.rsplit("\n", 1)
+    assert int(status) == call["status"], answer
+    sample = call.get("answer", "")
+    if sample.startswith(("{", "[")):
+        assert answer[0] == sample[0]
+        assert shape(json.loads(sample)) <= shape(json.loads(answer))
+    else:
+        assert answer.strip() == sample
+
+
+def test_a_node_has_the_metrics_of_the_reference(cluster):
+    said = succeed(cluster.whole()[1], "curl -sf http://localhost:8008/metrics")
+    assert set(re.findall(r"^# TYPE (\w+) (\w+)$", said, re.MULTILINE)) == {
+        (name, kind) for name, kind, _ in generate.metrics()}
+
+
+def test_the_daemon_takes_each_sample_of_settings(cluster):
+    machine = cluster.machines["n1"]
+    file = (machine.root / SETTINGS).with_name("sample.yaml")
+    file.touch(mode=0o600)
+    samples = [text for page in manual.PAGES for text in manual.blocks(page.read_text(), "yaml")]
+    assert samples
+    for text in samples:
+        sample = yaml.safe_load(here(text))
+        if "slots" in sample:  # It is a part of the cluster's configuration.
+            sample = {"bootstrap": {"dcs": sample}}
+        file.write_text(yaml.safe_dump(merge(machine.settings(), sample)))
+        said = succeed(machine, "pgbaton --validate-config /etc/pgbaton/sample.yaml")
+        # This machine need not have the programs and the watchdog that the samples name.
+        assert all("this machine" in warning for warning in said.splitlines()), said
+
+
+def without_comments(text):
+    return [line for line in text.splitlines() if not line.lstrip().startswith((";", "#"))]
+
+
+def test_the_samples_are_what_setup_writes(cluster):
+    first, spare = cluster.machines["n1"], cluster.machines["n4"]
+    clients = manual.page("clients")
+    [haproxy] = manual.blocks(clients, "haproxy")
+    assert here(haproxy) in (first.root / "etc/pgbaton/haproxy.cfg").read_text()
+    vip, pgbouncer, _ = (yaml.safe_load(here(text)) for text in manual.blocks(clients, "yaml"))
+    assert vip.items() <= first.settings().items()
+    data_dir = first.settings()["postgresql"]["data_dir"]
+    assert f"pg1-path={data_dir}\n" in manual.page("backup")
+
+    succeed(spare, f"pgbatonctl setup n4={spare.net.addresses['n4']} --pgbouncer")
+    [ini] = manual.blocks(clients, "ini")
+    assert ini.splitlines() == without_comments(
+        (spare.root / "etc/pgbaton/pgbouncer.ini").read_text())
+    assert pgbouncer.items() <= spare.settings().items()
+
+
+def test_a_machine_joins_after_its_setup_was_undone_and_another_one_leaves(cluster):
+    spare = cluster.machines["n4"]
+    wait_for(lambda: "running" in shell(spare, "pgbatonctl list")[1], "cluster of its own")
+    for line in manual.lines(manual.section("install", "Undo `setup`")):
+        succeed(spare, here(line))
+    cluster.invite(cluster.whole()[1], line_of("membership", "member add"), ["n4"])
+    cluster.names.add("n4")
+    _, replica, *_ = cluster.whole()
+    # The newcomer has no certificate for the next test, so it is the one that leaves.
+    succeed(replica, line_of("membership", "member remove").replace("n3", "n4") + " --force")
+    succeed(spare, "systemctl stop pgbaton")
+    cluster.names.remove("n4")
+
+
+def test_all_nodes_stop_and_start_again_with_tls(cluster):
+    def change_settings(sample):
+        for machine in machines:
+            changed = merge(machine.settings(), yaml.safe_load(sample))
+            (machine.root / SETTINGS).write_text(yaml.safe_dump(changed))
+
+    machines = cluster.whole()
+    servers, clients = manual.blocks(manual.section("security", "TLS"), "yaml")
+    for machine in reversed(machines):
+        succeed(machine, line_of("maintenance", "systemctl stop"))
+    change_settings(servers)
+    change_settings(clients)
+    for machine in machines:
+        succeed(machine, "systemctl enable --now pgbaton")
+    primary, replica, _ = cluster.whole()
+    succeed(replica, line_of("maintenance", "reload") + " --force")
+    address = primary.net.addresses[primary.name]
+    succeed(replica, f"curl -sf --cacert /etc/pgbaton/ca.crt https://{address}:8008/primary")
+    query = "SELECT count(*) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl"
+    status, said = primary.run("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups",
+                               str(POSTGRES_PROGRAMS / "psql"), "-XAtc", query)
+    assert status == 0 and said.splitlines()[-1] == "2", said

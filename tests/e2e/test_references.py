@@ -1,0 +1,34 @@
+"""The manual against the programs, without servers: references, commands and samples."""
+
+import re
+
+import pytest
+import yaml
+
+import manual
+from lab import ROOT
+from manual import generate
+
+
+@pytest.mark.parametrize("file", generate.PAGES)
+def test_the_reference_is_up_to_date(file):
+    assert (generate.HERE / file).read_text() == generate.PAGES[file](), "run `make docs`"
+
+
+def test_each_command_that_the_manual_names_exists_with_its_options():
+    helps = {name: generate.output("pgbatonctl", name, "--help") for name in generate.commands()}
+    named = [(page.name, command, rest) for page in manual.PAGES for command, rest in re.findall(
+        r"(?:`|^|sudo )pgbatonctl (?:-d \S+ )?([a-z][a-z-]*)([^`\n]*)", page.read_text(), re.M)]
+    assert named
+    for page, command, rest in named:
+        assert command in helps, page
+        for option in re.findall(r" (--?[a-z][a-z-]*)", rest):
+            assert re.search(rf" {option}\b", helps[command]), (page, command, option)
+        if " CLUSTER " in helps[command].splitlines()[0]:
+            assert re.search(r" (ha|CLUSTER)\b", rest), f"{page}: {command} lacks the cluster"
+
+
+def test_each_alert_has_its_row():
+    groups = yaml.safe_load((ROOT / "conf/alerts.yaml").read_text())["groups"]
+    rows = re.findall(r"^\| `(\w+)` \|", manual.section("monitoring", "Alerts"), re.M)
+    assert rows == [rule["alert"] for group in groups for rule in group["rules"]]
