@@ -137,6 +137,7 @@ static void fill_dynamic(const struct conf_effective *effective, struct ha_dynam
         .maximum_sync_lag_bytes = conf->maximum_lag_on_syncnode_bytes <= 0
                                       ? UINT64_MAX
                                       : (uint64_t)conf->maximum_lag_on_syncnode_bytes,
+        .keeps_primary = conf->keep_primary_after_crash,
         .failsafe_mode = conf->failsafe_mode,
         .pause = conf->pause,
         .use_pg_rewind = postgresql->use_pg_rewind,

@@ -104,7 +104,8 @@ void candidates_begin(const struct ha *ha, enum choose_moment moment, struct cho
         find_reference(ha, input);
         /* What a standby leader lacks, it gets from outside. */
         input->covered = ha->dynamic.standby_cluster || sync_covers_all(ha);
-        input->prefers_old = cluster->last.standby != ha->dynamic.standby_cluster;
+        input->prefers_old =
+            cluster->last.standby != ha->dynamic.standby_cluster || stay_why(ha, 0) != NULL;
     } else {
         ask_primary(ha, input);
     }

@@ -47,6 +47,7 @@ struct ha_dynamic {
     bool strict_reads;        /* No primary begins while an older one could be read. */
     uint32_t sync_node_count; /* How many standbys must have a commit. */
     uint64_t maximum_sync_lag_bytes; /* A standby that lags more is not waited for. */
+    bool keeps_primary;              /* keep_primary_after_crash */
     bool failsafe_mode;
     bool pause;
     bool use_pg_rewind;

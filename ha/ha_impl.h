@@ -250,6 +250,7 @@ struct ha {
     uint64_t prepared_ms;    /* ... at this time. */
     uint64_t stopping_epoch; /* A planned stop of the primary of this epoch has begun ... */
     uint64_t stopping_ms;    /* ... at this time. */
+    uint64_t by_hand_epoch;  /* Somebody else has begun the stop of the primary of this epoch. */
     bool restart_wanted;
     uint64_t restart_reply;      /* The id of the request; 0: no caller waits. */
     uint64_t restart_start_id;   /* The server that will be replaced. */
@@ -511,6 +512,13 @@ void pause_keep(struct ha *ha);
 /* For the leader: true if an operator takes the grant of a primary that is lost. */
 bool pause_is_overruled(const struct ha *ha);
 
+/* stay.c: a primary that has ended, and what a change of primary would lose. */
+/* Why the primary that has ended on this node should start here again. */
+enum ha_stay stay_find(const struct ha *ha);
+/* For the leader: why the last primary goes before other nodes; NULL: it does not. `successor` has
+ * all its WAL; 0: no node has. */
+const char *stay_why(const struct ha *ha, uint64_t successor);
+
 /* unfit.c: a primary that lives and cannot serve. */
 enum unfit_remedy {
     UNFIT_BEAR, /* Leave it as it is. It is fit, or a stop would not help. */
@@ -710,6 +718,9 @@ bool leader_stopped_as_planned(const struct ha *ha);
 bool leader_may_hand_over(const struct ha *ha);
 /* How long the old primary may take to start again. */
 uint64_t leader_time_to_start(const struct ha *ha);
+/* True if the settings allow this primary to start again on its node, and its recovery fits into
+ * that time. */
+bool leader_may_start_in_place(const struct ha *ha, const struct ha_stopped *stopped);
 /* Why the primary of the newest grant could not serve; NULL if it gave no such reason. */
 const char *leader_why_unfit(const struct ha *ha);
 /* True if the old primary should not be started again where it is, and another node lacks no more

@@ -132,11 +132,17 @@ static bool takes_too_long(const struct ha *ha, const struct ha_stopped *stopped
            stopped->redo_bytes / REPLAY_BYTES_PER_MS > leader_time_to_start(ha);
 }
 
+bool leader_may_start_in_place(const struct ha *ha, const struct ha_stopped *stopped)
+{
+    return ha->dynamic.keeps_primary ||
+           (ha->dynamic.primary_start_timeout_ms > 0 && !takes_too_long(ha, stopped));
+}
+
 bool leader_hopeless_in_place(const struct ha *ha, const struct ha_stopped *stopped)
 {
     struct choose_input input;
 
-    if (ha->cluster.last.epoch == 0 ||
+    if (ha->cluster.last.epoch == 0 || stay_why(ha, 0) != NULL ||
         (leader_why_unfit(ha) == NULL && !takes_too_long(ha, stopped))) {
         return false;
     }

@@ -66,11 +66,28 @@ enum ha_member_state {
     HA_STATE_UNKNOWN = 255, /* One that only a newer version knows; never sent. */
 };
 
+/* Why a primary that has ended starts again on its node, although another node has all its WAL. The
+ * numbers are on the wire, so add new reasons only at the end. */
+#define HA_STAY_MAP(X)                                  \
+    X(NO_REASON, "")                                    \
+    X(BY_HAND, "somebody has stopped it by hand")       \
+    X(SETTING, "keep_primary_after_crash is set")       \
+    X(SLOT, "a failover would lose a replication slot") \
+    X(ARCHIVE, "WAL waits there for the archive")       \
+    X(UNKNOWN, "it has asked for that")
+
+enum ha_stay {
+#define X(code, text) HA_STAY_##code,
+    HA_STAY_MAP(X)
+#undef X
+};
+
 /* "The PostgreSQL that I ran writable in `epoch` is gone: no process of it is left." */
 struct ha_stopped {
     uint64_t epoch;         /* 0: nothing to report. */
     bool planned;           /* It stopped for a switchover or restart. Otherwise it died. */
     bool restart;           /* This node itself wants to be the next primary. */
+    enum ha_stay stay;      /* It is known in full when the end is final. */
     struct pg_position end; /* The end of its WAL; lsn 0: not known yet. */
     bool end_final;         /* The end was read from the files, and nothing comes after it. */
     uint64_t redo_bytes;    /* How much a start on this node would have to replay. */

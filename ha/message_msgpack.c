@@ -76,6 +76,9 @@ static const struct field status_fields[] = {
     FIELD_UINT("stopped", struct ha_status, stopped.epoch),
     FIELD_BOOL("stopped.planned", struct ha_status, stopped.planned),
     FIELD_BOOL("stopped.restart", struct ha_status, stopped.restart),
+    FIELD_ENUM(
+        "stopped.stay", struct ha_status, stopped.stay, FIELD_UP_TO(HA_STAY_UNKNOWN),
+        HA_STAY_UNKNOWN),
     FIELDS_POSITION("stopped.", struct ha_status, stopped.end),
     FIELD_BOOL("stopped.final", struct ha_status, stopped.end_final),
     FIELD_UINT("stopped.redo", struct ha_status, stopped.redo_bytes),

@@ -573,7 +573,7 @@ static void report_stopped(struct ha *ha)
         stopped->end_final = stopped->end.lsn != 0;
         /* That its guard ended it, because the other nodes were away, says nothing against it. */
         if (!stopped->planned && ha->ready_epoch == last->epoch &&
-            facts->guard_fenced < last->epoch) {
+            facts->guard_fenced < last->epoch && stay_find(ha) != HA_STAY_BY_HAND) {
             ha_note(
                 ha, HA_NOTE_PG_DIED, last->epoch, ha->self, "no writable process of it is left");
             (void)unfit_note_death(ha);
@@ -581,6 +581,9 @@ static void report_stopped(struct ha *ha)
     }
     ASSERT(stopped->epoch == last->epoch);
     ha->has_told_stop = ha->has_told_stop || ha_log_epoch(ha) == ha->cluster.epoch;
+    if (stopped->stay == HA_STAY_NO_REASON) {
+        stopped->stay = stay_find(ha);
+    }
     if (stopped->end_final || postgres_was_reset(ha)) {
         return;
     }

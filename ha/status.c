@@ -434,9 +434,9 @@ static bool has_other_epochs(const struct ha_status *a, const struct ha_status *
            a->stopped.end.timeline != b->stopped.end.timeline ||
            a->stopped.end.lsn != b->stopped.end.lsn ||
            a->stopped.end_final != b->stopped.end_final ||
-           a->stopped.redo_bytes != b->stopped.redo_bytes || a->guarded_epoch != b->guarded_epoch ||
-           a->guarded_pause != b->guarded_pause || a->unfit_epoch != b->unfit_epoch ||
-           !text_equal(a->why_unfit, b->why_unfit) ||
+           a->stopped.redo_bytes != b->stopped.redo_bytes || a->stopped.stay != b->stopped.stay ||
+           a->guarded_epoch != b->guarded_epoch || a->guarded_pause != b->guarded_pause ||
+           a->unfit_epoch != b->unfit_epoch || !text_equal(a->why_unfit, b->why_unfit) ||
            !text_equal(a->no_grant_reason, b->no_grant_reason);
 }
 

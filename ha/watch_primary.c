@@ -177,6 +177,16 @@ static void break_off(struct ha *ha, const struct ha_stopped *stopped)
     hand_over(ha, ha->cluster.last.node, stopped, reason);
 }
 
+static void start_in_place(struct ha *ha, const struct ha_stopped *stopped, const char *why)
+{
+    char reason[CLUSTER_REASON_SIZE];
+
+    (void)snprintf(
+        reason, sizeof reason, "PostgreSQL ended; starting it again on the same node, because %s",
+        why);
+    hand_over(ha, ha->cluster.last.node, stopped, reason);
+}
+
 static void after_planned_stop(
     struct ha *ha, const struct ha_status *old, const struct ha_stopped *stopped)
 {
@@ -193,6 +203,10 @@ static void after_planned_stop(
             ha_is_changing_kind(ha) ? "the cluster follows another one"
             : request_is_due(ha)    ? "a restart of the primary came first"
                                     : "restart");
+        return;
+    }
+    if (may_stay && stay_why(ha, 0) != NULL) {
+        start_in_place(ha, stopped, stay_why(ha, 0));
         return;
     }
     complete = find_complete(ha, stopped, asked_for);
@@ -328,12 +342,18 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     const bool is_unwanted =
         ha->dynamic.pause && request_named(ha) != 0 && request_named(ha) != ha->cluster.last.node;
     const bool in_place = judge_again(ha) == CHOOSE_ELIGIBLE &&
-                          ha->dynamic.primary_start_timeout_ms > 0 && !is_unwanted;
+                          (ha->dynamic.primary_start_timeout_ms > 0 || ha->dynamic.keeps_primary) &&
+                          !is_unwanted;
     const uint64_t named =
         request_named(ha) == 0 ? 0 : find_complete(ha, stopped, request_named(ha));
+    const uint64_t successor = find_complete(ha, stopped, 0);
+    /* If rule 34 forbids a start in place, a hand-over is better than a revocation. */
+    const bool may_be_newest = has_kept_watch(ha) || files == FILES_NEWEST ||
+                               (files == FILES_UNKNOWN && since_ms < END_PATIENCE_MS);
+    const char *why_stay = in_place && may_be_newest ? stay_why(ha, successor) : NULL;
     /* Only this node can bring its last WAL into the archive of a cluster that is demoted. */
-    const bool stays = in_place && ha_is_changing_kind(ha);
-    const uint64_t complete = named != 0 || stays ? named : find_complete(ha, stopped, 0);
+    const bool stays = why_stay != NULL || (in_place && ha_is_changing_kind(ha));
+    const uint64_t complete = named != 0 || stays ? named : successor;
     /* A start in place needs to know the end as well. */
     const uint64_t patience_ms =
         (in_place && files == FILES_UNKNOWN) || (stopped->end_final && somebody_fetches(ha))
@@ -372,6 +392,8 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
             "PostgreSQL of the primary died; %llu MB of WAL to replay would take too long",
             (unsigned long long)(stopped->redo_bytes / 1000000));
         leader_revoke(ha, reason);
+    } else if (why_stay != NULL) {
+        start_in_place(ha, stopped, why_stay);
     } else {
         hand_over(
             ha, ha->cluster.last.node, stopped,

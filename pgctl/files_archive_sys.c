@@ -67,6 +67,32 @@ enum status files_find_unarchived(
     return status;
 }
 
+static enum status note_segment(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    bool *const waits = *(bool *const *)context;
+
+    (void)path;
+    (void)err;
+    *waits = *waits || (text_ends_with(name, READY) &&
+                        strlen(name) - strlen(READY) == WAL_SEGMENT_NAME_SIZE - 1);
+    return STATUS_OK;
+}
+
+enum status files_find_waiting_segment(const struct files *files, bool *waits, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, STATUS_DIR, err);
+
+    *waits = false;
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = files_each(path, note_segment, &waits, err);
+        files_act_end(files);
+    }
+    return status;
+}
+
 static enum status mark(const struct files *files, const char *name, struct err *err)
 {
     char path[FILES_PATH_SIZE];

@@ -492,6 +492,10 @@ MUST_CHECK enum status files_archive_skipped(
 MUST_CHECK enum status files_find_unarchived(
     const struct files *files, char name[WAL_SEGMENT_NAME_SIZE], struct err *err);
 
+/* Finds out whether a whole segment waits for the archiver. */
+MUST_CHECK enum status files_find_waiting_segment(
+    const struct files *files, bool *waits, struct err *err);
+
 /* The note of pg_facts.unarchived. The timeline that is read is 0 if there is no note, or if it is
  * about another data directory. */
 MUST_CHECK enum status files_write_unarchived(

@@ -278,6 +278,25 @@ static void find_end(struct local *local)
     job_submit(job);
 }
 
+static enum status work_look_at_archive(struct job *job, struct err *err)
+{
+    return files_find_waiting_segment(&job->files, &job->is_missing, err);
+}
+
+static void after_look_at_archive(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_warning("it is not known whether WAL waits for the archive: %s", job->err.text);
+    }
+    local->facts.wal_waits = job->is_missing;
+    find_end(local);
+}
+
+static void look_at_archive(struct local *local)
+{
+    job_submit(job_new(local, work_look_at_archive, after_look_at_archive));
+}
+
 /* --- 1. The control file. --- */
 
 bool measure_was_primary(const struct local *local)
@@ -349,7 +368,7 @@ static void on_control(void *owner, const struct run_result *result)
             if (was_made_writable(local)) {
                 watch_mark_forked(local, "somebody started it as a primary while it was a replica");
             }
-            high_water_judge_promotion(local, find_end);
+            high_water_judge_promotion(local, look_at_archive);
         } else {
             pause_control_is_read(local);
             finish(local);

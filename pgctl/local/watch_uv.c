@@ -823,6 +823,8 @@ static void note_stopped(struct local *local, bool was_running)
     forget_server(local);
     local->facts.crashed = was_running && !fenced && !keep_out_has_killed(local);
     local->facts.ended_from_outside = was_ended_from_outside(status);
+    local->facts.stopped_by_hand =
+        local->facts.ended_from_outside && WIFEXITED(status->exit_status);
     local->facts.stopped_since_ms = status->gone_ms != 0 ? status->gone_ms : clock_boot_ms();
     local->following = false; /* A standby starts without upstream. */
     local->cut = true;

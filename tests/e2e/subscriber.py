@@ -59,8 +59,8 @@ class Subscriber:
         self.server.send_signal(signal.SIGQUIT)
         self.server.wait()
 
-    def subscribe(self):
-        """To the rows that the probes write from now on."""
+    def subscribe(self, create_slot=False):
+        """To the rows that the probes write from now on. The slot is that of DCS, or its own."""
         lab = self.lab
         table = "CREATE TABLE IF NOT EXISTS probe (writer text, id bigint{})"
         lab.sql(lab.primary(), table.format(", PRIMARY KEY (writer, id)"))
@@ -72,7 +72,7 @@ class Subscriber:
             f"CREATE SUBSCRIPTION probes CONNECTION 'host={hosts} port={POSTGRES_PORT} "
             f"user={USER} password={PASSWORD} dbname=postgres target_session_attrs=read-write "
             f"connect_timeout=2' PUBLICATION probes "
-            f"WITH (slot_name = {SLOT}, create_slot = false, copy_data = false)",
+            f"WITH (slot_name = {SLOT}, create_slot = {create_slot}, copy_data = false)",
         )
 
     def rows(self):

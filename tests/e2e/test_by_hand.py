@@ -20,11 +20,13 @@ DCS = {
     ids=" ".join,
 )
 def test_what_is_typed_on_the_primary_costs_a_moment_and_no_row(lab, command):
+    primary = lab.primary()
     with lab.probe() as probe:
-        lab.pg_ctl(lab.primary(), *command)
+        lab.pg_ctl(primary, *command)
         done = now()
         lab.wait_for(lambda: probe.wrote_since(done), "writes again")
         lab.wait_until_healthy()
+    assert lab.primary() == primary
     lab.assert_nothing_lost(probe)
 
 

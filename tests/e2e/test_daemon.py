@@ -48,6 +48,23 @@ def test_a_killed_daemon_of_the_primary_that_comes_back_changes_nothing(lab):
     assert_untouched(lab, lab.primary(), kill_and_start)
 
 
+def test_a_daemon_that_is_back_only_after_a_pause_has_ended_keeps_its_server(lab):
+    def stay_away(lab, name):
+        lab.ctl("pause", "--wait")
+        lab.kill_daemon(name)
+        gone = now()
+        other = next(node for node in lab.nodes if node != name)
+        lab.wait_for(lambda: now() > gone + TTL, "the end of its lease")
+        lab.wait_for(
+            lambda: lab.rest(other, "/config", "PATCH", {"pause": None})[0] == 200, "the resume")
+        lab.start(name)
+        lab.wait_for(lambda: "resumed" in lab.nodes[other].log.read_text(), "the end of the pause")
+
+    epoch = lab.epoch()
+    assert_untouched(lab, lab.primary(), stay_away)
+    assert lab.epoch() == epoch
+
+
 def test_a_killed_daemon_of_a_standby_that_comes_back_changes_nothing(lab):
     assert_untouched(lab, lab.replicas()[0], kill_and_start)
 

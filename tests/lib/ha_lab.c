@@ -122,7 +122,7 @@ static void set_stopped(struct lab *lab, struct lab_pg *pg, bool cleanly, bool a
     facts->was_primary = primary;
     facts->is_minimal = facts->was_reset = false;
     facts->crashed = !asked;
-    facts->ended_from_outside = !asked && cleanly;
+    facts->ended_from_outside = facts->stopped_by_hand = !asked && cleanly;
     facts->shut_down_cleanly = cleanly;
     facts->sql_ok = facts->in_recovery = facts->writable = false;
     facts->stopped_since_ms = lab->now_ms;

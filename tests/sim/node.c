@@ -130,6 +130,7 @@ static bool configure(void *owner, const char *json, size_t size, struct ha_dyna
 
     CHECK(node, json[size] == '\0' && read_dynamic(json, dynamic), "the configuration is damaged");
     dynamic->primary_probe_timeout_ms = node->world->swarm.primary_probe_timeout_ms;
+    dynamic->keeps_primary = node->world->swarm.keeps_primary;
     dynamic->strict_reads = node->world->swarm.strict_reads;
     dynamic->maximum_sync_lag_bytes = node->world->swarm.maximum_sync_lag_bytes;
     coverage->cases[SIM_CASE_COUNT] += dynamic->sync_node_count != node->dynamic.sync_node_count;

@@ -169,4 +169,5 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
     if (prng_chance(&prng, 10) && !swarm->standbys) {
         swarm->fault_weight[SIM_FAULT_TEST_COPY] = 5;
     }
+    swarm->keeps_primary = prng_chance(&prng, 25);
 }

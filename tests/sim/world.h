@@ -135,6 +135,7 @@ struct swarm {
     uint64_t primary_start_timeout_ms;
     uint64_t primary_stop_timeout_ms;
     uint64_t primary_probe_timeout_ms;
+    bool keeps_primary;
     enum ha_sync_mode sync_mode;
     bool sync_strict;
     bool strict_reads;

@@ -294,6 +294,7 @@ static void some_status(struct ha_status *status)
     status->stopped.end = some_position();
     status->stopped.end_final = some_bool();
     status->stopped.redo_bytes = some_u64();
+    status->stopped.stay = (enum ha_stay)below(HA_STAY_UNKNOWN + 1);
     status->guarded_epoch = some_u64();
     status->guarded_pause = some_u64();
     status->unfit_epoch = some_u64();

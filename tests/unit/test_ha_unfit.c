@@ -79,10 +79,9 @@ static void test_a_primary_that_cannot_serve_gives_way_in_time(void **state)
         enum pg_lost lost;
         uint64_t after_ms;
     } cases[] = {
-        {PG_UNFIT_SHUTTING, PG_LOST_NOTHING, 0         },
-        {PG_UNFIT_SILENT,   PG_LOST_NOTHING, TIMEOUT_MS},
-        {PG_UNFIT_BROKEN,   PG_LOST_NOTHING, TIMEOUT_MS},
-        {PG_UNFIT_BROKEN,   PG_LOST_FILES,   0         }, /* Nothing is to be waited for. */
+        {PG_UNFIT_SILENT, PG_LOST_NOTHING, TIMEOUT_MS},
+        {PG_UNFIT_BROKEN, PG_LOST_NOTHING, TIMEOUT_MS},
+        {PG_UNFIT_BROKEN, PG_LOST_FILES,   0         }, /* Nothing is to be waited for. */
     };
 
     (void)state;
@@ -283,7 +282,8 @@ static void test_without_a_timeout_only_a_smart_shutdown_ends_it(void **state)
     lab_run(lab, 10 * TIMEOUT_MS);
     assert_int_equal(epoch(), 1);
     set_fitness(PRIMARY, PG_UNFIT_SHUTTING);
-    lab_until(lab, another_serves, 1000);
+    lab_until(lab, next_epoch_serves, 1000);
+    assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
 static void test_a_smart_shutdown_of_the_only_server_is_a_restart(void **state)

@@ -1,0 +1,69 @@
+/*
+ * A primary whose PostgreSQL has ended stays on its node, if a change of primary would lose what a
+ * start in place keeps.
+ *
+ * A standby with all WAL serves sooner than a crash recovery ends. But WAL is not all that a
+ * primary has: slots that are not copied, and segments that the archive lacks, are only there. So
+ * the node of the primary says what it has, and the leader weighs that against the time for a
+ * recovery.
+ */
+#include "base/assert.h"
+#include "ha/ha_impl.h"
+
+enum ha_stay stay_find(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const uint64_t epoch = ha->cluster.last.epoch;
+
+    if (ha->by_hand_epoch == epoch ||
+        (facts->crashed && (facts->stopped_by_hand || facts->shut_down_cleanly))) {
+        return HA_STAY_BY_HAND;
+    }
+    /* This daemon has stopped it, because people asked for that or because it could not serve. */
+    if (ha->stopped.planned || (ha->unfit_epoch == epoch && !facts->crashed)) {
+        return HA_STAY_NO_REASON;
+    }
+    if (ha->failed_epoch == epoch) {
+        return HA_STAY_NO_REASON; /* It has had its try. */
+    }
+    if (ha->dynamic.keeps_primary) {
+        return HA_STAY_SETTING;
+    }
+    /* Until the files are read, the facts may be those of an earlier stop. */
+    if (facts->run != PG_RUN_STOPPED || facts->wal_end.lsn == 0) {
+        return HA_STAY_NO_REASON;
+    }
+    if (facts->uncopied_slot[0] != '\0') {
+        return HA_STAY_SLOT;
+    }
+    return facts->wal_waits ? HA_STAY_ARCHIVE : HA_STAY_NO_REASON;
+}
+
+static const char *describe(enum ha_stay stay)
+{
+    static const char *const texts[] = {
+#define X(code, text) [HA_STAY_##code] = (text),
+        HA_STAY_MAP(X)
+#undef X
+    };
+
+    ASSERT(stay <= HA_STAY_UNKNOWN);
+    return stay == HA_STAY_NO_REASON ? NULL : texts[stay];
+}
+
+const char *stay_why(const struct ha *ha, uint64_t successor)
+{
+    const struct cluster_grant *last = &ha->cluster.last;
+    const struct ha_status *old = ha_known_status(ha, last->node);
+
+    /* Whoever has asked for another primary has chosen what that costs. */
+    if (old == NULL || old->stopped.epoch != last->epoch || request_is_due(ha) ||
+        !leader_may_start_in_place(ha, &old->stopped)) {
+        return NULL;
+    }
+    if (old->stopped.stay == HA_STAY_NO_REASON && successor != 0 &&
+        ha_known_status(ha, successor)->slots_unready && leader_why_unfit(ha) == NULL) {
+        return describe(HA_STAY_SLOT);
+    }
+    return describe(old->stopped.stay);
+}

@@ -1,0 +1,86 @@
+"""PostgreSQL of the primary ends. The primary moves only if nothing is lost by that."""
+
+import contextlib
+import os
+import signal
+
+import pytest
+
+from lab import Lab, now
+from subscriber import Subscriber
+from test_backup import archive_command, make_dir
+
+
+@pytest.fixture(scope="module")
+def lab():
+    with Lab(dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
+        archive = make_dir(lab.dir / "archive")
+        for node in lab.nodes.values():
+            node.change_settings({"postgresql": {"parameters": {
+                "archive_mode": "on",
+                "archive_command": f"test ! -f {lab.dir}/down && {archive_command(archive)}",
+            }}})
+        lab.start()
+        lab.wait_until_healthy()
+        yield lab
+
+
+def kill_a_backend(lab, name):
+    """As the OOM killer does."""
+    with contextlib.closing(lab.connect(name)) as session:
+        os.kill(session.get_backend_pid(), signal.SIGKILL)
+
+
+def next_primary(lab, end):
+    """Ends the primary's server with `end`, and returns the node that serves next."""
+    epoch = lab.epoch()
+    end(lab, lab.primary())
+    lab.wait_for(lambda: lab.epoch() > epoch, "the next epoch")
+    lab.wait_until_healthy()
+    return lab.primary()
+
+
+def switch_wal(lab):
+    lab.sql(lab.primary(), "SELECT txid_current()")  # An empty segment is not switched.
+    return lab.sql(lab.primary(), "SELECT pg_walfile_name(pg_switch_wal() - 1)")[0][0]
+
+
+def wait_until_archived(lab, *names):
+    lab.wait_for(lambda: all((lab.dir / "archive" / name).exists() for name in names), f"{names}")
+
+
+def test_a_plain_subscription_outlives_a_crash_and_a_restart_by_hand(lab):
+    primary = lab.primary()
+    ends = [kill_a_backend, lambda lab, name: lab.pg_ctl(name, "restart", "-m", "fast")]
+    with Subscriber(lab) as subscriber:
+        subscriber.subscribe(create_slot=True)
+        with lab.probe() as probe:
+            for end in ends:
+                assert next_primary(lab, end) == primary
+                back = now()
+                lab.wait_for(lambda: probe.wrote_since(back), "writes again")
+        subscriber.assert_has_each_row_once()
+        lab.sql(subscriber.dsn, "DROP SUBSCRIPTION probes")
+    lab.assert_nothing_lost(probe)
+    assert "because a failover would lose a replication slot" in lab.nodes[primary].log.read_text()
+
+
+def test_wal_that_waits_for_the_archive_arrives_there(lab):
+    primary = lab.primary()
+    (lab.dir / "down").touch()
+    segments = [switch_wal(lab) for _ in range(2)]
+    assert next_primary(lab, kill_a_backend) == primary
+    (lab.dir / "down").unlink()
+    wait_until_archived(lab, switch_wal(lab), *segments)
+
+
+def test_without_such_a_loss_only_the_setting_keeps_it(lab):
+    primary = lab.primary()
+    lab.patch_config({"keep_primary_after_crash": True})
+    assert next_primary(lab, Lab.kill_postmaster) == primary
+    lab.patch_config({"keep_primary_after_crash": None})
+    wait_until_archived(lab, switch_wal(lab))
+    status = lab.nodes[primary].data / "pg_wal" / "archive_status"
+    lab.wait_for(lambda: not list(status.glob("*.ready")), "an idle archiver")
+    lab.wait_until_replicated()
+    assert next_primary(lab, Lab.kill_postmaster) != primary
