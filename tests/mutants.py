@@ -1110,7 +1110,7 @@ def unit_tests(path):
 def failing_tests(target, variable, programs):
     """The programs among these in which a test failed."""
     found = make(target, f"{variable}={' '.join(programs)}")
-    if not re.search(r"^\d+ passed, \d+ failed$", found.stdout, re.MULTILINE):
+    if not re.search(r"^\d+ passed, \d+ failed, \d+ skipped$", found.stdout, re.MULTILINE):
         raise RunnerError(f"the tests did not run: {found.stdout[-200:]}{found.stderr[-200:]}")
     return re.findall(r"^FAILED +(\S+)", found.stdout, re.MULTILINE)
 
