@@ -106,7 +106,7 @@ restarts="tests/e2e/test_access.py tests/e2e/test_address.py tests/e2e/test_daem
 pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
 # These leave the least time to the simulator, so they come when it has done most of its work.
 pytest_step e2e 3000 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n 4 \
-    --dist loadfile $(printf -- '--ignore=%s ' $restarts) tests/e2e/soak_chores.py tests/e2e
+    --dist loadfile $(printf -- '--ignore=%s ' $restarts) -o 'python_files=test_*.py soak_chores.py' tests/e2e
 finish rest
 
 # These leave no processor to others.
