@@ -1,27 +1,45 @@
 #!/bin/sh
-# Usage: build-old.sh [REVISION]
+# Usage: build-old.sh [--package] [REVISION]
 #
-# Builds an older version from the history of this clone, once, and prints where its daemon is:
-# tests/e2e/test_upgrade.py has nodes of both versions in one cluster. It fetches
-# nothing. If the clone is too shallow, it prints no path and says so.
+# Builds a release from the history of this clone, once, and prints where its daemon is. The other
+# programs are beside it. Without REVISION it takes the last line of tests/releases/list.txt.
+# With --package it makes the Debian package, and prints the folder of that.
+#
+# It fetches nothing. If the clone is too shallow, it prints no path and says so.
 set -eu
 cd "$(dirname "$0")/.."
 unset MAKEFLAGS MFLAGS MODE OUT # To `make drill`, MODE is that of the replication.
 
-# A newer one may replace it, but it must build with the packages of today.
-revision=${1:-07d2cf4}
-old=$PWD/build/old/$revision
-daemon=$old/build/debug/pgbaton
+suffix=
+result=build/debug/pgbaton
+if [ "${1:-}" = --package ]; then
+    suffix=-package
+    result=build/deb
+    shift
+fi
+revision=${1:-$(tail -n 1 tests/releases/list.txt)}
+old=$PWD/build/old/$revision$suffix
 
-if [ ! -x "$daemon" ]; then
+mkdir -p build/old
+exec 9>"$old.lock" # Tests that run side by side may ask for the same release.
+flock 9
+
+if [ ! -e "$old/built" ]; then
     git rev-parse -q --verify "$revision^{commit}" >/dev/null || {
         echo "this clone has no revision $revision; \`git fetch --unshallow\` gets it" >&2
         exit 0
     }
     rm -rf "$old"
-    mkdir -p "$old"
-    git archive "$revision" | tar -x -C "$old"
-    # Drills set the clock of a node, which a static guard would not notice.
-    make -C "$old" -j2 CFLAGS=-O0 GUARD_LDFLAGS_debug= build/debug/pgbaton-guard build/debug/pgbaton >&2
+    mkdir "$old"
+    # be2ee98 has a core dump of 83 MB, which no build needs.
+    git archive "$revision" -- . ':(exclude)core' | tar -x -C "$old"
+    if [ -n "$suffix" ]; then
+        "$old/debian/build.sh" '~old' >&2
+    else
+        # Drills set the clock of a node, which a static guard would not notice.
+        # Nobody can mend a release for the warnings of a newer compiler.
+        make -C "$old" -j2 CFLAGS='-O0 -w' GUARD_LDFLAGS_debug= all >&2
+    fi
+    touch "$old/built"
 fi
-echo "$daemon"
+echo "$old/$result"

@@ -16,6 +16,7 @@ from concurrent import futures
 import pytest
 
 import net
+from release import NEWEST
 from whole_machine import Machine, make_debian
 
 ROOT = pathlib.Path(__file__).parents[2]
@@ -31,19 +32,6 @@ MORE = "needrestart rpm"  # Packages that some machines get.
 def find_package(folder):
     [path] = folder.glob("pgbaton_*.deb")
     return path
-
-
-def old_package():
-    """That of an older revision, made once. A newer one may replace it."""
-    revision = "d20e7b2"
-    folder = ROOT / f"build/old/{revision}-package"
-    if not folder.exists():
-        tree = folder.with_suffix(".new")
-        script = ("set -e; rm -rf $1; mkdir -p $1; git archive $0 | tar -x -C $1; "
-                  "nice $1/debian/build.sh '~old'; mv $1 $2")
-        subprocess.run(["bash", "-o", "pipefail", "-c", script, revision, tree, folder],
-                       cwd=ROOT, check=True)
-    return find_package(folder / "build/deb")
 
 
 def debian():
@@ -113,7 +101,7 @@ def postmaster(machine):
 def test_the_package_starts_nothing_by_itself(cluster):
     machines = cluster.machines.values()
     with futures.ThreadPoolExecutor() as pool:
-        list(pool.map(install, machines, [old_package()] * len(machines)))
+        list(pool.map(install, machines, [NEWEST.package()] * len(machines)))
     for machine in machines:
         assert machine.service("ActiveState") == "inactive"
         assert machine.service("UnitFileState") == "disabled"

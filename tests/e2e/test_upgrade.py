@@ -1,66 +1,64 @@
-"""Two versions in one cluster: nodes are upgraded one by one while clients write."""
+"""The newest release and this build in one cluster. releases.py does the same for all releases."""
 
-import subprocess
+import shutil
 
 import pytest
+import yaml
 
-from lab import BUILD, ROOT, Lab, now
-
-
-def old_daemon():
-    built = subprocess.run([ROOT / "tests/build-old.sh"], capture_output=True, text=True)
-    assert built.returncode == 0, built.stderr
-    return built.stdout.strip() or pytest.skip(built.stderr)
+from lab import Lab, now
+from release import NEWEST, RELEASES, install, switch, upgrade
 
 
-@pytest.fixture(name="lab", scope="module")
-def old_lab():
-    # A daemon has half of ttl to come back, on a machine that others use as well.
-    with Lab(daemon=(old_daemon(),), dcs={"ttl": 8}) as lab:
-        lab.start()
-        lab.wait_until_healthy()
-        yield lab
-
-
-def upgrade(lab, name):
-    """As docs/operations.md says: PostgreSQL runs on, and nobody else becomes primary."""
-    epoch = lab.epoch()
-    postmaster = lab.nodes[name].postmaster()
-    lab.nodes[name].command = (str(BUILD / "pgbaton"),)
-    lab.kill_daemon(name)
-    lab.start(name)
+def upgrade_under_writes(lab):
+    """On the way the primary goes from each version to the other one, and an old one is lost."""
+    lab.start()
     lab.wait_until_healthy()
-    assert lab.epoch() == epoch
-    assert lab.nodes[name].postmaster() == postmaster
-
-
-def switch(lab, old, candidate):
-    return lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": candidate})
-
-
-def test_nodes_of_two_versions_are_one_cluster(lab):
     first = lab.primary()
     new, last = lab.replicas()
-    with lab.probe() as probe:
+    config = lab.rest(first, "/config")[1]
+    with lab.undisturbed():
         upgrade(lab, new)
-        # The old version may stop the primary while the receiver of the candidate, which has got
-        # new settings, connects again. Then it breaks off, and is asked once more.
-        lab.wait_for(lambda: switch(lab, first, new)[0] == 200, "a switchover of the old version")
-        lab.wait_until_healthy()
-        status, text = switch(lab, new, first)
-        assert status == 200, text
-        lab.wait_until_healthy()
-        assert lab.primary() == first
+    with lab.probe() as probe:
+        switch(lab, new)
+        switch(lab, first)
     lab.assert_nothing_lost(probe)
+    history = lab.rest(first, "/history")[1]
 
     with lab.probe() as probe:
         safe = lab.wait_until_replicated()
         lab.kill_node(first)
         lab.wait_for_another_primary(first)
-        lab.nodes[first].command = lab.nodes[new].command
+        install(lab, first)
         lab.start(first)
         lab.wait_until_healthy()
-        upgrade(lab, last)
-        upgraded = now()
-        lab.wait_for(lambda: probe.wrote_since(upgraded), "writes after the upgrade")
+        if lab.primary() != last:
+            switch(lab, last)
+        switched = now()
+        lab.wait_for(lambda: probe.wrote_since(switched), "writes after the failover")
     lab.assert_only_tail_lost(probe, first, safe)
+
+    with lab.undisturbed():
+        upgrade(lab, last)  # It is the primary, and its old guard stays.
+    assert lab.voters() == set(lab.nodes)
+    assert lab.rest(last, "/config")[1] == config
+    switches = [row[:2] for row in lab.rest(last, "/history")[1]]
+    assert len(history) == 2 and switches[:2] == [row[:2] for row in history]
+
+
+def test_a_cluster_of_the_newest_release_is_upgraded_node_by_node_under_writes():
+    with NEWEST.lab() as lab:
+        upgrade_under_writes(lab)
+
+
+# The first release has no such command.
+@pytest.mark.parametrize("release", RELEASES[1:], ids=str)
+def test_a_new_cluster_takes_the_state_dump_of_a_release(release):
+    with Lab(names=("n1",)) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        dump = shutil.copy(release.folder / "state-dump.yaml", lab.dir)
+        told = lab.ctl("state", "load", "--force", dump).stdout
+        config = release.recorded("stored")["config"]
+        config.pop("pause")  # A new cluster has no reason to pause.
+        assert yaml.safe_load(lab.ctl("show-config").stdout) == config
+        assert '"n2" at 10.77.0.2 was a member' in told

@@ -1,0 +1,189 @@
+"""Usage: record_release.py REVISION [stored] [usage] [settings]
+
+Builds a release, lets it run, and records in tests/releases/REVISION what it stores, answers and
+takes. A revision that is new is added to tests/releases/list.txt. It needs root, like every lab.
+"""
+
+import json
+import pathlib
+import re
+import signal
+import sys
+import tarfile
+from typing import Any
+
+import yaml
+
+import release_settings
+from lab import Lab
+from release import FOLDER, RELEASES, Release, run, switch
+from release_usage import User
+
+SNAPSHOT_ENTRIES = 256  # A daemon takes a snapshot after so many entries.
+
+# Below the folder of a node. Tables and WAL are left out.
+STORED = (
+    *(f"raft/{name}" for name in ("data.mdb", "mark", "high-water", "unarchived", "volume")),
+    *(f"postgres/data/{name}" for name in ("pgbaton.record", "pgbaton.store", "standby.signal")),
+    "postgres/data/pgbaton.history",
+    "postgres/data/pg_wal/*.history",
+    "postgres/data.lost/*/report",
+)
+
+
+def write(release: Release, name: str, content: Any) -> None:
+    text = json.dumps(content, indent=1, ensure_ascii=False)
+    (release.folder / f"{name}.json").write_text(text + "\n")
+
+
+def cluster_level(release: Release) -> int:
+    header = (release.source() / "ha/cluster.h").read_text()
+    found = re.search(r"#define CLUSTER_LEVEL +(\d+)", header)
+    return int(found[1]) if found else 0
+
+
+def lose_a_transaction(lab: Lab) -> None:
+    old = lab.primary()
+    lab.wait_until_replicated()
+    lab.net.cut(old)
+    lab.sql(old, "CREATE TABLE only_on_the_old_primary ()", where=old)
+    lab.kill_node(old)
+    lab.wait_for_another_primary(old)
+    lab.net.heal()
+    lab.start(old)
+    lab.wait_until_healthy()
+
+
+def make_history(lab: Lab, level: int) -> None:
+    """Afterwards a store has a snapshot, and entries of most kinds behind it.
+
+    Synchronous commits came with level 2, and the pause with level 3.
+    """
+    switch(lab, lab.replicas()[0])
+    lose_a_transaction(lab)
+    if level >= 2:
+        lab.patch_config({"synchronous_mode": "quorum"})
+        lab.wait_until_synchronous()
+    for number in range(SNAPSHOT_ENTRIES):
+        lab.patch_config({"maximum_lag_on_failover": 2_000_000 + number})
+    switch(lab, lab.replicas()[0])
+    if level >= 2:
+        lab.wait_until_synchronous()
+    lab.patch_config({"ttl": 9, "postgresql": {"parameters": {"application_name": "Zürich"}}})
+    later = {"leader": lab.primary(), "candidate": lab.replicas()[0]}
+    later["scheduled_at"] = "2099-01-01T00:00:00+00:00"
+    status, text = lab.rest(later["leader"], "/switchover", "POST", later)
+    assert status == 202, text
+    if level >= 3:
+        lab.patch_config({"pause": True})
+
+
+def settled_states(lab: Lab) -> dict[str, Any] | None:
+    """GET /state of each node, once all have applied the same whole log."""
+    states = {name: lab.state(name) for name in lab.nodes}
+    logs = [state["raft"] for state in states.values()]
+    ends = {log[key] for log in logs for key in ("last_index", "applied_index")}
+    return states if len(ends) == 1 else None
+
+
+def record_stored(release: Release) -> None:
+    level = cluster_level(release)
+    archive = {"archive_mode": "on", "archive_command": "false"}
+    dcs = {"postgresql": {"parameters": archive}}
+    with release.lab(dcs, volumes={"raft": 64, "postgres": 512}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        make_history(lab, level)
+        # A pause and a new ttl take several entries.
+        lab.wait_while(lab.is_healthy, 10, "the cluster stays whole")
+        primary = lab.primary()
+        said = {name: lab.rest(primary, f"/{name}")[1] for name in ("config", "cluster", "patroni")}
+        said |= {"level": level, "folder": str(lab.dir)}
+        said["states"] = lab.wait_for(lambda: settled_states(lab), "the same log everywhere")
+        if level > 0:
+            said["lost"] = {name: lab.rest(name, "/lost")[1] for name in lab.nodes}
+            ctl = (release.programs() / "pgbatonctl", "-c", lab.nodes[primary].settings_file)
+            dump = run(lab, *ctl, "state", "dump")
+            assert dump.returncode == 0, dump.stderr
+            (release.folder / "state-dump.yaml").write_text(dump.stdout)
+        for name in lab.nodes:  # Else the last ones would notice the end of the first.
+            lab.signal_daemon(name, signal.SIGSTOP)
+        for name in lab.nodes:
+            lab.kill_node(name)
+        with tarfile.open(release.folder / "stored.tar.gz", "w:gz") as tar:
+            for path in sorted(path for name in STORED for path in lab.dir.glob(f"n?/{name}")):
+                tar.add(path, path.relative_to(lab.dir))
+        write(release, "stored", said)
+
+
+def record_usage(release: Release) -> None:
+    steps = []
+    with release.lab() as lab:
+        lab.start()
+        user = User(lab, release.programs())
+        for step in yaml.safe_load((FOLDER / "usage.yaml").read_text()):
+            if step.get("changes"):
+                answer = user.take(step)
+            else:
+                # What the last step has changed takes a moment to reach all nodes.
+                lab.wait_for(lambda: user.take(step) == user.take(step), f"one answer to {step}")
+                answer = user.take(step)
+            if answer["status"] in step.get("statuses", (0, 200, 202)):
+                steps.append(step | {"answer": answer})
+            else:
+                print(f"left out: {step}: {answer['status']} {user.text[:80]!r}")
+        write(release, "usage", {"options": user.find_options(), "steps": steps})
+
+
+def find_effects(programs: pathlib.Path, case: dict[str, Any]) -> dict[str, Any] | None:
+    """None if the release refuses the settings."""
+    with release_settings.running(programs, case) as lab:
+        if "effects" in case:
+            node = lab.nodes["n1"]
+            lab.wait_for(lambda: not node.is_running() or lab.state("n1"), "a daemon")
+            return case["effects"] if node.is_running() else None
+        return release_settings.effects(lab, case) if release_settings.is_serving(lab) else None
+
+
+def record_settings(release: Release) -> None:
+    source, programs = release.source(), release.programs()
+    paths = sorted(source.glob("conf/*.yaml"))
+    with release.lab(names=("n1",)) as lab:
+        base = yaml.safe_load((source / "conf/n1.yaml").read_text())
+        base["raft"]["password"] = "9f2c7d1e8b6a40359f2c7d1e8b6a4035"
+        # The manual tells people to replace the password of a sample.
+        texts = {path.name: path.read_text() for path in paths}
+        password = {"PGBATON_RAFT_PASSWORD": base["raft"]["password"]}
+        samples = {
+            name: text for name, text in texts.items()
+            if release_settings.validate(lab, programs, text, **password).returncode == 0
+        }
+        values = [
+            case for case in release_settings.find_values(source)
+            if release_settings.validate_value(lab, programs, base, case).returncode == 0
+        ]
+    files = {}
+    for name, case in yaml.safe_load((FOLDER / "settings.yaml").read_text()).items():
+        if effects := find_effects(programs, case):
+            files[name] = case | {"effects": effects}
+        else:
+            print(f"left out: {name}")
+    write(release, "settings", {"files": files, "samples": samples, "base": base, "values": values})
+
+
+def main(arguments: list[str]) -> None:
+    parts = {"stored": record_stored, "usage": record_usage, "settings": record_settings}
+    if not arguments or not set(arguments[1:]) <= set(parts):
+        sys.exit(__doc__)
+    release = Release(arguments[0])
+    release.programs()
+    release.folder.mkdir(exist_ok=True)
+    for name in arguments[1:] or parts:
+        parts[name](release)
+    if release not in RELEASES:
+        with open(FOLDER / "list.txt", "a") as file:
+            print(release, file=file)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

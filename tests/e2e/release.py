@@ -1,0 +1,112 @@
+"""The releases, what was recorded of them, and the steps of an upgrade."""
+
+import dataclasses
+import json
+import pathlib
+import subprocess
+from typing import Any
+
+import pytest
+
+from lab import BUILD, PATIENCE, ROOT, Lab, clean_environment
+
+FOLDER = ROOT / "tests/releases"
+
+# A daemon has half of ttl to come back, on a machine that others use as well.
+DCS = {"ttl": 8}
+
+
+@dataclasses.dataclass(frozen=True)
+class Release:
+    revision: str
+
+    def __str__(self) -> str:
+        return self.revision
+
+    @property
+    def folder(self) -> pathlib.Path:
+        return FOLDER / self.revision
+
+    def recorded(self, name: str) -> Any:
+        return json.loads((self.folder / f"{name}.json").read_text())
+
+    def programs(self) -> pathlib.Path:
+        """Their folder. The first call builds them."""
+        return self._build().parent
+
+    def source(self) -> pathlib.Path:
+        return self.programs().parents[1]
+
+    def package(self) -> pathlib.Path:
+        [path] = self._build("--package").glob("pgbaton_*.deb")
+        return path
+
+    def lab(self, dcs: dict[str, Any] | None = None, **options: Any) -> Lab:
+        """One whose nodes run this release when they are started."""
+        return Lab(daemon=(str(self.programs() / "pgbaton"),), dcs=DCS | (dcs or {}), **options)
+
+    def _build(self, *options: str) -> pathlib.Path:
+        command = [str(ROOT / "tests/build-old.sh"), *options, self.revision]
+        built = subprocess.run(command, capture_output=True, text=True)
+        assert built.returncode == 0, built.stderr
+        if not built.stdout:
+            pytest.skip(built.stderr)
+        return pathlib.Path(built.stdout.strip())
+
+
+RELEASES = [Release(revision) for revision in (FOLDER / "list.txt").read_text().split()]
+NEWEST = RELEASES[-1]
+
+
+def run(
+    lab: Lab, *command: Any, environment: dict[str, str] | None = None
+) -> subprocess.CompletedProcess[str]:
+    """A program on the client of the lab, where it can reach nothing else."""
+    with lab.net.inside("client"):
+        return subprocess.run(
+            [str(word) for word in command],
+            cwd=lab.dir,
+            env=clean_environment() | (environment or {}),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE,
+        )
+
+
+def install(lab: Lab, name: str) -> None:
+    """The next start of the node runs this build. Like the package, it checks the settings."""
+    node = lab.nodes[name]
+    checked = run(lab, BUILD / "pgbaton", "--validate-config", node.settings_file)
+    assert checked.returncode == 0, checked.stdout + checked.stderr
+    node.command = (str(BUILD / "pgbaton"),)
+
+
+def replace_daemon(lab: Lab, name: str) -> None:
+    """PostgreSQL runs on, and nobody else becomes primary."""
+    node = lab.nodes[name]
+    epoch, postmaster = lab.epoch(), node.postmaster()
+    lab.kill_daemon(name)
+    lab.start(name)
+    lab.wait_for(lambda: not node.is_running() or lab.is_healthy(), f"{name} to come back")
+    assert node.is_running()
+    assert (lab.epoch(), node.postmaster()) == (epoch, postmaster)
+
+
+def upgrade(lab: Lab, name: str) -> None:
+    """As the manual says."""
+    install(lab, name)
+    replace_daemon(lab, name)
+
+
+def primary_last(lab: Lab) -> list[str]:
+    primary = lab.wait_for_primary()
+    return sorted(lab.nodes, key=lambda name: name == primary)
+
+
+def switch(lab: Lab, candidate: str) -> None:
+    body = {"leader": lab.wait_for_primary(), "candidate": candidate}
+    status, text = lab.rest(body["leader"], "/switchover", "POST", body)
+    assert status == 200, text
+    lab.wait_until_healthy()
+    assert lab.primary() == candidate

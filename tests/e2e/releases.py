@@ -1,0 +1,264 @@
+"""Both promises for every release: its clusters are upgraded, and what its users wrote still works.
+
+`make e2e-releases` runs this. It takes minutes, so `make check` has only test_upgrade.py.
+"""
+
+import os
+import shutil
+
+import pytest
+import yaml
+
+import release_settings
+from lab import BUILD, Lab, now
+from release import DCS, RELEASES, install, primary_last, replace_daemon, switch, upgrade
+from release_usage import User, differences
+from test_upgrade import upgrade_under_writes
+
+each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
+# The first release has no synchronous_mode, and keeps no list of the places of a data directory.
+each_later_release = pytest.mark.parametrize("release", RELEASES[1:], ids=str)
+
+
+# --- Whole clusters. ---
+
+
+@each_release
+def test_a_cluster_is_upgraded_node_by_node_under_writes(release):
+    with release.lab() as lab:
+        upgrade_under_writes(lab)
+
+
+@each_later_release
+def test_a_synchronous_cluster_of_two_versions_loses_no_commit(release):
+    with release.lab({"synchronous_mode": "quorum"}) as lab:
+        lab.start()
+        lab.wait_until_synchronous()
+        upgrade(lab, lab.replicas()[0])
+        with lab.probe() as probe:
+            for _ in lab.nodes:
+                lab.wait_until_synchronous()
+                old = lab.primary()
+                lab.kill_node(old)
+                lab.wait_for_another_primary(old)
+                install(lab, old)
+                lab.start(old)
+                started = now()
+                lab.wait_for(lambda: probe.wrote_since(started), "writes after the failover")
+        lab.assert_nothing_lost(probe)
+
+
+def kept(lab):
+    """What neither a start nor an upgrade changes."""
+    primary = lab.primary()
+    return {
+        "config": lab.rest(primary, "/config")[1],
+        "first switchover": lab.rest(primary, "/history")[1][0][:2],
+        "voters": lab.voters(),
+        "files": {name: (node.data / "kept").read_text() for name, node in lab.nodes.items()},
+    }
+
+
+@each_release
+@pytest.mark.parametrize("end", ["stop_daemon", "kill_node"])
+def test_a_cluster_that_was_down_comes_back_with_this_build(release, end):
+    with release.lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        switch(lab, lab.replicas()[0])
+        lab.patch_config({"maximum_lag_on_failover": 7654321})
+        with lab.probe() as probe:
+            pass
+        lab.wait_until_replicated()
+        for name, node in lab.nodes.items():
+            (node.data / "kept").write_text(name)  # A clone or a rewind would replace it.
+            shutil.chown(node.data / "kept", "postgres")
+        before, epoch = kept(lab), lab.epoch()
+        for name in primary_last(lab):
+            getattr(lab, end)(name)
+        for name in lab.nodes:
+            install(lab, name)
+        lab.start()
+        lab.wait_until_healthy()
+        assert kept(lab) == before
+        assert lab.epoch() >= epoch
+        lab.assert_nothing_lost(probe)
+
+
+@each_release
+def test_a_clone_that_the_release_has_begun_is_made_again(release):
+    with release.lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        name = lab.replicas()[0]
+        node = lab.nodes[name]
+        lab.stop_daemon(name)
+        shutil.rmtree(node.data)
+        node.change_settings({"postgresql": {"basebackup": [{"max-rate": "32k"}]}})
+        lab.start(name)
+        lab.wait_for(lambda: any(node.data.rglob("backup_label")), "a clone under way")
+        lab.kill_node(name)
+        assert os.path.lexists(node.raft / "partial")
+        node.change_settings({"postgresql": {"basebackup": None}})
+        install(lab, name)
+        lab.start(name)
+        lab.wait_until_healthy()
+
+
+@each_later_release
+def test_wal_on_another_disk_is_found_when_the_data_directory_is_lost(release):
+    with release.lab() as lab:
+        for node in lab.nodes.values():
+            options = [{"waldir": str(node.home / "wal")}]
+            node.change_settings({"postgresql": {"basebackup": options}})
+        lab.start()
+        lab.wait_until_healthy()
+        name = lab.replicas()[0]
+        node = lab.nodes[name]
+        lab.wait_for((node.raft / "places").exists, "the list of places")
+        lab.stop_daemon(name)
+        shutil.rmtree(node.data)
+        (node.home / "wal/old").touch()
+        install(lab, name)
+        lab.start(name)
+        lab.wait_until_healthy()
+        assert not (node.home / "wal/old").exists()
+
+
+GUARANTEES = {
+    "synchronous_standby_names": "ANY 1 (*)",
+    "default_transaction_isolation": "serializable",
+}
+
+
+def has_guarantees(lab):
+    primary = lab.wait_for_primary()
+    return all(lab.sql(primary, f"SHOW {key}") == [(value,)] for key, value in GUARANTEES.items())
+
+
+def change_on_each_node(lab, raft):
+    for name in primary_last(lab):
+        lab.nodes[name].change_settings({"raft": raft})
+        replace_daemon(lab, name)
+
+
+def test_a_cluster_of_the_first_release_keeps_its_guarantees_and_changes_a_weak_password():
+    weak, strong = "secret", "9f2c7d1e8b6a40359f2c7d1e8b6a4035"
+    with RELEASES[0].lab({"owner": "team-db"}) as lab:
+        for node in lab.nodes.values():
+            node.change_settings({"raft": {"password": weak}})
+            node.settings_file.chmod(0o644)
+        lab.start()
+        lab.wait_until_healthy()
+        lab.patch_config({"postgresql": {"parameters": GUARANTEES}})
+        lab.wait_for(lambda: has_guarantees(lab), "the parameters")
+        with lab.undisturbed():
+            for name in primary_last(lab):
+                upgrade(lab, name)
+                lab.wait_while(lambda: has_guarantees(lab), 2, "the parameters stay")
+        switch(lab, lab.replicas()[0])
+        assert has_guarantees(lab)
+        with lab.undisturbed():
+            change_on_each_node(lab, {"password": strong, "old_password": weak})
+            change_on_each_node(lab, {"old_password": None})
+        assert has_guarantees(lab)
+        lab.patch_config({"loop_wait": 7})
+        assert lab.rest(lab.primary(), "/config")[1]["owner"] == "team-db"
+
+        # The weak password opens nothing any more.
+        name = lab.replicas()[0]
+        lab.kill_daemon(name)
+        node = lab.nodes[name]
+        node.change_settings({"raft": {"password": weak}})
+        known = len(node.log.read_text())
+        lab.start(name)
+        lab.wait_for(lambda: "wrong password" in node.log.read_text()[known:], "a refusal")
+        assert lab.state(name)["raft"]["peers_up"] == 0
+
+
+# --- Commands and requests. ---
+
+
+def replay(user, step):
+    """What differs. An answer may show the state before the last step for a moment."""
+    found = []
+
+    def is_the_same():
+        found[:] = differences(step["answer"], user.take(step))
+        return not found
+
+    end = now() + 15
+    user.lab.wait_for(lambda: is_the_same() or step.get("changes") or now() > end, "an answer")
+    name = step.get("command") or f"{step['request']} to the {step['to']}"
+    return [f"{name}: {'; '.join(found)}; the answer is {user.text[:300]!r}"] if found else []
+
+
+@each_release
+@pytest.mark.parametrize("ctl", ["today's pgbatonctl", "its pgbatonctl"])
+def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ctl):
+    with Lab(dcs=DCS) as lab:
+        lab.start()
+        user = User(lab, BUILD if ctl == "today's pgbatonctl" else release.programs())
+        steps = release.recorded("usage")["steps"]
+        broken = [line for step in steps for line in replay(user, step)]
+    assert not broken, "\n".join(broken)
+
+
+@pytest.fixture(name="idle_lab", scope="module")
+def make_idle_lab():
+    """No daemon runs in it. Its network keeps the addresses of samples from being reached."""
+    with Lab(names=("n1",)) as lab:
+        yield lab
+
+
+@each_release
+def test_the_programs_know_every_command_and_option(idle_lab, release):
+    user = User(idle_lab, BUILD)
+    assert [line for line in release.recorded("usage")["options"] if not user.knows(line)] == []
+
+
+# --- Settings. ---
+
+
+@each_release
+def test_the_samples_are_taken(idle_lab, release):
+    recorded = release.recorded("settings")
+    password = {"PGBATON_RAFT_PASSWORD": recorded["base"]["raft"]["password"]}
+    for name, text in recorded["samples"].items():
+        checked = release_settings.validate(idle_lab, BUILD, text, **password)
+        assert checked.returncode == 0, f"{name}: {checked.stdout}{checked.stderr}"
+
+
+def has_key(tree, key):
+    for word in key.split("."):
+        tree = tree.get(word) if isinstance(tree, dict) else None
+    return tree is not None
+
+
+@each_release
+def test_every_key_and_variable_is_taken_with_the_values_that_the_release_names(idle_lab, release):
+    recorded = release.recorded("settings")
+    base, broken = recorded["base"], []
+    for case in recorded["values"]:
+        checked = release_settings.validate_value(idle_lab, BUILD, base, case, "--print")
+        if checked.returncode != 0:
+            broken.append(f"{case}: {checked.stdout}{checked.stderr}".strip())
+        elif "variable" in case and not has_key(yaml.safe_load(checked.stdout), case["key"]):
+            broken.append(f"{case}: the variable is not read")
+    assert not broken, "\n".join(broken)
+
+
+FILES = [
+    pytest.param(case, id=f"{release}-{name}")
+    for release in RELEASES
+    for name, case in release.recorded("settings")["files"].items()
+]
+
+
+@pytest.mark.parametrize("case", FILES)
+def test_a_new_cluster_runs_with_settings_that_the_release_ran_with(case):
+    with release_settings.running(BUILD, case) as lab:
+        assert release_settings.is_serving(lab)
+        lab.wait_for(
+            lambda: release_settings.effects(lab, case) == case["effects"], f"{case['effects']}"
+        )

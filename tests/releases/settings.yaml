@@ -1,0 +1,67 @@
+# Settings with which record_release.py tries to run a new cluster. It keeps those that run.
+#
+#   file     is merged into the settings file of the lab, and dcs into its bootstrap.dcs
+#   mode     of the file, if not 600
+#   nodes    their number, if not 1
+#   show     parameters whose values on the primary are recorded
+#   effects  what the primary must show, if the release starts but cannot show it itself
+
+a file that everybody can read:
+  mode: "644"
+a file that its group can write:
+  mode: "660"
+a name with an umlaut:
+  file: {name: zürich-1}
+a name with dots and capitals:
+  file: {name: DB1.example.org}
+a scope with an umlaut and a blank:
+  file: {scope: büro eins}
+a lease of two hours:
+  dcs: {ttl: 7200}
+  # 8dcf003 starts with it, but its guard refuses a lease of more than an hour.
+  effects: {ttl: 7200, members: [n1]}
+a lease of fifty minutes:
+  dcs: {ttl: 3000}
+the timings of Patroni:
+  dcs: {ttl: 30, loop_wait: 10, retry_timeout: 10, master_start_timeout: 300}
+keys of one's own:
+  dcs: {owner: team-db, contact: {mail: dba@example.org}}
+options with dashes for pg_basebackup:
+  nodes: 2
+  file: {postgresql: {basebackup: [--verbose, {--max-rate: 100M}]}}
+  # 8dcf003 starts with it, but adds two more dashes, so that a clone fails.
+  effects: {members: [n1, n2]}
+options with dashes for initdb:
+  file: {bootstrap: {initdb: [--data-checksums, {--encoding: UTF8}]}}
+  show: [data_checksums, server_encoding]
+  effects: {data_checksums: "on", server_encoding: UTF8, members: [n1]}
+serializable transactions for the cluster:
+  dcs: {postgresql: {parameters: {default_transaction_isolation: serializable}}}
+  show: [default_transaction_isolation]
+parameters of one node:
+  file:
+    postgresql:
+      parameters:
+        default_transaction_isolation: repeatable read
+        statement_timeout: 90s
+        idle_in_transaction_session_timeout: 10min
+        search_path: '"$user", app'
+        work_mem: 8MB
+        app.tenant: "o'neill"
+  show:
+    - default_transaction_isolation
+    - statement_timeout
+    - idle_in_transaction_session_timeout
+    - search_path
+    - work_mem
+    - app.tenant
+synchronous standbys of one's own:
+  nodes: 2
+  # The roles of a new cluster are made before there is a standby to wait for.
+  dcs: {postgresql: {parameters: {synchronous_standby_names: ANY 1 (*), synchronous_commit: local}}}
+  show: [synchronous_standby_names, synchronous_commit]
+tags and sections that Patroni has:
+  file:
+    namespace: /db/
+    tags: {nofailover: false, clonefrom: true, rack: 7}
+    log: {level: DEBUG, traceback_level: ERROR}
