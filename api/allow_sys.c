@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/hosts_sys.h"
 #include "base/text.h"
 
 #define V4_OFFSET_BITS 96
@@ -95,9 +96,8 @@ static const struct allow_host *find_host(const struct allow *allow, const char 
 }
 
 /* A network, an address, or a host to be looked up. */
-static bool add(struct allow *allow, const struct allow *old, const char *text)
+static bool add(struct allow *allow, const char *text)
 {
-    const struct allow_host *known;
     struct allow_host *host;
     struct auth_net net;
 
@@ -118,17 +118,12 @@ static bool add(struct allow *allow, const struct allow *old, const char *text)
     if (!text_copy(host->name, sizeof host->name, text)) {
         return false;
     }
-    known = find_host(old, text);
-    if (known != NULL) {
-        *host = *known;
-    }
     allow->host_count++;
     return true;
 }
 
 bool allow_set(struct allow *allow, const struct conf_restapi *settings, const struct ha_view *view)
 {
-    const struct allow old = *allow;
     const struct node *list = settings->allowlist;
     bool fits = true;
 
@@ -138,16 +133,36 @@ bool allow_set(struct allow *allow, const struct conf_restapi *settings, const s
          item = item->next) {
         const char *text = node_text(item);
 
-        fits = (text == NULL || add(allow, &old, text)) && fits;
+        fits = (text == NULL || add(allow, text)) && fits;
     }
     for (uint32_t i = 0; settings->allowlist_include_members && i < view->member_count; i++) {
         char host[CONF_HOST_MAX];
 
         if (auth_url_host(view->members[i].member.api_url, host, sizeof host)) {
-            fits = add(allow, &old, host) && fits;
+            fits = add(allow, host) && fits;
         }
     }
     return fits;
+}
+
+void allow_find_hosts(struct allow *allow)
+{
+    _Static_assert(HOSTS_ADDRESSES_MAX <= ALLOW_ADDRESSES_MAX, "each address has a place");
+    for (uint32_t i = 0; i < allow->host_count; i++) {
+        struct allow_host *host = &allow->hosts[i];
+        struct hosts_found found;
+
+        hosts_peek(host->name, &found);
+        host->count = 0;
+        for (uint32_t j = 0; j < found.count && !found.is_denied; j++) {
+            struct sockaddr_storage address;
+
+            if (hosts_socket_address(found.addresses[j], 0, &address) != 0 &&
+                allow_address((const struct sockaddr *)&address, &host->addresses[host->count])) {
+                host->count++;
+            }
+        }
+    }
 }
 
 bool allow_contains(const struct allow *allow, const struct auth_address *address)

@@ -2,8 +2,7 @@
  * api/allow_sys.h - the addresses from which calls may change something.
  *
  * The settings name networks, addresses and hosts, and can also allow the members of the cluster.
- * This file only keeps the list of hosts. The owner looks the hosts up from time to time and fills
- * in their addresses. A host that was never found allows no caller.
+ * A host allows no caller if it was never found, or if the name server says that it is gone.
  */
 #ifndef PGBATON_API_ALLOW_SYS_H
 #define PGBATON_API_ALLOW_SYS_H
@@ -33,10 +32,12 @@ struct allow {
     struct allow_host hosts[ALLOW_HOSTS_MAX];
 };
 
-/* Makes the list anew. A host that was already on it keeps its addresses. False if there are too
- * many entries. */
+/* Makes the list anew, without the addresses of its hosts. False if there are too many entries. */
 bool allow_set(
     struct allow *allow, const struct conf_restapi *settings, const struct ha_view *view);
+
+/* Fills in the addresses of the hosts, as far as they are known now. It never waits. */
+void allow_find_hosts(struct allow *allow);
 
 bool allow_contains(const struct allow *allow, const struct auth_address *address);
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "api/kept_sys.h"
+#include "base/hosts_sys.h"
 #include "base/text.h"
 
 #define HOST_SIZE 256
@@ -90,20 +91,18 @@ static int open_all_addresses(uint16_t port, int backlog)
 static enum status open_named(
     const char *host, uint16_t port, int backlog, int *fd, struct err *err)
 {
-    const struct addrinfo hints = {.ai_flags = AI_PASSIVE, .ai_socktype = SOCK_STREAM};
-    struct addrinfo *found = NULL;
-    char service[8];
-    int rc;
+    struct sockaddr_storage storage;
+    struct addrinfo address = {.ai_socktype = SOCK_STREAM, .ai_addr = (struct sockaddr *)&storage};
+    struct hosts_found found;
 
-    (void)snprintf(service, sizeof service, "%u", port);
-    rc = getaddrinfo(host, service, &hints, &found);
-    if (rc != 0) {
-        return ERR(err, IO, "could not look up \"%s\": %s", host, gai_strerror(rc));
+    hosts_wait_for_own(host, &found);
+    address.ai_addrlen =
+        found.count == 0 ? 0 : hosts_socket_address(found.addresses[0], port, &storage);
+    if (address.ai_addrlen == 0) {
+        return ERR(err, IO, "could not look up \"%s\": %s", host, found.why);
     }
-    *fd = open_one(found, backlog);
-    rc = errno;
-    freeaddrinfo(found);
-    errno = rc;
+    address.ai_family = storage.ss_family;
+    *fd = open_one(&address, backlog);
     return STATUS_OK;
 }
 

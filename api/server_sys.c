@@ -797,13 +797,13 @@ struct allow *server_allow(struct server *server)
 {
     const uint64_t now_ms = clock_boot_ms();
 
-    if (server->allow_ms != 0 && now_ms - server->allow_ms < ALLOW_MS) {
-        return &server->allow;
+    if (server->allow_ms == 0 || now_ms - server->allow_ms >= ALLOW_MS) {
+        server->allow_ms = now_ms;
+        if (!allow_set(&server->allow, &server->conf->restapi, api_view(server->api))) {
+            log_warning("restapi.allowlist has more entries than fit; the last ones are left out");
+        }
     }
-    server->allow_ms = now_ms;
-    if (!allow_set(&server->allow, &server->conf->restapi, api_view(server->api))) {
-        log_warning("restapi.allowlist has more entries than fit; the last ones are left out");
-    }
+    allow_find_hosts(&server->allow);
     return &server->allow;
 }
 

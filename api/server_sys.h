@@ -46,7 +46,8 @@ void server_reply(struct server *server, uint64_t id, uint32_t code, const char 
 /* A text that another node has sent with api_ops.send(). */
 void server_passed(struct server *server, uint64_t from, const char *bytes, size_t size);
 
-/* The current allowlist. The owner looks up its hosts and fills in their addresses. */
+/* The current allowlist. Call it from time to time, so that the addresses of its hosts are fresh
+ * when a caller comes. */
 struct allow *server_allow(struct server *server);
 
 /* Callers that still wait get 503. */

@@ -1,7 +1,6 @@
 /*
  * The events of all sockets are behind one descriptor, which is polled; one timer stands for the
- * nearest deadline of all. A second timer looks up the hosts of the allowlist, one after the
- * other, on libuv's threads: nothing on the loop may block.
+ * nearest deadline of all. A second timer keeps the addresses of the allowlist fresh.
  */
 #include "api/server_uv.h"
 
@@ -36,10 +35,6 @@ struct api_server {
     uint64_t settled_ms; /* At this time at the latest. */
 
     uv_timer_t lookup_timer;
-    uv_getaddrinfo_t lookup;
-    bool looking_up;
-    uint32_t lookup_next;
-    char lookup_host[CONF_HOST_MAX];
 };
 
 /* Running. */
@@ -132,81 +127,11 @@ void api_passed(struct api_server *server, uint64_t from, const char *bytes, siz
 
 /* Hosts of the allowlist. */
 
-static void look_up_next(struct api_server *server);
-
-static void finish_if_last(struct api_server *server)
-{
-    if (server->http == NULL && server->handles_open == 0 && !server->looking_up) {
-        void (*closed)(void *owner) = server->closed;
-        void *owner = server->owner;
-
-        free(server);
-        if (closed != NULL) {
-            closed(owner);
-        }
-    }
-}
-
-static void keep_addresses(struct allow_host *host, const struct addrinfo *found)
-{
-    host->count = 0;
-    for (; found != NULL && host->count < ALLOW_ADDRESSES_MAX; found = found->ai_next) {
-        if (allow_address(found->ai_addr, &host->addresses[host->count])) {
-            host->count++;
-        }
-    }
-}
-
-static void on_looked_up(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
-{
-    struct api_server *server = container_of(request, struct api_server, lookup);
-    struct allow *allow;
-
-    server->looking_up = false;
-    if (server->http == NULL) {
-        uv_freeaddrinfo(found);
-        finish_if_last(server);
-        return;
-    }
-    if (status != 0) {
-        log_debug("could not look up \"%s\": %s", server->lookup_host, uv_strerror(status));
-    }
-    allow = server_allow(server->http);
-    for (uint32_t i = 0; status == 0 && i < allow->host_count; i++) {
-        if (text_equal_nocase(allow->hosts[i].name, server->lookup_host)) {
-            keep_addresses(&allow->hosts[i], found);
-        }
-    }
-    uv_freeaddrinfo(found);
-    look_up_next(server);
-}
-
-static void look_up_next(struct api_server *server)
-{
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    const struct allow *allow = server_allow(server->http);
-
-    ASSERT(!server->looking_up);
-    if (server->lookup_next >= allow->host_count) {
-        return;
-    }
-    text_copy_cut(
-        server->lookup_host, sizeof server->lookup_host, allow->hosts[server->lookup_next].name);
-    server->lookup_next++;
-    /* What cannot even be tried is tried again the next time round. */
-    server->looking_up = uv_getaddrinfo(
-                             server->deadline.loop, &server->lookup, on_looked_up,
-                             server->lookup_host, NULL, &hints) == 0;
-}
-
 static void on_lookup_timer(uv_timer_t *timer)
 {
     struct api_server *server = container_of(timer, struct api_server, lookup_timer);
 
-    if (!server->looking_up) {
-        server->lookup_next = 0;
-        look_up_next(server);
-    }
+    (void)server_allow(server->http); /* It asks for the addresses of its hosts. */
 }
 
 static void start_lookups(struct api_server *server, const struct conf *conf)
@@ -277,6 +202,19 @@ void api_server_set_conf(struct api_server *server, const struct conf *conf)
 uint16_t api_server_port(const struct api_server *server)
 {
     return server_port(server->http);
+}
+
+static void finish_if_last(struct api_server *server)
+{
+    if (server->http == NULL && server->handles_open == 0) {
+        void (*closed)(void *owner) = server->closed;
+        void *owner = server->owner;
+
+        free(server);
+        if (closed != NULL) {
+            closed(owner);
+        }
+    }
 }
 
 static void on_handle_closed(uv_handle_t *handle)

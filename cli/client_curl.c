@@ -12,9 +12,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/hosts_sys.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "base/url.h"
+#include "cli/nodes.h"
 
 #define CONNECT_TIMEOUT_MS 2000L
 #define BODY_BYTES_MAX     ((size_t)8 << 20)
@@ -221,8 +223,8 @@ static CURLcode set_waiting(CURL *curl, const struct client_request *request)
     return code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
 }
 
-/* Adds a header to the list, which stays as it is, and must still be freed, on failure. */
-static bool add_header(struct curl_slist **headers, const char *header)
+/* Adds a line to the list, which stays as it is, and must still be freed, on failure. */
+static bool add_line(struct curl_slist **headers, const char *header)
 {
     struct curl_slist *longer = curl_slist_append(*headers, header);
 
@@ -244,7 +246,7 @@ static bool add_name(struct curl_slist **headers, const char *header, const char
     text_init(&text, line, sizeof line);
     text_addf(&text, "%s: ", header);
     url_add_escaped(&text, name);
-    return !text_overflowed(&text) && add_header(headers, line);
+    return !text_overflowed(&text) && add_line(headers, line);
 }
 
 static bool make_headers(const struct client_request *request, struct curl_slist **headers)
@@ -252,7 +254,7 @@ static bool make_headers(const struct client_request *request, struct curl_slist
     char if_match[CLIENT_ETAG_SIZE + 16];
     struct text text;
 
-    if (request->body != NULL && !add_header(headers, "Content-Type: application/json")) {
+    if (request->body != NULL && !add_line(headers, "Content-Type: application/json")) {
         return false;
     }
     if (!add_name(headers, URL_HEADER_CLUSTER, request->cluster) ||
@@ -264,7 +266,36 @@ static bool make_headers(const struct client_request *request, struct curl_slist
     }
     text_init(&text, if_match, sizeof if_match);
     text_addf(&text, "If-Match: %s", request->if_match);
-    return !text_overflowed(&text) && add_header(headers, if_match);
+    return !text_overflowed(&text) && add_line(headers, if_match);
+}
+
+/* libcurl gets the addresses of a name from us, because we know them without a name server. If the
+ * name server says that there are none, libcurl tells it in its own words. */
+static enum status find_host(const char *url, struct curl_slist **known, struct err *err)
+{
+    char line[HOSTS_NAME_SIZE + 8 + HOSTS_ADDRESSES_MAX * (HOSTS_ADDRESS_SIZE + 3)];
+    const char *port = nodes_port(url, "");
+    char host[HOSTS_NAME_SIZE];
+    struct hosts_found found;
+    struct text text;
+
+    if (!nodes_bare_host(url, host, sizeof host) || !hosts_is_name(host) || port[0] == '\0') {
+        return STATUS_OK;
+    }
+    hosts_wait(host, CONNECT_TIMEOUT_MS, &found);
+    if (found.count == 0) {
+        return found.is_pending
+                   ? ERR(err, IO, "%s: could not look up \"%s\": %s", url, host, found.why)
+                   : STATUS_OK;
+    }
+    text_init(&text, line, sizeof line);
+    text_addf(&text, "%s:%.*s", host, (int)strcspn(port, "/"), port);
+    for (uint32_t i = 0; i < found.count; i++) {
+        const bool is_v6 = strchr(found.addresses[i], ':') != NULL;
+
+        text_addf(&text, is_v6 ? "%s[%s]" : "%s%s", i == 0 ? ":" : ",", found.addresses[i]);
+    }
+    return add_line(known, line) ? STATUS_OK : ERR(err, FULL, "out of memory");
 }
 
 /* What helps, where the message of the library does not say it. */
@@ -323,6 +354,7 @@ static enum status call(
     enum status status = STATUS_OK;
     struct exchange exchange = {.answer = answer};
     struct curl_slist *headers = NULL;
+    struct curl_slist *known = NULL;
     char message[CURL_ERROR_SIZE] = "";
     CURLcode code;
 
@@ -331,8 +363,13 @@ static enum status call(
         status = ERR(err, FULL, "out of memory");
         goto out;
     }
+    status = find_host(request->url, &known, err);
+    if (status != STATUS_OK) {
+        goto out;
+    }
     curl_easy_reset(curl); /* Keeps the open connections. */
     code = set_transfer(curl, &exchange, message);
+    code = code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_RESOLVE, known);
     code = code != CURLE_OK ? code : set_security(curl, &client->settings);
     if (code == CURLE_OK && needs_login(request)) {
         code = set_login(curl, &client->settings);
@@ -348,6 +385,7 @@ static enum status call(
     status = perform(curl, request->url, &exchange, message, err);
 
 out:
+    curl_slist_free_all(known);
     curl_slist_free_all(headers);
     return status;
 }

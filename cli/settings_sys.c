@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "base/hosts_sys.h"
 #include "base/text.h"
 #include "conf/load_sys.h"
 
@@ -23,6 +24,7 @@ static const struct source address_source = {
     "RESTAPI_CONNECT_ADDRESS", "restapi.connect_address", NULL, NULL};
 static const struct source partners_source = {
     "RAFT_PARTNER_ADDRS", "raft.partner_addrs", NULL, NULL};
+static const struct source state_dir_source = {"RAFT_DATA_DIR", "raft.data_dir", NULL, NULL};
 static const struct source api_certfile_source = {
     "RESTAPI_CERTFILE", "restapi.certfile", NULL, NULL};
 
@@ -266,6 +268,9 @@ enum status settings_read(
         }
     }
     settings->postgresql = tree_get(root, "postgresql");
+    if (text_of(root, &state_dir_source)[0] != '\0') {
+        hosts_open(text_of(root, &state_dir_source), false); /* What the daemon has looked up. */
+    }
     status = take_texts(tree, root, settings, err);
     if (status == STATUS_OK) {
         take_nodes(root, hosts, settings, nodes);

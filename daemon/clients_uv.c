@@ -1,15 +1,27 @@
 /*
  * The PgBouncer of this machine does what the engine says.
  */
+#include "base/hosts_sys.h"
 #include "daemon/daemon_impl_uv.h"
 #include "ha/view.h"
+
+/* PgBouncer keeps the name as long as it can look it up, because a certificate may be for it. */
+static void lead_to(const struct daemon *daemon, const struct cluster_member *primary)
+{
+    struct hosts_found found;
+
+    hosts_peek(primary->pg_host, &found);
+    pgbouncer_lead_to(
+        daemon->pgbouncer,
+        found.is_stale && found.count > 0 ? found.addresses[0] : primary->pg_host,
+        (uint16_t)primary->pg_port);
+}
 
 static void tell(const struct daemon *daemon, struct ha_pooler *wanted)
 {
     ha_pooler(engine_ha(daemon->engine), wanted);
     if (wanted->primary != NULL) {
-        pgbouncer_lead_to(
-            daemon->pgbouncer, wanted->primary->pg_host, (uint16_t)wanted->primary->pg_port);
+        lead_to(daemon, wanted->primary);
     }
     pgbouncer_hold(daemon->pgbouncer, wanted->holds);
 }

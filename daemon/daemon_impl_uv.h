@@ -25,6 +25,7 @@ struct daemon {
     uv_timer_t wake;          /* The engine needs a tick. */
     uv_timer_t calm;          /* There was no action for some time: give memory back. */
     uv_timer_t alive;         /* systemd wants to hear that the loop turns. */
+    uv_timer_t keep_hosts;
     uv_signal_t on_term;
     uv_signal_t on_int;
     uv_signal_t on_hup;
@@ -89,6 +90,11 @@ void daemon_closed_part(struct daemon *daemon);
 MUST_CHECK enum status daemon_open_engine(struct daemon *daemon, struct err *err);
 struct engine_time daemon_time(void);
 void daemon_feed(struct daemon *daemon, struct ha_event event);
+
+/* --- hosts_uv.c --- */
+
+/* Call this when the engine is open, and before anything listens or connects. */
+void daemon_open_hosts(struct daemon *daemon);
 
 /* --- settings_uv.c --- */
 

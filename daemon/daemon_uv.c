@@ -293,6 +293,7 @@ void daemon_stop(struct daemon *daemon, int exit_status)
     uv_close((uv_handle_t *)&daemon->wake, NULL);
     uv_close((uv_handle_t *)&daemon->calm, NULL);
     uv_close((uv_handle_t *)&daemon->alive, NULL);
+    uv_close((uv_handle_t *)&daemon->keep_hosts, NULL);
     uv_close((uv_handle_t *)&daemon->on_term, NULL);
     uv_close((uv_handle_t *)&daemon->on_int, NULL);
     uv_close((uv_handle_t *)&daemon->on_hup, NULL);
@@ -373,6 +374,7 @@ static enum status start(struct daemon *daemon, struct err *err)
 
     status = daemon_open_engine(daemon, err);
     if (status == STATUS_OK) {
+        daemon_open_hosts(daemon);
         status = peers_open(daemon, err);
     }
     if (status == STATUS_OK) {

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/hosts_sys.h"
 #include "base/text.h"
 #include "base/time.h"
 
@@ -32,7 +33,7 @@ bool link_split_address(
     memcpy(host, address, length);
     host[length] = '\0';
     return text_copy(port, RAFT_ADDRESS_SIZE, colon + 1) &&
-           strspn(port, "0123456789") == strlen(port);
+           strspn(port, "0123456789") == strlen(port) && strtoul(port, NULL, 10) <= UINT16_MAX;
 }
 
 static void finish_if_last(struct link *link)
@@ -145,97 +146,41 @@ static void on_connect(uv_connect_t *request, int rc)
     conn_start(&link->conn);
 }
 
-static void try_connect(struct link *link)
+static void try_connect(struct link *link, const struct hosts_found *found)
 {
-    const struct sockaddr_storage *address = &link->addresses[link->attempt % link->address_count];
+    struct sockaddr_storage address;
+    const socklen_t size =
+        hosts_socket_address(found->addresses[link->attempt % found->count], link->port, &address);
     int rc;
 
-    ASSERT(link->state == LINK_WAITING);
+    ASSERT(size != 0 && link->state == LINK_WAITING);
     link->attempt++;
     link->state = LINK_CONNECTING;
     link->deadline_ms = time_add(clock_boot_ms(), LINK_CONNECT_MS);
     link->handles_open++;
     conn_init(&link->conn, &link->settings, &conn_events, link);
     rc = uv_tcp_connect(
-        &link->connect, &link->conn.tcp, (const struct sockaddr *)address, on_connect);
+        &link->connect, &link->conn.tcp, (const struct sockaddr *)&address, on_connect);
     if (rc != 0) {
         fail_connect(link, rc);
-    }
-}
-
-/* ---------------------------------------------------------------------- lookup */
-
-static void keep_addresses(struct link *link, const struct addrinfo *found)
-{
-    link->address_count = 0;
-    for (; found != NULL && link->address_count < LINK_ADDRESSES_MAX; found = found->ai_next) {
-        if (found->ai_addrlen <= sizeof link->addresses[0]) {
-            memcpy(&link->addresses[link->address_count], found->ai_addr, found->ai_addrlen);
-            link->address_count++;
-        }
-    }
-}
-
-static void miss_lookup(struct link *link, int rc)
-{
-    struct err err;
-
-    ERR(&err, NOT_FOUND, "could not look up the name: %s", uv_strerror(rc));
-    wait_a_while(link);
-    link->events->missed(link->owner, link, &err);
-}
-
-static void on_lookup(uv_getaddrinfo_t *request, int rc, struct addrinfo *found)
-{
-    struct link *link = container_of(request, struct link, lookup);
-    const bool is_first = link->address_count == 0;
-
-    link->resolving = false;
-    if (rc == 0 && found != NULL) {
-        keep_addresses(link, found);
-    }
-    uv_freeaddrinfo(found);
-    if (!link->closing && is_first) {
-        if (link->address_count > 0) {
-            wait_for_retry(link, 0);
-        } else {
-            miss_lookup(link, rc == 0 ? UV_EAI_NONAME : rc);
-        }
-    }
-    finish_if_last(link);
-}
-
-/* libuv's thread pool waits for the name server; the loop does not. */
-static void start_lookup(struct link *link)
-{
-    const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    char host[RAFT_ADDRESS_SIZE];
-    char port[RAFT_ADDRESS_SIZE];
-    const bool is_split =
-        link_split_address(moves_find(link->settings.moves, link->address), host, port);
-    int rc;
-
-    ASSERT(is_split); /* link_open() has checked it. */
-    rc = uv_getaddrinfo(link->settings.loop, &link->lookup, on_lookup, host, port, &hints);
-    if (rc == 0) {
-        link->resolving = true;
-        link->handles_open++;
-    } else if (link->address_count == 0) {
-        miss_lookup(link, rc);
     }
 }
 
 static void on_retry(uv_timer_t *timer)
 {
     struct link *link = container_of(timer, struct link, retry);
-    const bool is_known = link->address_count > 0;
+    struct hosts_found found;
+    struct err err;
 
-    /* The first attempt comes from the lookup itself. */
-    if (!link->resolving && (!is_known || link->attempt > 0)) {
-        start_lookup(link);
-    }
-    if (is_known) {
-        try_connect(link);
+    hosts_find(link->host, &found);
+    if (found.count > 0) {
+        try_connect(link, &found);
+    } else if (found.is_pending && !found.is_stale) {
+        wait_for_retry(link, HOSTS_POLL_MS);
+    } else {
+        ERR(&err, NOT_FOUND, "could not look up the name: %s", found.why);
+        wait_a_while(link);
+        link->events->missed(link->owner, link, &err);
     }
 }
 
@@ -253,6 +198,7 @@ bool link_open(
         return false;
     }
     *link = (struct link){
+        .port = (uint16_t)strtoul(port, NULL, 10),
         .id = raft_id(address),
         .settings = *settings,
         .prng = prng,
@@ -260,6 +206,7 @@ bool link_open(
         .owner = owner,
     };
     text_copy_cut(link->address, sizeof link->address, address);
+    text_copy_cut(link->host, sizeof link->host, host);
     link->settings.side = TLS_CLIENT;
     rc = uv_timer_init(settings->loop, &link->retry);
     ASSERT(rc == 0); /* It only fills in the struct. */
@@ -310,9 +257,6 @@ void link_close(struct link *link)
     ASSERT(!link->closing);
     link->closing = true;
     uv_close((uv_handle_t *)&link->retry, on_retry_closed);
-    if (link->resolving) {
-        (void)uv_cancel((uv_req_t *)&link->lookup); /* Too late is fine: it is waited for. */
-    }
     if (link->state != LINK_WAITING) {
         conn_close(&link->conn);
     }

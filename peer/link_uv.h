@@ -5,8 +5,7 @@
  * this time at random, so that the nodes do not call each other in step. If the link knows that the
  * peer is there, it tries again at once.
  *
- * After each failure the link looks the name up again. Meanwhile it tries the addresses that it
- * already knows. So it still reaches a peer that it found once, even if the name server is gone.
+ * The addresses of a name come from base/hosts_sys.h, and the link tries them in turn.
  *
  * The owner provides the memory of the struct, from link_open() until the `closed` event.
  */
@@ -18,11 +17,10 @@
 #include "base/prng.h"
 #include "peer/conn_uv.h"
 
-#define LINK_RETRY_MIN_MS  100
-#define LINK_RETRY_MAX_MS  500
-#define LINK_CONNECT_MS    1000
-#define LINK_WHY_SIZE      160
-#define LINK_ADDRESSES_MAX 4 /* If a name has more addresses, the link does not try the rest. */
+#define LINK_RETRY_MIN_MS 100
+#define LINK_RETRY_MAX_MS 500
+#define LINK_CONNECT_MS   1000
+#define LINK_WHY_SIZE     160
 
 struct link;
 
@@ -42,18 +40,16 @@ enum link_state {
 
 struct link {
     char address[RAFT_ADDRESS_SIZE]; /* "host:port" */
+    char host[RAFT_ADDRESS_SIZE];    /* Where the peer is now; see moves.h. */
+    uint16_t port;
     uint64_t id;
     enum link_state state;
     bool closing;
-    bool resolving;
-    uint32_t handles_open; /* Timer, lookup, conn. At 0 the link is closed. */
-    uint32_t attempt;      /* Says which of the addresses is next. */
-    uint32_t address_count;
-    struct sockaddr_storage addresses[LINK_ADDRESSES_MAX];
+    uint32_t handles_open;   /* Timer, conn. At 0 the link is closed. */
+    uint32_t attempt;        /* Says which of the addresses is next. */
     uint64_t deadline_ms;    /* Until then it must be connected. */
     char why[LINK_WHY_SIZE]; /* Why it was not connected last time; for the owner to use. */
     uv_timer_t retry;
-    uv_getaddrinfo_t lookup;
     uv_connect_t connect;
     struct conn conn;
     struct conn_settings settings;

@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/clock_sys.h"
+#include "base/hosts_sys.h"
 #include "base/limit.h"
 #include "base/log.h"
 #include "base/prng.h"
@@ -574,6 +575,7 @@ uint32_t mesh_list(const struct mesh *mesh, struct mesh_peer peers[MESH_PEERS_MA
 
         peers[i] = (struct mesh_peer){
             .address = link->address,
+            .host = link->host,
             .is_connected = link->state == LINK_UP,
             .why = link->why,
         };
@@ -656,27 +658,11 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-/* Waits for the name server, which it may: nothing runs yet. */
-static enum status look_up(
-    uv_loop_t *loop, const char *host, const char *port, struct sockaddr_storage *address,
-    struct err *err)
-{
-    const struct addrinfo hints = {.ai_flags = AI_PASSIVE, .ai_socktype = SOCK_STREAM};
-    uv_getaddrinfo_t lookup;
-    const int rc = uv_getaddrinfo(loop, &lookup, NULL, host, port, &hints);
-
-    if (rc != 0) {
-        return ERR(err, INVALID, "could not look up \"%s\": %s", host, uv_strerror(rc));
-    }
-    ASSERT(lookup.addrinfo->ai_addrlen <= sizeof *address);
-    memcpy(address, lookup.addrinfo->ai_addr, lookup.addrinfo->ai_addrlen);
-    uv_freeaddrinfo(lookup.addrinfo);
-    return STATUS_OK;
-}
-
+/* It may wait for the name server, because nothing runs yet. */
 static enum status read_bind_address(
-    uv_loop_t *loop, const char *text, struct sockaddr_storage *address, struct err *err)
+    const char *text, struct sockaddr_storage *address, struct err *err)
 {
+    struct hosts_found found;
     char host[RAFT_ADDRESS_SIZE];
     char port[RAFT_ADDRESS_SIZE];
 
@@ -686,7 +672,12 @@ static enum status read_bind_address(
     if (text_equal(host, "*")) {
         text_copy_cut(host, sizeof host, "0.0.0.0");
     }
-    return look_up(loop, host, port, address, err);
+    hosts_wait_for_own(host, &found);
+    if (found.count == 0 ||
+        hosts_socket_address(found.addresses[0], (uint16_t)strtoul(port, NULL, 10), address) == 0) {
+        return ERR(err, INVALID, "could not look up \"%s\": %s", host, found.why);
+    }
+    return STATUS_OK;
 }
 
 /* In /etc/hosts of Debian and Ubuntu, the name of the machine stands for 127.0.1.1. */
@@ -762,7 +753,7 @@ static enum status read_settings(
     }
     mesh->self.id = raft_id(settings->self_addr);
     mesh->moves = settings->moves;
-    status = read_bind_address(mesh->loop, bind_addr, address, err);
+    status = read_bind_address(bind_addr, address, err);
     return status == STATUS_OK ? make_keys(mesh, settings, err) : status;
 }
 

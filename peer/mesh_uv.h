@@ -104,6 +104,7 @@ void mesh_stats(const struct mesh *mesh, struct mesh_stats *stats);
 /* A node to which the mesh keeps a connection. The texts are borrowed until the next event. */
 struct mesh_peer {
     const char *address;
+    const char *host; /* The name or address at which it is called. */
     bool is_connected;
     const char *why; /* Why it is not connected; "" if it is, or if nothing has failed yet. */
 };

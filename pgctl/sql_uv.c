@@ -13,7 +13,9 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
+
+#include "base/hosts_sys.h"
+#include "base/time.h"
 
 #define ADDRESSES_MAX   4
 #define HOST_LENGTH_MAX 250
@@ -48,27 +50,20 @@ struct watch {
     int socket;
 };
 
-/* A lookup cannot always be called off: then it outlives our interest, and `wanted` is false. */
-struct lookup {
-    uv_getaddrinfo_t request;
-    struct sql *sql;
-    bool wanted;
-};
-
 struct sql {
     uv_loop_t *loop;
     uv_timer_t timer; /* Start, connect deadline, query deadline: never two at once. */
     enum state state;
     bool closing;
-    uint32_t holders; /* Timer, watches, lookups: the last one to go frees the struct. */
+    uint32_t holders; /* Timer, watches: the last one to go frees the struct. */
 
     struct setting settings[SQL_SETTINGS_MAX];
     size_t setting_count;
     uint32_t connect_timeout_ms;
     pid_t listener;               /* 0: anybody. */
     const struct proc_user *user; /* NULL: the daemon's own. */
-    struct lookup *lookup;        /* NULL unless RESOLVING. */
-    char hostaddr[ADDRESSES_MAX * 64];
+    uint64_t connect_by_ms;       /* By the clock of the loop. */
+    char hostaddr[ADDRESSES_MAX * HOSTS_ADDRESS_SIZE];
     char host[ADDRESSES_MAX * (HOST_LENGTH_MAX + 1)]; /* The name, as often as there are addresses.
                                                        */
 
@@ -162,16 +157,6 @@ static void on_timer_closed(uv_handle_t *handle)
     release(container_of((uv_timer_t *)handle, struct sql, timer));
 }
 
-static void drop_lookup(struct sql *sql)
-{
-    if (sql->lookup != NULL) {
-        sql->lookup->wanted = false;
-        /* A lookup that has begun cannot be called off; it is ignored when it comes. */
-        (void)uv_cancel((uv_req_t *)&sql->lookup->request);
-        sql->lookup = NULL;
-    }
-}
-
 /* --- Failure --- */
 
 static void call_back_queries(struct sql *sql, const struct sql_result *running, bool was_running)
@@ -200,7 +185,6 @@ static void fail(
     ASSERT(sql->state != STATE_FAILING && sql->state != STATE_FAILED);
     sql->state = STATE_FAILING;
     (void)uv_timer_stop(&sql->timer);
-    drop_lookup(sql);
     end_watch(sql);
     text_copy_cut(result.text, sizeof result.text, err->text);
     if (running != NULL) {
@@ -445,79 +429,42 @@ static void connect_now(struct sql *sql)
  * libpq tries the addresses in turn. It wants as many host names as addresses; they are
  * what certificates are checked against.
  */
-static void note_addresses(struct sql *sql, const char *name, const struct addrinfo *info)
+static void note_addresses(struct sql *sql, const char *name, const struct hosts_found *found)
 {
     struct text hostaddr;
     struct text host;
-    int count = 0;
 
     text_init(&hostaddr, sql->hostaddr, sizeof sql->hostaddr);
     text_init(&host, sql->host, sizeof sql->host);
-    for (; info != NULL && count < ADDRESSES_MAX; info = info->ai_next) {
-        char address[64];
-        const int rc = uv_ip_name(info->ai_addr, address, sizeof address);
-
-        if (rc == 0) {
-            text_addf(&hostaddr, "%s%s", count > 0 ? "," : "", address);
-            text_addf(&host, "%s%s", count > 0 ? "," : "", name);
-            count++;
-        }
+    for (uint32_t i = 0; i < found->count && i < ADDRESSES_MAX; i++) {
+        text_addf(&hostaddr, "%s%s", i > 0 ? "," : "", found->addresses[i]);
+        text_addf(&host, "%s%s", i > 0 ? "," : "", name);
     }
     ASSERT(!text_overflowed(&hostaddr));
     ASSERT(!text_overflowed(&host)); /* sql_open() has looked at the name's length. */
 }
 
-static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *info)
+/* Only a name that was never found has to wait for the name server. */
+static void resolve(struct sql *sql)
 {
-    struct lookup *lookup = container_of(request, struct lookup, request);
-    struct sql *sql = lookup->sql;
-    const bool wanted = lookup->wanted;
+    const char *name = find_setting(sql, "host");
+    const uint64_t left_ms = time_since(sql->connect_by_ms, uv_now(sql->loop));
+    struct hosts_found found;
     struct err err;
 
-    free(lookup);
-    if (wanted) {
-        sql->lookup = NULL;
-        if (status == 0) {
-            note_addresses(sql, find_setting(sql, "host"), info);
-            connect_now(sql);
-        } else {
-            ERR(&err, IO, "could not look up the name \"%s\": %s", find_setting(sql, "host"),
-                uv_strerror(status));
-            fail(sql, SQL_FAILURE_OTHER, &err, NULL);
-        }
-    }
-    uv_freeaddrinfo(info);
-    release(sql);
-}
-
-static bool is_name(const char *host)
-{
-    uint8_t address[16];
-
-    return host[0] != '\0' && host[0] != '/' && host[0] != '@' &&
-           uv_inet_pton(AF_INET, host, address) != 0 && uv_inet_pton(AF_INET6, host, address) != 0;
-}
-
-static void resolve(struct sql *sql, const char *name)
-{
-    static const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    struct lookup *lookup = calloc(1, sizeof *lookup);
-    struct err err;
-    int rc;
-
-    ASSERT(lookup != NULL);
-    lookup->sql = sql;
-    lookup->wanted = true;
-    rc = uv_getaddrinfo(sql->loop, &lookup->request, on_resolved, name, NULL, &hints);
-    if (rc != 0) {
-        free(lookup);
-        ERR(&err, IO, "could not look up the name \"%s\": %s", name, uv_strerror(rc));
+    hosts_find(name, &found);
+    if (found.count > 0) {
+        note_addresses(sql, name, &found);
+        start_timer(sql, left_ms);
+        connect_now(sql);
+    } else if (!found.is_pending) {
+        ERR(&err, IO, "could not look up the name \"%s\": %s", name, found.why);
         fail(sql, SQL_FAILURE_OTHER, &err, NULL);
-        return;
+    } else if (left_ms == 0) {
+        fail_timeout(sql);
+    } else {
+        start_timer(sql, HOSTS_POLL_MS);
     }
-    sql->state = STATE_RESOLVING;
-    sql->lookup = lookup;
-    sql->holders++;
 }
 
 static void start(struct sql *sql)
@@ -526,8 +473,10 @@ static void start(struct sql *sql)
 
     start_timer(sql, sql->connect_timeout_ms);
     sql->hostaddr[0] = '\0';
-    if (host != NULL && is_name(host) && find_setting(sql, "hostaddr") == NULL) {
-        resolve(sql, host);
+    if (host != NULL && hosts_is_name(host) && find_setting(sql, "hostaddr") == NULL) {
+        sql->state = STATE_RESOLVING;
+        sql->connect_by_ms = time_add(uv_now(sql->loop), sql->connect_timeout_ms);
+        resolve(sql);
         return;
     }
     connect_now(sql);
@@ -558,6 +507,8 @@ static void on_timer(uv_timer_t *timer)
         start(sql);
         return;
     case STATE_RESOLVING:
+        resolve(sql);
+        return;
     case STATE_CONNECTING:
         fail_timeout(sql);
         return;
@@ -709,7 +660,6 @@ void sql_close(struct sql *sql)
 {
     ASSERT(!sql->closing);
     sql->closing = true;
-    drop_lookup(sql);
     end_watch(sql);
     uv_close((uv_handle_t *)&sql->timer, on_timer_closed);
 }

@@ -13,6 +13,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/hostaddr_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/login.h"
 #include "pgctl/programs_sys.h"
@@ -301,8 +302,7 @@ static void add_conninfo(
     const char *dbname, struct text *out)
 {
     quote_conninfo(out, "user", or_default(user->username, local_superuser(local)));
-    quote_conninfo(out, "host", host);
-    quote_conninfo(out, "port", port);
+    hostaddr_add_conninfo(out, host, port);
     quote_conninfo(out, "dbname", dbname);
     quote_conninfo(out, "sslmode", or_default(user->sslmode, "prefer"));
     quote_conninfo(out, "sslkey", user->sslkey);

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/hostaddr_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/settings.h"
 
@@ -179,6 +180,22 @@ static void take_back(struct local *local, const struct sql_result *result)
     }
 }
 
+/* primary_conninfo has the address of its host, so the WAL receiver does not notice a new one. A
+ * stream that runs is kept. */
+static bool has_old_address(const struct local *local)
+{
+    char conninfo[LOCAL_CONNINFO_SIZE];
+    struct text text;
+
+    if (!local->facts.in_recovery || !local->following || !local->edits.has_written ||
+        local->edits.conninfo[0] == '\0' || text_equal(local->facts.receiver_state, "streaming")) {
+        return false;
+    }
+    text_init(&text, conninfo, sizeof conninfo);
+    local_conninfo_there(local, &local->upstream, &local->pg.replication, NULL, &text);
+    return !hostaddr_is_same(conninfo, local->edits.conninfo);
+}
+
 /* --- The question. --- */
 
 static void on_access(void *owner, const struct sql_result *result)
@@ -228,7 +245,16 @@ void edits_watch(struct local *local)
         (edits->conf_wall_ms != local->memory.conf_load_wall_ms && is_settled(local));
     struct err err;
 
-    if (edits->running || !is_due || local->is_locked || watch_is_recovered_by_hand(local)) {
+    if (edits->running || watch_is_recovered_by_hand(local)) {
+        return;
+    }
+    if (is_settled(local) && has_old_address(local)) {
+        log_info("primary_conninfo gets the new address of its host");
+        edits->running = true;
+        local_write_files(local, after_files);
+        return;
+    }
+    if (!is_due || local->is_locked) {
         return;
     }
     if (!local->closely && !local->busy &&

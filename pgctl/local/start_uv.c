@@ -20,6 +20,7 @@
 #include "pgctl/listen_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/proc_sys.h"
+#include "pgctl/settings.h"
 #include "pgctl/version.h"
 
 /*
@@ -133,7 +134,12 @@ static bool add_params(struct local *local, struct guard_start *start)
             continue;
         }
         text_init(&text, pair, sizeof pair);
-        text_addf(&text, "--%s=%s", pgparams->items[i].name, pgparams->items[i].value);
+        text_addf(&text, "--%s=", pgparams->items[i].name);
+        if (text_equal(pgparams->items[i].name, "listen_addresses")) {
+            listen_add_usable(pgparams->items[i].value, &text);
+        } else {
+            text_add(&text, pgparams->items[i].value);
+        }
         fits = !text_overflowed(&text) && guard_start_add_arg(start, pair);
     }
     free(pgparams);
@@ -272,6 +278,18 @@ static void ask_guard(struct local *local, struct job *job)
 
 /* --- 2. Files. --- */
 
+/* PostgreSQL would wait for the name server, and end if it does not answer. */
+static void look_up_listen(const char *conf)
+{
+    char hosts[CONF_HOST_MAX];
+    struct text text;
+
+    text_init(&text, hosts, sizeof hosts);
+    if (settings_get(conf, "listen_addresses", &text)) {
+        listen_look_up(hosts);
+    }
+}
+
 /*
  * Somebody else may have started a server since ours ended, and it would keep the next one from
  * starting. First the directory is closed, so that nobody can start another; then that server is
@@ -282,6 +300,7 @@ static enum status work_prepare(struct job *job, struct err *err)
     enum status status = job->text == NULL ? STATUS_OK : listen_check(job->text, err);
 
     if (status == STATUS_OK) {
+        look_up_listen(job->settings.conf);
         status = files_shut_dir(&job->files, err);
     }
     if (status == STATUS_OK) {

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "api/allow_sys.h"
+#include "base/hosts_sys.h"
 #include "base/text.h"
 #include "tests/fake/api_node.h"
 
@@ -124,21 +125,21 @@ static void test_members_are_allowed_if_the_settings_say_so(void **state)
 
 static void test_a_host_allows_nobody_before_it_was_found(void **state)
 {
+    struct hosts_found found;
+
     (void)state;
     allow_list("db-admin.example", NULL);
     assert_true(allow_set(&allow, &node.conf.restapi, &node.view));
     assert_int_equal(allow.host_count, 1);
     assert_false(allows("192.0.2.1"));
-    allow.hosts[0].addresses[0] = address_of("192.0.2.1");
-    allow.hosts[0].count = 1;
-    assert_true(allows("192.0.2.1"));
-    /* The rules made anew keep what is known of hosts that stay. */
-    allow_list("10.0.0.1", "DB-admin.example");
+    hosts_wait("localhost", HOSTS_FIRST_MS, &found);
+    allow_list("10.0.0.1", "LocalHost");
     assert_true(allow_set(&allow, &node.conf.restapi, &node.view));
-    assert_true(allows("192.0.2.1"));
+    allow_find_hosts(&allow);
+    assert_true(allows("127.0.0.1"));
     allow_list("10.0.0.1", NULL);
     assert_true(allow_set(&allow, &node.conf.restapi, &node.view));
-    assert_false(allows("192.0.2.1"));
+    assert_false(allows("127.0.0.1"));
 }
 
 static void test_too_many_entries_are_told(void **state)
