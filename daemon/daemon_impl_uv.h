@@ -11,6 +11,7 @@
 
 #include "conf/effective_json.h"
 #include "conf/load_sys.h"
+#include "daemon/move.h"
 #include "machine/machine.h"
 #include "node/engine.h"
 #include "peer/mesh_uv.h"
@@ -57,6 +58,15 @@ struct daemon {
     struct pgbouncer *pgbouncer; /* NULL: there is none on this machine. */
     struct api_server *api;
 
+    /* Not NULL: this node has a new address and waits to join. Only the mesh runs meanwhile. */
+    struct mover *mover;
+    struct move_removal { /* Of another member that has moved. */
+        uint64_t node;
+        uint64_t ask_id; /* 0: no request is under way. */
+        uint64_t again_ms;
+        char refusal[MOVE_TEXT_SIZE];
+    } move_removal;
+
     struct machine machine; /* As it was at the last look. */
     struct machine_watch {
         uv_timer_t timer;
@@ -95,6 +105,15 @@ void daemon_feed(struct daemon *daemon, struct ha_event event);
 
 /* Call this when the engine is open, and before anything listens or connects. */
 void daemon_open_hosts(struct daemon *daemon);
+
+/* --- move_uv.c --- */
+
+/* Sets `mover` if the store is that of a member with another address. It fails if no other node can
+ * remove that member. */
+MUST_CHECK enum status move_open(struct daemon *daemon, struct err *err);
+void move_received(struct daemon *daemon, uint64_t from, const uint8_t *bytes, uint32_t size);
+void move_replied(struct daemon *daemon, const struct ha_reply *reply); /* Give it every reply. */
+void move_close(struct daemon *daemon);
 
 /* --- settings_uv.c --- */
 

@@ -157,6 +157,10 @@ static void on_stop_signal(uv_signal_t *handle, int number)
 
     log_info("signal %d: stopping", number);
     notify_state("STOPPING=1");
+    if (daemon->mover != NULL) {
+        daemon_stop(daemon, 0);
+        return;
+    }
     daemon_feed(
         daemon, (struct ha_event){
                     .kind = HA_EVENT_LOCAL, .local = &(struct ha_local){.kind = HA_LOCAL_LEAVE}});
@@ -167,6 +171,12 @@ static void on_reload_signal(uv_signal_t *handle, int number)
     struct daemon *daemon = handle->data;
 
     (void)number;
+    if (daemon->mover != NULL) {
+        log_warning("this node waits to join, and reads its settings only when it starts again");
+        notify_reloading();
+        notify_state("READY=1");
+        return;
+    }
     daemon_reload(daemon);
 }
 
@@ -297,6 +307,7 @@ void daemon_stop(struct daemon *daemon, int exit_status)
     uv_close((uv_handle_t *)&daemon->on_term, NULL);
     uv_close((uv_handle_t *)&daemon->on_int, NULL);
     uv_close((uv_handle_t *)&daemon->on_hup, NULL);
+    move_close(daemon);
     machine_close(daemon);
     clients_close(daemon);
     http_close(daemon);
@@ -316,6 +327,7 @@ void daemon_stop(struct daemon *daemon, int exit_status)
 
 static void release(struct daemon *daemon)
 {
+    free(daemon->mover);
     free(daemon->engine);
     conf_effective_destroy(daemon->effective);
     free(daemon->initial_config);
@@ -377,9 +389,10 @@ static enum status start(struct daemon *daemon, struct err *err)
         daemon_open_hosts(daemon);
         status = peers_open(daemon, err);
     }
-    if (status == STATUS_OK) {
-        status = postgres_open(daemon, err);
+    if (status != STATUS_OK || daemon->mover != NULL) {
+        return status;
     }
+    status = postgres_open(daemon, err);
     if (status == STATUS_OK && daemon->conf.conf.pgbouncer.hosts != NULL) {
         daemon->pgbouncer = pgbouncer_open(&daemon->loop, &daemon->conf.conf.pgbouncer);
     }
@@ -434,9 +447,11 @@ int daemon_main(const char *conf_path, char *const argv[])
         return 1;
     }
     notify_state("READY=1");
-    rc = uv_prepare_start(&daemon->before_wait, on_before_wait);
-    ASSERT(rc == 0);
-    engine_tick(daemon->engine, daemon_time());
+    if (daemon->mover == NULL) {
+        rc = uv_prepare_start(&daemon->before_wait, on_before_wait);
+        ASSERT(rc == 0);
+        engine_tick(daemon->engine, daemon_time());
+    }
     run_loop(daemon);
 
     exit_status = daemon->exit_status;

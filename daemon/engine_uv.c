@@ -25,6 +25,12 @@ static void on_ended(void *owner, enum engine_end end)
     daemon_stop(daemon, end == ENGINE_GAVE_UP ? 1 : 0);
 }
 
+static void on_reply(void *owner, const struct ha_reply *reply)
+{
+    move_replied(owner, reply);
+    http_reply(owner, reply);
+}
+
 static const struct engine_ops ops = {
     .send = peers_send,
     .raft_stepped = peers_raft_stepped,
@@ -36,7 +42,7 @@ static const struct engine_ops ops = {
     .set_slots = postgres_set_slots,
     .set_sync = postgres_set_sync,
     .call_back = postgres_call_back,
-    .reply = http_reply,
+    .reply = on_reply,
     .note = notes_engine,
     .raft_note = notes_raft,
     .ha_note = notes_ha,

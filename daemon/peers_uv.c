@@ -11,7 +11,12 @@ static void on_received(
 {
     struct daemon *daemon = owner;
 
-    if (channel == FRAME_CHANNEL_API) {
+    if (channel == FRAME_CHANNEL_MOVE) {
+        move_received(daemon, from_id, bytes, size);
+    } else if (daemon->mover != NULL) {
+        log_debug(
+            "this node is no member yet, so it ignores peer %016llx", (unsigned long long)from_id);
+    } else if (channel == FRAME_CHANNEL_API) {
         http_received(daemon, from_id, bytes, size);
     } else if (channel == FRAME_CHANNEL_WAL) {
         postgres_received(daemon, from_id, bytes, size);
@@ -25,7 +30,9 @@ static void on_peer_up(void *owner, uint64_t id)
     struct daemon *daemon = owner;
 
     log_debug("peer %016llx is connected", (unsigned long long)id);
-    engine_peer_up(daemon->engine, daemon_time(), id);
+    if (daemon->mover == NULL) {
+        engine_peer_up(daemon->engine, daemon_time(), id);
+    }
 }
 
 static void on_peer_down(void *owner, uint64_t id, const struct err *why)
@@ -33,7 +40,9 @@ static void on_peer_down(void *owner, uint64_t id, const struct err *why)
     struct daemon *daemon = owner;
 
     log_debug("peer %016llx: %s", (unsigned long long)id, why->text);
-    engine_peer_down(daemon->engine, daemon_time(), id);
+    if (daemon->mover == NULL) {
+        engine_peer_down(daemon->engine, daemon_time(), id);
+    }
 }
 
 static void on_mesh_closed(void *owner)
@@ -175,30 +184,6 @@ static void list_moves(const struct daemon *daemon, struct moves *moves)
     }
 }
 
-/*
- * The id of a node is made from its address. With another address this node would be a stranger
- * with a store that is not empty, which no cluster takes in.
- */
-static enum status check_address(const struct daemon *daemon, struct err *err)
-{
-    const struct raft *raft = engine_raft(daemon->engine);
-    const struct raft_config *config = raft_config(raft);
-
-    for (uint32_t i = 0; i < config->count; i++) {
-        const struct raft_member *member = &config->members[i];
-
-        if (member->incarnation == raft_incarnation(raft) && member->id != raft_self(raft)) {
-            return ERR(
-                err, INVALID,
-                "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\"; if only this "
-                "node has moved, remove the old member (" CTL_NAME " member remove %s) and "
-                "empty \"%.100s\"; if all have moved, set self_addr back and use raft.moved_addrs",
-                daemon->self_address, member->address, daemon->conf.conf.name, daemon->data_dir);
-        }
-    }
-    return STATUS_OK;
-}
-
 enum status peers_open(struct daemon *daemon, struct err *err)
 {
     const struct conf *conf = &daemon->conf.conf;
@@ -215,7 +200,7 @@ enum status peers_open(struct daemon *daemon, struct err *err)
         .has_far_partners = conf->raft.partner_addrs.count > 0 && !conf_is_on_one_machine(conf),
         .scope = conf->scope,
     };
-    enum status status = check_address(daemon, err);
+    enum status status = move_open(daemon, err);
 
     if (status == STATUS_OK) {
         list_moves(daemon, &settings.moves);

@@ -28,6 +28,7 @@ enum frame_channel {
     FRAME_CHANNEL_HA,       /* See ha/message_msgpack.h. */
     FRAME_CHANNEL_API,      /* See api/passed_json.h. */
     FRAME_CHANNEL_WAL,      /* See pgctl/tail.h. */
+    FRAME_CHANNEL_MOVE,     /* See daemon/move.h. */
     FRAME_CHANNELS,
 };
 

@@ -507,8 +507,7 @@ void mesh_set_peers(struct mesh *mesh, const char *const addresses[], uint32_t c
     }
 }
 
-/* On the connection that the peer has opened to us. */
-static bool send_back(
+bool mesh_answer(
     struct mesh *mesh, uint64_t to_id, enum frame_channel channel, const uint8_t *bytes,
     uint32_t size)
 {
@@ -534,7 +533,7 @@ static bool send_both_ways(
     const bool urgent = channel == FRAME_CHANNEL_HA && link_is_behind(link);
     const bool sent = link_send(link, channel, bytes, size);
 
-    return (urgent && send_back(mesh, link->id, channel, bytes, size)) || sent;
+    return (urgent && mesh_answer(mesh, link->id, channel, bytes, size)) || sent;
 }
 
 bool mesh_send(
@@ -550,6 +549,13 @@ bool mesh_send(
     }
     mesh->stats.sent_count++;
     return true;
+}
+
+bool mesh_reaches(const struct mesh *mesh, uint64_t id, uint64_t incarnation)
+{
+    const struct link *link = find_link(mesh, id);
+
+    return link != NULL && link->state == LINK_UP && link->conn.peer_incarnation == incarnation;
 }
 
 void mesh_set_identity(struct mesh *mesh, uint64_t cluster_id, uint64_t incarnation)

@@ -99,6 +99,14 @@ MUST_CHECK bool mesh_send(
     struct mesh *mesh, uint64_t to_id, enum frame_channel channel, const uint8_t *bytes,
     uint32_t size);
 
+/* The same over the connection that the node has opened to us. It need not be one of our peers. */
+MUST_CHECK bool mesh_answer(
+    struct mesh *mesh, uint64_t to_id, enum frame_channel channel, const uint8_t *bytes,
+    uint32_t size);
+
+/* True if our connection to this peer is up, and the daemon there has this store. */
+bool mesh_reaches(const struct mesh *mesh, uint64_t id, uint64_t incarnation);
+
 void mesh_stats(const struct mesh *mesh, struct mesh_stats *stats);
 
 /* A node to which the mesh keeps a connection. The texts are borrowed until the next event. */
