@@ -174,9 +174,11 @@ static void look_at_cluster(struct look *look, const char *name, uint32_t node_c
 static void tell_problems(struct check *check, const struct problems *problems, bool is_fatal)
 {
     for (uint32_t i = 0; i < problems->count; i++) {
+        const bool is_wrong = problems->items[i].is_error || problems->items[i].is_mistake;
+
         check_add(
-            check, problems->items[i].is_error && is_fatal ? CHECK_WRONG : CHECK_WARNING,
-            "settings", "", "%s", problems->items[i].text);
+            check, is_wrong && is_fatal ? CHECK_WRONG : CHECK_WARNING, "settings", "", "%s",
+            problems->items[i].text);
     }
 }
 

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "conf/compat.h"
 #include "conf/hba.h"
+#include "conf/options.h"
 #include "conf/pgparams.h"
 #include "conf/read.h"
 #include "conf/role.h"
@@ -23,8 +24,6 @@
 
 /* Patroni's marker in pg_stat_replication for "no synchronous standby". */
 #define RESERVED_NAME "__patroni_strict_sync_replica_placeholder__"
-/* Ours, see pg_sync_names(). A node of this name would confirm commits of a former primary. */
-#define NOBODY_NAME "not_primary"
 
 static const char unknown[] = "is ignored, because there is no such setting; parameters of "
                               "PostgreSQL belong into postgresql.parameters";
@@ -107,18 +106,12 @@ static void check_required_text(
     }
 }
 
-static bool is_ascii(const char *text)
-{
-    while (*text != '\0' && (unsigned char)*text < 0x80) {
-        text++;
-    }
-    return *text == '\0';
-}
-
+/* `forbidden` and `odd` are signs. The latter show that a variable was not filled in. */
 static void check_name(
     const struct conf *conf, const char *path, const char *value, const char *forbidden,
-    struct problems *problems)
+    const char *odd, struct problems *problems)
 {
+    static const char format[] = "\"%s\" cannot be a name; use letters, digits and - _ .";
     const struct node *node = tree_get(conf->root, path);
 
     if (value == NULL) {
@@ -126,13 +119,14 @@ static void check_name(
     }
     if (strlen(value) >= CONF_NAME_MAX) {
         problem_error(problems, node, "too long; give at most %d bytes", CONF_NAME_MAX - 1);
-    } else if (
-        strpbrk(value, forbidden) != NULL || text_equal(value, RESERVED_NAME) ||
-        text_equal_nocase(value, NOBODY_NAME)) {
+    } else if (text_equal(value, RESERVED_NAME)) {
         problem_error(
-            problems, node, "\"%s\" cannot be a name; %s", value,
-            strpbrk(value, forbidden) != NULL ? "use letters, digits and - _ ."
-                                              : "it is reserved, so choose another one");
+            problems, node, "\"%s\" cannot be a name; it is reserved, so choose another one",
+            value);
+    } else if (strpbrk(value, forbidden) != NULL) {
+        problem_error(problems, node, format, value);
+    } else if (strpbrk(value, odd) != NULL) {
+        problem_mistake(problems, node, format, value);
     }
 }
 
@@ -200,7 +194,7 @@ static void check_listen(const struct conf *conf, struct problems *problems)
 
     if (has_only_loopback(listen->host) && listen->port == connect->port &&
         !value_is_loopback(connect->host)) {
-        problem_error(
+        problem_mistake(
             problems, tree_get(conf->root, "postgresql.listen"),
             "\"%s\" takes no connections at %s, the connect_address; give \"0.0.0.0:%u\", or "
             "another port if a proxy passes them on",
@@ -293,18 +287,24 @@ static void check_vip(const struct conf *conf, struct problems *problems)
     }
 }
 
-/* The daemon empties, copies and rewinds the data directory. */
-static void check_apart(const struct conf *conf, struct problems *problems)
+/* A clone empties the data directory, and a rewind brings the files of another node into it. */
+static bool has_store_inside(const struct conf *conf, const struct conf_postgresql *postgresql)
 {
-    const char *data = conf->postgresql.data_dir;
+    const char *data = postgresql->data_dir;
     const char *raft = conf->raft.data_dir;
 
-    if (data != NULL && raft != NULL && data[0] != '\0' && text_starts_with(raft, data) &&
-        (raft[strlen(data)] == '/' || raft[strlen(data)] == '\0')) {
+    return data != NULL && raft != NULL && data[0] != '\0' && text_starts_with(raft, data) &&
+           (raft[strlen(data)] == '/' || raft[strlen(data)] == '\0');
+}
+
+static void check_apart(const struct conf *conf, struct problems *problems)
+{
+    if (has_store_inside(conf, &conf->postgresql)) {
         problem_error(
             problems, tree_get(conf->root, "raft.data_dir"),
-            "is inside postgresql.data_dir, which a clone empties; give a directory outside, such "
-            "as /var/lib/" PRODUCT_NAME);
+            "is inside postgresql.data_dir, which a clone empties, so this node is never rewound "
+            "or "
+            "cloned by itself; give a directory outside, such as /var/lib/" PRODUCT_NAME);
     }
 }
 
@@ -488,34 +488,6 @@ static void check_restapi(
     }
 }
 
-/* Options that the daemon gives itself, or that would defeat what it wants the program for. */
-static void check_options(
-    const struct node *options, const char *const *forbidden, size_t count,
-    struct problems *problems)
-{
-    for (const struct node *at = options == NULL ? NULL : options->first; at != NULL;
-         at = at->next) {
-        const struct node *named = at->kind == NODE_MAP ? at->first : at;
-        const char *name = named == NULL ? NULL : named->key != NULL ? named->key : named->text;
-
-        if (name == NULL || (at->kind == NODE_MAP && at->count != 1)) {
-            problem_error(problems, at, "is not an option; give a flag, or one {option: value}");
-            continue;
-        }
-        if (name[0] == '-') {
-            problem_error(
-                problems, at, "\"%s\" gets its dashes from the daemon; write \"%s\"", name,
-                &name[strspn(name, "-")]);
-        }
-        for (size_t i = 0; i < count; i++) {
-            if (text_equal(name, forbidden[i])) {
-                problem_error(
-                    problems, at, "the daemon sets the option \"%s\" itself; remove it here", name);
-            }
-        }
-    }
-}
-
 static bool is_own_role(const struct conf *conf, const char *name)
 {
     const struct conf_postgresql *postgresql = &conf->postgresql;
@@ -622,10 +594,9 @@ static void check_users(const struct conf *conf, struct problems *problems)
 
 static void check_bootstrap(const struct conf *conf, struct problems *problems)
 {
-    static const char *const initdb[] = {"pgdata", "nosync", "pwfile", "sync-only", "version"};
     const struct conf_bootstrap *bootstrap = &conf->bootstrap;
 
-    check_options(bootstrap->initdb, initdb, ARRAY_SIZE(initdb), problems);
+    options_check(tree_get(conf->root, "bootstrap.initdb"), OPTIONS_INITDB, problems);
     check_users(conf, problems);
     if (!text_equal(bootstrap->method, "initdb") &&
         node_text(tree_get(bootstrap->custom, "command")) == NULL) {
@@ -644,7 +615,7 @@ static bool is_given(const struct conf *conf, const char *path)
 void conf_check_parameters(
     const struct conf_postgresql *postgresql, bool is_synchronous, struct problems *problems)
 {
-    pgparams_check_names(postgresql->parameters, false, is_synchronous, problems);
+    pgparams_check_names(postgresql->parameters, true, is_synchronous, problems);
     pgparams_check_names(postgresql->parameters_replica, false, is_synchronous, problems);
     pgparams_check_names(postgresql->parameters_standby_leader, false, is_synchronous, problems);
     pgparams_check_names(postgresql->parameters_primary, true, is_synchronous, problems);
@@ -662,18 +633,9 @@ bool conf_begins_synchronous(const struct conf *conf)
 static void check_postgresql_section(
     const struct conf_postgresql *postgresql, bool is_synchronous, struct problems *problems)
 {
-    static const char *const basebackup[] = {"pgdata", "format",   "wal-method", "xlog-method",
-                                             "gzip",   "version",  "dbname",     "host",
-                                             "port",   "username", "password"};
-    static const char *const rewind[] = {"target-pgdata", "source-pgdata",
-                                         "source-server", "write-recovery-conf",
-                                         "dry-run",       "restore-target-wal",
-                                         "config-file",   "no-ensure-shutdown",
-                                         "version",       "help"};
-
     conf_check_parameters(postgresql, is_synchronous, problems);
-    check_options(postgresql->basebackup, basebackup, ARRAY_SIZE(basebackup), problems);
-    check_options(postgresql->rewind, rewind, ARRAY_SIZE(rewind), problems);
+    options_check(postgresql->basebackup, OPTIONS_BASEBACKUP, problems);
+    options_check(postgresql->rewind, OPTIONS_REWIND, problems);
     for (const struct node *at = postgresql->create_replica_methods == NULL
                                      ? NULL
                                      : postgresql->create_replica_methods->first;
@@ -709,7 +671,6 @@ static void check_postgresql(
     }
     check_reachable(
         conf, "postgresql.connect_address", &conf->postgresql.connect_address, check, problems);
-    check_apart(conf, problems);
     pgparams_check_local(
         conf->postgresql.parameters, tree_get(conf->root, "bootstrap.dcs.postgresql.parameters"),
         check == CONF_CHECK_STRICT, problems);
@@ -719,19 +680,35 @@ static void check_postgresql(
     hba_check(conf, check == CONF_CHECK_STRICT, problems);
 }
 
-static void check(
-    const struct conf *conf, const char *file, enum conf_check level, struct problems *problems)
+/* Before these sections were ours, a file could have them for other programs. So a node starts
+ * without what is wrong in them. */
+static void check_extras(struct conf *conf, struct problems *problems)
 {
-    /* The name of a node becomes part of connection strings, of lists, and of paths. In
-     * synchronous_standby_names "*" is any standby. $(hostname) and <node> were not filled in. */
-    check_name(conf, "scope", conf->scope, "\"'\\\t\r\n", problems);
-    check_name(conf, "name", conf->name, "/\"'\\ \t\r\n,*$`<>", problems);
-    /* PostgreSQL changes other letters in application_name, by which it knows its standbys. */
-    if (conf->name != NULL && !is_ascii(conf->name)) {
-        problem_error(
-            problems, tree_get(conf->root, "name"),
-            "\"%s\" cannot be a name; use letters from a to z, digits and - _ .", conf->name);
+    const uint32_t first = problems->count;
+    uint32_t errors = problems->error_count;
+
+    check_vip(conf, problems);
+    if (problems->error_count > errors) {
+        conf->vip = NULL;
+        problem_warning(
+            problems, tree_get(conf->root, "vip"), "is left out until that is corrected");
     }
+    errors = problems->error_count;
+    check_pgbouncer(conf, problems);
+    if (problems->error_count > errors) {
+        conf->pgbouncer.hosts = NULL;
+        problem_warning(
+            problems, tree_get(conf->root, "pgbouncer"), "is left out until that is corrected");
+    }
+    problems_tolerate(problems, first);
+}
+
+static void check(
+    struct conf *conf, const char *file, enum conf_check level, struct problems *problems)
+{
+    /* The name of a node becomes part of connection strings, of lists, and of paths. */
+    check_name(conf, "scope", conf->scope, "\"'\\\t\n", "\r", problems);
+    check_name(conf, "name", conf->name, "/\"'\\ \t\n,", "\r*$`<>", problems);
     if (level == CONF_CHECK_CTL) {
         return;
     }
@@ -741,8 +718,7 @@ static void check(
     check_log(conf, problems);
     check_raft(conf, file, level, problems);
     check_listeners(conf, problems);
-    check_vip(conf, problems);
-    check_pgbouncer(conf, problems);
+    check_extras(conf, problems);
     if (!conf->witness) {
         check_postgresql(conf, file, level, problems);
     } else if (is_given(conf, "postgresql")) {
@@ -873,6 +849,7 @@ static void fill_in(struct conf *conf, struct tree *tree, struct problems *probl
         conf->ctl.authentication = conf->restapi.authentication;
     }
     conf->ctl.cacert = or_else(conf->ctl.cacert, conf->restapi.cafile);
+    conf->bootstrap.initdb = options_without_dashes(tree, conf->bootstrap.initdb);
     conf->bootstrap.present = is_given(conf, "bootstrap");
     conf->bootstrap.custom = tree_child(tree_get(conf->root, "bootstrap"), conf->bootstrap.method);
     if (text_equal(conf->bootstrap.method, "initdb")) {
@@ -894,6 +871,7 @@ void conf_check_new(const struct conf *conf, struct tree *tree, struct problems 
     check_raft_password(conf, problems);
     check_bootstrap(conf, problems);
     check_listen(conf, problems);
+    check_apart(conf, problems);
     if (conf->raft.partner_addrs.count == 0 && conf->raft.self_addr.host[0] != '\0') {
         problem_warning(
             problems, tree_get(conf->root, "raft.self_addr"),
@@ -921,6 +899,7 @@ void conf_read(
     enum conf_check level, struct problems *problems)
 {
     const struct conf_table local = conf_table(CONF_TABLE_LOCAL);
+    const uint32_t first = problems->count;
 
     ASSERT(root->kind == NODE_MAP);
     *conf = (struct conf){.root = root};
@@ -931,6 +910,7 @@ void conf_read(
     check(conf, file, level, problems);
     if (level == CONF_CHECK_STRICT) {
         conf_check_new(conf, tree, problems);
+        problems_refuse_mistakes(problems, first);
     }
     if (tree_full(tree)) {
         problem_missing(
@@ -1043,11 +1023,19 @@ void conf_postgresql_read(
     if (postgresql->create_replica_methods == NULL) {
         postgresql->create_replica_methods = postgresql->create_replica_method;
     }
+    if (has_store_inside(conf, postgresql)) {
+        postgresql->use_pg_rewind = false;
+        postgresql->remove_data_directory_on_rewind_failure = false;
+        postgresql->remove_data_directory_on_diverged_timelines = false;
+        postgresql->remove_data_directory_on_missing_wal = false;
+    }
     if (section != NULL) {
         conf_read_unknown(
             tables, ARRAY_SIZE(tables), section, why_postgresql, postgresql, problems);
         check_postgresql_section(postgresql, conf_begins_synchronous(conf), problems);
     }
+    postgresql->basebackup = options_without_dashes(tree, postgresql->basebackup);
+    postgresql->rewind = options_without_dashes(tree, postgresql->rewind);
 }
 
 /* A key below an open one, as tags.nosync below tags, is part of that one's value. */

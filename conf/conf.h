@@ -31,6 +31,9 @@
 #define CONF_DATABASE_SIZE 300
 #define CONF_NAME_MAX      64 /* Bytes of the scope or of a node's name, NUL included. */
 
+/* The guard takes no longer lease. */
+#define CONF_TTL_MAX_MS 3600000
+
 /* Of a host that the other nodes are told: their tables and URLs have room for this much. */
 #define CONF_REACHABLE_HOST_MAX 100
 
@@ -347,8 +350,8 @@ struct conf_dynamic {
 
 enum conf_check {
     CONF_CHECK_START, /* The daemon is to run with these settings. */
-    /* --validate-config: other nodes must also be able to reach this node, and the settings must be
-     * good enough for a new cluster. */
+    /* The check of a new node: other nodes must also be able to reach it, the settings must be good
+     * enough for a new cluster, and a mistake in them is an error. */
     CONF_CHECK_STRICT,
     CONF_CHECK_CTL, /* The command line: no setting is required. */
 };
@@ -385,7 +388,7 @@ void conf_postgresql_read(
 /* True if bootstrap.dcs has a synchronous_mode. The cluster may have another one. */
 bool conf_begins_synchronous(const struct conf *conf);
 
-/* Errors for the parameters of all roles; see pgparams_check_names(). */
+/* Judges the parameters of all roles; see pgparams_check_names(). */
 void conf_check_parameters(
     const struct conf_postgresql *postgresql, bool is_synchronous, struct problems *problems);
 
@@ -398,12 +401,13 @@ void conf_dynamic_read(
     struct conf_dynamic *dynamic, struct tree *tree, const struct node *root,
     struct problems *problems);
 
-/* Errors for logical slots that PostgreSQL would not make, and would not start with. */
+/* A mistake for each logical slot that PostgreSQL would not make. */
 void conf_dynamic_check_slots(const struct conf_dynamic *dynamic, struct problems *problems);
 
 /*
- * Judges a change that somebody asks for: false if there is any error that `before` does not have.
- * Settings that are unknown are errors, too, if `before` does not have them. It may be NULL.
+ * Judges a change that somebody asks for: false if there is any error or mistake that `before` does
+ * not have. A new key that is unknown is an error if it was meant to be a setting, see misspelt.h.
+ * `before` may be NULL.
  */
 MUST_CHECK bool conf_dynamic_validate(
     struct tree *tree, const struct node *root, const struct node *before,

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "conf/conf.h"
+#include "conf/misspelt.h"
 #include "conf/pgparams.h"
 #include "conf/read.h"
 
@@ -184,14 +185,20 @@ static void read_postgresql(
     }
     conf_read_keys(both, &scratch, tree, dynamic->postgresql, problems);
     conf_read_unknown(&both, 1, dynamic->postgresql, why_postgresql, NULL, problems);
-    pgparams_check(scratch.parameters, is_synchronous, problems);
+    pgparams_check(scratch.parameters, problems);
     conf_check_parameters(&scratch, is_synchronous, problems);
 }
 
-static void fill_in(struct conf_dynamic *dynamic)
+static void fill_in(struct conf_dynamic *dynamic, struct problems *problems)
 {
     struct conf_standby_cluster *standby = &dynamic->standby_cluster;
 
+    if (dynamic->ttl_ms > CONF_TTL_MAX_MS) {
+        dynamic->ttl_ms = CONF_TTL_MAX_MS;
+        problem_warning(
+            problems, tree_get(dynamic->root, "ttl"),
+            "counts as 3600, because no lease is longer than an hour");
+    }
     if (tree_get(dynamic->root, "primary_start_timeout") == NULL &&
         dynamic->master_start_timeout_ms != CONF_UNSET) {
         dynamic->primary_start_timeout_ms = dynamic->master_start_timeout_ms;
@@ -254,7 +261,7 @@ void conf_dynamic_read(
     }
     conf_read_keys(table, dynamic, tree, root, problems);
     conf_read_unknown(&table, 1, root, why_dynamic, NULL, problems);
-    fill_in(dynamic);
+    fill_in(dynamic, problems);
     if (dynamic->pause && dynamic->standby_cluster.active) {
         problem_error(
             problems, tree_get(root, "pause"),
@@ -278,28 +285,56 @@ struct change {
 
 static bool is_new(const struct change *change, const char *path)
 {
-    return change->before == NULL || tree_get(change->before, path) == NULL;
+    return change->before == NULL ||
+           (tree_get(change->before, path) == NULL && tree_child(change->before, path) == NULL);
 }
 
-/* Other programs may keep maps and lists of their own here. */
+/* A dot inside a key only looks like a path: {"postgresql.parameters.work_mem": "8MB"}. */
+static bool is_written_as_path(struct conf_table table, const char *key)
+{
+    char first[TREE_PATH_MAX];
+
+    text_copy_cut(first, sizeof first, key);
+    first[strcspn(first, ".")] = '\0';
+    return !text_equal(first, key) && conf_table_match(table, first) != CONF_MATCH_NONE;
+}
+
+/* Every other unknown key is somebody's own. `misplaced` is why it belongs elsewhere, or NULL. */
+static void refuse_if_meant(
+    struct conf_table table, const struct node *node, const char *path, const char *misplaced,
+    struct problems *problems)
+{
+    const bool has_dot = strchr(node->key, '.') != NULL;
+    int length = 0;
+    const char *meant = has_dot ? NULL : misspelt_key(table, path, &length);
+    char hint[CONF_HINT_SIZE];
+
+    if (misplaced != NULL) {
+        problem_error(problems, node, "%s", misplaced);
+    } else if (meant != NULL) {
+        problem_error(
+            problems, node, "there is no such setting; do you mean \"%.*s\"?", length, meant);
+    } else if (is_written_as_path(table, node->key) || misspelt_is_parameter(node->key)) {
+        problem_error(
+            problems, node,
+            "there is no such setting; parameters of PostgreSQL belong into "
+            "postgresql.parameters%s",
+            conf_hint(&table, 1, node, path, hint));
+    }
+}
+
+/* Other programs may keep maps and lists here under any name that is not ours. */
 static const char *refuse_new(const void *owner, const struct node *node, const char *path)
 {
-    const struct conf_table table = conf_table(CONF_TABLE_DYNAMIC);
     const struct change *change = owner;
     const char *misplaced = conf_why_misplaced(node);
-    char hint[CONF_HINT_SIZE];
 
     if (text_equal(path, "bootstrap") || text_equal(path, "dcs")) {
         misplaced = "is a section of the settings file; give its settings without it, such as "
                     "synchronous_mode=quorum";
     }
     if ((node_text(node) != NULL || misplaced != NULL) && is_new(change, path)) {
-        problem_error(
-            change->problems, node, "%s%s",
-            misplaced != NULL ? misplaced
-                              : "there is no such setting; parameters of PostgreSQL belong into "
-                                "postgresql.parameters",
-            conf_hint(&table, 1, node, path, hint));
+        refuse_if_meant(conf_table(CONF_TABLE_DYNAMIC), node, path, misplaced, change->problems);
     }
     return NULL;
 }
@@ -307,18 +342,13 @@ static const char *refuse_new(const void *owner, const struct node *node, const 
 static const char *refuse_new_postgresql(
     const void *owner, const struct node *node, const char *path)
 {
-    const struct conf_table table = conf_table(CONF_TABLE_POSTGRESQL_BOTH);
     const struct change *change = owner;
     const char *why = why_postgresql(NULL, node, path);
-    char hint[CONF_HINT_SIZE];
 
     if (why != NULL && is_new(change, path)) {
-        problem_error(
-            change->problems, node, "%s%s",
-            why != unknown ? why
-                           : "there is no such setting; parameters of PostgreSQL belong into "
-                             "postgresql.parameters",
-            conf_hint(&table, 1, node, path, hint));
+        refuse_if_meant(
+            conf_table(CONF_TABLE_POSTGRESQL_BOTH), node, path, why == unknown ? NULL : why,
+            change->problems);
     }
     return NULL;
 }
@@ -346,7 +376,7 @@ void conf_dynamic_check_slots(const struct conf_dynamic *dynamic, struct problem
     for (uint32_t i = 0; i < dynamic->permanent.count; i++) {
         if (dynamic->permanent.items[i].type == CONF_SLOT_LOGICAL &&
             (level == NULL || !text_equal_nocase(node_text(level), "logical"))) {
-            problem_error(
+            problem_mistake(
                 problems, level != NULL ? level : dynamic->root,
                 "the logical slot \"%s\" needs postgresql.parameters.wal_level: logical",
                 dynamic->permanent.items[i].name);
@@ -378,6 +408,7 @@ static void read_old(struct tree *tree, const struct node *before, struct proble
     if (before != NULL) {
         conf_dynamic_read(&dynamic, tree, before, old);
         conf_dynamic_check_slots(&dynamic, old);
+        problems_refuse_mistakes(old, 0);
     }
 }
 
@@ -386,17 +417,17 @@ bool conf_dynamic_validate(
     struct problems *problems)
 {
     const uint32_t errors = problems->error_count;
+    const uint32_t first = problems->count;
     struct conf_dynamic dynamic;
     struct problems old;
 
     conf_dynamic_read(&dynamic, tree, root, problems);
     conf_dynamic_check_slots(&dynamic, problems);
+    problems_refuse_mistakes(problems, first);
     if (problems->error_count > errors) {
         read_old(tree, before, &old);
         problems_forgive(problems, &old);
     }
-    if (problems->error_count == errors) {
-        check_new(root, before, problems);
-    }
+    check_new(dynamic.root, before, problems);
     return problems->error_count == errors;
 }

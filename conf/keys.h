@@ -464,9 +464,9 @@
 
 /* Cluster-wide settings. Fields of struct conf_dynamic. */
 #define KEYS_DYNAMIC(X)                                                                            \
-    X("ttl", "", SECONDS, ttl_ms, "1..3600", "2", NULL, RELOAD,                                    \
+    X("ttl", "", SECONDS, ttl_ms, "1..86400", "2", NULL, RELOAD,                                   \
       "A primary serves under a lease of this length. A lost primary is replaced after about "     \
-      "this time.")                                                                                \
+      "this time. More than an hour counts as an hour.")                                           \
     X("loop_wait", "", SECONDS, root, "", "10", NULL, IGNORED,                                     \
       "The daemon looks at PostgreSQL once a second, and it reacts to changes at once.")           \
     X("retry_timeout", "", SECONDS, root, "", "10", NULL, IGNORED,                                 \

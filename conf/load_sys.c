@@ -38,7 +38,8 @@ static enum status add_text(
 {
     struct node *root = NULL;
     struct err err;
-    enum status status = tree_yaml_parse(loader->tree, text, length, file, &root, &err);
+    enum status status =
+        tree_yaml_parse_settings(loader->tree, text, length, file, &root, loader->problems, &err);
 
     if (status != STATUS_OK) {
         return report(loader, &err);
@@ -78,23 +79,44 @@ static bool has_password(const struct node *root, const char *path)
     return false;
 }
 
+/* True if a directory above the file lets only its owner and its group in. */
+static bool is_behind_closed_directory(const char *path)
+{
+    char *real = realpath(path, NULL);
+    bool is_closed = false;
+    struct stat info;
+
+    for (char *slash = real == NULL ? NULL : strrchr(real, '/'); slash != NULL && slash != real;
+         slash = strrchr(real, '/')) {
+        *slash = '\0';
+        is_closed = is_closed || (stat(real, &info) == 0 && (info.st_mode & S_IXOTH) == 0);
+    }
+    free(real);
+    return is_closed;
+}
+
 /* A user that reads the superuser's password can do everything, and so can one that writes commands
- * here. */
+ * here. But editors and templates write the mode 644, and no node shall stay down for that. */
 static void check_mode(struct loader *loader, const char *path)
 {
+    const struct node file = {.file = path};
     struct stat info;
+    bool is_writable;
+    bool is_shielded;
 
     if (stat(path, &info) != 0) {
         return; /* It was read a moment ago, and is gone. */
     }
-    if ((info.st_mode & S_IWOTH) != 0) {
-        problem_missing(
-            loader->problems, path, "every user of this machine can change it; use chmod o-rwx");
-    } else if ((info.st_mode & S_IROTH) != 0 && has_password(loader->root, path)) {
-        problem_missing(
-            loader->problems, path,
-            "has passwords, and every user of this machine can read it; use chmod o-rwx");
+    is_writable = (info.st_mode & S_IWOTH) != 0;
+    if (!is_writable && ((info.st_mode & S_IROTH) == 0 || !has_password(loader->root, path))) {
+        return;
     }
+    is_shielded = is_behind_closed_directory(path);
+    (is_writable && !is_shielded ? problem_error : problem_mistake)(
+        loader->problems, &file, "%s%s; use chmod o-rwx",
+        is_writable ? "every user of this machine can change it"
+                    : "has passwords, and every user of this machine can read it",
+        is_shielded ? " once its directory is opened" : "");
 }
 
 static enum status add_file(struct loader *loader, const char *path)
@@ -182,7 +204,12 @@ enum status conf_parse(struct tree *tree, const char *path, struct node **root, 
     problems_init(&problems);
     status = add_path(&loader, path);
     *root = loader.root;
-    return status == STATUS_OK ? STATUS_OK : err_set(err, status, "%s", problems.items[0].text);
+    for (uint32_t i = 0; i < problems.count && status != STATUS_OK; i++) {
+        if (problems.items[i].is_error) {
+            return err_set(err, status, "%s", problems.items[i].text);
+        }
+    }
+    return status == STATUS_OK ? STATUS_OK : err_set(err, status, "%s: could not be read", path);
 }
 
 /* Lists and maps may come without their brackets, as Patroni has it. */
@@ -328,14 +355,20 @@ static enum status gather(struct loader *loader, const char *path, const char *c
  */
 static void complete_paths(struct loader *loader)
 {
-    static const char *const paths[] = {
-        "raft.data_dir",      "postgresql.data_dir", "postgresql.config_dir",
-        "postgresql.bin_dir", "postgresql.pgpass",
+    static const struct {
+        const char *key;
+        bool may_be_odd; /* A node can run with a path that begins with ~ or a variable. */
+    } paths[] = {
+        {"raft.data_dir",         true },
+        {"postgresql.data_dir",   false},
+        {"postgresql.config_dir", false},
+        {"postgresql.bin_dir",    false},
+        {"postgresql.pgpass",     true },
     };
     char *here = getcwd(NULL, 0);
 
     for (size_t i = 0; here != NULL && i < ARRAY_SIZE(paths); i++) {
-        const struct node *node = tree_get(loader->root, paths[i]);
+        const struct node *node = tree_get(loader->root, paths[i].key);
         const char *value = node_text(node);
         char whole[4096];
         struct text text;
@@ -345,7 +378,7 @@ static void complete_paths(struct loader *loader)
             continue;
         }
         if (value[0] == '~' || value[0] == '$') {
-            problem_error(
+            (paths[i].may_be_odd ? problem_mistake : problem_error)(
                 loader->problems, node,
                 "\"%s\" is no path here, because only a shell knows what \"%c\" stands for; write "
                 "the whole path, from the first / on",
@@ -358,7 +391,7 @@ static void complete_paths(struct loader *loader)
         if (put != NULL) {
             put->file = node->file;
             put->line = node->line;
-            tree_put_path(loader->tree, loader->root, paths[i], put);
+            tree_put_path(loader->tree, loader->root, paths[i].key, put);
         }
     }
     free(here);
@@ -466,6 +499,47 @@ static int print_settings(struct conf_file *file)
     return fputs(data, stdout) == EOF ? 1 : 0;
 }
 
+/* True if the node of these settings has run on this machine, and so has a store. */
+static bool was_member(const char *path, const char *const *environment)
+{
+    struct problems problems;
+    struct conf_file file;
+    char store[4096];
+    struct text text;
+
+    problems_init(&problems);
+    if (conf_load(&file, path, environment, CONF_CHECK_CTL, &problems) != STATUS_OK) {
+        return false;
+    }
+    text_init(&text, store, sizeof store);
+    text_addf(&text, "%s/data.mdb", file.conf.raft.data_dir);
+    conf_unload(&file);
+    return access(store, F_OK) == 0;
+}
+
+/* Packages replace the daemon only if this passes. So a member passes if it would start. */
+static enum status load_to_validate(
+    struct conf_file *file, const char *path, const char *const *environment,
+    struct problems *problems)
+{
+    enum status status = STATUS_OK;
+
+    if (!was_member(path, environment)) {
+        return conf_load(file, path, environment, CONF_CHECK_STRICT, problems);
+    }
+    status = conf_load(file, path, environment, CONF_CHECK_START, problems);
+    if (status == STATUS_OK) {
+        struct problems if_new;
+
+        problems_init(&if_new);
+        conf_check_new(&file->conf, &file->tree, &if_new);
+        for (uint32_t i = 0; i < if_new.count; i++) {
+            problem_notice(problems, NULL, "%s", if_new.items[i].text);
+        }
+    }
+    return status;
+}
+
 int conf_check_main(
     const char *path, const char *const *environment, conf_check_files *check_files, bool print)
 {
@@ -475,7 +549,7 @@ int conf_check_main(
     enum status status = STATUS_OK;
 
     problems_init(&problems);
-    status = conf_load(&file, path, environment, CONF_CHECK_STRICT, &problems);
+    status = load_to_validate(&file, path, environment, &problems);
     if (status == STATUS_OK) {
         check_programs(&file, &problems);
     }

@@ -46,11 +46,11 @@ MUST_CHECK enum status conf_parse(
 void conf_unload(struct conf_file *file);
 
 /*
- * Does the work of `pgbaton --validate-config`: it loads the settings with strict checks and prints
- * one line per problem to standard error. Returns the exit status of the program, which is 1 if
- * there was an error. If there was none and `print` is set, it prints the settings as YAML, with
- * stars for passwords. `check_files` adds the problems with files that the settings name; NULL:
- * none.
+ * Does the work of `pgbaton --validate-config`: it loads the settings, with strict checks unless
+ * the node is a member already, and prints one line per problem to standard error. Returns the exit
+ * status of the program, which is 1 if there was an error. If there was none and `print` is set, it
+ * prints the settings as YAML, with stars for passwords. `check_files` adds the problems with files
+ * that the settings name; NULL: none.
  */
 typedef void conf_check_files(const struct conf *conf, struct problems *problems);
 int conf_check_main(

@@ -145,7 +145,7 @@ raft:
 
 bootstrap:
   dcs:
-    # A primary serves under a lease of this length. A lost primary is replaced after about this time. (1..3600; default 2; reload)
+    # A primary serves under a lease of this length. A lost primary is replaced after about this time. More than an hour counts as an hour. (1..86400; default 2; reload)
     ttl: 2
     # The daemon looks at PostgreSQL once a second, and it reacts to changes at once. (no effect)
     #loop_wait: 10

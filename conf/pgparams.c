@@ -10,7 +10,8 @@
 /* The size of a WAL segment that wal_keep_segments is counted in. */
 #define SEGMENT_BYTES (INT64_C(16) << 20)
 
-#define TITLE_SWITCH "update_process_title"
+#define SYNC_NAMES "synchronous_standby_names"
+#define ISOLATION  "default_transaction_isolation"
 
 enum rule {
     RULE_COUNT, /* A whole number, at least `least`. */
@@ -88,7 +89,6 @@ static const struct own {
     {"cluster_name",              "it is the scope"                                               },
     {"hot_standby",               "it is always on"                                               },
     {"restart_after_crash",       "the cluster decides where a primary that crashed goes on"      },
-    {"synchronous_standby_names", "remove it, and use synchronous_mode"                           },
     {"primary_conninfo",
      "change postgresql.authentication.replication in the settings file of each node"             },
     {"primary_slot_name",         "change postgresql.use_slots"                                   },
@@ -234,6 +234,12 @@ static void put_recovery(struct builder *builder, const char *name, const char *
     }
     if (pgparams->recovery_count < PGPARAMS_RECOVERY_MAX) {
         pgparams->recovery[pgparams->recovery_count++] = (struct pgparam){name, value, false};
+    } else {
+        problem_missing(
+            builder->problems, NULL,
+            "postgresql.recovery_conf: too many settings; \"%s\" is left out; move some to "
+            "postgresql.parameters",
+            name);
     }
 }
 
@@ -400,26 +406,11 @@ static void put_fixed(struct builder *builder)
     put(builder, "hot_standby", "on", true);
     /* Nobody but the daemon decides whether a crashed primary goes on as one. */
     put(builder, "restart_after_crash", "off", true);
-    /* Only the titles of its processes tell the state of a server that lets nobody in. */
-    put(builder, TITLE_SWITCH, "on", true);
 }
 
-static void warn_of_titles(struct problems *problems, const struct node *node)
-{
-    bool is_on = false;
-
-    if (!node_bool(node, &is_on) || !is_on) {
-        problem_warning(
-            problems, node,
-            "stays on, because the daemon reads the titles of PostgreSQL's processes; remove it");
-    }
-}
-
-/*
- * Why a parameter would keep PostgreSQL from starting, from serving, or from being managed; NULL if
- * it does not. `for_primary`: only a primary has it. `is_synchronous`: there is a synchronous_mode.
- */
-static const char *why_deadly(const struct node *node, bool for_primary, bool is_synchronous)
+/* Why a parameter would keep PostgreSQL from starting, from serving, or from being managed; NULL if
+ * it does not. */
+static const char *why_deadly(const struct node *node)
 {
     const char *value = node_text(node);
     bool is_on = false;
@@ -431,27 +422,51 @@ static const char *why_deadly(const struct node *node, bool for_primary, bool is
     if (value == NULL) {
         return NULL;
     }
-    if (text_equal_nocase(node->key, "synchronous_standby_names") && value[0] != '\0' &&
-        !is_synchronous) {
-        return "is refused, because every write would hang while no standby is there; remove "
-               "it; with synchronous_mode: true the daemon names the standbys itself";
-    }
     if ((text_equal_nocase(node->key, "promote_trigger_file") ||
          text_equal_nocase(node->key, "trigger_file")) &&
         value[0] != '\0') {
-        return "is refused, because a file of this name would make a second primary; use "
+        return "cannot be used, because a file of this name would make a second primary; use "
                "`pgbatonctl switchover` or `pgbatonctl failover`";
     }
     if (text_equal_nocase(node->key, "db_user_namespace") && node_bool(node, &is_on) && is_on) {
-        return "is refused, because the daemon and the replicas could not log in any more; remove "
-               "it";
-    }
-    if (text_equal_nocase(node->key, "default_transaction_isolation") && !for_primary &&
-        text_equal_nocase(value, "serializable")) {
-        return "is refused, because a standby answers no query with serializable; put it into "
-               "parameters_primary";
+        return "cannot be used, because the daemon and the replicas could not log in any more; "
+               "remove it";
     }
     return NULL;
+}
+
+static bool is_serializable(const char *value)
+{
+    return value != NULL && text_equal_nocase(value, "serializable");
+}
+
+/* What the primary has of a parameter; NULL: nothing. */
+static const struct node *find_for_primary(
+    const struct conf_postgresql *postgresql, const char *name)
+{
+    const struct node *const sections[] = {postgresql->parameters_primary, postgresql->parameters};
+    const struct node *found = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(sections) && found == NULL; i++) {
+        /* The last one counts, if upper and lower case make two of them. */
+        for (const struct node *at = sections[i] == NULL ? NULL : sections[i]->first; at != NULL;
+             at = at->next) {
+            found = text_equal_nocase(at->key, name) && node_text(at) != NULL ? at : found;
+        }
+    }
+    return found;
+}
+
+const char *pgparams_given_standby_names(const struct conf_postgresql *postgresql)
+{
+    const struct node *node = find_for_primary(postgresql, SYNC_NAMES);
+
+    return node == NULL ? "" : node->text;
+}
+
+bool pgparams_primary_is_serializable(const struct conf_postgresql *postgresql)
+{
+    return is_serializable(node_text(find_for_primary(postgresql, ISOLATION)));
 }
 
 /* Whether `node` is a parameter that is the user's to give; warns if not. */
@@ -475,16 +490,12 @@ static bool is_users(struct builder *builder, const struct node *node, bool is_r
         }
         return false;
     }
-    /* Decided before it was refused. */
-    why = why_deadly(
-        node, is_role_variant && builder->input->role == PGPARAMS_ROLE_PRIMARY,
-        builder->input->is_synchronous);
+    if (text_equal_nocase(name, SYNC_NAMES)) {
+        return false; /* See put_sync_names(). */
+    }
+    why = why_deadly(node);
     if (why != NULL) {
         problem_warning(builder->problems, node, "is left out: it %s", why);
-        return false;
-    }
-    if (text_equal_nocase(name, TITLE_SWITCH)) {
-        warn_of_titles(builder->problems, node);
         return false;
     }
     if (overrules(node) != NULL) {
@@ -521,6 +532,52 @@ static void put_users(struct builder *builder, const struct node *parameters, bo
         } else {
             put(builder, at->key, canonical(at), false);
         }
+    }
+}
+
+/*
+ * They count only without synchronous_mode. A standby gets those of the primary: PostgreSQL ignores
+ * them there, and after a promotion they count from the first commit on.
+ */
+static void put_sync_names(struct builder *builder)
+{
+    const struct node *node = find_for_primary(builder->input->postgresql, SYNC_NAMES);
+
+    if (node == NULL || node->text[0] == '\0') {
+        return;
+    }
+    if (builder->input->is_synchronous) {
+        problem_warning(
+            builder->problems, node, "is left out, because synchronous_mode names the standbys");
+    } else if (knows(builder, SYNC_NAMES)) {
+        put(builder, SYNC_NAMES, node->text, false);
+    } else {
+        put_before(builder, node);
+    }
+}
+
+/* What this role cannot work with, although another one can. */
+static void adjust_to_role(struct builder *builder)
+{
+    const char *feedback = pgparams_find(builder->pgparams, "hot_standby_feedback");
+
+    /* A standby answers no query with serializable. This is the strictest level that it has. */
+    if (builder->input->role != PGPARAMS_ROLE_PRIMARY &&
+        is_serializable(pgparams_find(builder->pgparams, ISOLATION))) {
+        put(builder, ISOLATION, "repeatable read", false);
+    }
+    if (builder->input->needs_feedback) {
+        bool is_on = true;
+
+        if (feedback != NULL &&
+            node_bool(&(struct node){.kind = NODE_STRING, .text = feedback}, &is_on) && !is_on) {
+            problem_notice(
+                builder->problems, NULL,
+                "hot_standby_feedback is on in spite of the settings, because the copies of "
+                "logical "
+                "slots need it");
+        }
+        put(builder, "hot_standby_feedback", "on", false);
     }
 }
 
@@ -582,8 +639,10 @@ static void put_recovery_conf(struct builder *builder)
     const struct node *map = builder->input->postgresql->recovery_conf;
 
     for (const struct node *at = map == NULL ? NULL : map->first; at != NULL; at = at->next) {
-        if (overrules(at) != NULL) {
+        if (overrules(at) != NULL || text_equal_nocase(at->key, SYNC_NAMES)) {
             problem_warning(builder->problems, at, "is left out, because the daemon sets it");
+        } else if (why_deadly(at) != NULL) {
+            problem_warning(builder->problems, at, "is left out: it %s", why_deadly(at));
         } else if (find_own(at->key) == NULL && node_text(at) != NULL) {
             put_recovery(builder, at->key, canonical(at));
         }
@@ -640,9 +699,8 @@ void pgparams_compute(
             input->role, postgresql->parameters_primary, postgresql->parameters_replica,
             postgresql->parameters_standby_leader),
         true);
-    if (input->needs_feedback) {
-        put(&builder, "hot_standby_feedback", "on", false);
-    }
+    put_sync_names(&builder);
+    adjust_to_role(&builder);
     put_access(&builder);
     put_recovery_conf(&builder);
     put_standby_cluster(&builder);
@@ -657,7 +715,7 @@ void pgparams_compute(
 bool pgparams_is_daemons(const char *name)
 {
     return find_own(name) != NULL || is_recovery(name) || text_equal_nocase(name, "hba_file") ||
-           text_equal_nocase(name, "ident_file");
+           text_equal_nocase(name, "ident_file") || text_equal_nocase(name, SYNC_NAMES);
 }
 
 bool pgparams_ends_recovery(const char *name)
@@ -690,10 +748,24 @@ void pgparams_check_names(
 {
     for (const struct node *at = parameters == NULL ? NULL : parameters->first; at != NULL;
          at = at->next) {
-        const char *why = why_deadly(at, for_primary, is_synchronous);
+        const char *why = why_deadly(at);
 
         if (why != NULL) {
-            problem_error(problems, at, "%s", why);
+            problem_mistake(problems, at, "%s", why);
+        } else if (
+            !for_primary && text_equal_nocase(at->key, ISOLATION) &&
+            is_serializable(node_text(at))) {
+            problem_warning(
+                problems, at,
+                "counts as \"repeatable read\", because a standby answers no query with "
+                "serializable");
+        } else if (
+            text_equal_nocase(at->key, SYNC_NAMES) && !is_granted(at) &&
+            (is_synchronous || !for_primary)) {
+            problem_warning(
+                problems, at, "has no effect, because %s",
+                is_synchronous ? "synchronous_mode names the standbys"
+                               : "only a primary waits for standbys");
         } else if (is_synchronous && risks_commits(at)) {
             problem_warning(
                 problems, at,
@@ -733,8 +805,6 @@ static void warn_of_surprise(struct problems *problems, const struct node *node)
 
     if (found != NULL) {
         problem_warning(problems, node, SETS_IT, found->instead);
-    } else if (text_equal_nocase(node->key, TITLE_SWITCH)) {
-        warn_of_titles(problems, node);
     } else if (
         text_equal_nocase(node->key, "unix_socket_directories") && has_data_dir(node->text)) {
         /* It takes the socket of its source for a file, and cannot read it. */
@@ -763,6 +833,9 @@ void pgparams_check_change(
             (node_text(old) != NULL && is_same_value(at, canonical(old)))) {
             continue;
         }
+        if (why_deadly(at) != NULL) {
+            continue; /* pgparams_check_names() has said so. */
+        }
         if (found != NULL) {
             problem_error(problems, at, SETS_IT, found->instead);
         } else if (!is_common && (find_controlled(at->key) != NULL || is_wal_keep(at->key))) {
@@ -774,7 +847,7 @@ void pgparams_check_change(
     }
 }
 
-void pgparams_check(const struct node *parameters, bool is_synchronous, struct problems *problems)
+void pgparams_check(const struct node *parameters, struct problems *problems)
 {
     for (const struct node *at = parameters == NULL ? NULL : parameters->first; at != NULL;
          at = at->next) {
@@ -796,7 +869,7 @@ void pgparams_check(const struct node *parameters, bool is_synchronous, struct p
         } else if (is_wal_keep(at->key) && !wal_keep_bytes(at, &bytes)) {
             problem_error(
                 problems, at, "\"%s\" is not right; give at least 16MB or 1 segment", at->text);
-        } else if (why_deadly(at, false, is_synchronous) == NULL) {
+        } else if (why_deadly(at) == NULL) {
             warn_of_surprise(problems, at);
         }
     }

@@ -7,7 +7,7 @@
  *
  * The daemon owns some parameters and never takes them from the user. The list `own` in pgparams.c
  * has them, with what people can do instead. Other code of the daemon writes some of them, such as
- * synchronous_standby_names and primary_conninfo.
+ * primary_conninfo. synchronous_standby_names is the user's while there is no synchronous_mode.
  */
 #ifndef PGBATON_CONF_PGPARAMS_H
 #define PGBATON_CONF_PGPARAMS_H
@@ -101,9 +101,9 @@ void pgparams_compute(
 /*
  * Checks a change of the cluster-wide settings. It gives an error for a value that
  * pgparams_compute() would replace, and a warning for one that it would drop. `parameters` may be
- * NULL. `is_synchronous`: see pgparams_input.
+ * NULL.
  */
-void pgparams_check(const struct node *parameters, bool is_synchronous, struct problems *problems);
+void pgparams_check(const struct node *parameters, struct problems *problems);
 
 /*
  * Adds an error for each parameter that a change of the cluster-wide settings would set in vain,
@@ -126,13 +126,21 @@ void pgparams_check_local(
     struct problems *problems);
 
 /*
- * Adds an error for each parameter that would keep PostgreSQL from starting, from serving, or from
+ * Adds a mistake for each parameter that would keep PostgreSQL from starting, from serving, or from
  * being managed, whoever gives it, and a warning for each that undoes `synchronous_mode`.
- * `for_primary` is true for those that only a primary has.
+ * `for_primary` is true for those that a primary has. `is_synchronous`: see pgparams_input.
  */
 void pgparams_check_names(
     const struct node *parameters, bool for_primary, bool is_synchronous,
     struct problems *problems);
+
+/* True if a standby needs the parameters of the primary before it is promoted, because its own
+ * default isolation is weaker. */
+bool pgparams_primary_is_serializable(const struct conf_postgresql *postgresql);
+
+/* The synchronous_standby_names of the settings, whether they count or not; "" if there are none.
+ */
+const char *pgparams_given_standby_names(const struct conf_postgresql *postgresql);
 
 /* True for each parameter that counts only in the cluster-wide settings. */
 bool pgparams_is_shared(const char *name);

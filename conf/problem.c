@@ -41,6 +41,7 @@ static void add(
     }
     problem = &problems->items[problems->count++];
     problem->is_error = is_error;
+    problem->is_mistake = false;
     text_init(&text, problem->text, sizeof problem->text);
     if (node != NULL) {
         add_place(&text, node);
@@ -68,6 +69,19 @@ void problem_warning(struct problems *problems, const struct node *node, const c
     va_end(args);
 }
 
+void problem_mistake(struct problems *problems, const struct node *node, const char *format, ...)
+{
+    const uint32_t place = problems->count;
+    va_list args;
+
+    va_start(args, format);
+    add(problems, false, node, NULL, format, args);
+    va_end(args);
+    if (place < problems->count) {
+        problems->items[place].is_mistake = true;
+    }
+}
+
 void problem_missing(struct problems *problems, const char *file, const char *format, ...)
 {
     va_list args;
@@ -84,6 +98,34 @@ void problem_notice(struct problems *problems, const char *file, const char *for
     va_start(args, format);
     add(problems, false, NULL, file, format, args);
     va_end(args);
+}
+
+void problems_tolerate(struct problems *problems, uint32_t first)
+{
+    for (uint32_t i = first; i < problems->count; i++) {
+        struct problem *problem = &problems->items[i];
+
+        if (problem->is_error) {
+            problem->is_error = false;
+            problem->is_mistake = true;
+            problems->error_count--;
+            problems->warning_count++;
+        }
+    }
+}
+
+void problems_refuse_mistakes(struct problems *problems, uint32_t first)
+{
+    for (uint32_t i = first; i < problems->count; i++) {
+        struct problem *problem = &problems->items[i];
+
+        if (problem->is_mistake) {
+            problem->is_error = true;
+            problem->is_mistake = false;
+            problems->error_count++;
+            problems->warning_count--;
+        }
+    }
 }
 
 static bool has_error(const struct problems *problems, const char *text)

@@ -3,6 +3,10 @@
  *
  * Each problem is one line: "file:line: path: what is wrong; what would be right". If a setting
  * does not come from a file, the line begins with the path.
+ *
+ * There are three grades. With an error the daemon does not start. A mistake is wrong too, but a
+ * release has run with it, so the daemon starts and warns. `pgbatonctl check` calls it wrong, and
+ * it is refused where it is new. A warning names what is allowed, but unwise or without effect.
  */
 #ifndef PGBATON_CONF_PROBLEM_H
 #define PGBATON_CONF_PROBLEM_H
@@ -16,7 +20,8 @@
 #define PROBLEMS_MAX 64
 
 struct problem {
-    bool is_error; /* Otherwise it is a warning, and the settings can be used. */
+    bool is_error;   /* Otherwise it is a warning, and the settings can be used. */
+    bool is_mistake; /* It counts among the warnings. */
     char text[400];
 };
 
@@ -29,11 +34,13 @@ struct problems {
 
 void problems_init(struct problems *problems);
 
-/* Adds an error or a warning about a value. */
+/* Adds an error, a warning or a mistake about a value. */
 PRINTF(3, 4)
 void problem_error(struct problems *problems, const struct node *node, const char *format, ...);
 PRINTF(3, 4)
 void problem_warning(struct problems *problems, const struct node *node, const char *format, ...);
+PRINTF(3, 4)
+void problem_mistake(struct problems *problems, const struct node *node, const char *format, ...);
 
 /* Add an error (problem_missing) or a warning (problem_notice) about something that has no line in
  * the file. `file` may be NULL. */
@@ -42,6 +49,12 @@ void problem_missing(struct problems *problems, const char *file, const char *fo
 
 PRINTF(3, 4)
 void problem_notice(struct problems *problems, const char *file, const char *format, ...);
+
+/* Makes a mistake of each error from items[first] on. */
+void problems_tolerate(struct problems *problems, uint32_t first);
+
+/* Makes an error of each mistake from items[first] on. */
+void problems_refuse_mistakes(struct problems *problems, uint32_t first);
 
 /* Makes a warning of each error that `old` has in the same words. */
 void problems_forgive(struct problems *problems, const struct problems *old);

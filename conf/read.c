@@ -160,11 +160,9 @@ static bool store_scalar(
     case CONF_TYPE_TEXT:
     case CONF_TYPE_SECRET:
     case CONF_TYPE_COMMAND:
-        if (has_words(key) && text[0] != '\0' && choice_place(key->range, text) < 0) {
-            return false;
-        }
+        /* A wrong sslmode stays: libpq refuses it, while the default might be weaker. */
         *(const char **)field = text[0] == '\0' ? key->fallback : text;
-        return true;
+        return !has_words(key) || text[0] == '\0' || choice_place(key->range, text) >= 0;
     case CONF_TYPE_COUNT:
     case CONF_TYPE_SECONDS:
     case CONF_TYPE_BYTES:
@@ -360,7 +358,7 @@ static void check_filled_in(
         return;
     }
     if (key->type == CONF_TYPE_TEXT) {
-        problem_error(
+        problem_mistake(
             reader->problems, node,
             "\"%s\" is a variable that nobody has filled in; write its value", node->text);
     } else if (key->type == CONF_TYPE_SECRET) {
@@ -395,6 +393,26 @@ static void read_key(
     }
 }
 
+/*
+ * Before these keys were ours, a file could have them for other programs, with any value. And only
+ * libpq used to judge the words of its options.
+ */
+static bool was_any_value_taken(const char *path)
+{
+    static const char *const names[] = {"vip", "vip_interface", "pgbouncer", "tags.novote"};
+    static const char *const endings[] = {
+        ".sslmode", ".sslnegotiation", ".gssencmode", ".channel_binding"};
+    bool found = text_starts_with(path, "pgbouncer.");
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        found = found || text_equal(path, names[i]);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(endings); i++) {
+        found = found || text_ends_with(path, endings[i]);
+    }
+    return found;
+}
+
 void conf_read_keys(
     struct conf_table table, void *target, struct tree *tree, const struct node *root,
     struct problems *problems)
@@ -402,7 +420,12 @@ void conf_read_keys(
     const struct reader reader = {.tree = tree, .problems = problems, .target = target};
 
     for (size_t i = 0; i < table.count; i++) {
+        const uint32_t first = problems->count;
+
         read_key(&reader, &table.keys[i], root);
+        if (was_any_value_taken(table.keys[i].path)) {
+            problems_tolerate(problems, first);
+        }
     }
 }
 
@@ -548,7 +571,7 @@ void conf_read_unknown(
             break;
         case CONF_MATCH_SECTION:
             if (node->kind != NODE_MAP && node->kind != NODE_NULL) {
-                problem_error(
+                (was_any_value_taken(path) ? problem_mistake : problem_error)(
                     problems, node, "%s is not right; give a map", node_kind_text(node->kind));
                 walk.skip = true;
             }

@@ -28,6 +28,7 @@ static const char merge_key[] = "<<";
 
 struct reader {
     struct tree *tree;
+    struct problems *problems; /* NULL: a mistake is refused. */
     struct node *root;
     struct node *into;
     const char *file;
@@ -266,7 +267,12 @@ static enum status take_scalar(struct reader *reader, const yaml_event_t *event,
         return refuse(reader, event, "text with a zero byte", err);
     }
     if (event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && typographic(text) != NULL) {
-        return refuse(reader, event, typographic(text), err);
+        const struct node where = {.file = reader->file, .line = line_of(event)};
+
+        if (reader->problems == NULL) {
+            return refuse(reader, event, typographic(text), err);
+        }
+        problem_mistake(reader->problems, &where, "%s", typographic(text));
     }
     if (wants_key(reader)) {
         if (event->data.scalar.anchor != NULL) {
@@ -520,7 +526,14 @@ enum status tree_yaml_parse(
     struct tree *tree, const char *text, size_t length, const char *file, struct node **root,
     struct err *err)
 {
-    struct reader reader = {.tree = tree, .file = file};
+    return tree_yaml_parse_settings(tree, text, length, file, root, NULL, err);
+}
+
+enum status tree_yaml_parse_settings(
+    struct tree *tree, const char *text, size_t length, const char *file, struct node **root,
+    struct problems *problems, struct err *err)
+{
+    struct reader reader = {.tree = tree, .problems = problems, .file = file};
     enum status status = STATUS_OK;
     yaml_parser_t parser;
 

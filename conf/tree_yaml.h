@@ -13,6 +13,7 @@
 
 #include "base/status.h"
 #include "base/text.h"
+#include "conf/problem.h"
 #include "conf/tree.h"
 
 /*
@@ -23,6 +24,11 @@
 MUST_CHECK enum status tree_yaml_parse(
     struct tree *tree, const char *text, size_t length, const char *file, struct node **root,
     struct err *err);
+
+/* The same, but a text that begins with a word processor's quote is only a mistake. */
+MUST_CHECK enum status tree_yaml_parse_settings(
+    struct tree *tree, const char *text, size_t length, const char *file, struct node **root,
+    struct problems *problems, struct err *err);
 
 /*
  * Adds the tree to `out` in block form. It quotes a text that YAML would read as something else.

@@ -150,7 +150,8 @@ static bool split(const char *text, size_t *host_length, uint16_t *port)
 
     if (colon == NULL || strchr(colon, ']') != NULL) { /* Such as "[::1]". */
         *host_length = strlen(text);
-        return *host_length > 0 && *port != 0;
+        /* A number alone is a port without a host. */
+        return text[strspn(text, "0123456789")] != '\0' && *port != 0;
     }
     at = colon + 1;
     if (!take_digits(&at, &value, &count) || *at != '\0' || value < 1 || value > 65535) {
@@ -161,13 +162,13 @@ static bool split(const char *text, size_t *host_length, uint16_t *port)
     return true;
 }
 
-/* A host name, an IPv4 address, or an IPv6 address without brackets. A number alone is a port. */
+/* A host name, an IPv4 address, or an IPv6 address without brackets. */
 static bool is_host(const char *host)
 {
     /* "::1" would be port 1 of that. */
     const bool is_cut = text_ends_with(host, ":") && !text_ends_with(host, "::");
 
-    return !is_cut && host[strspn(host, "0123456789")] != '\0' &&
+    return !is_cut && host[0] != '\0' &&
            host[strspn(
                host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:%")] ==
                '\0';

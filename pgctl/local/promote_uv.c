@@ -594,7 +594,8 @@ static void on_replay(struct local *local, const struct sql_result *result)
         pause_end(local, ask_replay);
     } else if (
         !local->hurry && (replayed < received || text_equal(sql_cell(result, 0, 2), "t") ||
-                          promote_reads_rest(local) || local->holds_writes)) {
+                          promote_reads_rest(local) || local->holds_writes ||
+                          pgparams_primary_is_serializable(&local->pg))) {
         write_hurry_files(local);
     } else if (
         replayed < local->promised_lsn && time_since(now_ms, local->step_ms) < STANDSTILL_MS) {
@@ -618,7 +619,7 @@ static void ask_replay(struct local *local)
         LOCAL_QUERY_MS, on_replay);
 }
 
-/* --- 1. Where it is needed: nothing in the files may hold up replay, or be an archive. --- */
+/* --- 1. Where it is needed: the files of a primary, with nothing that holds up replay. --- */
 
 /*
  * But if this ends a standby cluster, the archive of the other site may have WAL that has not come
@@ -661,7 +662,8 @@ static void promote_mute(struct local *local)
     struct err err;
 
     local->following = false;
-    if (promote_hold_writes(local) || promote_reads_rest(local)) {
+    if (promote_hold_writes(local) || promote_reads_rest(local) ||
+        pgparams_primary_is_serializable(&local->pg)) {
         step_files(local, local_conf_job(local, after_mute_files, &err), &err);
     } else {
         run_pre_promote(local);

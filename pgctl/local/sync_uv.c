@@ -8,6 +8,9 @@
  * checkpoint, which it does not start before it has read the files. And a WAL sender that hangs may
  * acknowledge by the old names when it goes on, so we wait until each has left them.
  *
+ * Where the daemon has no names, the user may have some among the parameters. They are only written
+ * and watched: no failover relies on them.
+ *
  * A standby that is about to be promoted needs less than that, see ends_holding().
  */
 #include <signal.h>
@@ -35,12 +38,50 @@
 
 static void ask(struct local *local);
 
-static void print_names(const struct local *local, char names[PG_SYNC_SIZE])
+static bool has_own_names(const struct local *local)
+{
+    return local->sync.wanted.holds || local->sync.wanted.wanted > 0;
+}
+
+/* The daemon's names, or else the user's. Two texts that are cut off here count as the same. */
+static void print_names(struct local *local, char names[PG_SYNC_SIZE])
 {
     struct text text;
 
     text_init(&text, names, PG_SYNC_SIZE);
     pg_sync_names(&local->sync.wanted, &text);
+    if (!has_own_names(local) && pgparams_given_standby_names(&local->pg)[0] != '\0') {
+        struct pgparams *pgparams = calloc(1, sizeof *pgparams);
+        const size_t used = local->tree.used;
+        const char *users;
+
+        ASSERT(pgparams != NULL);
+        local_conf_params(local, NULL, local_role(local), &local->refused, pgparams);
+        users = pgparams_find(pgparams, "synchronous_standby_names");
+        text_copy_cut(names, PG_SYNC_SIZE, users == NULL ? "" : users);
+        free(pgparams);
+        local->tree.used = used;
+    }
+}
+
+static bool are_same_names(const char *in_effect, const char *printed)
+{
+    return strncmp(in_effect, printed, PG_SYNC_SIZE - 1) == 0;
+}
+
+/* For how many standbys the user's own names make a commit wait: "ANY 2 (a, b)", "2 (a, b)", or one
+ * for "a, b". 0: they do not count. */
+static uint32_t count_users_standbys(struct local *local)
+{
+    char names[PG_SYNC_SIZE];
+
+    print_names(local, names);
+    if (has_own_names(local) || names[strspn(names, " ")] == '\0') {
+        return 0;
+    }
+    return names[strcspn(names, "(\"")] == '('
+               ? (uint32_t)strtoul(&names[strcspn(names, "0123456789(")], NULL, 10)
+               : 1;
 }
 
 static void drop(struct local *local)
@@ -184,7 +225,7 @@ static bool release(struct local *local)
  * commit ends. Its standby connects again by itself. */
 static void end_if_it_hangs(struct local *local, pid_t sender)
 {
-    if (held_is_deaf(&local->sync.stale, sender)) {
+    if (held_is_deaf(&local->sync.stale, sender) && !local->dynamic.pause) {
         log_warning(
             "a WAL sender does not take the new synchronous_standby_names, and is ended: pid=%ld",
             (long)sender);
@@ -199,6 +240,13 @@ static bool needs_checkpoint(const struct local *local)
 {
     return local->sync.was_off || (local->sync.wanted.begins && !local->facts.in_recovery &&
                                    local->first_sync_id == 0 && !local->sync.has_checkpointed);
+}
+
+/* The daemon quotes each of its names. */
+static bool is_none_of_ours(const struct local *local, const char *names)
+{
+    return strchr(names, '"') == NULL ||
+           text_equal(names, pgparams_given_standby_names(&local->pg));
 }
 
 static void on_names(void *owner, const struct sql_result *result)
@@ -231,17 +279,19 @@ static void on_names(void *owner, const struct sql_result *result)
     }
     print_names(local, wanted);
     names = sql_cell(result, 0, 0);
-    if (!text_equal(names, wanted) && local->sync.checked_id == local->sync.wanted.id) {
+    if (!are_same_names(names, wanted) && local->sync.checked_id == local->sync.wanted.id) {
         log_error(
             "somebody has set synchronous_standby_names to '%s' in a file, and it is set back; "
-            "change synchronous_mode with " CTL_NAME " edit-config instead",
+            "change synchronous_mode or postgresql.parameters with " CTL_NAME
+            " edit-config instead",
             names);
         local->sync.is_bypassed = true;
     }
     note_bypassed(local, lsn);
     local->sync.checked_id = 0;
-    if (!text_equal(names, wanted)) {
-        local->sync.was_off = local->sync.was_off || names[0] == '\0';
+    if (!are_same_names(names, wanted)) {
+        /* The files may have had no names for a moment, between the user's and ours. */
+        local->sync.was_off = local->sync.was_off || is_none_of_ours(local, names);
         drop(local);
         if (local->sync.tries % TRIES_MAX == 1) {
             write_files(local);
@@ -250,13 +300,13 @@ static void on_names(void *owner, const struct sql_result *result)
         }
         return;
     }
-    if (wanted[0] != '\0' && sql_cell(result, 0, 1) != NULL) {
+    if (has_own_names(local) && sql_cell(result, 0, 1) != NULL) {
         end_if_it_hangs(local, (pid_t)strtol(sql_cell(result, 0, 1), NULL, 10));
         drop(local); /* Asked again soon. */
         return;
     }
     local->sync.stale = (struct told){.pid = 0};
-    if (needs_checkpoint(local) && wanted[0] != '\0') {
+    if (needs_checkpoint(local) && has_own_names(local)) {
         if (sql_query(local->sync.sql, "CHECKPOINT", 0, on_checkpoint, local, &err) != STATUS_OK) {
             log_warning("%s", err.text);
             drop(local);
@@ -349,7 +399,7 @@ static void on_shown(void *owner, const struct sql_result *result)
     print_names(local, wanted);
     /* While a wrong line becomes a comment, this session may take a reload that others refused. */
     if (ends_holding(local) && !local->edits.running && result->failure == SQL_FAILURE_NONE &&
-        result->row_count == 1 && text_equal(sql_cell(result, 0, 0), wanted)) {
+        result->row_count == 1 && are_same_names(sql_cell(result, 0, 0), wanted)) {
         finish(local, 0);
     }
 }
@@ -410,7 +460,10 @@ void sync_tend_mute(struct local *local)
         finish(local, 0);
     } else if (needs_no_session(local)) {
         write_files(local);
-    } else if (proc_signal((pid_t)local->status.server_pid, SIGINT)) {
+    } else if (
+        (local->cut || !local->dynamic.pause) &&
+        proc_signal((pid_t)local->status.server_pid, SIGINT)) {
+        /* In a pause a standby is cut only for a failover that somebody has asked for. */
         log_info("it is started again with the new synchronous_standby_names");
         local->stop_asked = true;
     }
@@ -511,8 +564,12 @@ static bool waits_in_vain(struct local *local)
     return waits && time_since(clock_boot_ms(), local->sync.apply_ms) >= APPLY_MS;
 }
 
-static const char *explain_wait(const struct local *local)
+static const char *explain_wait(struct local *local)
 {
+    if (count_users_standbys(local) > 0) {
+        return "commits wait for a standby of synchronous_standby_names in postgresql.parameters "
+               "that does not confirm them: repair it, or change the parameter";
+    }
     if (local->sync.stale.pid != 0) {
         return "commits wait for a WAL sender that hangs: look at the disk of the data directory";
     }
@@ -553,6 +610,19 @@ static void doubt_disk(struct local *local, bool has_nobody)
         local->sync.tries_disk = true;
         job_submit(job_new(local, work_try_disk, after_try_disk));
     }
+}
+
+/* True if too few standbys stream that the user's own names match. */
+static bool lacks_users_standbys(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < facts->replica_count; i++) {
+        count += text_equal(facts->replicas[i].state, "streaming") &&
+                 facts->replicas[i].sync_priority > 0;
+    }
+    return facts->writable && count < count_users_standbys(local);
 }
 
 /* One that hangs or is cut off still counts as streaming, for up to wal_sender_timeout. So it has
@@ -608,6 +678,11 @@ const char *sync_explain(struct local *local)
         time_since(clock_boot_ms(), local->sync.tried_ms) >= ALONE_MS) {
         return "commits may wait for no replica until a checkpoint has ended, so no other node "
                "takes over by itself: if this lasts, look at the checkpointer";
+    }
+    if (lacks_users_standbys(local)) {
+        local->facts.commits_wait = true;
+        return "every commit waits, because too few standbys of synchronous_standby_names in "
+               "postgresql.parameters get WAL: repair them, or change it";
     }
     if (waits_in_vain(local)) {
         return explain_wait(local);
@@ -669,9 +744,15 @@ void local_set_sync(struct local *local, const struct pg_sync *sync)
     begin(local);
 }
 
+/* In a pause, what people set stays. Until then no commit is known to be on a standby. */
+static bool leaves_names_alone(const struct local *local)
+{
+    return local->dynamic.pause && !local->sync.wanted.holds;
+}
+
 void sync_check_again(struct local *local)
 {
-    if (local->sync.was_on && local->facts.sync_id != 0) {
+    if (local->sync.was_on && local->facts.sync_id != 0 && !leaves_names_alone(local)) {
         local->sync.checked_id = local->facts.sync_id;
         begin(local);
         local_flush(local);
@@ -741,8 +822,13 @@ void sync_watch(struct local *local)
     note_bypassed(local, local->facts.position.lsn);
     /* The status may be older than the names that have just taken effect. */
     if (time_since(clock_boot_ms(), local->sync.tried_ms) >= LOCAL_TICK_MS / 2 &&
-        senders_disagree(local)) {
+        senders_disagree(local) && count_users_standbys(local) == 0) {
+        local->sync.is_bypassed =
+            local->sync.is_bypassed ||
+            (local->sync.was_on && local->facts.sync_id != 0 && leaves_names_alone(local));
         sync_check_again(local);
+    } else if (local->sync.is_bypassed && !local->facts.has_sync_option) {
+        sync_check_again(local); /* A pause has put it off. */
     }
 }
 
@@ -751,7 +837,7 @@ void sync_take_back(struct local *local, const char *names)
     char wanted[PG_SYNC_SIZE];
 
     print_names(local, wanted);
-    if (!text_equal(names, wanted)) {
+    if (!are_same_names(names, wanted)) {
         local->sync.was_on = true;
         sync_suspect(local);
     }

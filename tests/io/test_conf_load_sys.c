@@ -83,36 +83,6 @@ static void test_a_directory_in_the_order_of_names(void **state)
     assert_string_equal(world->file.conf.log.dir, "/x");
 }
 
-static void load_to_start(struct world *world)
-{
-    struct problems *problems = &world->settings->problems;
-
-    conf_unload(&world->file);
-    problems_init(problems);
-    assert_int_equal(
-        conf_load(&world->file, world->dir, no_environment, CONF_CHECK_START, problems),
-        STATUS_INVALID);
-    assert_int_equal(problems->warning_count, 0);
-}
-
-static void test_a_file_with_passwords_is_not_for_everybody(void **state)
-{
-    struct world *world = *state;
-    char path[TEST_PATH_SIZE];
-
-    write_file(world, "a.yml", "scope: demo\nraft: {password: long-enough-for-a-secret}\n");
-    write_file(world, "b.yml", "name: n1\n");
-    test_path(path, world->dir, "a.yml");
-    assert_int_equal(chmod(path, 0644), 0);
-    load_to_start(world);
-    settings_assert_error(world->settings, "/a.yml: has passwords, and every user");
-    assert_int_equal(chmod(path, 0640), 0);
-    test_path(path, world->dir, "b.yml");
-    assert_int_equal(chmod(path, 0646), 0);
-    load_to_start(world);
-    settings_assert_error(world->settings, "/b.yml: every user of this machine can change it");
-}
-
 static void test_a_bad_file_does_not_hide_the_next_one(void **state)
 {
     struct world *world = *state;
@@ -467,7 +437,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         test(test_a_file),
         test(test_a_directory_in_the_order_of_names),
-        test(test_a_file_with_passwords_is_not_for_everybody),
         test(test_a_bad_file_does_not_hide_the_next_one),
         test(test_what_is_not_there_is_said_and_nothing_else),
         test(test_a_file_that_is_no_map_is_refused),

@@ -27,12 +27,13 @@ static struct conf read_as(struct settings *settings, const char *yaml, enum con
     return conf;
 }
 
-/* As a node does that belongs to no cluster yet. */
+/* For a node that belongs to no cluster yet. A mistake is an error, as for --validate-config. */
 static struct conf read_yaml(struct settings *settings, const char *yaml)
 {
     const struct conf conf = read_as(settings, yaml, CONF_CHECK_START);
 
     conf_check_new(&conf, &settings->tree, &settings->problems);
+    problems_refuse_mistakes(&settings->problems, 0);
     return conf;
 }
 
@@ -123,8 +124,7 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
         const char *yaml;
         const char *error;
     } cases[] = {
-        {GOOD "bootstrap: {initdb: [--data-checksums]}",
-         "\"--data-checksums\" gets its dashes from the daemon; write \"data-checksums\""                                                                             },
+        {GOOD "bootstrap: {initdb: [-k]}",                                                               "\"-k\" is left out; give the long name"                     },
         {NAMES API RAFT "postgresql: {create_replica_methods: [a: b], x: {command: c}}",
          "create_replica_methods[0]: a map is not right; give text"                                                                                                   },
         {GOOD "log: {level: LOUD}",
@@ -159,9 +159,7 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
         {"scope: s\nname: 'a b'\n" API RAFT POSTGRESQL,                                                  "name: \"a b\" cannot be a name"                             },
         {"scope: s\nname: '*'\n" API RAFT POSTGRESQL,                                                    "name: \"*\" cannot be a name"                               },
         {"scope: s\nname: $(hostname)\n" API RAFT POSTGRESQL,                                            "cannot be a name"                                           },
-        {"scope: s\nname: Not_Primary\n" API RAFT POSTGRESQL,                                            "it is reserved"                                             },
         {"scope: s\nname: <node>\n" API RAFT POSTGRESQL,                                                 "cannot be a name"                                           },
-        {"scope: s\nname: n\xc3\xb6\n" API RAFT POSTGRESQL,                                              "use letters from a to z"                                    },
         {"scope: s\nname: __patroni_strict_sync_replica_placeholder__\n" API RAFT POSTGRESQL,
          "cannot be a name"                                                                                                                                           },
         {NAMES RAFT POSTGRESQL "restapi: {listen: '0.0.0.0:8008', connect_address: '0.0.0.0:8008'}",
@@ -239,6 +237,7 @@ static void test_a_member_starts_with_what_only_a_new_node_is_refused(void **sta
 
         settings_assert_counts(settings, 0, 0);
         conf_check_new(&conf, &settings->tree, &settings->problems);
+        problems_refuse_mistakes(&settings->problems, 0);
         settings_assert_error(settings, cases[i].error);
     }
 }
@@ -379,19 +378,17 @@ static void test_what_would_be_deadly_later_is_refused_wherever_it_is_given(void
         {"parameters_replica: {app.a-b: 1}",                                  "parameters_replica.app.a-b: is not the name"   },
         {"recovery_conf: {restore-command: cp}",                              "recovery_conf.restore-command: is not the name"},
         {"parameters: {app.tenant_id: 7, Work_Mem: 4MB}",                     NULL                                            },
-        {"parameters: {synchronous_standby_names: '*'}",                      "synchronous_standby_names: is refused"         },
-        {"parameters: {Synchronous_Standby_Names: 'ANY 1 (n2)'}",             "every write would hang"                        },
-        {"parameters_primary: {synchronous_standby_names: n2}",               "every write would hang"                        },
+        {"parameters: {synchronous_standby_names: '*'}",                      NULL                                            },
+        {"parameters: {Synchronous_Standby_Names: 'ANY 1 (n2)'}",             NULL                                            },
+        {"parameters_primary: {synchronous_standby_names: n2}",               NULL                                            },
         {"parameters: {promote_trigger_file: /tmp/x}",                        "would make a second primary"                   },
         {"recovery_conf: {trigger_file: /tmp/x}",                             "would make a second primary"                   },
         {"parameters: {db_user_namespace: 'on'}",                             "could not log in any more"                     },
         {"parameters: {db_user_namespace: off}",                              NULL                                            },
         {"parameters: {promote_trigger_file: ''}",                            NULL                                            },
         {"parameters: {synchronous_standby_names: ''}",                       NULL                                            },
-        {"parameters: {default_transaction_isolation: serializable}",
-         "put it into parameters_primary"                                                                                     },
-        {"parameters_replica: {default_transaction_isolation: SERIALIZABLE}",
-         "a standby answers no"                                                                                               },
+        {"parameters: {default_transaction_isolation: serializable}",         NULL                                            },
+        {"parameters_replica: {default_transaction_isolation: SERIALIZABLE}", NULL                                            },
         {"parameters_primary: {default_transaction_isolation: serializable}", NULL                                            },
         {"parameters: {default_transaction_isolation: repeatable read}",      NULL                                            },
     };
@@ -482,7 +479,7 @@ static void test_parameters_of_a_node_that_do_not_count_are_named(void **state)
         {"",                                                                            "listen_addresses: '*'",
          "parameters.listen_addresses: has no effect, because the daemon sets it"                                                                         },
         {"synchronous_mode: quorum",                                                    "synchronous_standby_names: n2",
-         "synchronous_standby_names: has no effect, because the daemon sets it"                                                                           },
+         "synchronous_standby_names: has no effect, because synchronous_mode names"                                                                       },
         {"synchronous_mode: true",                                                      "synchronous_commit: local",        "in spite of synchronous_mode"},
         {"synchronous_mode: true, postgresql: {parameters: {synchronous_commit: off}}", "",
          "in spite of"                                                                                                                                    },

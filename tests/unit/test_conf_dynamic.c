@@ -54,7 +54,7 @@ static void test_a_wrong_value_is_an_error_and_its_default(void **state)
         {"ttl: ten",                                         "ttl: \"ten\""                                               },
         {"ttl: [2]",                                         "ttl: a list is not right"                                   },
         {"ttl: -5",                                          "ttl: \"-5\""                                                },
-        {"ttl: 3601",                                        "ttl: \"3601\""                                              },
+        {"ttl: 86401",                                       "ttl: \"86401\""                                             },
         {"synchronous_mode: some",                           "give one of off|on|quorum"                                  },
         {"failsafe_mode: 2",                                 "failsafe_mode: \"2\""                                       },
         {"maximum_lag_on_failover: -1",                      "maximum_lag_on_failover: \"-1\""                            },
@@ -293,9 +293,9 @@ static void test_what_is_wrong_already_refuses_no_other_change(void **state)
         const char *change;
         bool is_right;
     } cases[] = {
-        {"pause: true\n",        true },
-        {"ttl: soon\n",          false},
-        {"no_such_setting: 1\n", false},
+        {"pause: true\n",  true },
+        {"ttl: soon\n",    false},
+        {"loop_wiat: 1\n", false},
     };
 
     (void)state;

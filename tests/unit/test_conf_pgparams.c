@@ -85,7 +85,6 @@ static void test_defaults(void **state)
         {"cluster_name",              "demo",                true },
         {"hot_standby",               "on",                  true },
         {"restart_after_crash",       "off",                 true },
-        {"update_process_title",      "on",                  true },
         {"wal_level",                 "replica",             true },
         {"max_connections",           "100",                 true },
         {"max_locks_per_transaction", "64",                  true },
@@ -211,6 +210,7 @@ static void test_what_the_daemon_owns_is_left_out_with_a_warning(void **state)
         "{}");
 
     (void)state;
+    world->input.is_synchronous = true;
     compute(world);
     assert_param(world, "hot_standby", "on");
     assert_param(world, "restart_after_crash", "off");
@@ -227,20 +227,6 @@ static void test_what_the_daemon_owns_is_left_out_with_a_warning(void **state)
         settings_assert_warning(world->settings, warning);
     }
     settings_assert_counts(world->settings, 0, 11);
-}
-
-static void test_the_titles_of_processes_stay_on(void **state)
-{
-    struct world *world = new_world(
-        "parameters_replica: {update_process_title: off}",
-        "postgresql: {parameters: {Update_Process_Title: off}}");
-
-    (void)state;
-    pgparams_check_change(world->input.dynamic_parameters, NULL, true, &world->settings->problems);
-    compute(world);
-    assert_param(world, "update_process_title", "on");
-    settings_assert_warning(world->settings, "update_process_title: stays on");
-    settings_assert_counts(world->settings, 0, 2);
 }
 
 static void test_the_role_s_parameters_stand_over_the_common_ones(void **state)
@@ -293,7 +279,7 @@ static void test_what_would_keep_postgresql_down_is_left_out_too(void **state)
     (void)state;
     compute(world);
     assert_param(world, "app.tenant-id", NULL);
-    assert_param(world, "default_transaction_isolation", NULL);
+    assert_param(world, "default_transaction_isolation", "repeatable read");
     settings_assert_warning(world->settings, "app.tenant-id: is left out: it is not the name");
 }
 
@@ -417,7 +403,6 @@ int main(void)
         cmocka_unit_test(test_a_value_against_its_rule_is_replaced_by_the_default),
         cmocka_unit_test(test_the_locks_of_a_version_count_only_without_a_setting),
         cmocka_unit_test(test_what_the_daemon_owns_is_left_out_with_a_warning),
-        cmocka_unit_test(test_the_titles_of_processes_stay_on),
         cmocka_unit_test(test_the_role_s_parameters_stand_over_the_common_ones),
         cmocka_unit_test(test_a_standby_starts_with_what_its_primary_had),
         cmocka_unit_test(test_what_would_keep_postgresql_down_is_left_out_too),

@@ -1,0 +1,391 @@
+/*
+ * Settings that a release has started with start again, unless they open a security hole.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/file_sys.h"
+#include "base/text.h"
+#include "conf/effective_json.h"
+#include "conf/load_sys.h"
+#include "conf/pgparams.h"
+#include "conf/tree_json.h"
+#include "tests/lib/settings.h"
+
+#define OUTCOME_SIZE 4096
+
+enum grade {
+    SILENT,
+    WARNING,
+    MISTAKE,     /* It starts with a warning, and `check` calls it wrong. */
+    MEMBER_ONLY, /* A member starts with a warning, a new node does not. */
+    REFUSED,
+};
+
+struct example {
+    const char *yaml;
+    enum grade grade;
+    const char *effect; /* A part of what describe() writes; NULL: starting is all. */
+    mode_t mode;        /* Of the file; 0: 0600. */
+};
+
+static const char base[] =
+    "scope: demo\n"
+    "name: n1\n"
+    "restapi: {listen: '0.0.0.0:8008', connect_address: '10.0.0.1:8008'}\n"
+    "raft: {self_addr: '10.0.0.1:2222', partner_addrs: ['10.0.0.2:2222'],\n"
+    "       password: 8c2f51d07be94a36}\n"
+    "postgresql: {listen: '0.0.0.0:5432', connect_address: '10.0.0.1:5432', data_dir: /data,\n"
+    "  authentication: {superuser: {username: postgres}, replication: {username: rep}}}\n";
+
+#define PASSWORD "restapi: {authentication: {username: a, password: b}}"
+
+/* Each is a second file, which wins over the one above. */
+static const struct example files[] = {
+    {"name: n2",                                                                         SILENT,      NULL,                            0644},
+    {PASSWORD,                                                                           SILENT,      NULL,                            0660},
+    {PASSWORD,                                                                           MISTAKE,     NULL,                            0644},
+    {PASSWORD,                                                                           REFUSED,     NULL,                            0666},
+    {"raft: {password: secret}",                                                         MEMBER_ONLY, NULL,                            0   },
+    {"raft: {old_password: secret}",                                                     SILENT,      NULL,                            0   },
+    {"raft: {data_dir: /data/raft}",                                                     MEMBER_ONLY, "rewinds=0 clones=0",            0   },
+    {"raft: {data_dir: ~/raft}",                                                         MISTAKE,     NULL,                            0   },
+    {"name: z\xc3\xbcrich-1",                                                            SILENT,      NULL,                            0   },
+    {"name: not_primary",                                                                SILENT,      NULL,                            0   },
+    {"scope: not_primary",                                                               SILENT,      NULL,                            0   },
+    {"name: db$1",                                                                       MISTAKE,     NULL,                            0   },
+    {"name: '*'",                                                                        MISTAKE,     NULL,                            0   },
+    {"log: {dir: '/var/log/${NAME}'}",                                                   MISTAKE,     NULL,                            0   },
+    {"restapi: {listen: '0:8008'}",                                                      SILENT,      NULL,                            0   },
+    {"tags: {place: \xe2\x80\x9c"
+     "cellar\xe2\x80\x9d}",                                                         MISTAKE,     NULL,                            0   },
+    {"tags: {novote: sometimes}",                                                        MISTAKE,     NULL,                            0   },
+    {"vip: 10.0.0.100",                                                                  MISTAKE,     "vip=0",                         0   },
+    {"vip: {ip: 10.0.0.100}",                                                            MISTAKE,     "vip=0",                         0   },
+    {"pgbouncer: true",                                                                  MISTAKE,     NULL,                            0   },
+    {"pgbouncer: {port: default}",                                                       MISTAKE,     NULL,                            0   },
+    {"postgresql: {pgpass: ~/.pgpass}",                                                  MISTAKE,     NULL,                            0   },
+    {"postgresql: {listen: '127.0.0.1:5432'}",                                           MISTAKE,     NULL,                            0   },
+    {"postgresql: {authentication: {rewind: {sslmode: required}}}",                      MISTAKE,     NULL,                            0   },
+    {"postgresql: {basebackup: [--verbose, --max-rate=9M, {--waldir: /w}, {label: x}]}", SILENT,
+     "[\"verbose\",{\"max-rate\":\"9M\"},{\"waldir\":\"/w\"},{\"label\":\"x\"}]",                                                      0   },
+    {"postgresql: {basebackup: {--max-rate: 9M}}",                                       SILENT,      "[{\"max-rate\":\"9M\"}]",       0   },
+    {"postgresql: {basebackup: [-P, verbose]}",                                          MISTAKE,     "[\"verbose\"]",                 0   },
+    {"postgresql: {basebackup: [--wal-method=stream]}",                                  MISTAKE,     "[{\"wal-method\":\"stream\"}]",
+     0                                                                                                                                     },
+    {"postgresql: {rewind: [--debug]}",                                                  SILENT,      "[\"debug\"]",                   0   },
+    {"bootstrap: {initdb: [--data-checksums]}",                                          SILENT,      "[\"data-checksums\"]",          0   },
+    {"bootstrap: {dcs: {ttl: 7200}}",                                                    WARNING,     NULL,                            0   },
+    {"bootstrap: {dcs: {owner: team-db}}",                                               WARNING,     NULL,                            0   },
+    {"bootstrap: {dcs: {slots: {a: {database: b, plugin: c}}}}",                         MISTAKE,     NULL,                            0   },
+};
+
+/* Each stands in a file, in bootstrap.dcs, and in the stored dynamic configuration. */
+static const struct example sections[] = {
+    {"postgresql: {parameters: {synchronous_standby_names: 'ANY 1 (*)'}}",              SILENT,
+     "primary: ANY 1 (*),-; replica: ANY 1 (*),-;",                                                               0},
+    {"postgresql: {parameters_primary: {Synchronous_Standby_Names: n2}}",               SILENT,
+     "primary: n2,-; replica: n2,-;",                                                                             0},
+    {"postgresql: {parameters_replica: {synchronous_standby_names: n2}}",               WARNING,
+     "primary: -,-; replica: -,-;",                                                                               0},
+    {"postgresql: {parameters: {default_transaction_isolation: serializable}}",         SILENT,
+     "primary: -,serializable; replica: -,repeatable read;",                                                      0},
+    {"postgresql: {parameters_replica: {default_transaction_isolation: SERIALIZABLE}}", WARNING,
+     "primary: -,-; replica: -,repeatable read;",                                                                 0},
+    {"postgresql: {parameters: {promote_trigger_file: /x}}",                            MISTAKE, "deadly=0",      0},
+    {"postgresql: {parameters: {db_user_namespace: on}}",                               MISTAKE, "deadly=0",      0},
+    {"postgresql: {parameters: {app.tenant-id: 7}}",                                    MISTAKE, "deadly=0",      0},
+    {"postgresql: {recovery_conf: {app.tenant-id: 7}}",                                 MISTAKE, "deadly=0",      0},
+    {"postgresql: {basebackup: [--verbose]}",                                           SILENT,  "[\"verbose\"]", 0},
+};
+
+static const char *const no_environment[] = {NULL};
+
+struct world {
+    char dir[TEST_PATH_SIZE];
+    struct problems problems;
+    struct conf_file file;
+};
+
+static int set_up(void **state)
+{
+    static struct world world;
+
+    /* Others can enter it, wherever TMPDIR is. */
+    text_copy_cut(world.dir, sizeof world.dir, "/tmp/pgbaton-test-XXXXXX");
+    assert_non_null(mkdtemp(world.dir));
+    assert_int_equal(chmod(world.dir, 0755), 0);
+    *state = &world;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct world *world = *state;
+
+    conf_unload(&world->file);
+    test_dir_remove(world->dir);
+    return 0;
+}
+
+static void write_file(const struct world *world, const char *name, const char *text, mode_t mode)
+{
+    char path[TEST_PATH_SIZE];
+    struct err err;
+
+    test_path(path, world->dir, name);
+    test_ok(file_replace(path, text, strlen(text), 0600, &err), &err);
+    assert_int_equal(chmod(path, mode == 0 ? 0600 : mode), 0);
+}
+
+/* As the daemon does at its start. */
+static enum grade start(struct world *world, const char *yaml, mode_t mode)
+{
+    struct problems *problems = &world->problems;
+    enum grade grade = SILENT;
+
+    write_file(world, "1.yml", base, 0);
+    write_file(world, "2.yml", yaml, mode);
+    conf_unload(&world->file);
+    problems_init(problems);
+    if (conf_load(&world->file, world->dir, no_environment, CONF_CHECK_START, problems) !=
+        STATUS_OK) {
+        return REFUSED;
+    }
+    conf_check_new(&world->file.conf, &world->file.tree, problems);
+    for (uint32_t i = 0; i < problems->count; i++) {
+        grade = problems->items[i].is_mistake || grade == MISTAKE ? MISTAKE : WARNING;
+    }
+    return problems->error_count > 0 ? MEMBER_ONLY : grade;
+}
+
+static void assert_grade(struct world *world, const char *yaml, const struct example *example)
+{
+    const enum grade grade = start(world, yaml, example->mode);
+
+    if (grade != example->grade) {
+        fail_msg(
+            "%s has grade %d: %s", yaml, (int)grade,
+            world->problems.count > 0 ? world->problems.items[0].text : "");
+    }
+}
+
+static bool is_deadly(const char *name)
+{
+    return strchr(name, '-') != NULL || text_ends_with(name, "trigger_file") ||
+           text_equal(name, "db_user_namespace");
+}
+
+/* Returns how many parameters of this role are deadly. */
+static int describe_role(
+    struct world *world, const struct conf_effective *effective, enum pgparams_role role,
+    struct text *out)
+{
+    static struct pgparams got;
+    const struct pgparams_input input = {
+        .postgresql = &effective->postgresql,
+        .dynamic_parameters = effective->parameters,
+        .scope = "demo",
+        .role = role,
+        .default_max_locks = "64",
+    };
+    const char *names = NULL;
+    const char *isolation = NULL;
+    int deadly = 0;
+
+    pgparams_compute(&got, &world->file.tree, &input, &world->problems);
+    names = pgparams_find(&got, "synchronous_standby_names");
+    isolation = pgparams_find(&got, "default_transaction_isolation");
+    text_addf(
+        out, "%s: %s,%s; ", role == PGPARAMS_ROLE_PRIMARY ? "primary" : "replica",
+        names == NULL ? "-" : names, isolation == NULL ? "-" : isolation);
+    for (uint32_t i = 0; i < got.count; i++) {
+        deadly += is_deadly(got.items[i].name) ? 1 : 0;
+    }
+    for (uint32_t i = 0; i < got.recovery_count; i++) {
+        deadly += is_deadly(got.recovery[i].name) ? 1 : 0;
+    }
+    return deadly;
+}
+
+/* What is in effect with the loaded file and this stored configuration. */
+static void describe(struct world *world, const char *stored, struct text *out)
+{
+    const struct conf *conf = &world->file.conf;
+    struct conf_effective *effective = NULL;
+    const struct node *options[3];
+    int deadly = 0;
+    struct err err;
+
+    test_ok(
+        conf_effective_create(conf, stored, strlen(stored), &world->problems, &effective, &err),
+        &err);
+    assert_int_equal(world->problems.error_count, 0);
+    deadly += describe_role(world, effective, PGPARAMS_ROLE_PRIMARY, out);
+    deadly += describe_role(world, effective, PGPARAMS_ROLE_REPLICA, out);
+    text_addf(
+        out, "deadly=%d vip=%d rewinds=%d clones=%d ttl=%lld ", deadly, conf->vip != NULL,
+        effective->postgresql.use_pg_rewind,
+        effective->postgresql.remove_data_directory_on_missing_wal,
+        (long long)effective->dynamic.ttl_ms);
+    options[0] = effective->postgresql.basebackup;
+    options[1] = effective->postgresql.rewind;
+    options[2] = conf->bootstrap.initdb;
+    for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
+        if (options[i] != NULL) {
+            test_ok(tree_json_print(options[i], 0, out, &err), &err);
+        }
+    }
+    conf_effective_destroy(effective);
+}
+
+static void assert_effect(struct world *world, const char *stored, const char *effect)
+{
+    char outcome[OUTCOME_SIZE];
+    char *kept = outcome;
+    struct text text;
+
+    text_init(&text, outcome, sizeof outcome);
+    describe(world, stored, &text);
+    for (const char *at = outcome; *at != '\0'; at++) { /* JSON without its blanks. */
+        if (*at != ' ' || effect[0] != '[') {
+            *kept++ = *at;
+        }
+    }
+    *kept = '\0';
+    if (strstr(outcome, effect) == NULL) {
+        fail_msg("\"%s\" lacks \"%s\"", outcome, effect);
+    }
+}
+
+static void test_files(void **state)
+{
+    struct world *world = *state;
+
+    for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+        assert_grade(world, files[i].yaml, &files[i]);
+        if (files[i].effect != NULL) {
+            assert_effect(world, "{}", files[i].effect);
+        }
+    }
+}
+
+static void test_the_section_postgresql_wherever_it_stands(void **state)
+{
+    struct world *world = *state;
+
+    for (size_t i = 0; i < ARRAY_SIZE(sections); i++) {
+        struct settings *settings = settings_new();
+        const struct node *stored = settings_parse(settings, sections[i].yaml);
+        char buffer[OUTCOME_SIZE];
+        struct text text;
+        struct err err;
+
+        assert_grade(world, sections[i].yaml, &sections[i]);
+        assert_effect(world, "{}", sections[i].effect);
+
+        (void)snprintf(buffer, sizeof buffer, "bootstrap: {dcs: {%s}}", sections[i].yaml);
+        assert_grade(world, buffer, &sections[i]);
+        text_init(&text, buffer, sizeof buffer);
+        test_ok(tree_json_print(stored, 0, &text, &err), &err);
+        assert_effect(world, buffer, sections[i].effect);
+
+        /* A mistake is refused when it is new, and holds up no other change when it is not. */
+        assert_int_equal(
+            conf_dynamic_validate(&settings->tree, stored, NULL, &settings->problems),
+            sections[i].grade != MISTAKE);
+        problems_init(&settings->problems);
+        assert_true(conf_dynamic_validate(&settings->tree, stored, stored, &settings->problems));
+    }
+}
+
+static void test_a_stored_ttl_of_two_hours_is_one_hour(void **state)
+{
+    struct world *world = *state;
+
+    assert_int_equal(start(world, "{}", 0), SILENT);
+    assert_effect(world, "{\"ttl\": 7200}", "ttl=3600000 ");
+}
+
+static void test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not(void **state)
+{
+    static const struct {
+        const char *yaml;
+        const char *error; /* NULL: it is taken. */
+    } changes[] = {
+        {"ttl: 7200",                              NULL                                     },
+        {"owner: team-db",                         NULL                                     },
+        {"pause_reason: migration",                NULL                                     },
+        {"postgresql_version: 15",                 NULL                                     },
+        {"primary: site-a",                        NULL                                     },
+        {"example.com/owner: me",                  NULL                                     },
+        {"postgresql: {owner: me, notes: {a: b}}", NULL                                     },
+        {"tll: 5",                                 "do you mean \"ttl\""                    },
+        {"TTL: 5",                                 "do you mean \"ttl\""                    },
+        {"ttl_seconds: 5",                         "do you mean \"ttl\""                    },
+        {"paused: true",                           "do you mean \"pause\""                  },
+        {"syncronus_mode: on",                     "do you mean \"synchronous_mode\""       },
+        {"sync_mode: on",                          "do you mean \"synchronous_mode\""       },
+        {"max_lag_on_failover: 1",                 "do you mean \"maximum_lag_on_failover\""},
+        {"standby_cluster: {hots: a}",             "do you mean \"standby_cluster.host\""   },
+        {"postgresql: {use_pgrewind: true}",       "do you mean \"use_pg_rewind\""          },
+        {"max_connections: 200",                   "belong into postgresql.parameters"      },
+        {"postgresql: {work_mem: 8MB}",            "belong into postgresql.parameters"      },
+        {"postgresql.use_slots: false",            "write a section for each part"          },
+        {"ttl: soon\nfailsave_mode: true",         "do you mean \"failsafe_mode\""          },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
+        struct settings *settings = settings_new();
+
+        if (conf_dynamic_validate(
+                &settings->tree, settings_parse(settings, changes[i].yaml), NULL,
+                &settings->problems) != (changes[i].error == NULL)) {
+            fail_msg("%s is judged wrongly", changes[i].yaml);
+        }
+        if (changes[i].error != NULL) {
+            settings_assert_error(settings, changes[i].error);
+        }
+    }
+}
+
+static void test_a_closed_directory_protects_its_files(void **state)
+{
+    struct world *world = *state;
+
+    assert_int_equal(chmod(world->dir, 0700), 0);
+    assert_int_equal(start(world, PASSWORD, 0644), MISTAKE);
+    assert_int_equal(start(world, PASSWORD, 0666), MISTAKE);
+}
+
+/* The packages replace the daemon only if --validate-config passes. */
+static void test_a_member_with_a_guessable_password_can_take_a_new_package(void **state)
+{
+    struct world *world = *state;
+    char yaml[2 * TEST_PATH_SIZE];
+
+    (void)snprintf(yaml, sizeof yaml, "raft: {password: secret, data_dir: '%s'}", world->dir);
+    assert_int_equal(start(world, yaml, 0644), MEMBER_ONLY);
+    assert_int_equal(conf_check_main(world->dir, no_environment, NULL, false), 1);
+    write_file(world, "data.mdb", "", 0);
+    assert_int_equal(conf_check_main(world->dir, no_environment, NULL, false), 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_files),
+        TEST(test_the_section_postgresql_wherever_it_stands),
+        TEST(test_a_stored_ttl_of_two_hours_is_one_hour),
+        TEST(test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not),
+        TEST(test_a_closed_directory_protects_its_files),
+        TEST(test_a_member_with_a_guessable_password_can_take_a_new_package),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
