@@ -5,7 +5,8 @@
  * Then the daemon writes a first line into pg_hba.conf. It lets the superuser in through the Unix
  * socket, if the kernel says that the caller is the user that PostgreSQL runs as. This user owns
  * all files of the server, so the line gives nobody more than he has. It names only the database
- * that the daemon uses, because it replaces the other lines for this superuser there.
+ * that the daemon uses, because it replaces the other lines for this superuser there. In a pause
+ * nothing is written: people may have closed the server on purpose.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,7 +101,7 @@ void local_let_in(struct local *local)
 {
     struct job *job;
 
-    if (local->closing || local->socket.dir[0] == '\0' ||
+    if (local->closing || local->dynamic.pause || local->socket.dir[0] == '\0' ||
         (local->let_in_ms != 0 && time_since(clock_boot_ms(), local->let_in_ms) < TRY_AGAIN_MS) ||
         !is_our_file(local)) {
         return;

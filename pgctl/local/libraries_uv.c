@@ -4,9 +4,10 @@
  * If it does not, nobody can log in any more, and in versions 13 and 14 no replica can connect. A
  * reload is enough for that. Our own sessions load no libraries, and would not notice. So after
  * each reload, and once in a while, we log in as clients do. What ALTER SYSTEM has set is then
- * taken back, and of everything else people are told. So they are if our own role or database has
- * been closed, or if the replicas have a stream and could not get another one. A replica tries that
- * itself, because a dump from another cluster may have changed the passwords of the roles.
+ * taken back, except in a pause, and of everything else people are told. So they are if our own
+ * role or database has been closed, or if the replicas have a stream and could not get another one.
+ * A replica tries that itself, because a dump from another cluster may have changed the passwords
+ * of the roles.
  */
 #include <stdio.h>
 #include <string.h>
@@ -60,6 +61,13 @@ static void set_fault(struct local *local, const char *fault)
 static enum status work_take(struct job *job, struct err *err)
 {
     return files_take_libraries(&job->files, &job->took_back, err);
+}
+
+static enum status work_take_nothing(struct job *job, struct err *err)
+{
+    (void)err;
+    job->took_back = false;
+    return STATUS_OK;
 }
 
 static void after_take(struct local *local, struct job *job)
@@ -188,7 +196,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
                               "service, or end sessions");
         return;
     }
-    job = job_new(local, work_take, after_take);
+    job = job_new(local, local->dynamic.pause ? work_take_nothing : work_take, after_take);
     text_copy_cut(job->why, sizeof job->why, watch_words_of_server(err->text));
     job_submit(job);
 }
