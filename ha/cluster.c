@@ -1,7 +1,7 @@
 /*
  * Each command has a function that first asks whether the state is the one the command
  * expects, and only then changes anything. The rules' numbers are those of
- * docs/architecture.md.
+ * docs/dev/architecture.md.
  */
 #include "ha/cluster.h"
 

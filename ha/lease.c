@@ -1,6 +1,6 @@
 /*
  * The three conditions of a voter and the count of the holder. The rules' numbers are
- * those of docs/architecture.md.
+ * those of docs/dev/architecture.md.
  */
 #include "ha/lease.h"
 

@@ -1,6 +1,6 @@
 /*
  * Synchronous commits: for which standbys the primary waits, and which node has all that was
- * acknowledged. The rules' numbers are those of docs/architecture.md.
+ * acknowledged. The rules' numbers are those of docs/dev/architecture.md.
  *
  * The replicated state lists every rule by which a commit may have been acknowledged (cluster.h). A
  * node may become primary if nothing that any of these rules has let through can be missing on it.

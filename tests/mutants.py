@@ -30,7 +30,7 @@ SIM_SECONDS = 900
 E2E_SECONDS = 600
 
 # Name, what is taken away, file, then each text and its replacement. The numbers are those of
-# docs/architecture.md; rules that speak of synchronous modes come with these.
+# docs/dev/architecture.md; rules that speak of synchronous modes come with these.
 MUTANTS = [
     # Answering a round.
     ("rule-1-newer-epoch", "a voter answers although its log holds a newer epoch", "ha/lease.c",

@@ -1,7 +1,7 @@
 /*
  * The backlog: WAL that an earlier primary has not archived. PostgreSQL leaves it out for good,
  * because a replica takes all WAL that it receives for archived. So the daemon of the next primary
- * runs archive_command for it (docs/decisions/0041-the-backlog-of-the-archive.md).
+ * runs archive_command for it (docs/dev/decisions/0041-the-backlog-of-the-archive.md).
  *
  * The primary tells all nodes the oldest file that the archive may lack, and they note it on disk.
  * This note lags a little. So the archive may have the first files already, and refuse them.

@@ -1,6 +1,6 @@
 /*
  * The high-water mark: how far the WAL of this node has reached on its disk. A node that has less
- * after a start has lost some (docs/decisions/0036-high-water-mark.md).
+ * after a start has lost some (docs/dev/decisions/0036-high-water-mark.md).
  */
 #include "base/clock_sys.h"
 #include "base/log.h"

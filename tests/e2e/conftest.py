@@ -12,7 +12,8 @@ import net
 from lab import BUILD, POSTGRES_PROGRAMS, Lab
 
 # Workers take whole files. If a long one came last, the other workers would have nothing to do.
-LONGEST = ("sync", "sites", "backup", "rejoin", "network", "members", "slots", "major_upgrade")
+LONGEST = ("sync", "sites", "backup", "rejoin", "network", "members", "slots", "major_upgrade",
+           "manual")
 
 
 def pytest_collection_modifyitems(items):

@@ -1,4 +1,4 @@
-"""The Debian package on three machines with systemd, as docs/operations.md tells people to use it.
+"""The Debian package on three machines with systemd, as docs/install.md tells people to use it.
 
 `make e2e-install` runs this. It takes minutes, so `make check` does not.
 """

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Fails if the service has more rights than docs/decisions/0031-sandbox.md says: 2.9 of 10 points.
+# Fails if the service has more rights than docs/dev/decisions/0031-sandbox.md says: 2.9 of 10 points.
 set -eu
 cd "$(dirname "$0")/../.."
 systemd-analyze security --no-pager --offline=true --threshold=29 conf/pgbaton.service

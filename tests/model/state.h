@@ -2,7 +2,7 @@
  * tests/model/state.h - the model's settings and state, and what the protocol asks of a state about
  * epochs, leases and the membership. wal.h has what it asks about WAL.
  *
- * Each question is one rule of docs/architecture.md, or a condition that ha/ puts the same way.
+ * Each question is one rule of docs/dev/architecture.md, or a condition that ha/ puts the same way.
  */
 #ifndef PGBATON_TESTS_MODEL_STATE_H
 #define PGBATON_TESTS_MODEL_STATE_H
@@ -60,7 +60,8 @@ typedef uint8_t u8;
     X(most, 1, "the largest W after such a change")                                          \
     X(lost, 0, "with back=: nodes of which one is lost for good after the faults")
 
-/* 1: the rule is in force. 0: it is taken away. The numbers are those of docs/architecture.md. */
+/* 1: the rule is in force. 0: it is taken away. The numbers are those of docs/dev/architecture.md.
+ */
 #define MODEL_RULES(X)                                                                            \
     X(pledge_in_log, 1, "1: a voter's epoch is the highest in its log, not the highest applied")  \
     X(grant_in_log, 1, "1: answers only with that very grant in the log")                         \
