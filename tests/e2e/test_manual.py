@@ -205,22 +205,23 @@ def test_a_machine_joins_after_its_setup_was_undone_and_another_one_leaves(clust
     cluster.names.remove("n4")
 
 
-def test_all_nodes_stop_and_start_again_with_tls(cluster):
+def test_all_nodes_stop_and_start_again_with_tls_and_a_login(cluster):
     def change_settings(sample):
         for machine in machines:
-            changed = merge(machine.settings(), yaml.safe_load(sample))
+            changed = merge(machine.settings(), yaml.safe_load(here(sample)))
             (machine.root / SETTINGS).write_text(yaml.safe_dump(changed))
 
     machines = cluster.whole()
-    servers, clients = manual.blocks(manual.section("security", "TLS"), "yaml")
     for machine in reversed(machines):
         succeed(machine, line_of("maintenance", "systemctl stop"))
-    change_settings(servers)
-    change_settings(clients)
+    for heading in ("TLS", "Logins for HTTP"):
+        for sample in manual.blocks(manual.section("security", heading), "yaml"):
+            change_settings(sample)
     for machine in machines:
         succeed(machine, "systemctl enable --now pgbaton")
     primary, replica, _ = cluster.whole()
     succeed(replica, line_of("maintenance", "reload") + " --force")
+    succeed(replica, line_of("replication", "edit-config") + " -s ttl=6 --force")
     address = primary.net.addresses[primary.name]
     succeed(replica, f"curl -sf --cacert /etc/pgbaton/ca.crt https://{address}:8008/primary")
     query = "SELECT count(*) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl"
