@@ -79,7 +79,7 @@ def test_the_shipped_samples_are_right(name, tmp_path):
     assert (done.returncode, done.stderr) == (0, "")
     file.chmod(0o644)
     done = run("--validate-config", file)
-    assert done.returncode == 1 and "use chmod o-rwx" in done.stderr
+    assert done.returncode == 0 and "warning: " in done.stderr and "use chmod o-rwx" in done.stderr
 
 
 @pytest.mark.parametrize("password", [PLACEHOLDER, "secret", "0123456789abcde", "abababababababababab"])
