@@ -811,7 +811,13 @@ static json_t *make_state_member(const struct ha_member_view *member)
     put_text(item, "trouble", status->trouble);
     put_text(item, "progress", status->progress);
     if (status->permanent_slots[0] != '\0') {
-        put(item, "slots", make_slots(status->permanent_slots));
+        json_t *slots = make_slots(status->permanent_slots);
+        const size_t shown = json_object_size(slots);
+
+        put(item, "slots", slots);
+        if (status->permanent_slot_count > shown) {
+            put_number(item, "more_slots", status->permanent_slot_count - shown);
+        }
     }
     put_flag(item, "leaving", status->leaving);
     put_flag(item, "stopping", status->stopping);

@@ -2,8 +2,9 @@
  * When a replica is restarted for its copies of logical slots.
  *
  * PostgreSQL reads its slots only when it starts (pgctl/local/logical_uv.c). One replica at a time
- * does it, so that reads go on, and synchronous commits have somebody to wait for. If a restart has
- * brought no usable copy, the next one comes later each time.
+ * does it, so that reads go on, and synchronous commits have somebody to wait for. No replica does
+ * it unless a failover gains from it, nor in a pause or during a change of primary. If a restart
+ * has brought no usable copy, the next one comes later each time.
  */
 #include "base/text.h"
 #include "base/time.h"
@@ -24,7 +25,7 @@ void copies_tick(struct ha *ha)
     const bool streams = text_equal(ha->facts.receiver_state, "streaming");
     const bool is_paused = ha->dynamic.pause || pause_stands(ha);
 
-    if (!ha->facts.slots_wait || !streams || is_paused) {
+    if (!ha->facts.slots_wait || !streams || is_paused || ha->slots.needs_no_copies) {
         copies->wish_ms = 0;
     } else if (copies->wish_ms == 0) {
         copies->wish_ms = ha->now_ms;
@@ -32,6 +33,20 @@ void copies_tick(struct ha *ha)
     if (streams && ha->facts.slots_ready) {
         copies->restart_count = 0;
     }
+}
+
+/* Replicas that can take over go first. */
+static bool goes_first(const struct ha *ha, const struct ha_status *other)
+{
+    return other->nofailover != ha->settings.nofailover ? !other->nofailover
+                                                        : other->member.id < ha->self;
+}
+
+/* While it is away, this replica may be the only one for a failover, or for commits to wait for. */
+static bool is_missed(const struct ha *ha, const struct ha_status *other)
+{
+    return !other->streaming && !other->nostream &&
+           (!other->nofailover || (sync_is_wanted(ha) && !other->nosync));
 }
 
 static bool is_another_first(const struct ha *ha)
@@ -44,8 +59,8 @@ static bool is_another_first(const struct ha *ha)
         const bool is_replica = status != NULL && id != ha->self && !status->member.witness &&
                                 id != cluster_grantee(&ha->cluster);
 
-        if (is_replica && ((status->slots_wait && id < ha->self) ||
-                           (!status->streaming && !status->nostream && is_patient))) {
+        if (is_replica && ((status->slots_wait && goes_first(ha, status)) ||
+                           (is_missed(ha, status) && is_patient))) {
             return true;
         }
     }
@@ -56,7 +71,8 @@ bool copies_begin_restart(struct ha *ha)
 {
     struct ha_copies *copies = &ha->copies;
 
-    if (copies->wish_ms == 0 || time_since(ha->now_ms, copies->wish_ms) < WISH_MS ||
+    if (copies->wish_ms == 0 || ha_is_moving(ha) ||
+        time_since(ha->now_ms, copies->wish_ms) < WISH_MS ||
         time_since(ha->now_ms, copies->restarted_ms) <
             time_pause(PAUSE_FIRST_MS, copies->restart_count, PAUSE_MOST_MS) ||
         is_another_first(ha)) {

@@ -203,6 +203,8 @@ struct ha_status {
     char pending_restart_reason[512];
     char settings_refused[PG_TEXT_SIZE];
     char permanent_slots[PG_PERMANENT_SIZE]; /* Of the primary, as in struct pg_facts. */
+    uint32_t permanent_slot_count;           /* The same. */
+    struct pg_unmade_slots unmade_slots;     /* The same. */
     struct pg_position unarchived;           /* The same. */
     bool slots_wait;                         /* It wants to restart for copies of logical slots. */
     bool slots_unready;                      /* A failover to it would lose a logical slot. */

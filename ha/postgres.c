@@ -34,6 +34,17 @@ bool action_may_start(const struct ha *ha)
            ha->update->action == NULL && ha->now_ms >= ha->retry_ms;
 }
 
+/* What the last primary has told of the slots that it never made; nothing if we have not heard. */
+static struct pg_unmade_slots find_unmade_slots(const struct ha *ha)
+{
+    const struct cluster_grant *served = cluster_last_served(&ha->cluster);
+    const struct ha_status *status = served == NULL ? NULL : ha_known_status(ha, served->node);
+
+    return status != NULL && status->marker_epoch >= served->epoch
+               ? status->unmade_slots
+               : (struct pg_unmade_slots){.names_crc = 0};
+}
+
 void action_start(struct ha *ha, struct pg_action action, const char *why)
 {
     ASSERT(ha->update->action == NULL && action.kind != PG_ACTION_NONE);
@@ -42,6 +53,9 @@ void action_start(struct ha *ha, struct pg_action action, const char *why)
         action.kind == PG_ACTION_STOP);
     if (action.kind == PG_ACTION_STOP && ha->facts.run == PG_RUN_DYING) {
         action.stop = PG_STOP_KILL; /* There is no postmaster that would end the others. */
+    }
+    if (action.kind == PG_ACTION_PROMOTE) {
+        action.unmade_slots = find_unmade_slots(ha);
     }
     action.id = ++ha->action_id;
     ha->action = action;
@@ -754,7 +768,42 @@ static void list_slots(const struct ha *ha, struct pg_slots *slots)
     }
 }
 
-/* "name lsn,name lsn". One that was cut off at the end is left out until the next time. */
+/* True if this member streams from this node, or from one that does, as far as their tags say. */
+static bool is_below(const struct ha *ha, const struct ha_status *status)
+{
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX && status != NULL; i++) {
+        const struct cluster_member *above =
+            status->replicatefrom[0] == '\0'
+                ? NULL
+                : cluster_find_name(&ha->cluster, status->replicatefrom);
+
+        if (above != NULL && above->id == ha->self) {
+            return true;
+        }
+        status = above == NULL ? NULL : ha_known_status(ha, above->id);
+    }
+    return false;
+}
+
+/* A replica gets its copies of logical slots from the server that it streams from. */
+static bool may_failover_need_copies(const struct ha *ha)
+{
+    if (!ha->settings.nofailover) {
+        return true;
+    }
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        const struct ha_peer *peer = &ha->peers[i];
+
+        if (!peer->status.nofailover && peer->id != cluster_grantee(&ha->cluster) &&
+            is_below(ha, &peer->status)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* "name lsn,name lsn", as far as the status has room. Only an older primary tells no more than
+ * that; see pgctl/slot_places.h. */
 static void list_permanent(const char *places, struct pg_slots *slots)
 {
     while (*places != '\0' && slots->count < PG_SLOTS_MAX) {
@@ -781,7 +830,8 @@ static void list_permanent(const char *places, struct pg_slots *slots)
 static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
 {
     bool same = a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
-                a->unarchived.lsn == b->unarchived.lsn;
+                a->unarchived.lsn == b->unarchived.lsn && a->primary == b->primary &&
+                a->needs_no_copies == b->needs_no_copies;
 
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
@@ -809,6 +859,8 @@ static void keep_slots(struct ha *ha)
     }
     list_slots(ha, &slots);
     primary = grantee == ha->self ? NULL : ha_known_status(ha, grantee);
+    slots.primary = grantee == ha->self ? 0 : grantee;
+    slots.needs_no_copies = !may_failover_need_copies(ha);
     slots.unarchived = primary != NULL ? primary->unarchived : (struct pg_position){0};
     if (primary != NULL && !ha->settings.nofailover) {
         list_permanent(primary->permanent_slots, &slots);

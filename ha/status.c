@@ -1,6 +1,8 @@
 /*
  * What this node tells the others about itself, and what it remembers of them.
  */
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/name.h"
@@ -161,6 +163,8 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     text_copy_cut(
         status->permanent_slots, sizeof status->permanent_slots,
         facts->writable ? facts->permanent_slots : "");
+    status->permanent_slot_count = facts->writable ? facts->permanent_slot_count : 0;
+    status->unmade_slots = facts->unmade_slots;
     status->unarchived = facts->writable ? facts->unarchived : (struct pg_position){0};
     status->replay_stands = stall_holds_replay(ha);
     status->slots_wait = facts->slots_wait;
@@ -440,6 +444,12 @@ static bool has_other_epochs(const struct ha_status *a, const struct ha_status *
            !text_equal(a->no_grant_reason, b->no_grant_reason);
 }
 
+/* A slot that was just made must not pass for one that never existed. */
+static bool has_other_slots(const struct pg_unmade_slots *a, const struct pg_unmade_slots *b)
+{
+    return a->names_crc != b->names_crc || memcmp(a->bits, b->bits, sizeof a->bits) != 0;
+}
+
 static bool has_other_plans(const struct ha_status *a, const struct ha_status *b)
 {
     return a->left_alone != b->left_alone || a->wants_clone != b->wants_clone ||
@@ -462,6 +472,7 @@ static bool is_news(const struct ha *ha, const struct ha_status *status)
 
     return has_other_settings(status, sent) || has_other_postgres(status, sent) ||
            has_other_epochs(status, sent) || has_other_plans(status, sent) ||
+           has_other_slots(&status->unmade_slots, &sent->unmade_slots) ||
            (status->wait_left_ms == 0) != (sent->wait_left_ms == 0) || /* That it is over. */
            (status->rest_ms == 0) != (sent->rest_ms == 0) ||
            (urgent && has_other_wal(status, sent));

@@ -30,7 +30,7 @@ static const char status_query[] =
     "DEALLOCATE ALL; PREPARE pgbaton_status AS"
     " WITH process AS MATERIALIZED ("
     "SELECT pid, usesysid, application_name, client_addr, backend_type, wait_event,"
-    " backend_xid"
+    " backend_xid, datid"
     " FROM pg_catalog.pg_stat_get_activity(NULL)),"
     " server AS MATERIALIZED ("
     "SELECT pg_catalog.pg_is_in_recovery() AS in_recovery,"
@@ -83,7 +83,9 @@ static const char status_query[] =
     " FROM pg_catalog.pg_get_replication_slots() WHERE active_pid OPERATOR(pg_catalog.=) s.pid) END"
     " FROM pg_catalog.pg_stat_get_wal_senders() s"
     " JOIN process p ON p.pid OPERATOR(pg_catalog.=) s.pid"
-    " ORDER BY s.state OPERATOR(pg_catalog.<>) 'streaming', p.application_name, s.pid)"
+    " ORDER BY s.state OPERATOR(pg_catalog.<>) 'streaming',"
+    /* The facts have room for a few. Subscribers must not take the places of members. */
+    " s.sync_priority OPERATOR(pg_catalog.=) 0, p.datid IS NOT NULL, p.application_name, s.pid)"
     " sender ON true; " EXECUTE_STATUS;
 
 /*

@@ -8,6 +8,8 @@
  * may have removed before it knew of the copy. Until then a file beside the copy says so. Whatever
  * removes a slot removes its directory, and this file with it: a drop, a clone, a rewind.
  */
+#include "pgctl/files_slots_sys.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -114,5 +116,54 @@ enum status files_copy_slot(
         }
     }
     files_act_end(files);
+    return status;
+}
+
+struct slot_walk {
+    const struct files *files;
+    files_slot_visit *visit;
+    void *context;
+};
+
+/* PostgreSQL renames the directory to "<name>.tmp" while it makes or drops a slot. */
+static enum status visit_slot(
+    const char *dir, const char *name, const void *context, struct err *err)
+{
+    const struct slot_walk *walk = context;
+    char bytes[SLOT_STATE_SIZE + 1];
+    char path[FILES_PATH_SIZE];
+    struct slot_summary summary;
+    size_t size = 0;
+    enum status status;
+
+    if (text_ends_with(name, ".tmp") || !has_file(walk->files, name, "state")) {
+        return STATUS_OK;
+    }
+    status = files_path(path, dir, "state", err);
+    status = status != STATUS_OK ? status : file_read(path, bytes, sizeof bytes, &size, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (!slot_state_summarize((const uint8_t *)bytes, size, &summary)) {
+        return ERR(err, INVALID, "\"%s\" is not the file of a replication slot", path);
+    }
+    if (summary.is_persistent) {
+        walk->visit(walk->context, name, &summary);
+    }
+    return STATUS_OK;
+}
+
+enum status files_each_slot(
+    const struct files *files, files_slot_visit *visit, void *context, struct err *err)
+{
+    const struct slot_walk walk = {.files = files, .visit = visit, .context = context};
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, "pg_replslot", err);
+
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = files_each(path, visit_slot, &walk, err);
+        files_act_end(files);
+    }
     return status;
 }

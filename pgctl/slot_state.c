@@ -41,11 +41,11 @@ static bool read_hex(const char *hex, uint8_t *bytes, uint32_t most, uint32_t *s
     return true;
 }
 
-static uint32_t number_at(const struct slot_state *state, uint32_t at)
+static uint32_t number_at(const uint8_t *bytes, uint32_t at)
 {
     uint32_t number;
 
-    memcpy(&number, &state->bytes[at], sizeof number);
+    memcpy(&number, &bytes[at], sizeof number);
     return number;
 }
 
@@ -53,9 +53,11 @@ static bool is_whole(const struct slot_state *state, const char *name)
 {
     const uint32_t checksum = crc32c(0, &state->bytes[CHECKED_AT], state->size - CHECKED_AT);
 
-    return number_at(state, 0) == MAGIC && number_at(state, LENGTH_AT) == state->size - NAME_AT &&
-           number_at(state, CHECKSUM_AT) == checksum && number_at(state, DATABASE_AT) != 0 &&
-           number_at(state, PERSISTENCY_AT) == 0 &&
+    return number_at(state->bytes, 0) == MAGIC &&
+           number_at(state->bytes, LENGTH_AT) == state->size - NAME_AT &&
+           number_at(state->bytes, CHECKSUM_AT) == checksum &&
+           number_at(state->bytes, DATABASE_AT) != 0 &&
+           number_at(state->bytes, PERSISTENCY_AT) == 0 &&
            strncmp((const char *)&state->bytes[NAME_AT], name, NAME_SIZE) == 0;
 }
 
@@ -74,6 +76,17 @@ bool slot_state_read(const char *hex, const char *name, struct slot_state *state
 bool slot_state_add_snapshot(const char *hex, struct slot_state *state)
 {
     return hex == NULL || read_hex(hex, state->snapshot, SLOT_SNAPSHOT_SIZE, &state->snapshot_size);
+}
+
+bool slot_state_summarize(const uint8_t *bytes, size_t size, struct slot_summary *summary)
+{
+    if (size < SIZE_MIN || number_at(bytes, 0) != MAGIC) {
+        return false;
+    }
+    summary->is_logical = number_at(bytes, DATABASE_AT) != 0;
+    summary->is_persistent = number_at(bytes, PERSISTENCY_AT) == 0;
+    memcpy(&summary->restart_lsn, &bytes[RESTART_LSN_AT], sizeof summary->restart_lsn);
+    return true;
 }
 
 bool slot_xid_reaches(uint32_t a, uint32_t b)

@@ -8,10 +8,19 @@
 #define PGBATON_PGCTL_SLOT_STATE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define SLOT_STATE_SIZE    512
 #define SLOT_SNAPSHOT_SIZE 4096
+
+/* SQL for the path of the snapshot at `restart_lsn`. The name has both halves of the position
+ * without leading zeros. The text form of a position has such zeros in some versions. */
+#define SLOT_SNAPSHOT_PATH_SQL                                                                    \
+    "(SELECT pg_catalog.concat('pg_logical/snapshots/',"                                          \
+    " pg_catalog.upper(pg_catalog.to_hex(pg_catalog.div(at, 4294967296)::pg_catalog.int8)), '-'," \
+    " pg_catalog.upper(pg_catalog.to_hex(pg_catalog.mod(at, 4294967296)::pg_catalog.int8)),"      \
+    " '.snap') FROM pg_catalog.pg_wal_lsn_diff(restart_lsn, '0/0') AS at)"
 
 struct slot_state {
     uint32_t size; /* 0: there is none. */
@@ -29,6 +38,15 @@ bool slot_state_read(const char *hex, const char *name, struct slot_state *state
 
 /* Adds the file with the snapshot; NULL: there is none. False if it is too long. */
 bool slot_state_add_snapshot(const char *hex, struct slot_state *state);
+
+struct slot_summary {
+    bool is_logical;
+    bool is_persistent;   /* Otherwise the next start of the server removes it. */
+    uint64_t restart_lsn; /* 0: it keeps no WAL. */
+};
+
+/* Reads the file of any slot. False if the bytes are no such file. */
+bool slot_state_summarize(const uint8_t *bytes, size_t size, struct slot_summary *summary);
 
 /* True if transaction `a` is `b` or a later one. Their numbers begin anew after four billion. */
 bool slot_xid_reaches(uint32_t a, uint32_t b);

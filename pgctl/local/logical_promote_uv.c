@@ -45,63 +45,106 @@ static enum status work_look(struct job *job, struct err *err)
     return STATUS_OK;
 }
 
-static void on_settled(struct local *local, const struct sql_result *result)
-{
-    local_step *next = local->logical.settled;
+static void settle_next(struct local *local);
 
-    local->logical.settled = NULL;
+static void on_blocked(struct local *local, const struct sql_result *result)
+{
+    struct logical_slot *slot = &local->logical.slots[local->logical.at++];
+
     if (result->failure != SQL_FAILURE_NONE) {
-        log_error("could not look after the logical slots: %s", result->text);
-    } else if (result->row_count == 1 && sql_cell(result, 0, 0) != NULL) {
-        log_error(
-            "there are no ready copies of these logical slots here, or this server lacks too much "
-            "WAL; if subscribers have used them, they lack changes: %s",
-            sql_cell(result, 0, 0));
+        log_error("could not block the logical slot \"%s\": %s", slot->name, result->text);
     }
-    next(local);
+    slot->must_block = result->failure != SQL_FAILURE_NONE;
+    settle_next(local);
 }
 
-static bool was_unready(const struct logical_slot *slot)
+/* One statement for each slot, so that one failure leaves no other slot open. */
+static void settle_next(struct local *local)
 {
-    return slot->mark == LOGICAL_MARK_UNREADY;
+    struct logical *logical = &local->logical;
+    local_step *next = logical->settled;
+    char statement[LOGICAL_PLACE_BYTES];
+    struct text sql;
+
+    while (logical->at < logical->count && !logical->slots[logical->at].must_block) {
+        logical->at++;
+    }
+    if (logical->at == logical->count || !watch_is_up(local)) {
+        logical->settled = NULL;
+        next(local);
+        return;
+    }
+    text_init(&sql, statement, sizeof statement);
+    logical_add_place(logical->slots[logical->at].name, false, &sql);
+    step_sql(local, local->watch, statement, LOCAL_QUERY_MS, on_blocked);
+}
+
+static bool has_row(const struct sql_result *result, const char *name, const char *type)
+{
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        if (text_equal(sql_cell(result, row, 0), name)) {
+            return text_equal(sql_cell(result, row, 1), type);
+        }
+    }
+    return false;
+}
+
+/* A slot that the last primary did not have is not lost. It is made here, as it would have been
+ * there. But a physical slot of its name may be all that tells of an earlier loss. */
+static bool is_lost(
+    const struct local *local, const struct sql_result *result, const struct logical_slot *slot)
+{
+    if (has_row(result, slot->name, "logical")) {
+        return slot->mark == LOGICAL_MARK_UNREADY;
+    }
+    return has_row(result, slot->name, "physical") ||
+           !logical_was_unmade(&local->logical, &local->action.unmade_slots, slot);
+}
+
+static void on_found(struct local *local, const struct sql_result *result)
+{
+    struct logical *logical = &local->logical;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        /* The promotion goes on. The first round of the primary blocks the copies that are not
+         * ready, but it takes a missing slot for a new one. */
+        log_error("could not look after the logical slots: %s", result->text);
+        logical->at = logical->count;
+        settle_next(local);
+        return;
+    }
+    for (uint32_t i = 0; i < logical->count; i++) {
+        struct logical_slot *slot = &logical->slots[i];
+
+        slot->must_block = is_lost(local, result, slot);
+        if (slot->must_block) {
+            log_error(
+                "there is no ready copy of the logical slot \"%s\" here, or this server lacks too "
+                "much WAL; if a subscriber has used the slot, it lacks changes, so a physical slot "
+                "blocks the name",
+                slot->name);
+        }
+    }
+    logical->at = 0;
+    settle_next(local);
 }
 
 static void settle(struct local *local, struct job *job)
 {
     const bool lacks_much = promote_count_skipped(local) > PROMOTE_SKIPPED_MAX;
-    struct logical *logical = &local->logical;
-    char *data = malloc(LOGICAL_SQL_BYTES);
-    struct text sql;
 
-    ASSERT(data != NULL);
     for (uint32_t i = 0; i < job->copy_count; i++) {
-        struct logical_slot *slot = logical_find(logical, job->copies[i].name);
+        struct logical_slot *slot = logical_find(&local->logical, job->copies[i].name);
 
         if (slot != NULL) {
             slot->mark =
                 job->copies[i].is_ready && !lacks_much ? LOGICAL_MARK_READY : LOGICAL_MARK_UNREADY;
         }
     }
-    text_init(&sql, data, LOGICAL_SQL_BYTES);
-    text_add(
-        &sql, "SELECT pg_catalog.pg_drop_replication_slot(slot_name)"
-              " FROM pg_catalog.pg_get_replication_slots() WHERE NOT active"
-              " AND slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
-    logical_add_names(logical, NULL, NULL, &sql);
-    text_add(
-        &sql, ") AND (slot_type OPERATOR(pg_catalog.=) 'physical'"
-              " OR slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
-    logical_add_names(logical, was_unready, NULL, &sql);
-    text_add(
-        &sql, ")); SELECT pg_catalog.string_agg(name, ', ') FROM (SELECT name,"
-              " pg_catalog.pg_create_physical_replication_slot(name::pg_catalog.name, false)"
-              " FROM pg_catalog.unnest(");
-    logical_add_names(logical, NULL, NULL, &sql);
-    text_add(
-        &sql, ") AS name WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_get_replication_slots()"
-              " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) name)) AS made");
-    step_sql(local, local->watch, data, LOCAL_QUERY_MS, on_settled);
-    free(data);
+    step_sql(
+        local, local->watch,
+        "SELECT slot_name, slot_type FROM pg_catalog.pg_get_replication_slots()", LOCAL_QUERY_MS,
+        on_found);
 }
 
 static void begin_settle(struct local *local)

@@ -10,6 +10,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "pgctl/local/logical_uv.h"
+#include "pgctl/local/slots_uv.h"
 
 static const char waits_for_restart[] = "it waits for a restart of this replica";
 static const char waits_for_reader[] =
@@ -17,6 +18,9 @@ static const char waits_for_reader[] =
 static const char waits_for_upstream[] = "the replica from which it streams has no copy yet";
 static const char waits_for_feedback[] =
     "the primary does not know of it yet; look at hot_standby_feedback";
+
+static const char lacks_room[] =
+    "all replication slots are in use: raise max_replication_slots and restart";
 
 static struct logical_slot *current(struct local *local)
 {
@@ -32,6 +36,21 @@ static void note_failure(struct local *local, const char *why)
         text_copy_cut(slot->why, sizeof slot->why, why);
         log_warning("logical slot \"%s\": %s", slot->name, slot->why);
     }
+}
+
+static void note_refusal(struct local *local, const struct sql_result *result)
+{
+    note_failure(local, text_equal(result->sqlstate, "53400") ? lacks_room : result->text);
+}
+
+/* PostgreSQL would log an error for each slot in each round. */
+static bool has_room(struct local *local)
+{
+    if (current(local)->here.kind == LOGICAL_KIND_NONE && slots_lack_room(local)) {
+        note_failure(local, lacks_room);
+        return false;
+    }
+    return true;
 }
 
 static enum status work_mark(struct job *job, struct err *err)
@@ -99,12 +118,15 @@ static void on_statement(void *owner, const struct sql_result *result)
     if (result->failure == SQL_FAILURE_AUTH) {
         (void)connect_other_way(local, local->logical.sql, result->failure, result->text);
     }
-    logical_hang_up(local);
+    local->logical.making_ms = 0;
+    if (result->failure != SQL_FAILURE_NONE) {
+        logical_hang_up(local);
+    }
     if (logical_is_over(local)) {
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {
-        note_failure(local, result->text);
+        note_refusal(local, result);
         if (local->facts.in_recovery &&
             (text_equal(result->sqlstate, "58P01") || text_equal(result->sqlstate, "55000"))) {
             begin_anew(slot);
@@ -112,6 +134,7 @@ static void on_statement(void *owner, const struct sql_result *result)
     } else if (!local->facts.in_recovery) {
         slot->why[0] = '\0';
         slot->here.kind = LOGICAL_KIND_LOGICAL;
+        logical_set_unmade(local, slot, false);
         log_info(
             "logical replication slot made: %s; a subscriber of an older slot of this name lacks "
             "changes",
@@ -123,20 +146,30 @@ static void on_statement(void *owner, const struct sql_result *result)
     logical_next_slot(local);
 }
 
-/* PostgreSQL works on a logical slot only in the database of the slot. */
-static void ask_database(struct local *local, const char *statement)
+/* PostgreSQL works on a logical slot only in the database of the slot. The next slot may use the
+ * same connection. False if the statement could not be sent. */
+static bool ask_database(struct local *local, const char *statement)
 {
+    struct logical *logical = &local->logical;
     const struct logical_slot *slot = current(local);
     const bool exists = slot->here.database[0] != '\0';
     const struct connect_limits limits = {
         .connect_ms = LOCAL_QUERY_MS, .database = exists ? slot->here.database : slot->database};
+    enum status status = STATUS_OK;
     struct err err;
 
-    if (connect_here(local, limits, &logical_events, &local->logical.sql, &err) != STATUS_OK ||
-        sql_query(local->logical.sql, statement, 0, on_statement, local, &err) != STATUS_OK) {
-        note_failure(local, err.text);
-        logical_end_round(local);
+    if (logical->sql == NULL || !text_equal(logical->database, limits.database)) {
+        logical_hang_up(local);
+        text_copy_cut(logical->database, sizeof logical->database, limits.database);
+        status = connect_here(local, limits, &logical_events, &logical->sql, &err);
     }
+    if (status != STATUS_OK ||
+        sql_query(logical->sql, statement, 0, on_statement, local, &err) != STATUS_OK) {
+        note_failure(local, err.text);
+        logical_hang_up(local);
+        return false;
+    }
+    return true;
 }
 
 static void on_placed(void *owner, const struct sql_result *result)
@@ -147,33 +180,57 @@ static void on_placed(void *owner, const struct sql_result *result)
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {
-        note_failure(local, result->text);
+        note_refusal(local, result);
+    } else {
+        local->logical.has_placed = true;
     }
     local->logical.at++;
     logical_next_slot(local);
 }
 
-/* Puts a physical slot in the place of whatever is there. */
-static void place(struct local *local, bool keeps_wal)
+void logical_add_place(const char *name, bool keeps_wal, struct text *sql)
 {
-    const char *name = current(local)->name; /* a to z, 0 to 9 and _ */
-    char statement[640];
-    struct err err;
-
-    (void)snprintf(
-        statement, sizeof statement,
+    text_addf(
+        sql,
         "SELECT pg_catalog.pg_drop_replication_slot(slot_name)"
         " FROM pg_catalog.pg_get_replication_slots() WHERE slot_name::pg_catalog.text"
         " OPERATOR(pg_catalog.=) '%s'; SELECT pg_catalog.pg_create_physical_replication_slot("
         "'%s', %s)",
         name, name, keeps_wal ? "true" : "false");
-    if (sql_query(local->watch, statement, LOCAL_QUERY_MS, on_placed, local, &err) != STATUS_OK) {
-        note_failure(local, err.text);
-        logical_end_round(local);
-    }
+    ASSERT(!text_overflowed(sql));
 }
 
-static void make(struct local *local, const struct logical_slot *slot)
+/* False if no statement was sent. In a pause no copy is dropped, however useless it is. */
+static bool place(struct local *local, bool keeps_wal)
+{
+    const struct logical_slot *slot = current(local);
+    char statement[LOGICAL_PLACE_BYTES];
+    struct text sql;
+    struct err err;
+
+    if ((local->dynamic.pause && local->facts.in_recovery &&
+         slot->here.kind == LOGICAL_KIND_LOGICAL) ||
+        !has_room(local)) {
+        return false;
+    }
+    logical_hang_up(
+        local); /* A promotion takes a round with a connection for one that it can end. */
+    text_init(&sql, statement, sizeof statement);
+    logical_add_place(slot->name, keeps_wal, &sql);
+    if (sql_query(local->watch, statement, LOCAL_QUERY_MS, on_placed, local, &err) != STATUS_OK) {
+        note_failure(local, err.text);
+        return false;
+    }
+    if (slot->here.kind == LOGICAL_KIND_LOGICAL) {
+        log_warning(
+            "the copy of the logical slot \"%s\" is dropped, because %s", slot->name,
+            local->facts.in_recovery ? "it has lost its WAL, or the primary has another slot now"
+                                     : "it was not ready when this server was promoted");
+    }
+    return true;
+}
+
+static bool make(struct local *local, const struct logical_slot *slot)
 {
     char statement[512];
     struct text text;
@@ -184,13 +241,16 @@ static void make(struct local *local, const struct logical_slot *slot)
     text_add(&text, ", ");
     sql_add_literal(&text, slot->plugin);
     text_add(&text, ")");
+    if (!has_room(local) || !ask_database(local, statement)) {
+        return false;
+    }
     local->logical.making_ms = clock_boot_ms();
-    ask_database(local, statement);
+    return true;
 }
 
 /* Never past what the subscriber has confirmed, and never past what is replayed here. PostgreSQL
  * would log some lines each time. */
-static void move(struct local *local, const struct logical_slot *slot)
+static bool move(struct local *local, const struct logical_slot *slot)
 {
     const uint64_t target = u64_max(
         slot->here.confirmed_lsn, u64_min(slot->there.confirmed_lsn, local->facts.replayed_lsn));
@@ -209,7 +269,7 @@ static void move(struct local *local, const struct logical_slot *slot)
         " SELECT catalog_xmin FROM pg_catalog.pg_get_replication_slots()"
         " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) '%s'",
         advance, slot->is_ready ? "" : advance, slot->name);
-    ask_database(local, statement);
+    return ask_database(local, statement);
 }
 
 static bool is_moved(const struct local *local, const struct logical_slot *slot)
@@ -247,33 +307,36 @@ bool logical_is_awaited(const struct local *local, const struct logical_slot *sl
     return local->upstream.is_standby && logical_keeps_wal(&slot->there);
 }
 
+/* A physical slot keeps WAL only while a copy is to be made. */
+static bool release_wal(struct local *local, struct logical_slot *slot)
+{
+    slot->copy.size = 0;
+    return logical_keeps_wal(&slot->here) && place(local, false);
+}
+
 /* True if a statement was sent for this slot. */
 static bool tend_copy(struct local *local, struct logical_slot *slot)
 {
     const bool is_same = text_equal(slot->here.identity, slot->there.identity);
 
-    slot->was_passed = false; /* The next primary cannot know when it is mended. */
+    slot->was_passed = slot->must_block =
+        false; /* The next primary cannot know when it is mended. */
     if (slot->here.is_synced) {
         slot->is_ready = true; /* PostgreSQL does all of this by itself. */
         return false;
     }
+    /* A copy that is there already costs no restart, and the tag may be taken away again. */
+    if (local->slots.needs_no_copies && slot->here.kind != LOGICAL_KIND_LOGICAL) {
+        return release_wal(local, slot);
+    }
     if (logical_is_awaited(local, slot) && slot->here.kind != LOGICAL_KIND_LOGICAL) {
         text_copy_cut(slot->why, sizeof slot->why, waits_for_upstream);
-        if (logical_keeps_wal(&slot->here)) {
-            return false;
-        }
-        place(local, true);
-        return true;
+        return !logical_keeps_wal(&slot->here) && place(local, true);
     }
     /* A copy may outlive the slot. With it the subscriber goes on after a failover. */
     if (slot->there.kind != LOGICAL_KIND_LOGICAL ||
         (slot->there.is_lost && !logical_is_alive(&slot->here))) {
-        slot->copy.size = 0;
-        if (logical_keeps_wal(&slot->here)) {
-            place(local, false);
-            return true;
-        }
-        return false;
+        return release_wal(local, slot);
     }
     if (logical_keeps_wal(&slot->here)) {
         look_at_copy(local, slot);
@@ -282,16 +345,12 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
     if (slot->here.kind != LOGICAL_KIND_LOGICAL || slot->here.is_lost || !is_same) {
         slot->is_ready = false;
         slot->mark = LOGICAL_MARK_UNKNOWN;
-        place(local, true);
-        return true;
+        return place(local, true);
     }
-    if (is_moved(local, slot)) {
-        return false;
-    }
-    move(local, slot);
-    return true;
+    return !is_moved(local, slot) && move(local, slot);
 }
 
+/* This also blocks the names that the promotion could not block. */
 static bool tend_own(struct local *local, struct logical_slot *slot)
 {
     slot->copy.size = 0;
@@ -299,15 +358,14 @@ static bool tend_own(struct local *local, struct logical_slot *slot)
     slot->mark = LOGICAL_MARK_UNKNOWN;
     if (slot->here.kind == LOGICAL_KIND_NONE) {
         slot->was_passed = false;
-        make(local, slot);
-        return true;
+        return slot->must_block ? place(local, false) : make(local, slot);
     }
     slot->why[0] = '\0';
-    if (slot->here.kind == LOGICAL_KIND_LOGICAL && slot->here.is_unready) {
-        place(local, false); /* The promotion could not do it. */
-        return true;
+    if (slot->here.kind == LOGICAL_KIND_PHYSICAL) {
+        slot->must_block = false;
+        return false;
     }
-    return false;
+    return (slot->here.is_unready || slot->must_block) && place(local, false);
 }
 
 void logical_next_slot(struct local *local)

@@ -16,17 +16,20 @@
  *
  * A copy that is not ready must not be used, because its subscriber would lose changes and nobody
  * would notice. So a promotion replaces it by a physical slot, which refuses all subscribers. It
- * does the same for a slot that is missing, since an empty new one would lose changes too.
+ * does the same for a slot that is missing, since an empty new one would lose changes too. But a
+ * slot that the last primary did not have either is simply made.
  *
  * This file holds a round, which begins every few seconds: it asks this server, then the one that
  * is followed, for their slots. logical_slot_uv.c then does what each slot needs next, and
  * logical_promote_uv.c what a start and a promotion need.
  */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/bytes.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/name.h"
@@ -34,6 +37,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/logical_uv.h"
+#include "pgctl/local/slots_uv.h"
 #include "pgctl/version.h"
 
 #define EVERY_MS   5000
@@ -69,17 +73,35 @@ struct logical_slot *logical_find(struct logical *logical, const char *name)
     return NULL;
 }
 
+/* 0 if the settings name no logical slot. */
+static uint32_t hash_settings(const struct local *local, uint32_t *count)
+{
+    uint32_t crc = 0;
+
+    *count = 0;
+    for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
+        const struct conf_slot *slot = &local->dynamic.permanent.items[i];
+
+        if (logical_is_kept(local, slot)) {
+            crc = crc32c(crc, slot->name, strlen(slot->name) + 1);
+            (*count)++;
+        }
+    }
+    return crc;
+}
+
 void logical_take_settings(struct local *local)
 {
     struct logical *logical = &local->logical;
-    struct logical_slot *slots = calloc(CONF_SLOTS_MAX, sizeof *slots);
-    uint32_t count = 0;
+    uint32_t count;
+    const uint32_t names_crc = hash_settings(local, &count);
+    struct logical_slot *slots = calloc(count + 1, sizeof *slots);
+    struct logical_slot *slot = slots;
 
     ASSERT(slots != NULL);
     for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
         const struct conf_slot *wanted = &local->dynamic.permanent.items[i];
         const struct logical_slot *known = logical_find(logical, wanted->name);
-        struct logical_slot *slot = &slots[count];
 
         if (!logical_is_kept(local, wanted)) {
             continue;
@@ -90,14 +112,42 @@ void logical_take_settings(struct local *local)
         text_copy_cut(slot->name, sizeof slot->name, wanted->name);
         text_copy_cut(slot->database, sizeof slot->database, wanted->database);
         text_copy_cut(slot->plugin, sizeof slot->plugin, wanted->plugin);
-        count++;
+        slot++;
     }
     free(logical->slots);
     logical->slots = slots;
     logical->count = count;
+    logical->names_crc = names_crc;
 }
 
-void logical_add_names(
+static_assert(
+    CONF_SLOTS_MAX <= 8 * sizeof((struct pg_unmade_slots *)NULL)->bits, "a bit for each slot");
+
+void logical_set_unmade(struct local *local, const struct logical_slot *slot, bool is_unmade)
+{
+    struct pg_unmade_slots *unmade = &local->facts.unmade_slots;
+    const size_t at = (size_t)(slot - local->logical.slots);
+    const uint64_t bit = UINT64_C(1) << at % 64;
+
+    if (unmade->names_crc != local->logical.names_crc) {
+        *unmade = (struct pg_unmade_slots){.names_crc = local->logical.names_crc};
+    }
+    unmade->bits[at / 64] = is_unmade ? unmade->bits[at / 64] | bit : unmade->bits[at / 64] & ~bit;
+    local_flush(local);
+}
+
+bool logical_was_unmade(
+    const struct logical *logical, const struct pg_unmade_slots *unmade,
+    const struct logical_slot *slot)
+{
+    const size_t at = (size_t)(slot - logical->slots);
+
+    return unmade->names_crc == logical->names_crc && (unmade->bits[at / 64] >> at % 64 & 1) != 0;
+}
+
+/* Adds an SQL array with the names of the slots for which `is_listed` is true, or of all if it is
+ * NULL, and with the name `more` if that is not NULL. */
+static void add_names(
     const struct logical *logical, bool (*is_listed)(const struct logical_slot *slot),
     const char *more, struct text *sql)
 {
@@ -146,6 +196,7 @@ void logical_hang_up(struct local *local)
 
     local->logical.sql = NULL;
     local->logical.making_ms = 0;
+    local->logical.database[0] = '\0';
     if (sql != NULL) {
         sql_close(sql);
     }
@@ -201,7 +252,8 @@ static void explain_primary(const struct logical_slot *slot, char fault[PG_TEXT_
 
 static bool is_lacking(const struct local *local, const struct logical_slot *slot)
 {
-    return (logical_is_alive(&slot->there) || logical_is_awaited(local, slot)) &&
+    return !local->slots.needs_no_copies &&
+           (logical_is_alive(&slot->there) || logical_is_awaited(local, slot)) &&
            !logical_is_ready(slot);
 }
 
@@ -270,7 +322,8 @@ static void tell(struct local *local)
     char fault[PG_TEXT_SIZE] = "";
 
     facts->slots_wait = false;
-    facts->slots_unready = facts->in_recovery && explain_trouble(local, fault);
+    facts->slots_unready =
+        facts->in_recovery && !local->slots.needs_no_copies && explain_trouble(local, fault);
     facts->slots_ready = facts->in_recovery && logical->count > 0;
     for (uint32_t i = logical->count; i > 0; i--) {
         struct logical_slot *slot = &logical->slots[i - 1];
@@ -283,6 +336,8 @@ static void tell(struct local *local)
             explain_primary(slot, fault);
         }
     }
+    /* One restart should bring all copies, and more of them may be a round behind. */
+    facts->slots_wait = facts->slots_wait && !logical->has_placed;
     facts->slots_ready = facts->slots_ready && !facts->slots_unready;
     set_fault(local, fault);
 }
@@ -355,18 +410,17 @@ static void add_question(const struct local *local, const char *own, struct text
         path, pg_has_synced_slots(local->data_version) ? "synced" : "false");
     if (own != NULL) {
         text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
-        logical_add_names(&local->logical, wants_copy, NULL, sql);
+        add_names(&local->logical, wants_copy, NULL, sql);
         text_addf(
             sql,
             ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(%sstate'), 0, %d, true),"
             " 'hex') END, CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (",
             path, SLOT_STATE_SIZE);
-        logical_add_names(&local->logical, wants_copy, NULL, sql);
+        add_names(&local->logical, wants_copy, NULL, sql);
         text_addf(
             sql,
-            ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(pg_catalog.concat("
-            "'pg_logical/snapshots/', pg_catalog.replace(restart_lsn::pg_catalog.text, '/', '-'),"
-            " '.snap'), 0, %d, true), 'hex') END",
+            ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(" SLOT_SNAPSHOT_PATH_SQL
+            ", 0, %d, true), 'hex') END",
             SLOT_SNAPSHOT_SIZE + 1);
     } else {
         /* The slots are read before the position, which only grows. */
@@ -377,7 +431,7 @@ static void add_question(const struct local *local, const char *own, struct text
     text_add(
         sql, " FROM pg_catalog.pg_get_replication_slots()"
              " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
-    logical_add_names(&local->logical, NULL, own, sql);
+    add_names(&local->logical, NULL, own, sql);
     text_add(sql, ")");
 }
 
@@ -385,16 +439,17 @@ static enum status ask(
     struct local *local, struct sql *connection, const char *own, sql_callback *callback,
     struct err *err)
 {
-    char *data = malloc(LOGICAL_SQL_BYTES);
+    /* The question has the names of all slots three times, each in quotes and with a comma. */
+    const size_t size = 4096 + (size_t)local->logical.count * 3 * (PG_NAME_SIZE + 4);
+    char *data = malloc(size);
     enum status status;
     struct text sql;
 
     ASSERT(data != NULL);
-    text_init(&sql, data, LOGICAL_SQL_BYTES);
+    text_init(&sql, data, size);
     add_question(local, own, &sql);
-    status = text_overflowed(&sql)
-                 ? ERR(err, INVALID, "there are too many logical slots in the settings")
-                 : sql_query(connection, data, LOCAL_QUERY_MS, callback, local, err);
+    ASSERT(!text_overflowed(&sql));
+    status = sql_query(connection, data, LOCAL_QUERY_MS, callback, local, err);
     free(data);
     return status;
 }
@@ -547,11 +602,17 @@ static void on_here(void *owner, const struct sql_result *result)
         }
     }
     logical->at = 0;
+    logical->has_placed = false;
     if (local->facts.in_recovery) {
         ask_there(local);
-    } else {
-        logical_next_slot(local);
+        return;
     }
+    for (uint32_t i = 0; i < logical->count; i++) {
+        const struct logical_slot *slot = &logical->slots[i];
+
+        logical_set_unmade(local, slot, slot->here.kind == LOGICAL_KIND_NONE && !slot->must_block);
+    }
+    logical_next_slot(local);
 }
 
 /* --- When. --- */
@@ -561,8 +622,10 @@ static bool is_due(const struct local *local)
     const bool is_new = local->logical.promoted_ms != 0 &&
                         time_since(clock_boot_ms(), local->logical.promoted_ms) < RETURN_MS;
     const uint64_t every_ms = local->facts.slots_unready || is_new ? HURRY_MS : EVERY_MS;
+    uint32_t count;
 
     return local->logical.ended_ms == 0 ||
+           hash_settings(local, &count) != local->logical.names_crc ||
            time_since(clock_boot_ms(), local->logical.ended_ms) >= every_ms;
 }
 
@@ -575,6 +638,9 @@ void logical_tend(struct local *local)
     struct err err;
 
     explain_making(local);
+    if (facts->in_recovery && local->following) {
+        local->facts.unmade_slots = (struct pg_unmade_slots){.names_crc = 0};
+    }
     if (local->logical.running || local->busy || !watch_is_up(local) || !has_role ||
         !is_due(local)) {
         return;
@@ -585,6 +651,13 @@ void logical_tend(struct local *local)
     } else if (ask(local, local->watch, NULL, on_here, &err) == STATUS_OK) {
         local->logical.running = true;
     }
+}
+
+void logical_look_again(struct local *local)
+{
+    local->logical.ended_ms = 0;
+    local->facts.slots_unready = local->facts.in_recovery && local->logical.count > 0;
+    local_flush(local);
 }
 
 /* The connections are closed, so nothing comes back any more. What was read of the primary is for
@@ -603,6 +676,7 @@ void logical_forget(struct local *local)
 
 void logical_free(struct local *local)
 {
+    slots_free(local);
     free(local->logical.slots);
     local->logical.slots = NULL;
     local->logical.count = 0;

@@ -6,20 +6,21 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
-/* A statement with the names of all slots fits into this. */
-#define LOGICAL_SQL_BYTES ((size_t)32 * 1024)
-
 /* Returns NULL if the settings do not name such a slot. */
 struct logical_slot *logical_find(struct logical *logical, const char *name);
 
 /* Takes the slots from the settings. What is known of a slot stays known while they name it. */
 void logical_take_settings(struct local *local);
 
-/* Adds an SQL array with the names of the slots for which `is_listed` is true, or of all if it is
- * NULL, and with the name `more` if that is not NULL. */
-void logical_add_names(
-    const struct logical *logical, bool (*is_listed)(const struct logical_slot *slot),
-    const char *more, struct text *sql);
+/* Notes in the facts whether this primary lacks the slot. */
+void logical_set_unmade(struct local *local, const struct logical_slot *slot, bool is_unmade);
+/* True if `unmade` says that its primary lacked the slot. */
+bool logical_was_unmade(
+    const struct logical *logical, const struct pg_unmade_slots *unmade,
+    const struct logical_slot *slot);
+
+/* The next round begins at once, and until its end no copy counts as ready. */
+void logical_look_again(struct local *local);
 
 /* True if a failover to this node would keep the slot. */
 bool logical_is_ready(const struct logical_slot *slot);
@@ -33,6 +34,11 @@ bool logical_keeps_wal(const struct logical_side *side);
 /* This standby follows another one, which keeps WAL for a copy and has none yet. So the primary has
  * the slot. */
 bool logical_is_awaited(const struct local *local, const struct logical_slot *slot);
+
+/* Adds the statements that put a physical slot in the place of whatever has this name. The name is
+ * from the settings, so it needs no quoting. */
+#define LOGICAL_PLACE_BYTES 640
+void logical_add_place(const char *name, bool keeps_wal, struct text *sql);
 
 /* The events of a connection that one round makes. */
 extern const struct sql_events logical_events;

@@ -17,7 +17,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/slots_uv.h"
 
 /* Reading WAL goes at some 500 MB/s; whoever has more than this to replay needs not know. */
 #define SCAN_LIMIT_MS 20000
@@ -297,6 +297,27 @@ static void look_at_archive(struct local *local)
     job_submit(job_new(local, work_look_at_archive, after_look_at_archive));
 }
 
+static void after_slots(struct local *local, struct job *job)
+{
+    slots_stopped_take(local, job);
+    if (local->closing) {
+        finish(local);
+    } else {
+        look_at_archive(local);
+    }
+}
+
+/* The choice of the next primary begins when the end of WAL is known, and depends on these. */
+static void read_slots(struct local *local)
+{
+    if (watch_is_gone(local) && local->facts.was_primary) {
+        slots_stopped_read(local, after_slots);
+    } else {
+        local->facts.uncopied_slot[0] = '\0';
+        look_at_archive(local);
+    }
+}
+
 /* --- 1. The control file. --- */
 
 bool measure_was_primary(const struct local *local)
@@ -368,7 +389,7 @@ static void on_control(void *owner, const struct run_result *result)
             if (was_made_writable(local)) {
                 watch_mark_forked(local, "somebody started it as a primary while it was a replica");
             }
-            high_water_judge_promotion(local, look_at_archive);
+            high_water_judge_promotion(local, read_slots);
         } else {
             pause_control_is_read(local);
             finish(local);

@@ -7,7 +7,7 @@
  * again. When it says that the server is shut down, nothing more is written, and we end the
  * processes that make no progress any more. A WAL sender that hangs with full buffers even keeps
  * the shutdown checkpoint from beginning, so we end it earlier. We wait for every process that
- * still sends, because its standby must get all WAL.
+ * still sends, because its standby must get all WAL. For other readers see readers_uv.c.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/slots_uv.h"
 #include "pgctl/proc_sys.h"
 #include "pgctl/version.h"
 
@@ -238,6 +238,7 @@ static void wait_until_gone(struct local *local)
         measure_start(local);
         note_movement(local);
         end_hung_senders(local);
+        readers_end(local);
         end_forgotten_writer(local);
         if (wants_pressing(local)) {
             step_guard(local, guard_client_stop(&local->guard, local->stop.mode), on_stopping);
@@ -309,17 +310,34 @@ static void end_without_guard(struct local *local)
 static void ask_guard(struct local *local)
 {
     local->stop_asked = true;
-    local->stop = (struct stop){
-        .mode = guard_mode(local->action.stop),
-        .asked_ms = clock_boot_ms(),
-        .moved_ms = clock_boot_ms(),
-    };
+    local->stop.mode = guard_mode(local->action.stop);
+    local->stop.asked_ms = local->stop.moved_ms = clock_boot_ms();
     local->facts.run = PG_RUN_STOPPING;
     local_flush(local);
     if (local->stop.mode == GUARD_STOP_KILL && local->facts.writable_start) {
         step_poll(local, GUARD_PATIENCE_MS, end_without_guard);
     }
     step_guard(local, guard_client_stop(&local->guard, local->stop.mode), on_stopping);
+}
+
+static void wait_for_readers(struct local *local)
+{
+    if (readers_await_answer(local)) {
+        step_poll(local, LOCAL_POLL_MS, wait_for_readers);
+    } else if (watch_is_gone(local)) {
+        measure_end(local);
+    } else {
+        ask_guard(local);
+    }
+}
+
+static void begin_stop(struct local *local)
+{
+    if (local->action.stop == PG_STOP_FAST && readers_ask(local)) {
+        step_poll(local, LOCAL_POLL_MS, wait_for_readers);
+    } else {
+        ask_guard(local);
+    }
 }
 
 /* --- 1. Before: script. --- */
@@ -338,7 +356,7 @@ static void wait_for_status(struct local *local)
 static void go_on(struct local *local)
 {
     if (local->action.kind != PG_ACTION_PREPARE_STOP) {
-        ask_guard(local);
+        begin_stop(local);
     } else if (local->facts.run == PG_RUN_UP) {
         local->step_ms = clock_boot_ms() + 1; /* An answer of this very moment may be older. */
         watch_soon(local);
@@ -383,7 +401,7 @@ static void after_close(struct local *local, struct job *job)
     if (job->status != STATUS_OK) {
         log_warning("could not keep others from starting PostgreSQL here: %s", job->err.text);
     }
-    ask_guard(local);
+    begin_stop(local);
 }
 
 void action_stop(struct local *local)
@@ -391,6 +409,7 @@ void action_stop(struct local *local)
     struct job *job;
 
     checkpoint_cancel(local);
+    local->stop = (struct stop){.knows_senders = false};
     if (watch_is_gone(local)) {
         measure_end(local);
     } else if (local->facts.foreign && local->facts.data == PG_DATA_VALID) {
@@ -402,7 +421,7 @@ void action_stop(struct local *local)
     } else if (local->action.stop == PG_STOP_FAST && !local->action.prepared) {
         run_script(local);
     } else {
-        ask_guard(local);
+        begin_stop(local);
     }
 }
 

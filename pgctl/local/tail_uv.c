@@ -13,7 +13,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/slots_uv.h"
 #include "pgctl/proc_sys.h"
 #include "pgctl/tail.h"
 
@@ -238,7 +238,7 @@ void local_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uin
 {
     struct tail_message message;
 
-    if (local->closing) {
+    if (local->closing || slots_receive(local, peer, bytes, size)) {
         return;
     }
     if (!tail_parse(bytes, size, &message)) {

@@ -54,7 +54,7 @@ def test_slots_that_somebody_made_do_not_fill_the_disk_of_a_former_primary(lab):
     query = "SELECT slot_name FROM pg_replication_slots ORDER BY slot_name"
     expected = sorted([("kept",), *((name,) for name in lab.nodes if name != old)])
     lab.wait_for(lambda: lab.sql(old, query) == expected, f"{expected} on {old}")
-    told = "they would only keep WAL on a replica; ignore_slots keeps them: cdc"
+    told = 'slot "cdc" dropped, because it is logical, and would only keep WAL on a replica'
     lab.wait_for(lambda: told in lab.nodes[old].log.read_text(), told)
 
 

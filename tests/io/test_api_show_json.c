@@ -382,6 +382,7 @@ static void test_the_state_tells_the_rings_and_the_protocol(void **state)
     text_copy_cut(
         node.view.members[0].status.permanent_slots, PG_PERMANENT_SIZE,
         "barman 0/5000000,archive 1/60,backup 1/");
+    node.view.members[0].status.permanent_slot_count = 20;
     text = show_state_text(&show);
     root = json_loads(text, 0, NULL);
     assert_non_null(root);
@@ -390,6 +391,10 @@ static void test_the_state_tells_the_rings_and_the_protocol(void **state)
         json_object_get(json_array_get(json_object_get(root, "members"), 0), "slots"), 0);
     assert_string_equal(text, "{\"barman\": \"0/5000000\", \"archive\": \"1/60\"}");
     free(text);
+    assert_int_equal(
+        json_integer_value(
+            json_object_get(json_array_get(json_object_get(root, "members"), 0), "more_slots")),
+        18);
     text = json_dumps(json_object_get(json_object_get(root, "guard"), "rings"), 0);
     assert_string_equal(text, "[\"timer\", \"watchdog\"]");
     free(text);

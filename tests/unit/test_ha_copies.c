@@ -93,12 +93,111 @@ static void test_restarts_that_do_not_help_become_rare(void **state)
     assert_int_equal(starts(2), before + 1);
 }
 
+static void tag(uint64_t id, bool nofailover, const char *replicatefrom)
+{
+    struct lab_node *node = lab_node(lab, id);
+
+    lab_daemon_dies(lab, id);
+    node->settings.nofailover = nofailover;
+    text_copy_cut(node->settings.replicatefrom, sizeof node->settings.replicatefrom, replicatefrom);
+    lab_daemon_starts(lab, id);
+    lab_run(lab, 5000);
+}
+
+static void test_a_nofailover_replica_restarts_only_for_a_candidate_behind_it(void **state)
+{
+    uint64_t before[2];
+
+    (void)state;
+    running(3);
+    tag(2, true, "");
+    before[0] = starts(2);
+    before[1] = starts(3);
+    wish(2);
+    wish(3);
+    lab_run(lab, 5000);
+    assert_int_equal(starts(3), before[1] + 1);
+    lab_run(lab, 30000);
+    assert_int_equal(starts(2), before[0]);
+    tag(3, false, "n2");
+    lab_run(lab, 10000);
+    assert_int_equal(starts(2), before[0] + 1);
+}
+
+static void test_a_candidate_does_not_wait_for_a_nofailover_replica_that_is_away(void **state)
+{
+    uint64_t before;
+
+    (void)state;
+    running(3);
+    tag(2, true, "");
+    lab_node(lab, 2)->pg.gets_no_wal = true;
+    lab_node(lab, 2)->pg.upstream = 0;
+    lab_run(lab, 1000);
+    before = starts(3);
+    wish(3);
+    lab_run(lab, 5000);
+    assert_int_equal(starts(3), before + 1);
+}
+
+static void test_no_replica_restarts_in_a_pause(void **state)
+{
+    static const char pause[] = "{\"pause\":true}";
+    uint64_t before;
+
+    (void)state;
+    running(3);
+    lab->dynamic.pause = true;
+    lab_ask(
+        lab, lab->leader,
+        &(struct command){
+            .kind = COMMAND_CONFIG_SET,
+            .id = 100,
+            .config = pause,
+            .config_size = sizeof pause - 1,
+            .config_version = lab_cluster(lab)->config_version,
+        });
+    lab_run(lab, 1000);
+    before = starts(2);
+    wish(2);
+    lab_run(lab, 30000);
+    assert_int_equal(starts(2), before);
+}
+
+static bool is_promoting(const struct lab *cluster)
+{
+    return cluster->nodes[1].pg.action.kind == PG_ACTION_PROMOTE ||
+           cluster->nodes[2].pg.action.kind == PG_ACTION_PROMOTE;
+}
+
+static void test_the_next_primary_knows_which_slots_a_dead_one_never_made(void **state)
+{
+    const struct pg_action *action;
+
+    (void)state;
+    running(3);
+    lab_node(lab, PRIMARY)->pg.facts.unmade_slots = (struct pg_unmade_slots){
+        .names_crc = 7, .bits = {0, 0, 0, 4}
+    };
+    lab_run(lab, 50);
+    lab_power_off(lab, PRIMARY);
+    lab_until(lab, is_promoting, 60000);
+    action = &lab_node(lab, 2)->pg.action;
+    action = action->kind == PG_ACTION_PROMOTE ? action : &lab_node(lab, 3)->pg.action;
+    assert_int_equal(action->unmade_slots.names_crc, 7);
+    assert_int_equal(action->unmade_slots.bits[3], 4);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replicas_restart_one_after_the_other),
         cmocka_unit_test(test_a_replica_that_does_not_come_back_is_not_waited_for),
         cmocka_unit_test(test_restarts_that_do_not_help_become_rare),
+        cmocka_unit_test(test_a_nofailover_replica_restarts_only_for_a_candidate_behind_it),
+        cmocka_unit_test(test_a_candidate_does_not_wait_for_a_nofailover_replica_that_is_away),
+        cmocka_unit_test(test_no_replica_restarts_in_a_pause),
+        cmocka_unit_test(test_the_next_primary_knows_which_slots_a_dead_one_never_made),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -331,6 +331,11 @@ static void some_status(struct ha_status *status)
     some_text(status->pending_restart_reason, sizeof status->pending_restart_reason);
     some_text(status->settings_refused, sizeof status->settings_refused);
     some_text(status->permanent_slots, sizeof status->permanent_slots);
+    status->permanent_slot_count = (uint32_t)some_u64();
+    status->unmade_slots.names_crc = (uint32_t)some_u64();
+    for (size_t i = 0; i < ARRAY_SIZE(status->unmade_slots.bits); i++) {
+        status->unmade_slots.bits[i] = some_u64();
+    }
     status->unarchived = some_position();
     some_text(status->trouble, sizeof status->trouble);
     some_text(status->tags, sizeof status->tags);
@@ -362,7 +367,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 23
 #define CLUSTER_PADDING 775
-#define MESSAGE_PADDING 126
+#define MESSAGE_PADDING 134
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

@@ -66,6 +66,24 @@ static void test_the_snapshot_may_be_missing_but_not_cut_off(void **state)
     assert_false(slot_state_add_snapshot(long_text, &slot));
 }
 
+static void test_the_file_of_any_slot_is_summarized(void **state)
+{
+    struct slot_summary summary;
+    struct slot_state slot;
+
+    (void)state;
+    assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
+    assert_true(slot_state_summarize(slot.bytes, slot.size, &summary));
+    assert_true(summary.is_logical && summary.is_persistent);
+    assert_int_equal(summary.restart_lsn, 0x19212F8);
+    slot.bytes[81] = 0; /* It has no database ... */
+    slot.bytes[84] = 2; /* ... and is temporary. */
+    assert_true(slot_state_summarize(slot.bytes, slot.size, &summary));
+    assert_false(summary.is_logical || summary.is_persistent);
+    assert_false(slot_state_summarize(slot.bytes, 100, &summary));
+    assert_false(slot_state_summarize(&slot.bytes[1], slot.size - 1, &summary));
+}
+
 static void test_transactions_are_compared_across_their_last_number(void **state)
 {
     (void)state;
@@ -82,6 +100,7 @@ int main(void)
         cmocka_unit_test(test_the_file_of_a_slot_is_read),
         cmocka_unit_test(test_what_postgresql_would_not_start_with_is_refused),
         cmocka_unit_test(test_the_snapshot_may_be_missing_but_not_cut_off),
+        cmocka_unit_test(test_the_file_of_any_slot_is_summarized),
         cmocka_unit_test(test_transactions_are_compared_across_their_last_number),
     };
 

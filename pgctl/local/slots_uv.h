@@ -1,0 +1,43 @@
+/*
+ * What the files about replication slots and their readers share. Begin to read in slots_uv.c.
+ */
+#ifndef PGBATON_PGCTL_LOCAL_SLOTS_UV_H
+#define PGBATON_PGCTL_LOCAL_SLOTS_UV_H
+
+#include "pgctl/local/local_impl_uv.h"
+
+/* --- slots_uv.c --- */
+
+/* Takes a message of pgctl/slot_places.h. False if the bytes are no such message. */
+bool slots_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uint32_t size);
+
+/* True if max_replication_slots left no room for another slot at the last look. */
+bool slots_lack_room(const struct local *local);
+
+/* True if the settings name a physical slot of this name that this cluster keeps. */
+bool slots_is_permanent(const struct local *local, const char *name);
+
+/* True if a rule of ignore_slots names this slot. `plugin` and `database` are NULL for a physical
+ * slot. */
+bool slots_is_ignored(
+    const struct local *local, const char *name, const char *plugin, const char *database);
+
+void slots_free(struct local *local);
+
+/* --- slots_stopped_uv.c --- */
+
+/* Reads the slots from the files of a stopped primary. `next` has to call slots_stopped_take(). */
+void slots_stopped_read(struct local *local, job_next *next);
+/* Sets facts.uncopied_slot and facts.unmade_slots. */
+void slots_stopped_take(struct local *local, const struct job *job);
+
+/* --- readers_uv.c --- */
+
+/* Before a fast stop: asks which WAL senders serve members. False if there is no session. */
+bool readers_ask(struct local *local);
+/* True while the stop should wait for that answer. */
+bool readers_await_answer(const struct local *local);
+/* Ends all other WAL senders if the stop has waited long enough for them. Call it regularly. */
+void readers_end(struct local *local);
+
+#endif
