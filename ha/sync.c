@@ -46,13 +46,14 @@ static bool has_standby(const struct cluster_sync *rule, uint64_t node)
     return false;
 }
 
-/* PostgreSQL cleans other names before it compares them, so it would never find this standby. */
-static bool is_plain(const char *name)
+/* A primary of version 0.1.0 would wait for a member under its own name, even if it streams under
+ * another one, see standby_name.h. */
+static bool finds_name(const struct ha *ha, uint64_t primary, const char *member)
 {
-    while (*name > ' ' && *name <= '~') {
-        name++;
-    }
-    return *name == '\0';
+    const struct ha_status *status = ha_known_status(ha, primary);
+
+    return standby_name_is_of(member, member) ||
+           (status != NULL && !text_equal(status->version, "0.1.0"));
 }
 
 static bool streams(const struct ha *ha, const struct ha_status *status)
@@ -93,9 +94,10 @@ static bool can_be_waited_for(
     const struct cluster_member *member = cluster_find(&ha->cluster, node);
     const struct ha_status *status = ha_fresh_status(ha, node);
 
-    if (node == primary || member == NULL || member->witness || !is_plain(member->name) ||
-        status == NULL || (status->nosync && !(any && status->upstream == primary)) ||
-        status->leaving || status->data != PG_DATA_VALID || status->member.data_dir_id == 0 ||
+    if (node == primary || member == NULL || member->witness ||
+        !finds_name(ha, primary, member->name) || status == NULL ||
+        (status->nosync && !(any && status->upstream == primary)) || status->leaving ||
+        status->data != PG_DATA_VALID || status->member.data_dir_id == 0 ||
         status->system_identifier != ha->cluster.system_identifier) {
         return false;
     }
