@@ -1,4 +1,4 @@
-"""Usage: record_release.py REVISION [stored] [usage] [settings]
+"""Usage: record_release.py REVISION [stored] [usage] [keys] [settings]
 
 Builds a release, lets it run, and records in tests/releases/REVISION what it stores, answers and
 takes. A revision that is new is added to tests/releases/list.txt. It needs root, like every lab.
@@ -145,7 +145,7 @@ def find_effects(programs: pathlib.Path, case: dict[str, Any]) -> dict[str, Any]
         return release_settings.effects(lab, case) if release_settings.is_serving(lab) else None
 
 
-def record_settings(release: Release) -> None:
+def record_keys(release: Release) -> None:
     source, programs = release.source(), release.programs()
     paths = sorted(source.glob("conf/*.yaml"))
     with release.lab(names=("n1",)) as lab:
@@ -162,17 +162,26 @@ def record_settings(release: Release) -> None:
             case for case in release_settings.find_values(source)
             if release_settings.validate_value(lab, programs, base, case).returncode == 0
         ]
+    write(release, "keys", {"samples": samples, "base": base, "values": values})
+
+
+def record_settings(release: Release) -> None:
     files = {}
     for name, case in yaml.safe_load((FOLDER / "settings.yaml").read_text()).items():
-        if effects := find_effects(programs, case):
+        if effects := find_effects(release.programs(), case):
             files[name] = case | {"effects": effects}
         else:
             print(f"left out: {name}")
-    write(release, "settings", {"files": files, "samples": samples, "base": base, "values": values})
+    write(release, "settings", files)
 
 
 def main(arguments: list[str]) -> None:
-    parts = {"stored": record_stored, "usage": record_usage, "settings": record_settings}
+    parts = {
+        "stored": record_stored,
+        "usage": record_usage,
+        "keys": record_keys,
+        "settings": record_settings,
+    }
     if not arguments or not set(arguments[1:]) <= set(parts):
         sys.exit(__doc__)
     release = Release(arguments[0])

@@ -27,7 +27,7 @@ PLACES = {
 
 def read_keys(source: pathlib.Path, name: str) -> list[tuple[Any, ...]]:
     program = (
-        '#include "conf/keys.h"\n#define NULL None\n'
+        "#include <conf/keys.h>\n#define NULL None\n"
         "#define X(path, env, type, field, range, fallback, example, ...)"
         f" (path, env, #type, range, fallback, example),\n[{name}(X)]\n"
     )

@@ -15,6 +15,23 @@ from release import DCS, RELEASES, install, primary_last, replace_daemon, switch
 from release_usage import User, differences
 from test_upgrade import upgrade_under_writes
 
+# What differs on purpose. Each entry needs a reason that the promises allow.
+LOST_FACTS = {
+    # A browser would run the text of a user that such an answer repeats. It is text/plain now.
+    "Content-Type: text/html": None,  # In every step.
+    # The two releases contradict each other. Since be2ee98 these columns need `list -e`.
+    "column 6: Receive LSN": ("list", "topology"),
+    "column 7: Lag": ("list", "topology"),
+    "column 8: Replay LSN": ("list", "topology"),
+    "column 9: Lag": ("list", "topology"),
+}
+REFUSED_VALUES = {
+    # Everybody knows it. Only a cluster that has it already may keep it.
+    ("raft.password", "change me"),
+    # There is no such file. 8dcf003 noticed that only at its start.
+    ("restapi.certfile", "/etc/pgbaton/api.crt"),
+}
+
 each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
 # The first release has no synchronous_mode, and keeps no list of the places of a data directory.
 each_later_release = pytest.mark.parametrize("release", RELEASES[1:], ids=str)
@@ -181,15 +198,17 @@ def test_a_cluster_of_the_first_release_keeps_its_guarantees_and_changes_a_weak_
 
 def replay(user, step):
     """What differs. An answer may show the state before the last step for a moment."""
+    name = step.get("command") or f"{step['request']} to the {step['to']}"
+    lost = [fact for fact, names in LOST_FACTS.items() if names is None or name in names]
+    recorded = step["answer"] | {"facts": sorted(set(step["answer"]["facts"]) - set(lost))}
     found = []
 
     def is_the_same():
-        found[:] = differences(step["answer"], user.take(step))
+        found[:] = differences(recorded, user.take(step))
         return not found
 
     end = now() + 15
     user.lab.wait_for(lambda: is_the_same() or step.get("changes") or now() > end, "an answer")
-    name = step.get("command") or f"{step['request']} to the {step['to']}"
     return [f"{name}: {'; '.join(found)}; the answer is {user.text[:300]!r}"] if found else []
 
 
@@ -222,7 +241,7 @@ def test_the_programs_know_every_command_and_option(idle_lab, release):
 
 @each_release
 def test_the_samples_are_taken(idle_lab, release):
-    recorded = release.recorded("settings")
+    recorded = release.recorded("keys")
     password = {"PGBATON_RAFT_PASSWORD": recorded["base"]["raft"]["password"]}
     for name, text in recorded["samples"].items():
         checked = release_settings.validate(idle_lab, BUILD, text, **password)
@@ -237,9 +256,11 @@ def has_key(tree, key):
 
 @each_release
 def test_every_key_and_variable_is_taken_with_the_values_that_the_release_names(idle_lab, release):
-    recorded = release.recorded("settings")
+    recorded = release.recorded("keys")
     base, broken = recorded["base"], []
     for case in recorded["values"]:
+        if (case["key"], str(case["value"])) in REFUSED_VALUES:
+            continue
         checked = release_settings.validate_value(idle_lab, BUILD, base, case, "--print")
         if checked.returncode != 0:
             broken.append(f"{case}: {checked.stdout}{checked.stderr}".strip())
@@ -251,7 +272,7 @@ def test_every_key_and_variable_is_taken_with_the_values_that_the_release_names(
 FILES = [
     pytest.param(case, id=f"{release}-{name}")
     for release in RELEASES
-    for name, case in release.recorded("settings")["files"].items()
+    for name, case in release.recorded("settings").items()
 ]
 
 
