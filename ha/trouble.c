@@ -44,6 +44,7 @@ static void tell_faults(const struct ha *ha, struct text *out)
         offer(out, facts->why_broken);
     }
     offer(out, stall_explain_log(ha));
+    offer(out, facts->blockers);
     offer(out, facts->login_fault);
     offer(out, facts->address_fault);
     offer(out, facts->archive_fault);

@@ -404,6 +404,29 @@ bool proc_has_deleted_wal(pid_t pid)
     return has_open(pid, is_deleted_wal, NULL);
 }
 
+static bool is_wal(pid_t pid, const char *link, const void *context)
+{
+    char *const *name = context;
+    char target[PATH_MAX];
+    const char *last = proc_read_link(pid, link, target) ? strrchr(target, '/') : NULL;
+    uint32_t timeline;
+
+    if (last == NULL || strlen(last) != PROC_SEGMENT_SIZE ||
+        !wal_segment_timeline(&last[1], &timeline)) {
+        return false;
+    }
+    text_copy_cut(*name, PROC_SEGMENT_SIZE, &last[1]);
+    return true;
+}
+
+bool proc_find_open_wal(pid_t pid, char name[PROC_SEGMENT_SIZE])
+{
+    char *found = name;
+
+    name[0] = '\0';
+    return pid != 0 && has_open(pid, is_wal, &found);
+}
+
 bool proc_listens(pid_t pid, const struct sockaddr *at)
 {
     struct address address;
@@ -466,67 +489,93 @@ void proc_be_root(void)
     change_ids(0, 0, ARRAY_SIZE(groups), groups);
 }
 
-/* `client` is what find_client() has found. */
-typedef bool client_test(pid_t pid, const char *client, const char *word);
+/* The activity follows the address of the client: "10.0.0.2(4711)" or "[local]". */
+static const char *find_activity(const char *client)
+{
+    size_t at = strlen(client);
 
-static pid_t end_clients(
-    pid_t parent, const char *cluster, client_test *is_wanted, const char *word)
+    while (at > 0 && client[at - 1] != ')' && client[at - 1] != ']') {
+        at--;
+    }
+    return at > 0 && client[at] == ' ' ? &client[at + 1] : "";
+}
+
+bool proc_read_session(pid_t pid, const char *cluster, struct proc_session *session)
+{
+    static const char worker[] = "parallel worker for PID ";
+    char title[PROC_TITLE_SIZE];
+    char leader_title[PROC_TITLE_SIZE];
+    const char *client;
+
+    if (!read_title(pid, title) || !text_starts_with(title, TITLE_PREFIX)) {
+        return false;
+    }
+    *session = (struct proc_session){.pid = pid};
+    client = find_client(title, cluster);
+    if (client != NULL && text_starts_with(client, worker) && strpbrk(client, "([") == NULL &&
+        read_title((pid_t)strtol(&client[strlen(worker)], NULL, 10), leader_title) &&
+        find_client(leader_title, cluster) != NULL) {
+        client = find_client(leader_title, cluster);
+    }
+    if (client != NULL) {
+        session->is_autovacuum = text_starts_with(client, "autovacuum worker ");
+        text_copy_cut(session->client, sizeof session->client, client);
+        text_copy_cut(
+            session->activity, sizeof session->activity,
+            session->is_autovacuum ? "" : find_activity(client));
+    }
+    return true;
+}
+
+struct proc_sessions proc_list_sessions(pid_t parent, const char *cluster)
 {
     char *list = read_children(parent);
     char *rest = list;
-    char title[PROC_TITLE_SIZE];
-    pid_t oldest = 0;
+    size_t most = 1;
+    struct proc_sessions all = {.count = 0};
     pid_t pid;
 
+    for (const char *at = list; at != NULL && *at != '\0'; at++) {
+        most += *at == ' ';
+    }
+    all.items = calloc(most, sizeof *all.items);
+    ASSERT(all.items != NULL);
     while (list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
-        const char *client = read_title(pid, title) ? find_client(title, cluster) : NULL;
+        struct proc_session *session = &all.items[all.count];
 
-        if (client != NULL && is_wanted(pid, client, word)) {
-            (void)proc_signal(pid, SIGTERM);     /* It may have ended by itself. */
-            oldest = oldest == 0 ? pid : oldest; /* The kernel's list is in this order. */
-        }
+        all.count += proc_read_session(pid, cluster, session) && session->client[0] != '\0';
     }
     free(list);
-    return oldest;
+    return all;
 }
 
-static bool has_other_role(pid_t pid, const char *client, const char *role)
+bool proc_session_reads(const struct proc_session *session)
 {
-    (void)pid;
-    return !text_starts_with(client, role) || client[strlen(role)] != ' ';
+    static const char *const activities[] = {"idle", "SELECT", "COPY", "FETCH", "PARSE", "BIND"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(activities); i++) {
+        if (text_starts_with(session->activity, activities[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared)
 {
-    return end_clients(parent, cluster, has_other_role, spared);
-}
+    const struct proc_sessions all = proc_list_sessions(parent, cluster);
+    pid_t oldest = 0;
 
-static bool is_busy_in_other_role(pid_t pid, const char *client, const char *role)
-{
-    return has_other_role(pid, client, role) && !text_ends_with(client, " idle");
-}
+    for (uint32_t i = 0; i < all.count; i++) {
+        const struct proc_session *session = &all.items[i];
 
-pid_t proc_end_busy(pid_t parent, const char *cluster, const char *spared)
-{
-    return end_clients(parent, cluster, is_busy_in_other_role, spared);
-}
-
-bool proc_role_waits(pid_t parent, const char *cluster, const char *role)
-{
-    char *list = read_children(parent);
-    char *rest = list;
-    char title[PROC_TITLE_SIZE];
-    bool waits = false;
-    pid_t pid;
-
-    while (!waits && list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
-        const char *client = read_title(pid, title) ? find_client(title, cluster) : NULL;
-
-        waits = client != NULL && !has_other_role(pid, client, role) &&
-                text_ends_with(client, " waiting");
+        if (!text_starts_with(session->client, spared) || session->client[strlen(spared)] != ' ') {
+            (void)proc_signal(session->pid, SIGTERM); /* It may have ended by itself. */
+            oldest = oldest == 0 ? session->pid : oldest;
+        }
     }
-    free(list);
-    return waits;
+    free(all.items);
+    return oldest;
 }
 
 /* PostgreSQL waits with epoll, and the kernel lists for what: "tfd: 9 events: 1c data: ...". */
@@ -562,38 +611,14 @@ static bool waits_for_lock(pid_t pid)
            strstr(where, "futex") != NULL;
 }
 
-static bool is_unread(pid_t pid, const char *client, const char *unused)
+bool proc_waits_for_event(pid_t pid)
 {
-    (void)client;
-    (void)unused;
-    return proc_is_asleep(pid) && !waits_for_lock(pid) && has_open(pid, waits_to_write, NULL);
+    return proc_is_asleep(pid) && !waits_for_lock(pid);
 }
 
-pid_t proc_end_unread(pid_t parent, const char *cluster)
+bool proc_is_unread(pid_t pid)
 {
-    return end_clients(parent, cluster, is_unread, NULL);
-}
-
-uint32_t proc_end_logins(pid_t parent, const char *step)
-{
-    char *list = read_children(parent);
-    char *rest = list;
-    char title[PROC_TITLE_SIZE];
-    uint32_t count = 0;
-    pid_t pid;
-
-    while (list != NULL && (pid = (pid_t)strtol(rest, &rest, 10)) != 0) {
-        /* The step follows the address of the client: "10.0.0.2(4711)" or "[local]". */
-        const char *after = read_title(pid, title) && text_ends_with(title, step)
-                                ? &title[strlen(title) - strlen(step)]
-                                : title;
-
-        if (after - title >= 2 && after[-1] == ' ' && (after[-2] == ')' || after[-2] == ']')) {
-            count += proc_signal(pid, SIGTERM);
-        }
-    }
-    free(list);
-    return count;
+    return proc_waits_for_event(pid) && has_open(pid, waits_to_write, NULL);
 }
 
 pid_t proc_first_child(pid_t pid)
@@ -905,6 +930,55 @@ static uint64_t find_number(const char *text, const char *key)
     const char *at = strstr(text, key);
 
     return at == NULL ? 0 : strtoull(at + strlen(key), NULL, 10);
+}
+
+uint32_t proc_hash_work(pid_t pid)
+{
+    char path[64];
+    char text[512];
+    struct err err;
+    uint64_t work = (uint64_t)proc_first_child(pid);
+
+    (void)snprintf(path, sizeof path, "/proc/%ld/io", (long)pid);
+    if (file_read(path, text, sizeof text, NULL, &err) == STATUS_OK) {
+        work = work * 31 + find_number(text, "rchar:") + find_number(text, "wchar:");
+    }
+    return (uint32_t)work;
+}
+
+/* How often the process has begun to wait. */
+static uint64_t count_switches(pid_t pid)
+{
+    char path[64];
+    char *text = NULL;
+    struct err err;
+    uint64_t count = 0;
+
+    (void)snprintf(path, sizeof path, "/proc/%ld/status", (long)pid);
+    if (file_read_alloc(path, CHILDREN_LIMIT_BYTES, &text, NULL, &err) == STATUS_OK) {
+        count = find_number(text, "\nvoluntary_ctxt_switches:");
+    }
+    free(text);
+    return count;
+}
+
+bool proc_disk_stands_still(pid_t parent, pid_t *pid, uint64_t *switches)
+{
+    char *list;
+    char *rest;
+
+    if (*pid != 0 && proc_waits_for_disk(*pid) && count_switches(*pid) == *switches) {
+        return true;
+    }
+    list = read_children(parent);
+    rest = list;
+    *pid = list == NULL ? 0 : parent;
+    while (*pid != 0 && !proc_waits_for_disk(*pid)) {
+        *pid = (pid_t)strtol(rest, &rest, 10);
+    }
+    free(list);
+    *switches = *pid == 0 ? 0 : count_switches(*pid);
+    return false;
 }
 
 uint64_t proc_memory_bytes(bool huge)

@@ -37,20 +37,36 @@ pid_t proc_find_child(pid_t parent, const char *kind, char title[PROC_TITLE_SIZE
  */
 pid_t proc_end_clients(pid_t parent, const char *cluster, const char *spared);
 
-/* The same, but it spares the sessions that are idle outside of a transaction, too. */
-pid_t proc_end_busy(pid_t parent, const char *cluster, const char *spared);
+/* A process that runs code of users, as its title shows it. */
+struct proc_session {
+    pid_t pid;
+    bool is_autovacuum;
+    /* "role database address activity". A parallel worker has that of its session. It is empty for
+     * a process of another kind. */
+    char client[PROC_TITLE_SIZE];
+    char activity[48]; /* Such as "idle", "VACUUM waiting" or "authentication". */
+};
 
-/* True if a session of this role waits for a lock that pg_locks would show. */
-bool proc_role_waits(pid_t parent, const char *cluster, const char *role);
+struct proc_sessions {
+    struct proc_session *items; /* The oldest comes first. The caller frees them. */
+    uint32_t count;
+};
 
-/* The same as proc_end_clients() for the sessions that wait until their client reads what they have
- * sent. This looks at all their open files, so call it on a worker thread. */
-pid_t proc_end_unread(pid_t parent, const char *cluster);
+/* The sessions that proc_end_clients() would find, whatever their role. */
+struct proc_sessions proc_list_sessions(pid_t parent, const char *cluster);
 
-/* Sends SIGTERM to the clients of this postmaster that are at this step of their log-in, as their
- * titles say: "authentication", or "startup waiting". No view of PostgreSQL shows them. Returns
- * their number. */
-uint32_t proc_end_logins(pid_t parent, const char *step);
+/* False if the process is gone, or is none of PostgreSQL's. */
+bool proc_read_session(pid_t pid, const char *cluster, struct proc_session *session);
+
+/* True if the session is idle, or does what a dump does. */
+bool proc_session_reads(const struct proc_session *session);
+
+/* True if the process sleeps, and not because it waits for one of PostgreSQL's inner locks. */
+bool proc_waits_for_event(pid_t pid);
+
+/* True if the process waits until its client reads what it has sent. This looks at all its open
+ * files, so call it on a worker thread. */
+bool proc_is_unread(pid_t pid);
 
 /* Calls `visit` for the `count` children that were born last, the newest first. */
 typedef void proc_visit_pid(void *context, pid_t pid);
@@ -76,6 +92,13 @@ bool proc_stat_link(pid_t pid, const char *name, struct stat *info);
 
 /* True if the process has a segment of WAL open that is in no directory any more. */
 bool proc_has_deleted_wal(pid_t pid);
+
+/* The name of a segment of WAL that the process has open. False if it has none. */
+#define PROC_SEGMENT_SIZE 25
+bool proc_find_open_wal(pid_t pid, char name[PROC_SEGMENT_SIZE]);
+
+/* A number that changes when the process reads or writes a file, or starts another program. */
+uint32_t proc_hash_work(pid_t pid);
 
 /* True if the process is in our PID namespace, and not in that of a container. */
 bool proc_is_near(pid_t pid);
@@ -154,6 +177,12 @@ bool proc_is_stopped(pid_t pid);
 
 /* True if the process is in a wait that no signal ends, as it is for a disk. */
 bool proc_waits_for_disk(pid_t pid);
+
+/*
+ * True if `pid` has waited for a disk without a break since the last call. Otherwise this notes
+ * another process that waits for one now: `parent` or one of its children. Begin with zeroes.
+ */
+bool proc_disk_stands_still(pid_t parent, pid_t *pid, uint64_t *switches);
 
 /* True if the process waits for an event. One that waits for a disk does not count. */
 bool proc_is_asleep(pid_t pid);

@@ -1,45 +1,42 @@
 /*
- * Sessions that keep everybody else from logging in. Every user can do so, and the cluster would
- * take the server for one that hangs, and replace it by the next victim.
+ * Finds the sessions that keep everybody else from logging in. Every user can do so. sessions_uv.c
+ * decides whether they are ended.
  *
  * Locks on the catalogue: a log-in reads pg_database, pg_authid and other tables. It stands in line
  * behind a session that waits for an exclusive lock on one of them. CREATE RULE and DROP DATABASE
  * ask for this lock first, and for the rights of the user afterwards. They wait if another session
  * of the same user has read the table and keeps its transaction open. So we cancel what waits
- * there, and end the session if this happens again.
+ * there, and end the session if this happens again. The sessions that it waits for stay.
  *
  * All locks: a log-in needs some, a commit needs one, and the table of all locks has a fixed size.
  * One session can fill it with advisory locks. Then nobody writes, and no standby tells its state
  * or can be promoted. So we end the sessions that have most of them.
  *
- * The signals come from us, because pg_cancel_backend() reads pg_authid.
- *
- * PostgreSQL looks between two steps of a query whether the session is to end. Some functions take
- * hours for one step, such as the distance of two long paths. So does a long error message that the
- * client does not read. Only SIGKILL ends such a session, and PostgreSQL ends all others with it.
- *
- * While such a session waits for its client, it may keep any of PostgreSQL's inner locks. Then a
- * standby is not promoted, or answers nobody, and no view shows who has the lock. So the kernel
- * tells us which sessions wait for their clients.
+ * While a session waits for its client, it may keep any of PostgreSQL's inner locks. Then a standby
+ * is not promoted, or answers nobody, and no view shows who has the lock. So the kernel tells us
+ * which sessions wait for their clients.
  */
-#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/sessions_uv.h"
 #include "pgctl/proc_sys.h"
 
 #define BORNE_MS 2000 /* An administrator's VACUUM FULL may wait for somebody, too. */
 #define AGAIN_MS 60000
-#define DEAF_MS  3000 /* On a busy machine a session may take a while to end. */
 
-/* Together they end well before the cluster gives up a primary that does not answer. */
+/* Nobody can be asked for this long, and then the likely sessions are ended in vain for this long.
+ */
 #define BLIND_MS   12000
 #define IN_VAIN_MS 6000
+
+#define PID_TEXT_SIZE 12
 
 #define LOOK_MS      250
 #define PROMOTION_MS 2000 /* A promotion sleeps for so long only if somebody is in its way. */
@@ -49,6 +46,7 @@
  * The sessions that wait for a lock on a table of the catalogue (their ids are below 16384) or on a
  * database (1262 is pg_database), while another session waits for the weak lock of a reader there.
  * `OR_HAVE` adds those that have such a lock. A prepared transaction has no pid, and comes last.
+ * The second column has a session for which it waits.
  */
 #define WAITERS_QUERY(OR_HAVE)                                                        \
     "WITH lock AS MATERIALIZED ("                                                     \
@@ -58,7 +56,8 @@
     " FROM pg_catalog.pg_lock_status()"                                               \
     " WHERE relation::pg_catalog.int8 OPERATOR(pg_catalog.<) 16384"                   \
     " OR classid::pg_catalog.int8 OPERATOR(pg_catalog.=) 1262)"                       \
-    " SELECT DISTINCT strong.pid FROM lock strong JOIN lock weak"                     \
+    " SELECT DISTINCT strong.pid, (pg_catalog.pg_blocking_pids(strong.pid))[1]"       \
+    " FROM lock strong JOIN lock weak"                                                \
     " ON strong.id OPERATOR(pg_catalog.=) weak.id"                                    \
     " AND strong.database OPERATOR(pg_catalog.=) weak.database"                       \
     " AND strong.locktype OPERATOR(pg_catalog.=) weak.locktype"                       \
@@ -118,59 +117,9 @@ static pid_t read_pid(const struct sql_result *result, uint32_t row)
     return cell == NULL ? 0 : (pid_t)strtol(cell, NULL, 10);
 }
 
-static void signal_all(const struct sql_result *result, int signal_number)
-{
-    for (uint32_t row = 0; row < result->row_count; row++) {
-        (void)proc_signal(read_pid(result, row), signal_number); /* It may have ended by itself. */
-    }
-}
-
-bool held_is_deaf(struct told *told, pid_t first)
-{
-    /* One that waits for a disk is only slow, and no signal would make it faster. */
-    if (first != told->pid || proc_waits_for_disk(first)) {
-        *told = (struct told){.pid = first, .since_ms = clock_boot_ms()};
-    }
-    return first != 0 && time_since(clock_boot_ms(), told->since_ms) >= DEAF_MS;
-}
-
-static void kill_if_deaf(struct local *local, struct told *told, pid_t first)
-{
-    if (held_is_deaf(told, first)) {
-        log_error(
-            "a session does not end, so it is killed, and PostgreSQL ends with it: pid=%ld",
-            (long)first);
-        keep_out_begin(local);
-        (void)proc_signal(first, SIGKILL);
-    }
-}
-
-void held_end(struct local *local, const struct sql_result *result, const char *why)
-{
-    const pid_t first = result->row_count == 0 ? 0 : read_pid(result, 0);
-
-    if (first != 0 && first != local->held.told.pid) {
-        log_warning(
-            "sessions of users are ended, because %s: %u, pid=%ld", why, result->row_count,
-            (long)first);
-    }
-    signal_all(result, SIGTERM);
-    kill_if_deaf(local, &local->held.told, first);
-}
-
-void held_end_all(struct local *local, struct told *told, const char *why)
-{
-    const pid_t server = (pid_t)local->status.server_pid;
-    const pid_t oldest = proc_end_clients(server, local->conf->scope, local_superuser(local));
-
-    if (oldest != 0 && oldest != told->pid) {
-        log_warning("all clients are ended, because %s: pid=%ld", why, (long)oldest);
-    }
-    kill_if_deaf(local, told, oldest);
-}
-
 /* --- Clients that read nothing. --- */
 
+/* A server that waits for its disk or for a lock of the primary gains nothing if sessions end. */
 static bool stands_still(const struct local *local)
 {
     const uint64_t now_ms = clock_boot_ms();
@@ -183,28 +132,52 @@ static bool stands_still(const struct local *local)
         return proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
     }
     return !local->facts.sql_ok && !local->watch_refused && local->query_ms != 0 &&
-           time_since(now_ms, local->query_ms) >= SILENT_MS;
+           time_since(now_ms, local->held.answered_ms) >= SILENT_MS &&
+           !local->facts.waits_for_disk &&
+           (sessions_change_is_under_way(local) || !sessions_wait_for_lock(local));
 }
 
-static enum status work_end_unread(struct job *job, struct err *err)
+/* job->text has the name of the cluster, and then the pids with blanks between them. */
+static enum status work_find_unread(struct job *job, struct err *err)
 {
+    const struct proc_sessions all = proc_list_sessions(job->pid, job->text);
+    const size_t size = ((size_t)all.count + 1) * PID_TEXT_SIZE;
+    struct text pids;
+
     (void)err;
-    job->pid = proc_end_unread(job->pid, job->text);
+    free(job->text);
+    job->text = calloc(1, size);
+    ASSERT(job->text != NULL);
+    text_init(&pids, job->text, size);
+    for (uint32_t i = 0; i < all.count; i++) {
+        if (proc_is_unread(all.items[i].pid)) {
+            text_addf(&pids, "%ld ", (long)all.items[i].pid);
+        }
+    }
+    free(all.items);
     return STATUS_OK;
 }
 
-static void after_end_unread(struct local *local, struct job *job)
+static void after_find_unread(struct local *local, struct job *job)
 {
-    struct held *held = &local->held;
+    const struct obstacle obstacle = {
+        .what = "all of PostgreSQL while its client reads nothing",
+        .holds_change = sessions_change_is_under_way(local),
+        .told = &local->held.unread,
+    };
+    pid_t *pids = calloc(strlen(job->text) + 1, sizeof *pids);
+    char *rest = job->text;
+    uint32_t count = 0;
 
-    held->unread_ms = clock_boot_ms();
-    if (job->pid != 0 && job->pid != held->unread.pid) {
-        log_warning(
-            "sessions whose clients read nothing are ended, because PostgreSQL stands still: "
-            "pid=%ld",
-            (long)job->pid);
+    ASSERT(pids != NULL);
+    local->held.unread_ms = clock_boot_ms();
+    while ((pids[count] = (pid_t)strtol(rest, &rest, 10)) != 0) {
+        count++;
     }
-    kill_if_deaf(local, &held->unread, job->pid);
+    if (!local->closing && stands_still(local)) {
+        (void)sessions_end(local, pids, count, &obstacle);
+    }
+    free(pids);
 }
 
 void held_watch_standby(struct local *local)
@@ -220,7 +193,7 @@ void held_watch_standby(struct local *local)
         return;
     }
     held->unread_ms = TIME_NEVER;
-    job = job_new(local, work_end_unread, after_end_unread);
+    job = job_new(local, work_find_unread, after_find_unread);
     job->pid = (pid_t)local->status.server_pid;
     job->text = strdup(local->conf->scope);
     ASSERT(job->text != NULL);
@@ -229,10 +202,26 @@ void held_watch_standby(struct local *local)
 
 /* --- Locks on the catalogue. --- */
 
-static bool own_role_waits(const struct local *local)
+#define CATALOGUE "log-ins with a lock on the catalogue"
+
+static void end_waiters(struct local *local, const struct sql_result *result)
 {
-    return proc_role_waits(
-        (pid_t)local->status.server_pid, local->conf->scope, local_superuser(local));
+    const char *ahead = sql_cell(result, 0, 1);
+    char what[PG_TEXT_SIZE] = CATALOGUE;
+    const struct obstacle obstacle = {
+        .what = what,
+        .only_cancel = !is_again(local),
+        .told = is_again(local) ? &local->held.told : NULL,
+    };
+
+    if (ahead != NULL && text_equal(ahead, "0")) {
+        text_copy_cut(what, sizeof what, CATALOGUE ", behind a prepared transaction");
+    } else if (ahead != NULL && result->row_count == 1) {
+        (void)snprintf(what, sizeof what, CATALOGUE ", behind session %s", ahead);
+    }
+    if (sessions_end_rows(local, result, &obstacle)) {
+        local->held.signalled_ms = clock_boot_ms();
+    }
 }
 
 static void on_waiters(void *owner, const struct sql_result *result)
@@ -245,36 +234,38 @@ static void on_waiters(void *owner, const struct sql_result *result)
         return;
     }
     held->asked_ms = 0;
-    held->by_prepared = result->row_count > 0 && read_pid(result, result->row_count - 1) == 0 &&
-                        own_role_waits(local);
-    if (result->row_count == 0 || read_pid(result, 0) == 0) {
+    held->has_blocker = result->row_count > 0;
+    held->by_prepared = held->has_blocker && read_pid(result, result->row_count - 1) == 0 &&
+                        sessions_wait_for_lock(local);
+    if (held->by_prepared) {
+        sessions_tell(
+            local, "a prepared transaction has locked the catalogue, and nobody can log in: use "
+                   "COMMIT PREPARED or ROLLBACK PREPARED in a session that is still open");
+    }
+    if (result->row_count == 0 || read_pid(result, 0) == 0 || held->by_prepared) {
         held->since_ms = 0;
     } else if (held->since_ms == 0) {
         held->since_ms = clock_boot_ms();
     } else if (time_since(clock_boot_ms(), held->since_ms) >= BORNE_MS) {
-        if (is_again(local)) {
-            held_end(local, result, "their locks on the catalogue kept everybody from logging in");
-        } else {
-            log_warning(
-                "a session kept everybody from logging in by a lock on the catalogue, and its "
-                "statement is cancelled, pid=%ld",
-                (long)read_pid(result, 0));
-            signal_all(result, SIGINT);
-        }
-        held->signalled_ms = clock_boot_ms();
+        end_waiters(local, result);
     }
 }
 
 void held_forget(struct local *local)
 {
     local->held.since_ms = local->held.asked_ms = 0;
-    local->held.by_prepared = false;
+    local->held.by_prepared = local->held.has_blocker = false;
+}
+
+static bool login_hangs(const struct local *local)
+{
+    return local->facts.unfit == PG_UNFIT_SILENT || local->probe.is_blocked;
 }
 
 void held_watch(struct local *local)
 {
     /* The status does not show who waits for a lock before he is logged in. */
-    const bool is_silent = local->facts.unfit == PG_UNFIT_SILENT;
+    const bool is_silent = login_hangs(local);
     struct err err;
 
     /* A standby refuses such statements at once. */
@@ -293,51 +284,58 @@ void held_watch(struct local *local)
 }
 
 /* Our question reads the catalogue, too. The status query does so only after many changes of it. */
-static bool is_blind(const struct local *local)
+static bool is_blind_for(const struct local *local, uint64_t span_ms)
 {
     const uint64_t now_ms = clock_boot_ms();
 
-    return (local->query_ms != 0 && time_since(now_ms, local->query_ms) >= BLIND_MS) ||
-           (local->facts.unfit == PG_UNFIT_SILENT && local->held.asked_ms != 0 &&
-            time_since(now_ms, local->held.asked_ms) >= BLIND_MS);
+    return (local->query_ms != 0 && time_since(now_ms, local->query_ms) >= span_ms) ||
+           (login_hangs(local) && local->held.asked_ms != 0 &&
+            time_since(now_ms, local->held.asked_ms) >= span_ms);
 }
 
-static void end_busy(struct local *local)
+static bool may_want_lock(const struct proc_session *session)
 {
-    const pid_t oldest =
-        proc_end_busy((pid_t)local->status.server_pid, local->conf->scope, local_superuser(local));
-
-    if (oldest != 0 && oldest != local->held.busy.pid) {
-        log_warning(
-            "all clients that are not idle are ended, because one has locked the catalogue, and "
-            "nobody can ask which one: pid=%ld",
-            (long)oldest);
-    }
-    kill_if_deaf(local, &local->held.busy, oldest);
+    return session->activity[0] != '\0' && !proc_session_reads(session) &&
+           !sessions_is_login(session);
 }
 
-/* A client can look idle while it has a lock, and idle ones can take the place of those that were
- * ended. So in the end none is spared: the next primary would not have them either. */
+static bool is_nobody(const struct proc_session *session)
+{
+    (void)session;
+    return false;
+}
+
+/* At first people only hear of it. A client can look idle while it has a lock, and idle ones can
+ * take the place of those that were ended. So in the end no ordinary user is spared. */
 void held_watch_primary(struct local *local)
 {
     struct held *held = &local->held;
-    const bool blind = is_blind(local);
+    const struct obstacle obstacle = {
+        .what = CATALOGUE ", as far as the daemon can tell", .told = &held->busy};
+    const bool is_due = is_blind_for(local, BLIND_MS);
+    session_test *is_suspect = is_nobody;
 
-    if (blind) {
+    if (is_due) {
         held->by_prepared = false; /* It may have ended. */
-    } else if (local->facts.unfit != PG_UNFIT_SILENT || held->by_prepared) {
+    } else if (!login_hangs(local) || held->by_prepared) {
         held->busy_ms = 0;
     }
-    if (!local->facts.writable || local->dynamic.pause || (!blind && held->busy_ms == 0) ||
-        !own_role_waits(local)) {
+    if (!local->facts.writable || (!is_blind_for(local, SILENT_MS) && held->busy_ms == 0) ||
+        !sessions_wait_for_lock(local)) {
         held->busy = (struct told){.pid = 0};
         return;
     }
-    held->busy_ms = held->busy_ms == 0 ? clock_boot_ms() : held->busy_ms;
-    if (time_since(clock_boot_ms(), held->busy_ms) < IN_VAIN_MS) {
-        end_busy(local);
-    } else {
-        held_end_all(local, &held->busy, "the catalogue is still locked");
+    if (is_due || held->busy_ms != 0) {
+        held->busy_ms = held->busy_ms == 0 ? clock_boot_ms() : held->busy_ms;
+        is_suspect = time_since(clock_boot_ms(), held->busy_ms) < IN_VAIN_MS ? may_want_lock : NULL;
+    }
+    if (!sessions_end_suspects(local, is_suspect, &obstacle) && local->facts.blockers[0] == '\0') {
+        sessions_tell(
+            local, "a lock on the catalogue holds up log-ins, and the daemon cannot ask who has "
+                   "it: look at pg_locks in a session that is still open");
+    }
+    if (local->facts.blockers[0] != '\0') {
+        sessions_tell(local, local->facts.blockers); /* It stays true while the lock lasts. */
     }
 }
 
@@ -346,27 +344,24 @@ void held_watch_primary(struct local *local)
 static void on_holders(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
+    const struct obstacle obstacle = {
+        .what = "log-ins with more locks than max_locks_per_transaction has room for",
+        .holds_change = sessions_change_is_under_way(local),
+        .told = &local->held.told,
+    };
 
     /* It has to read the catalogue again, as all sessions do after a promotion, and cannot. */
     if (result->failure == SQL_FAILURE_FULL) {
-        log_warning(
-            "users have all locks that there are: all their sessions are ended. If this goes on, "
-            "prepared transactions have them: raise max_locks_per_transaction, restart PostgreSQL, "
-            "and roll them back");
-        kill_if_deaf(
-            local, &local->held.told,
-            proc_end_clients(
-                (pid_t)local->status.server_pid, local->conf->scope, local_superuser(local)));
-        return;
-    }
-    if (result->failure != SQL_FAILURE_NONE) {
+        if (sessions_end_suspects(local, NULL, &obstacle)) {
+            log_warning(
+                "users have all locks that there are. If this goes on, prepared transactions have "
+                "them: raise max_locks_per_transaction, restart PostgreSQL, and roll them back");
+        }
+    } else if (result->failure != SQL_FAILURE_NONE) {
         log_warning("it is not known who has all locks: %s", result->text);
-        return;
-    }
-    if (result->row_count > 0) {
+    } else if (sessions_end_rows(local, result, &obstacle)) {
         local->held.signalled_ms = clock_boot_ms();
     }
-    held_end(local, result, "they had most of the locks that there are");
 }
 
 void held_make_room(struct local *local)
@@ -384,11 +379,18 @@ void held_make_room(struct local *local)
 
 static void on_fillers(void *owner, const struct sql_result *result)
 {
+    struct local *local = owner;
+    const struct obstacle obstacle = {
+        .what = "new settings with temporary files that fill the disk",
+        .holds_change = sessions_change_is_under_way(local),
+        .told = &local->held.told,
+    };
+
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning("it is not known who has temporary files: %s", result->text);
         return;
     }
-    held_end(owner, result, "their temporary files leave no room for the settings of PostgreSQL");
+    (void)sessions_end_rows(local, result, &obstacle);
 }
 
 void held_free_disk(struct local *local)

@@ -22,6 +22,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/mute_uv.h"
 #include "pgctl/proc_sys.h"
 
 #define PATIENCE_MS         3000
@@ -375,10 +376,7 @@ static uint64_t find_need(const struct local *local)
 /* Replay that takes long uses the processor or waits for a disk now and then. */
 static bool is_at_work(const struct local *local, pid_t startup)
 {
-    char title[PROC_TITLE_SIZE];
-
-    (void)proc_find_child((pid_t)local->status.server_pid, "walreceiver", title);
-    return strstr(title, "streaming") != NULL || !proc_is_asleep(startup);
+    return mute_gets_wal(local) || !proc_is_asleep(startup);
 }
 
 void missing_watch_start(struct local *local)

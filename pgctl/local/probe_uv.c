@@ -8,15 +8,19 @@
  * One log-in at a time, and it has all the time that it needs: a server that is slow under load is
  * seen to answer in the end, and one that hangs does not collect our sessions. For how long the
  * cluster bears a server that is not fit to serve, ha/unfit.c decides.
+ *
+ * A server whose log-ins wait for a lock is fit. It does what a session has asked of it, and to
+ * replace it would end that session's work and everybody else's.
  */
 #include <signal.h>
 #include <stdio.h>
 
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/sessions_uv.h"
 #include "pgctl/proc_sys.h"
 
 #define LOGIN_EVERY_MS 30000  /* Without a sign. */
@@ -27,6 +31,32 @@
 #define ROOM_SEGMENTS 3 /* A promotion copies one, and the next one is needed soon. */
 
 /* --- The verdict. --- */
+
+static bool is_silent(const struct probe *probe)
+{
+    return (probe->sql != NULL && time_since(clock_boot_ms(), probe->began_ms) >= SILENT_MS) ||
+           probe->last == SQL_FAILURE_TIMEOUT;
+}
+
+/* The session that has the lock may itself wait for a disk that hangs. That is no excuse. */
+static bool is_blocked(const struct local *local)
+{
+    const struct probe *probe = &local->probe;
+
+    if (probe->last == SQL_FAILURE_FULL && !is_silent(probe)) {
+        return local->facts.blockers[0] != '\0';
+    }
+    if (!is_silent(probe) || local->facts.waits_for_disk ||
+        proc_is_stopped((pid_t)local->status.server_pid)) {
+        return false;
+    }
+    /* PostgreSQL ends a log-in after authentication_timeout. The next one shows whether it lasts.
+     */
+    if (probe->sql == NULL || time_since(clock_boot_ms(), probe->began_ms) < SILENT_MS) {
+        return probe->is_blocked;
+    }
+    return (local->held.has_blocker && local->facts.sql_ok) || sessions_wait_for_lock(local);
+}
 
 static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
 {
@@ -49,15 +79,11 @@ static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
         text_copy_cut(why, PG_TEXT_SIZE, probe->why_failed);
         return PG_UNFIT_BROKEN;
     }
-    if ((probe->sql != NULL && time_since(clock_boot_ms(), probe->began_ms) >= SILENT_MS) ||
-        probe->last == SQL_FAILURE_TIMEOUT) {
+    if (is_silent(probe) && !probe->is_blocked) {
         text_copy_cut(
             why, PG_TEXT_SIZE,
-            local->held.by_prepared
-                ? "a prepared transaction has locked the catalogue, and nobody can log in: use "
-                  "COMMIT PREPARED or ROLLBACK PREPARED in a session that is still open"
-            : probe->writes ? "a log-in and a commit do not come back"
-                            : "a log-in does not come back");
+            probe->writes ? "a log-in and a commit do not come back"
+                          : "a log-in does not come back");
         return PG_UNFIT_SILENT;
     }
     /* The clients that wait for the disk may have all connections, so that ours is refused. */
@@ -65,7 +91,8 @@ static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
         text_copy_cut(why, PG_TEXT_SIZE, "no WAL gets to its disk");
         return PG_UNFIT_SILENT;
     }
-    if (probe->last == SQL_FAILURE_DAMAGE || probe->last == SQL_FAILURE_FULL) {
+    if (probe->last == SQL_FAILURE_DAMAGE ||
+        (probe->last == SQL_FAILURE_FULL && !probe->is_blocked)) {
         text_copy_cut(why, PG_TEXT_SIZE, probe->why);
         return PG_UNFIT_BROKEN;
     }
@@ -76,12 +103,12 @@ static void tell(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
     char why[PG_TEXT_SIZE];
-    const enum pg_unfit unfit = judge(local, why);
+    struct probe *probe = &local->probe;
+    enum pg_unfit unfit;
 
-    /* The next primary would have the same lock, and no session that could end it. */
-    if (unfit == PG_UNFIT_SILENT && local->held.by_prepared) {
-        facts->unfit_since_ms = clock_boot_ms();
-    }
+    probe->is_blocked = is_blocked(local);
+    probe->blocked_ms = probe->is_blocked ? clock_boot_ms() : probe->blocked_ms;
+    unfit = judge(local, why);
     if (unfit == facts->unfit && text_equal(why, facts->why_unfit)) {
         return;
     }
@@ -92,8 +119,8 @@ static void tell(struct local *local)
         }
     } else {
         if (facts->unfit == PG_FIT) {
-            facts->unfit_since_ms = unfit == PG_UNFIT_SILENT && local->probe.sql != NULL
-                                        ? local->probe.began_ms
+            facts->unfit_since_ms = unfit == PG_UNFIT_SILENT && probe->sql != NULL
+                                        ? u64_max(probe->began_ms, probe->blocked_ms)
                                         : clock_boot_ms();
         }
         log_warning("PostgreSQL lives, but cannot serve: %s", why);
@@ -285,7 +312,7 @@ static void look(struct local *local)
     local->probe.look_running = true;
     local->probe.look_ms = clock_boot_ms();
     job->pid = (pid_t)local->status.server_pid;
-    job->receiver_pid = local->memory.receiver_pid;
+    job->receiver_pid = local->dynamic.pause ? 0 : local->memory.receiver_pid;
     job->shape.segment_bytes = local->control.segment_bytes;
     job_submit(job);
 }
@@ -322,6 +349,23 @@ static void try_tablespaces(struct local *local)
     job_submit_aside(job);
 }
 
+/* This looks at all processes, so it does so only while something has not come back. */
+static void watch_disk(struct local *local)
+{
+    struct probe *probe = &local->probe;
+    struct pg_facts *facts = &local->facts;
+    const bool has_cause = probe->sql != NULL || facts->unfit == PG_UNFIT_SILENT ||
+                           facts->wal_stood_ms > 0 || !facts->sql_ok;
+    const bool waits =
+        has_cause && proc_disk_stands_still(
+                         (pid_t)local->status.server_pid, &probe->disk_pid, &probe->disk_switches);
+
+    if (waits != facts->waits_for_disk) {
+        facts->waits_for_disk = waits;
+        local_flush(local);
+    }
+}
+
 void probe_tick(struct local *local)
 {
     struct probe *probe = &local->probe;
@@ -331,6 +375,7 @@ void probe_tick(struct local *local)
     if (local->facts.run != PG_RUN_UP || changes) {
         return;
     }
+    watch_disk(local);
     if (!probe->look_running && time_since(now_ms, probe->look_ms) >= LOCAL_TICK_MS) {
         look(local);
     }
@@ -365,4 +410,5 @@ void probe_forget(struct local *local)
     local->facts.unfit_since_ms = 0;
     local->facts.why_unfit[0] = '\0';
     local->facts.wal_stood_ms = 0;
+    local->facts.waits_for_disk = false;
 }

@@ -3,12 +3,13 @@
  *
  * They read what the next record changes. PostgreSQL cancels them after
  * max_standby_streaming_delay, but not all: a session whose client reads nothing notices only
- * SIGTERM, and one that computes for hours in one step notices nothing, see held_uv.c. Or a
+ * SIGTERM, and one that computes for hours in one step notices nothing, see sessions_uv.c. Or a
  * database or tablespace was dropped: then replay waits, without a limit, until every session has
  * closed its files.
  *
  * Such a standby cannot be promoted. And if its primary changes, it gets no WAL from the new one,
- * because replay has to ask for it.
+ * because replay has to ask for it. This file finds the sessions, and sessions_uv.c decides whether
+ * they are ended.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,7 +19,8 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/mute_uv.h"
+#include "pgctl/local/sessions_uv.h"
 #include "pgctl/proc_sys.h"
 
 #define PATIENCE_MS 10000 /* For PostgreSQL to cancel them, and for them to end. */
@@ -44,6 +46,8 @@
     "SELECT FROM pg_catalog.pg_stat_get_activity(NULL)"    \
     " WHERE backend_type OPERATOR(pg_catalog.=) 'startup'" \
     " AND wait_event OPERATOR(pg_catalog.=) 'ProcSignalBarrier'"
+
+#define REPLAY "the replay of this replica"
 
 /* --- How far replay has to get. --- */
 
@@ -87,10 +91,14 @@ struct job *replay_find_whole(
 static void on_waits_for_all(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
+    const struct obstacle obstacle = {
+        .who = "log-ins that are not finished",
+        .what = REPLAY,
+        .holds_change = sessions_change_is_under_way(local),
+    };
 
-    if (result->failure == SQL_FAILURE_NONE && result->row_count > 0 &&
-        proc_end_logins((pid_t)local->status.server_pid, "authentication") > 0) {
-        log_warning("log-ins that are not finished are ended, because replay waits for them");
+    if (result->failure == SQL_FAILURE_NONE && result->row_count > 0) {
+        sessions_end_logins(local, "authentication", &obstacle);
     }
 }
 
@@ -104,12 +112,20 @@ static void end_unfinished_logins(struct local *local)
     }
 }
 
+static void end_rows(struct local *local, const struct sql_result *result, bool holds_change)
+{
+    const struct obstacle obstacle = {
+        .what = REPLAY, .holds_change = holds_change, .told = &local->held.told};
+
+    (void)sessions_end_rows(local, result, &obstacle);
+}
+
 /* --- Before a promotion: at once. --- */
 
 static void on_blockers(struct local *local, const struct sql_result *result)
 {
     if (result->failure == SQL_FAILURE_NONE) {
-        held_end(local, result, "replay waits for them");
+        end_rows(local, result, true);
     }
     local->replay.next(local); /* What went wrong here goes wrong there, too. */
 }
@@ -131,7 +147,7 @@ static void on_stalled(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         log_debug("%s", result->text); /* Asked again with the next answer. */
     } else if (!local->busy) {
-        held_end(local, result, "replay waits for them, and PostgreSQL does not end them");
+        end_rows(local, result, false);
     }
 }
 
@@ -163,7 +179,7 @@ static void on_pledge_held(void *owner, const struct sql_result *result)
     struct local *local = owner;
 
     if (result->failure == SQL_FAILURE_NONE && !local->busy) {
-        held_end(local, result, "replay waits for them, and the cluster waits for replay");
+        end_rows(local, result, sessions_change_is_under_way(local));
     }
 }
 
@@ -232,6 +248,11 @@ void replay_watch(struct local *local)
 void replay_end_logins(struct local *local)
 {
     const pid_t server = (pid_t)local->status.server_pid;
+    const struct obstacle obstacle = {
+        .who = "log-ins that wait for the catalogue",
+        .what = REPLAY,
+        .holds_change = sessions_change_is_under_way(local),
+    };
     char title[PROC_TITLE_SIZE];
 
     if (local->facts.writable ||
@@ -239,12 +260,9 @@ void replay_end_logins(struct local *local)
         return;
     }
     local->replay.logins_ms = clock_boot_ms();
-    if (proc_find_child(server, "startup", title) != 0 && text_ends_with(title, " waiting") &&
-        proc_end_logins(server, "startup waiting") +
-                proc_end_logins(server, "authentication waiting") >
-            0) {
-        log_warning(
-            "log-ins that wait for a lock on the catalogue are ended, because replay waits");
+    if (proc_find_child(server, "startup", title) != 0 && text_ends_with(title, " waiting")) {
+        sessions_end_logins(local, "startup waiting", &obstacle);
+        sessions_end_logins(local, "authentication waiting", &obstacle);
     }
 }
 
@@ -256,12 +274,24 @@ bool replay_keeps_next_primary(const struct local *local)
                                       keeps_commits(local) || (local->cut && local->is_locked));
 }
 
+/* Replay that has no stream closes its segment before it waits for more WAL. */
+static bool sleeps_in_segment(const struct local *local, pid_t startup)
+{
+    const struct pg_facts *facts = &local->facts;
+    char segment[PROC_SEGMENT_SIZE];
+
+    return !facts->receiver_running && !facts->replay_paused && !facts->replay_delayed &&
+           proc_waits_for_event(startup) && !proc_has_children(startup) &&
+           proc_find_open_wal(startup, segment);
+}
+
 static bool waits_for_clients(const struct local *local)
 {
     char title[PROC_TITLE_SIZE];
     const pid_t startup = proc_find_child((pid_t)local->status.server_pid, "startup", title);
 
-    if (text_ends_with(title, " waiting")) {
+    if (mute_has_no_titles(local) ? sleeps_in_segment(local, startup)
+                                  : text_ends_with(title, " waiting")) {
         return true;
     }
     /* The title does not show the wait for all sessions. Without a session we have to guess. */
@@ -295,6 +325,13 @@ void replay_end_clients(struct local *local)
     }
     replay->held_ms += u64_min(passed_ms, LOCAL_TICK_MS);
     if (replay->held_ms >= LAST_RESORT_MS) {
-        held_end_all(local, &replay->told, "replay stands still, and the cluster waits for it");
+        const struct obstacle obstacle = {
+            .who = "all clients",
+            .what = REPLAY ", as far as the daemon can tell",
+            .holds_change = sessions_change_is_under_way(local),
+            .told = &replay->told,
+        };
+
+        (void)sessions_end_suspects(local, NULL, &obstacle);
     }
 }

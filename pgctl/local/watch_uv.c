@@ -18,6 +18,8 @@
 #include "base/time.h"
 #include "pgctl/ended.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/mute_uv.h"
+#include "pgctl/local/sessions_uv.h"
 #include "pgctl/proc_sys.h"
 #include "pgctl/trial.h"
 
@@ -318,6 +320,9 @@ static void on_status_row(void *owner, const struct sql_result *result)
     struct err err = {0};
 
     local->query_running = false;
+    if (result->failure == SQL_FAILURE_NONE || result->sqlstate[0] != '\0') {
+        local->held.answered_ms = clock_boot_ms();
+    }
     if (result->failure != SQL_FAILURE_NONE ||
         facts_pq_read(&local->memory, result, facts, &err) != STATUS_OK) {
         note_trouble(
@@ -377,6 +382,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     old_copy_watch(local);
     ask_settings(local);
     pause_watch(local);
+    sessions_watch(local);
     held_watch(local);
     replay_watch(local);
     keep_out_watch(local);
@@ -417,8 +423,9 @@ static void enforce_cut(struct local *local)
     const bool is_primary = local->facts.sql_ok && !local->facts.in_recovery;
     pid_t receiver;
 
-    /* A primary has none, and may have a thousand children to look at. */
-    if (!local->cut || is_primary || local->status.server_pid == 0) {
+    /* A primary has none, and may have a thousand children to look at. In a pause it is left to its
+     * users, even if they recover it from another server. */
+    if (!local->cut || is_primary || local->is_free || local->status.server_pid == 0) {
         return;
     }
     receiver = proc_find_child((pid_t)local->status.server_pid, "walreceiver", NULL);
@@ -428,15 +435,23 @@ static void enforce_cut(struct local *local)
     }
 }
 
-/* Replay at the start has no other voice than its process title. */
+/* Replay at the start has no other voice than its process title, or the segment that it reads. */
 static void show_replay(struct local *local)
 {
     char title[PROC_TITLE_SIZE];
+    char segment[PROC_SEGMENT_SIZE];
+    const pid_t startup = local->facts.run == PG_RUN_STARTING
+                              ? proc_find_child((pid_t)local->status.server_pid, "startup", title)
+                              : 0;
     const char *what;
 
-    if (local->facts.run != PG_RUN_STARTING ||
-        proc_find_child((pid_t)local->status.server_pid, "startup", title) == 0) {
+    if (startup == 0) {
         return;
+    }
+    if (mute_has_no_titles(local) && proc_find_open_wal(startup, segment)) {
+        (void)snprintf(title, sizeof title, "startup recovering %s", segment);
+    } else if (mute_has_no_titles(local) && text_starts_with(local->facts.progress, "startup")) {
+        return; /* As a title would, it names the last segment while it waits for more. */
     }
     what = strstr(title, "startup");
     if (what != NULL && !text_equal(what, local->facts.progress)) {
@@ -525,6 +540,7 @@ static void tend_server(struct local *local)
     replay_end_clients(local);
     held_watch_standby(local);
     held_watch_primary(local);
+    sessions_tick(local);
     if (local->is_locked && !local->busy) {
         watch_leave_locked(local);
         mute_watch(local);
@@ -711,6 +727,7 @@ static void forget_server(struct local *local)
     sync_forget(local);
     probe_forget(local);
     held_forget(local);
+    sessions_forget(local);
     missing_forget(local);
     libraries_forget(local);
     logical_forget(local);
@@ -896,6 +913,7 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
 
 void watch_open(struct local *local)
 {
+    sessions_open(local);
     watch_look(local);
     watch_soon(local);
 }
@@ -906,6 +924,7 @@ void watch_close(struct local *local)
     checkpoint_cancel(local);
     sync_forget(local);
     probe_forget(local);
+    sessions_close(local);
     missing_forget(local);
     libraries_forget(local);
     logical_forget(local);

@@ -1,12 +1,13 @@
-"""Somebody has a lock on the catalogue of the primary, and nobody can log in."""
+"""Sessions that hold up log-ins or replay: which of them are ended, and which are only named."""
 
 import concurrent.futures
 import contextlib
 
 import psycopg2
+import psycopg2.extras
 import pytest
 
-from lab import PATIENCE
+from lab import PATIENCE, dsn
 
 DCS = {"postgresql": {"parameters": {"max_prepared_transactions": 1}}}
 
@@ -20,10 +21,20 @@ def primary(lab):
     assert lab.epoch() == epoch
 
 
+def wait_until_the_daemon_knows_the_roles(lab, name):
+    """It reads them about once a second, after its status query."""
+    ((begin,),) = lab.sql(name, "SELECT now()")
+    later = ("SELECT 1 FROM pg_stat_activity WHERE application_name = 'pgbaton'"
+             " AND query_start > %s + interval '2 s'")
+    lab.wait_for(lambda: lab.sql(name, later, begin), "two looks of the daemon")
+
+
 def sessions(lab, primary, role, count, rights=""):
     lab.sql(primary, f"CREATE ROLE {role} LOGIN PASSWORD 'secret' {rights}")
     login = f"host={lab.node(primary).address} user={role} password=secret dbname=postgres"
-    return [lab.connect(login).cursor() for _ in range(count)]
+    cursors = [lab.connect(login).cursor() for _ in range(count)]
+    wait_until_the_daemon_knows_the_roles(lab, primary)
+    return cursors
 
 
 def waits_for_a_lock(asker, other):
@@ -35,7 +46,7 @@ def blind_the_daemon(lab, locker, changer):
     """It reads a role again that has changed, and by then the lock stands before it."""
     changer.execute("BEGIN; ALTER ROLE replicator LOGIN")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        locked = pool.submit(locker.execute, "BEGIN; LOCK pg_authid")
+        locked = pool.submit(locker.execute, "BEGIN; SELECT lock_roles()")
         try:
             lab.wait_for(lambda: waits_for_a_lock(changer, locker), "the locker in the line")
         finally:
@@ -71,23 +82,107 @@ def test_a_tenant_who_holds_up_only_the_question_for_locks_causes_no_failover(la
     reader.connection.close()
 
 
-def test_a_lock_that_blinds_the_daemon_costs_the_busy_clients_and_no_failover(lab, primary):
-    locker, changer, idle = sessions(lab, primary, "boss", 3, "SUPERUSER")  # For a plain LOCK.
+def problems(lab):
+    """What `list` says, in one line."""
+    return " ".join(lab.ctl("list").stdout.split())
+
+
+def pid_of(session):
+    return session.connection.info.backend_pid
+
+
+@contextlib.contextmanager
+def settings(lab, **change):
+    lab.patch_config(change)
+    try:
+        yield
+    finally:
+        lab.patch_config(dict.fromkeys(change))
+
+
+@contextlib.contextmanager
+def waiting_behind(lab, reader, waiter, table, statement):
+    """`waiter` runs a statement that waits until the end of this block. A client waits, too."""
+    reader.execute(f"BEGIN; SELECT FROM {table} LIMIT 1")
+    waits_for_a_lock(reader, waiter)  # Later it could not read the catalogue for that.
+    host = reader.connection.info.host
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        try:
+            work = pool.submit(waiter.execute, statement)
+            lab.wait_for(lambda: waits_for_a_lock(reader, waiter), "the statement in the line")
+            pool.submit(lab.try_sql, dsn(host), f"SELECT FROM {table} LIMIT 1")
+            yield work
+        finally:
+            reader.execute("COMMIT")
+
+
+@pytest.mark.parametrize("table, titles, seconds", [
+    ("pg_attribute", "on", 20),  # Longer than the daemon bears a user who blinds it.
+    ("pg_authid", "off", 8),
+])
+def test_a_superusers_vacuum_full_waits_behind_a_dump_and_is_named(
+        lab, primary, table, titles, seconds):
+    with settings(lab, primary_probe_timeout=4):
+        lab.sql(primary, f"ALTER SYSTEM SET update_process_title = {titles}")
+        lab.sql(primary, "SELECT pg_reload_conf()")
+        (dump,) = sessions(lab, primary, f"dumper_{titles}", 1, "IN ROLE pg_read_all_data")
+        boss, admin = (lab.connect(primary).cursor() for _ in range(2))
+        with waiting_behind(lab, dump, boss, table, f"VACUUM FULL {table}") as vacuum:
+            lab.wait_for(lambda: f"session {pid_of(boss)} of postgres" in problems(lab), "its name")
+            lab.wait_while(lambda: not vacuum.done() and lab.status(primary, "/primary") == 200,
+                           seconds, "the statement and the primary stay")
+        vacuum.result()
+        admin.execute("ALTER SYSTEM RESET update_process_title")
+        admin.execute("SELECT pg_reload_conf()")
+    lab.wait_for(lambda: "holds up" not in problems(lab), "the end of the warning")
+
+
+@pytest.mark.parametrize("key, value", [("pause", True), ("end_blocking_sessions", False)])
+def test_a_tenant_is_only_named_while_people_want_that(lab, primary, key, value):
+    reader, waiter = sessions(lab, primary, f"tenant_{key}", 2)
+    table = "pg_largeobject_metadata"
+    rule = f"CREATE RULE r AS ON INSERT TO {table} DO NOTHING"
+    lab.patch_config({key: value})
+    with waiting_behind(lab, reader, waiter, table, rule) as work:
+        words = f"session {pid_of(waiter)} of tenant_"
+        lab.wait_for(lambda: words in problems(lab), "its name")
+        assert f"behind session {pid_of(reader)}" in problems(lab)
+        assert not work.done()
+        lab.patch_config({key: None})
+        assert isinstance(work.exception(PATIENCE), psycopg2.OperationalError)
+
+
+def test_a_tenant_who_blinds_the_daemon_costs_the_sessions_of_users_and_no_failover(lab, primary):
+    """He looks idle while he has the lock, so in the end the idle ones go too."""
+    lab.sql(primary, "CREATE FUNCTION lock_roles() RETURNS void SECURITY DEFINER LANGUAGE sql"
+                     " AS 'LOCK pg_authid'")
+    (locker,) = sessions(lab, primary, "locker", 1)
+    changer, idle = sessions(lab, primary, "boss", 2, "SUPERUSER")
     blind_the_daemon(lab, locker, changer)
-    wait_for_log(lab, primary, "nobody can ask which one")
+    wait_for_log(lab, primary, "sessions are ended")
     lab.wait_for(lambda: lab.try_sql(primary, "SELECT 1"), "a log-in")
     assert is_ended(locker)
     assert not is_ended(idle)
 
 
-def test_the_idle_clients_are_ended_too_if_that_does_not_help(lab, primary):
-    """A client can look idle while it has a lock. The daemon's own role stands for him here."""
-    (idle,) = sessions(lab, primary, "idler", 1)
-    locker, changer = (lab.connect(primary).cursor() for _ in range(2))
-    blind_the_daemon(lab, locker, changer)
-    wait_for_log(lab, primary, "the catalogue is still locked")
-    locker.execute("ROLLBACK")
-    lab.wait_for(lambda: is_ended(idle), "the end of the idle client")
+def test_a_superuser_may_hold_up_replay_until_a_promotion_needs_it(lab):
+    old, name = lab.primary(), lab.replicas()[0]
+    lab.sql(old, "CREATE DATABASE dropped")
+    with lab.net.inside("client"):
+        client = psycopg2.connect(dsn(lab.node(name).address), async_=True)
+        psycopg2.extras.wait_select(client)
+    with contextlib.closing(client):
+        dump = client.cursor()
+        dump.execute("SELECT repeat('x', 30000000)")
+        waits = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'ClientWrite'"
+        ((pid,),) = lab.wait_for(lambda: lab.sql(name, waits), "the session that waits")
+        lab.sql(old, "DROP DATABASE dropped")
+        if int(lab.sql(old, "SHOW server_version_num")[0][0]) >= 150000:  # Older ones do not wait.
+            lab.wait_for(lambda: f"session {pid} of postgres" in problems(lab), "its name")
+        assert lab.sql(name, waits) == [(pid,)]
+        lab.ctl("failover", "--candidate", name, "--force")
+        assert lab.wait_for_another_primary(old) == name
+    lab.wait_until_healthy()
 
 
 def test_a_prepared_transaction_with_such_a_lock_is_named_and_causes_no_failover(lab, primary):

@@ -1282,19 +1282,33 @@ static pid_t take_all_locks(const struct node_under_test *node)
     return tenant;
 }
 
+static pid_t start_tenant_with_lock(const struct node_under_test *node, const char *then)
+{
+    char text[300];
+
+    (void)snprintf(
+        text, sizeof text,
+        "CREATE OR REPLACE FUNCTION lock_it() RETURNS void SECURITY DEFINER LANGUAGE plpgsql"
+        " AS $$ BEGIN LOCK TABLE pg_database; %s; END $$",
+        then);
+    sql(node, text, NULL, 0);
+    return query_start("tenant", node->port, "SELECT lock_it()");
+}
+
 /* As VACUUM FULL does, for which the catalogue here is too small. */
 static void test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_for_it(void **state)
 {
-    const pid_t locker =
-        query_start("postgres", a->port, "BEGIN; LOCK TABLE pg_database; SELECT pg_sleep(600)");
+    pid_t locker;
     int result = 0;
 
     (void)state;
+    locker = start_tenant_with_lock(a, "PERFORM pg_sleep(600)");
     /* The next log-in is due at once, until one does not come back. */
-    WAIT_FOR(a, (a->local->probe.ended_ms = 0, a->facts.unfit == PG_UNFIT_SILENT));
+    WAIT_FOR(a, (a->local->probe.ended_ms = 0, a->local->probe.is_blocked));
+    assert_int_equal(a->facts.unfit, PG_FIT);
     WAIT_FOR(a, has_ended(locker, &result));
     assert_int_not_equal(result, 0);
-    WAIT_FOR(a, a->facts.unfit == PG_FIT);
+    WAIT_FOR(a, !a->local->probe.is_blocked);
 }
 
 static void test_a_tenant_who_takes_all_locks_is_thrown_out(void **state)
@@ -4053,13 +4067,17 @@ static void test_a_segment_that_was_received_in_part_does_not_end_a_standby(void
 
 /* A client of this standby reads nothing, and a database is dropped. Replay waits until the session
  * has closed its files, which it does between two steps of its query. */
-static pid_t start_silent_client(void)
+static pid_t start_silent_client(const char *role)
 {
     pid_t client;
 
     sql(b, "CREATE DATABASE dropped", NULL, 0);
-    client = query_start("postgres", a->port, "SELECT repeat('x', 100000000), pg_sleep(1)");
-    WAIT_SQL(a, COUNT_OWN_SLEEPERS, "1");
+    client = query_start(role, a->port, "SELECT repeat('x', 100000000), pg_sleep(1)");
+    WAIT_SQL(
+        a,
+        "SELECT count(*) FROM pg_stat_activity"
+        " WHERE wait_event = 'PgSleep' AND query LIKE 'SELECT repeat%'",
+        "1");
     assert_int_equal(kill(client, SIGSTOP), 0);
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'ClientWrite'", "1");
     sql(b, "DROP DATABASE dropped", NULL, 0);
@@ -4086,7 +4104,7 @@ static void test_replay_does_not_wait_for_ever_for_a_client_that_reads_nothing(v
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
-    client = start_silent_client();
+    client = start_silent_client("tenant");
     lsn = sql_lsn(b, "SELECT pg_current_wal_flush_lsn()");
     WAIT_FOR(a, a->facts.replayed_lsn >= lsn);
     end_client(client);
@@ -4136,7 +4154,7 @@ static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **s
     do_towards(a, PG_ACTION_FOLLOW, b);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
     hidden = start_hidden(b, a);
-    client = start_silent_client();
+    client = start_silent_client("postgres");
     do_simple(a, PG_ACTION_CUT, 0);
     sql(b, "INSERT INTO t SELECT generate_series(1, 1000)", NULL, 0);
     kill_while_the_guard_is_stopped();
@@ -4533,9 +4551,7 @@ static void test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed(v
 
     (void)state;
     do_simple(b, PG_ACTION_START_PRIMARY, 99);
-    locker = query_start(
-        "postgres", b->port,
-        "BEGIN; LOCK TABLE pg_database; COPY (SELECT) TO PROGRAM 'kill -STOP $PPID'");
+    locker = start_tenant_with_lock(b, "COPY (SELECT) TO PROGRAM 'kill -STOP $PPID'");
     WAIT_FOR(b, (b->local->probe.ended_ms = 0, b->facts.run == PG_RUN_STOPPED));
     WAIT_FOR(b, has_ended(locker, &result));
 }

@@ -21,6 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/clock_sys.h"
 #include "base/text.h"
 #include "tests/lib/test.h"
 
@@ -612,6 +613,60 @@ static void test_who_gets_a_connection_is_known_before_anything_is_said(void **s
     (void)close(fd);
 }
 
+static int wait_for_end_of_pipe(void *fd)
+{
+    char byte;
+
+    return (int)read(*(const int *)fd, &byte, 1);
+}
+
+/* The kernel shows the wait of CLONE_VFORK as it shows one for a disk. */
+static void test_a_process_that_stays_in_a_wait_for_its_disk_is_found(void **state)
+{
+    static char stack[65536];
+    struct world *world = *state;
+    const uint64_t until_ms = clock_boot_ms() + PATIENCE_MS;
+    uint64_t switches = 0;
+    pid_t found = 0;
+    int ends[2];
+
+    assert_int_equal(pipe(ends), 0);
+    world->pid = fork();
+    if (world->pid == 0) {
+        (void)close(ends[1]);
+        (void)clone(wait_for_end_of_pipe, &stack[sizeof stack], CLONE_VFORK | SIGCHLD, &ends[0]);
+        _exit(0);
+    }
+    while (!proc_disk_stands_still(getpid(), &found, &switches)) {
+        assert_true(clock_boot_ms() < until_ms);
+    }
+    assert_int_equal(found, world->pid);
+    (void)close(ends[1]);
+    (void)close(ends[0]);
+    assert_int_equal(waitpid(world->pid, NULL, 0), world->pid);
+    world->pid = 0;
+    assert_false(proc_disk_stands_still(getpid(), &found, &switches));
+}
+
+static void test_an_open_segment_and_work_are_seen_without_a_title(void **state)
+{
+    const struct world *world = *state;
+    char name[PROC_SEGMENT_SIZE];
+    char path[TEST_PATH_SIZE];
+    uint32_t work;
+    int fd;
+
+    assert_false(proc_find_open_wal(getpid(), name));
+    test_path(path, world->dir, "000000020000000A000000FE");
+    fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    assert_true(proc_find_open_wal(getpid(), name));
+    assert_string_equal(name, "000000020000000A000000FE");
+    work = proc_hash_work(getpid());
+    assert_int_equal(write(fd, "x", 1), 1);
+    assert_int_not_equal(proc_hash_work(getpid()), work);
+    assert_int_equal(close(fd), 0);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -627,6 +682,8 @@ int main(int argc, char **argv)
         TEST(test_who_gets_a_connection_is_known_before_anything_is_said),
         TEST(test_only_sessions_of_clients_are_ended),
         TEST(test_twenty_times_the_connections_take_about_twenty_times_as_long_to_read),
+        TEST(test_a_process_that_stays_in_a_wait_for_its_disk_is_found),
+        TEST(test_an_open_segment_and_work_are_seen_without_a_title),
         TEST(test_a_title_that_was_cut_is_nobodys),
         TEST(test_a_link_tells_what_was_there_before_it_was_replaced),
     };

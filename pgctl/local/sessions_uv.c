@@ -1,0 +1,488 @@
+/*
+ * Whether a session that is in the way may be ended, and how.
+ *
+ * If a change of primary waits for it, every session is ended: nobody can write meanwhile. In a
+ * pause there is such a change only if an operator has asked for it.
+ *
+ * Otherwise only the sessions of ordinary users are ended, and none in a pause or if
+ * end_blocking_sessions is off. A superuser is taken to know what the work costs. If one session
+ * has to stay, all stay, because it would not help to end the others. Then `list` names it.
+ *
+ * The title of a process tells its role. We read the roles beforehand, because pg_authid may be the
+ * table that is locked. A role that we do not know counts as a superuser. The signals come from us,
+ * because pg_cancel_backend() reads pg_authid, too.
+ *
+ * With update_process_title = off no title tells what a session does. Then every session of a
+ * superuser counts as work, so we end fewer sessions, never more.
+ *
+ * PostgreSQL looks between two steps of a query whether the session is to end. Some functions take
+ * hours for one step, such as the distance of two long paths. So does a long error message that the
+ * client does not read. Only SIGKILL ends such a session, and PostgreSQL ends all others with it.
+ */
+#include "pgctl/local/sessions_uv.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+
+#define DEAF_MS   3000 /* On a busy machine a session may take a while to end. */
+#define ANSWER_MS 5000 /* A status query ends after 2 s, and the next one begins within 1 s. */
+#define TOLD_MS   7000 /* The slowest of the callers looks every five seconds. */
+
+#define ROLES_EVERY_MS 900  /* With each status query in peace. */
+#define ROLES_AGAIN_MS 5000 /* After a failure, which PostgreSQL logs. */
+
+struct role {
+    char name[PG_NAME_SIZE];
+    bool is_superuser; /* Or a member of one. */
+};
+
+struct sessions {
+    struct role *roles;
+    uint32_t role_count;
+    char stamp[64]; /* It changes with the roles and the titles; "" before the first answer. */
+    uint64_t roles_due_ms; /* When they are read next. */
+    uint64_t told_ms;      /* When facts.blockers was last set. */
+    pid_t spared;          /* The log has said why this session stays. */
+    pid_t ended;           /* The log has said why this one is ended. */
+};
+
+/* --- The roles. --- */
+
+/* It has no rows if the stamp is the one that follows this text. */
+static const char roles_query[] =
+    "SET LOCAL lock_timeout = '100ms';"
+    " WITH catalogue AS MATERIALIZED (SELECT pg_catalog.concat(pg_catalog.count(*), '/',"
+    " pg_catalog.sum(version::pg_catalog.text::pg_catalog.int8), '/',"
+    " pg_catalog.current_setting('update_process_title')) AS stamp"
+    " FROM (SELECT xmin FROM pg_catalog.pg_authid"
+    " UNION ALL SELECT xmin FROM pg_catalog.pg_auth_members) AS versions (version)),"
+    " super AS MATERIALIZED (SELECT oid FROM pg_catalog.pg_authid WHERE rolsuper)"
+    " SELECT stamp, rolname,"
+    " EXISTS (SELECT FROM super WHERE pg_catalog.pg_has_role(r.oid, super.oid, 'MEMBER'))"
+    " FROM catalogue, pg_catalog.pg_authid r WHERE stamp OPERATOR(pg_catalog.<>) ";
+
+static void on_roles(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    struct sessions *sessions = local->sessions;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("the roles could not be read: %s", result->text);
+        sessions->roles_due_ms = clock_boot_ms() + ROLES_AGAIN_MS;
+        return;
+    }
+    if (result->row_count == 0) {
+        return;
+    }
+    free(sessions->roles);
+    sessions->roles = calloc(result->row_count, sizeof *sessions->roles);
+    ASSERT(sessions->roles != NULL);
+    sessions->role_count = result->row_count;
+    text_copy_cut(sessions->stamp, sizeof sessions->stamp, sql_cell(result, 0, 0));
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        struct role *role = &sessions->roles[row];
+
+        text_copy_cut(role->name, sizeof role->name, sql_cell(result, row, 1));
+        role->is_superuser = !text_equal(sql_cell(result, row, 2), "f");
+    }
+}
+
+void sessions_watch(struct local *local)
+{
+    struct sessions *sessions = local->sessions;
+    char query[sizeof roles_query + 2 * sizeof sessions->stamp + 8];
+    struct text text;
+    struct err err;
+
+    if (clock_boot_ms() < sessions->roles_due_ms || local_is_in_haste(local) || local->is_locked) {
+        return;
+    }
+    sessions->roles_due_ms = clock_boot_ms() + ROLES_EVERY_MS;
+    text_init(&text, query, sizeof query);
+    text_add(&text, roles_query);
+    sql_add_literal(&text, sessions->stamp);
+    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_roles, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text); /* Asked again with the next answer. */
+    }
+}
+
+bool sessions_have_no_titles(const struct local *local)
+{
+    return local->sessions != NULL && text_ends_with(local->sessions->stamp, "/off");
+}
+
+static bool has_role(const struct proc_session *session, const char *role)
+{
+    return text_starts_with(session->client, role) && session->client[strlen(role)] == ' ';
+}
+
+/* Names may have blanks, so several may fit. */
+static bool is_ordinary(const struct local *local, const struct proc_session *session)
+{
+    const struct sessions *sessions = local->sessions;
+    bool is_known = session->is_autovacuum;
+
+    for (uint32_t i = 0; i < sessions->role_count && !session->is_autovacuum; i++) {
+        if (has_role(session, sessions->roles[i].name)) {
+            if (sessions->roles[i].is_superuser) {
+                return false;
+            }
+            is_known = true;
+        }
+    }
+    return is_known;
+}
+
+/* --- What sessions do. --- */
+
+static bool is_own(const struct local *local, pid_t pid)
+{
+    const struct sql *const own[] = {local->watch,    local->work,          local->probe.sql,
+                                     local->sync.sql, local->libraries.sql, local->checkpoint};
+
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
+        if (own[i] != NULL && sql_backend_pid(own[i]) == pid) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool sessions_is_login(const struct proc_session *session)
+{
+    return text_starts_with(session->activity, "authentication") ||
+           text_starts_with(session->activity, "startup");
+}
+
+static bool is_superusers_work(const struct local *local, const struct proc_session *session)
+{
+    return !text_equal(session->activity, "idle") && !sessions_is_login(session) &&
+           !is_own(local, session->pid) && !is_ordinary(local, session);
+}
+
+static struct proc_sessions list_sessions(const struct local *local)
+{
+    const struct proc_sessions all =
+        proc_list_sessions((pid_t)local->status.server_pid, local->conf->scope);
+
+    for (uint32_t i = 0; i < all.count && sessions_have_no_titles(local); i++) {
+        all.items[i].activity[0] = '\0';
+    }
+    return all;
+}
+
+/* A session that only reads is the less likely cause. */
+static bool find_superusers_work(const struct local *local, struct proc_session *found)
+{
+    const struct proc_sessions all = list_sessions(local);
+
+    found->pid = 0;
+    for (uint32_t i = 0; i < all.count; i++) {
+        if ((found->pid == 0 ||
+             (proc_session_reads(found) && !proc_session_reads(&all.items[i]))) &&
+            is_superusers_work(local, &all.items[i])) {
+            *found = all.items[i];
+        }
+    }
+    free(all.items);
+    return found->pid != 0;
+}
+
+/* The server cancels our queries after their time, which it cannot do while a disk or an inner lock
+ * holds them up. Without a session, our newest log-in sleeps although it was taken. */
+static bool seems_to_wait_for_lock(const struct local *local, pid_t newest_login)
+{
+    if (!local->watch_up) {
+        return proc_waits_for_event(newest_login);
+    }
+    return time_since(clock_boot_ms(), local->held.answered_ms) < ANSWER_MS &&
+           (!local->facts.sql_ok || local->held.asked_ms != 0);
+}
+
+bool sessions_wait_for_lock(const struct local *local)
+{
+    const struct proc_sessions all = list_sessions(local);
+    const struct proc_session *newest = NULL;
+    bool waits = false;
+
+    for (uint32_t i = 0; i < all.count && !waits; i++) {
+        const struct proc_session *session = &all.items[i];
+
+        newest = has_role(session, local_superuser(local)) ? session : newest;
+        waits = text_ends_with(session->activity, " waiting") &&
+                (sessions_is_login(session) || is_own(local, session->pid));
+    }
+    if (!waits && newest != NULL && newest->activity[0] == '\0') {
+        waits = seems_to_wait_for_lock(local, newest->pid);
+    }
+    free(all.items);
+    return waits;
+}
+
+/* --- The rule. --- */
+
+static bool is_paused(const struct local *local)
+{
+    return local->dynamic.pause || local->is_free;
+}
+
+bool sessions_change_is_under_way(const struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    /* The daemon before this one may have cut it off. */
+    const bool was_cut = !local->following && !facts->conninfo_set && local->sync.wanted.id != 0;
+    const bool owes_first_commits = local->following && local->sync.wanted.holds &&
+                                    facts->position.timeline < local->upstream.timeline;
+    /* The successor of a primary that has stopped may still follow it. */
+    const bool has_lost_primary = local->closely && !facts->receiver_running;
+
+    if (local->busy &&
+        (local->action.kind == PG_ACTION_PROMOTE || local->action.kind == PG_ACTION_CUT ||
+         local->action.kind == PG_ACTION_START_PRIMARY)) {
+        return true;
+    }
+    return facts->in_recovery && !local->is_free &&
+           (local->cut ||
+            (!is_paused(local) && (was_cut || owes_first_commits || has_lost_primary)));
+}
+
+/* Why no session at all may be ended for this; NULL if some may. */
+static const char *why_all_stay(const struct local *local, const struct obstacle *obstacle)
+{
+    if (obstacle->holds_change) {
+        return NULL;
+    }
+    if (is_paused(local)) {
+        return "the cluster is paused";
+    }
+    return local->dynamic.end_blocking_sessions ? NULL : "end_blocking_sessions is off";
+}
+
+void sessions_tell(struct local *local, const char *sentence)
+{
+    local->sessions->told_ms = clock_boot_ms();
+    if (!text_equal(local->facts.blockers, sentence)) {
+        text_copy_cut(local->facts.blockers, sizeof local->facts.blockers, sentence);
+        local_flush(local);
+    }
+}
+
+static void spare(
+    struct local *local, const struct proc_session *session, const struct obstacle *obstacle,
+    const char *why)
+{
+    const size_t role_length = strcspn(session->client, " ");
+    char sentence[PG_TEXT_SIZE];
+
+    if (local->sessions->spared != session->pid) {
+        local->sessions->spared = session->pid;
+        log_warning(
+            "a session holds up %s, and is not ended, because %s: pid=%ld, %s", obstacle->what, why,
+            (long)session->pid, session->client);
+    }
+    (void)snprintf(
+        sentence, sizeof sentence, "session %ld of %.*s (%.19s) holds up %s: wait, or end it",
+        (long)session->pid, role_length < 20 ? (int)role_length : 20, session->client,
+        session->activity[0] != '\0' ? session->activity : "at work", obstacle->what);
+    sessions_tell(local, sentence);
+}
+
+#define OF_SUPERUSER "it may be the work of a superuser"
+
+/* --- The signals. --- */
+
+bool held_is_deaf(struct told *told, pid_t first)
+{
+    /* One that waits for a disk is only slow, and no signal would make it faster. */
+    if (first != told->pid || proc_waits_for_disk(first)) {
+        *told = (struct told){.pid = first, .since_ms = clock_boot_ms()};
+    }
+    return first != 0 && time_since(clock_boot_ms(), told->since_ms) >= DEAF_MS;
+}
+
+static void kill_deaf(
+    struct local *local, const struct proc_session *deaf, const struct obstacle *obstacle)
+{
+    struct proc_session work;
+
+    if (!obstacle->holds_change && find_superusers_work(local, &work)) {
+        spare(local, deaf, obstacle, "only SIGKILL would, which ends the work of a superuser too");
+        return;
+    }
+    log_error(
+        "a session does not end, so it is killed, and PostgreSQL ends with it: pid=%ld",
+        (long)deaf->pid);
+    keep_out_begin(local);
+    (void)proc_signal(deaf->pid, SIGKILL); /* It may have ended just now. */
+}
+
+static void signal_all(
+    struct local *local, struct proc_sessions some, const struct obstacle *obstacle)
+{
+    const pid_t first = some.items[0].pid;
+
+    if (obstacle->only_cancel || local->sessions->ended != first) {
+        log_warning(
+            "%s are %s, because they hold up %s%s: %u, pid=%ld, %s",
+            obstacle->who != NULL ? obstacle->who : "sessions",
+            obstacle->only_cancel ? "told to cancel their statements" : "ended", obstacle->what,
+            obstacle->holds_change ? ", and a change of primary waits" : "", some.count,
+            (long)first, some.items[0].client);
+    }
+    local->sessions->ended = obstacle->only_cancel ? 0 : first;
+    for (uint32_t i = 0; i < some.count; i++) {
+        /* It may have ended by itself. */
+        (void)proc_signal(some.items[i].pid, obstacle->only_cancel ? SIGINT : SIGTERM);
+    }
+}
+
+/* Sends the signals unless `why_not` forbids it, and frees the list. */
+static bool finish(
+    struct local *local, struct proc_sessions some, const struct proc_session *named,
+    const char *why_not, const struct obstacle *obstacle)
+{
+    const bool ends = why_not == NULL && some.count > 0;
+
+    if (ends) {
+        signal_all(local, some, obstacle);
+    } else if (why_not != NULL && named != NULL) {
+        spare(local, named, obstacle, why_not);
+    }
+    if (obstacle->told != NULL && held_is_deaf(obstacle->told, ends ? some.items[0].pid : 0)) {
+        kill_deaf(local, &some.items[0], obstacle);
+    }
+    free(some.items);
+    return ends;
+}
+
+bool sessions_end(
+    struct local *local, const pid_t pids[], uint32_t count, const struct obstacle *obstacle)
+{
+    struct proc_sessions some = {.items = calloc(count + 1, sizeof *some.items)};
+    const char *why_not = why_all_stay(local, obstacle);
+    const struct proc_session *named = NULL;
+
+    ASSERT(some.items != NULL);
+    for (uint32_t i = 0; i < count; i++) {
+        struct proc_session *session = &some.items[some.count];
+
+        if (!proc_read_session(pids[i], local->conf->scope, session)) {
+            continue;
+        }
+        if (sessions_have_no_titles(local)) {
+            session->activity[0] = '\0';
+        }
+        some.count++;
+        named = named == NULL ? session : named;
+        if (why_not == NULL && !obstacle->holds_change && !is_ordinary(local, session)) {
+            named = session;
+            why_not = OF_SUPERUSER;
+        }
+    }
+    return finish(local, some, named, why_not, obstacle);
+}
+
+bool sessions_end_rows(
+    struct local *local, const struct sql_result *result, const struct obstacle *obstacle)
+{
+    pid_t *pids = calloc(result->row_count + 1, sizeof *pids);
+    bool has_ended;
+
+    ASSERT(pids != NULL);
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        const char *cell = sql_cell(result, row, 0);
+
+        pids[row] = cell == NULL ? 0 : (pid_t)strtol(cell, NULL, 10);
+    }
+    has_ended = sessions_end(local, pids, result->row_count, obstacle);
+    free(pids);
+    return has_ended;
+}
+
+/* Our own log-ins are among those of our role. Without titles one of them may be the one that
+ * replay waits for, and nothing else would end it. */
+static bool may_be_suspected(const struct local *local, const struct proc_session *session)
+{
+    return !has_role(session, local_superuser(local)) ||
+           (session->activity[0] == '\0' && !is_own(local, session->pid));
+}
+
+bool sessions_end_suspects(
+    struct local *local, session_test *is_suspect, const struct obstacle *obstacle)
+{
+    const struct proc_sessions all = list_sessions(local);
+    struct proc_sessions some = {.items = all.items};
+    struct proc_session work;
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        const struct proc_session *session = &all.items[i];
+
+        if ((is_suspect == NULL || is_suspect(session)) && may_be_suspected(local, session) &&
+            (obstacle->holds_change || is_ordinary(local, session))) {
+            some.items[some.count++] = *session;
+        }
+    }
+    if (!obstacle->holds_change && find_superusers_work(local, &work)) {
+        return finish(local, some, &work, OF_SUPERUSER, obstacle);
+    }
+    return finish(
+        local, some, some.count > 0 ? &some.items[0] : NULL, why_all_stay(local, obstacle),
+        obstacle);
+}
+
+/* A log-in has done no work yet, and has not shown that it is a superuser's. */
+void sessions_end_logins(struct local *local, const char *step, const struct obstacle *obstacle)
+{
+    const struct proc_sessions all = list_sessions(local);
+    struct proc_sessions some = {.items = all.items};
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        if (text_equal(all.items[i].activity, step)) {
+            some.items[some.count++] = all.items[i];
+        }
+    }
+    (void)finish(
+        local, some, some.count > 0 ? &some.items[0] : NULL, why_all_stay(local, obstacle),
+        obstacle);
+}
+
+/* --- The life of this state. --- */
+
+void sessions_tick(struct local *local)
+{
+    if (local->facts.blockers[0] != '\0' &&
+        time_since(clock_boot_ms(), local->sessions->told_ms) >= TOLD_MS) {
+        local->sessions->spared = 0;
+        sessions_tell(local, "");
+    }
+}
+
+void sessions_forget(struct local *local)
+{
+    if (local->sessions != NULL) {
+        free(local->sessions->roles);
+        *local->sessions = (struct sessions){.roles = NULL};
+    }
+    local->facts.blockers[0] = '\0';
+}
+
+void sessions_open(struct local *local)
+{
+    local->sessions = calloc(1, sizeof *local->sessions);
+    ASSERT(local->sessions != NULL);
+}
+
+void sessions_close(struct local *local)
+{
+    sessions_forget(local);
+    free(local->sessions);
+    local->sessions = NULL;
+}
