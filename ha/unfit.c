@@ -4,6 +4,10 @@
  * pgctl/local/probe_uv.c tells what is wrong with the server, and here we decide for how long that
  * is borne. It gives way only if a node can replace it that lacks no more than may be lost. If
  * there is none, it stays: some sessions may still get their answers.
+ *
+ * No signal ends a process that waits for its disk. So the next primary has to wait for the end of
+ * the lease anyway, and the server is not killed before that. It only sends no more rounds. If the
+ * disk comes back while the lease runs, the rounds go on, and nothing has happened.
  */
 #include <stdio.h>
 
@@ -18,10 +22,6 @@
 
 #define DEATHS_MS 300000 /* Three deaths within this time are too many. */
 
-/* Load makes a server slow, and a disk that takes nothing makes it stand still. So that is borne
- * for this part of the time only. */
-#define STOOD_PART 3
-
 bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -35,10 +35,6 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
     }
     if (facts->unfit == PG_UNFIT_BROKEN && facts->data == PG_DATA_BROKEN) {
         return timeout_ms != 0; /* Files that are gone do not come back. */
-    }
-    if (facts->unfit == PG_UNFIT_SILENT && timeout_ms != 0 &&
-        facts->wal_stood_ms >= timeout_ms / STOOD_PART) {
-        return true;
     }
     return timeout_ms != 0 && time_since(now_ms, facts->unfit_since_ms) >= timeout_ms;
 }
@@ -77,8 +73,19 @@ static bool is_silent_for_long(const struct ha *ha)
 {
     const uint64_t patience_ms = u64_max(ha->dynamic.primary_start_timeout_ms, SILENT_LEAST_MS);
 
-    return ha->facts.unfit == PG_UNFIT_SILENT &&
+    return ha->facts.unfit == PG_UNFIT_SILENT && unfit_is_known(ha, ha->now_ms) &&
            time_since(ha->now_ms, ha->facts.unfit_since_ms) >= patience_ms;
+}
+
+static bool is_unkillable(const struct ha *ha)
+{
+    return ha->facts.unfit == PG_UNFIT_SILENT && ha->facts.waits_for_disk;
+}
+
+bool unfit_lets_lease_end(const struct ha *ha)
+{
+    return is_unkillable(ha) && !ha->dynamic.pause && !pause_is_set(ha) &&
+           unfit_is_known(ha, ha->now_ms) && unfit_has_replacement(ha);
 }
 
 enum unfit_remedy unfit_choose_remedy(struct ha *ha)
@@ -88,6 +95,10 @@ enum unfit_remedy unfit_choose_remedy(struct ha *ha)
     ASSERT(ha_is_mine(ha) && ha->cluster.phase == CLUSTER_SERVING);
     if (facts->unfit == PG_UNFIT_SHUTTING) {
         return UNFIT_STOP;
+    }
+    /* People may want a pause that has not begun yet. */
+    if (is_unkillable(ha) || ha->dynamic.pause) {
+        return UNFIT_BEAR;
     }
     if (unfit_is_known(ha, ha->now_ms) && unfit_has_replacement(ha)) {
         give_way(ha, facts->why_unfit);

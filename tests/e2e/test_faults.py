@@ -108,8 +108,8 @@ def children(pid):
 
 @pytest.mark.parametrize("who", ["the postmaster", "all processes"])
 def test_a_primary_that_answers_nobody_is_ended(lab, who):
-    patience = 10  # The least.
-    lab.patch_config({"primary_start_timeout": patience})
+    patience = 10
+    lab.patch_config({"primary_probe_timeout": patience})
     node = lab.nodes[lab.primary()]
     postmaster = node.postmaster()
     with lab.probe() as probe:
@@ -126,7 +126,7 @@ def test_a_primary_that_answers_nobody_is_ended(lab, who):
         lab.wait_until_healthy()
     # A walsender may stop before the session whose commit it should send.
     lab.assert_only_tails_lost(probe, safe)
-    lab.patch_config({"primary_start_timeout": None})
+    lab.patch_config({"primary_probe_timeout": None})
 
 
 def test_a_primary_that_has_lost_its_files_gives_way(lab):

@@ -105,24 +105,64 @@ static void test_a_primary_that_cannot_serve_gives_way_in_time(void **state)
     }
 }
 
-/* A third of the time, but only if the WAL stands still: under load it moves. */
-static void test_a_primary_whose_disk_stands_still_gives_way_sooner(void **state)
+static void test_wal_that_stands_still_is_borne_for_the_whole_time(void **state)
 {
-    struct pg_facts *facts;
-
     (void)state;
     running(3);
-    facts = &lab_node(lab, PRIMARY)->pg.facts;
     set_fitness(PRIMARY, PG_UNFIT_SILENT);
-    facts->wal_stood_ms = TIMEOUT_MS / 3 - 1;
-    lab_run(lab, TIMEOUT_MS / 2);
+    lab_node(lab, PRIMARY)->pg.facts.wal_stood_ms = TIMEOUT_MS;
+    lab_run(lab, TIMEOUT_MS - 100);
     assert_int_equal(epoch(), 1);
-    facts->wal_stood_ms++;
     lab_until(lab, another_serves, 1000);
+}
 
+static void test_no_start_timeout_is_a_shortcut_for_a_silent_primary(void **state)
+{
+    static const uint64_t timeouts_ms[] = {TIMEOUT_MS, 0};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(timeouts_ms); i++) {
+        lab = lab_new(1);
+        lab->dynamic.primary_probe_timeout_ms = timeouts_ms[i];
+        lab->dynamic.primary_start_timeout_ms = 0;
+        lab_until(lab, lab_all_is_well, 10000);
+        set_fitness(PRIMARY, PG_UNFIT_SILENT);
+        lab_run(lab, TIMEOUT_MS - 100);
+        assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.unfit, PG_UNFIT_SILENT);
+        lab_run(lab, 5000); /* Only its end makes it fit. */
+        assert_int_equal(
+            lab_node(lab, PRIMARY)->pg.facts.unfit, timeouts_ms[i] == 0 ? PG_UNFIT_SILENT : PG_FIT);
+    }
+}
+
+static void freeze_volume(bool is_frozen)
+{
+    set_fitness(PRIMARY, is_frozen ? PG_UNFIT_SILENT : PG_FIT);
+    lab_node(lab, PRIMARY)->pg.facts.waits_for_disk = is_frozen;
+}
+
+static void test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing(void **state)
+{
+    (void)state;
     running(3);
-    lab_node(lab, PRIMARY)->pg.facts.wal_stood_ms = TIMEOUT_MS; /* Nobody waits for it. */
-    lab_run(lab, TIMEOUT_MS);
+    freeze_volume(true);
+    lab_run(lab, TIMEOUT_MS + TTL_MS / 4);
+    assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.run, PG_RUN_UP);
+    freeze_volume(false);
+    lab_run(lab, 3 * TTL_MS);
+    assert_int_equal(lab_primary(lab), PRIMARY);
+    assert_int_equal(epoch(), 1);
+}
+
+static void test_the_only_server_is_not_killed_while_it_waits_for_its_disk(void **state)
+{
+    (void)state;
+    running(1);
+    freeze_volume(true);
+    lab_run(lab, 2 * START_MS);
+    freeze_volume(false);
+    lab_run(lab, 100);
+    assert_int_equal(lab_primary(lab), PRIMARY);
     assert_int_equal(epoch(), 1);
 }
 
@@ -420,7 +460,10 @@ int main(void)
         cmocka_unit_test(test_what_holds_up_a_switchover_keeps_no_unfit_primary_in_its_place),
         cmocka_unit_test(
             test_a_primary_that_lost_its_majority_again_and_again_is_as_good_as_before),
-        cmocka_unit_test(test_a_primary_whose_disk_stands_still_gives_way_sooner),
+        cmocka_unit_test(test_wal_that_stands_still_is_borne_for_the_whole_time),
+        cmocka_unit_test(test_no_start_timeout_is_a_shortcut_for_a_silent_primary),
+        cmocka_unit_test(test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing),
+        cmocka_unit_test(test_the_only_server_is_not_killed_while_it_waits_for_its_disk),
         cmocka_unit_test(test_a_primary_that_serves_again_in_time_stays),
         cmocka_unit_test(test_it_stays_and_says_why_if_nobody_can_take_over),
         cmocka_unit_test(test_a_primary_that_sends_nothing_any_more_is_replaced_all_the_same),
