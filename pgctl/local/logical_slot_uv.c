@@ -200,17 +200,17 @@ void logical_add_place(const char *name, bool keeps_wal, struct text *sql)
     ASSERT(!text_overflowed(sql));
 }
 
-/* False if no statement was sent. In a pause no copy is dropped, however useless it is. */
+/* False if no statement was sent. In a pause a standby drops no slot that keeps WAL. */
 static bool place(struct local *local, bool keeps_wal)
 {
     const struct logical_slot *slot = current(local);
+    const bool loses_wal =
+        slot->here.kind == LOGICAL_KIND_LOGICAL || logical_keeps_wal(&slot->here);
     char statement[LOGICAL_PLACE_BYTES];
     struct text sql;
     struct err err;
 
-    if ((local->dynamic.pause && local->facts.in_recovery &&
-         slot->here.kind == LOGICAL_KIND_LOGICAL) ||
-        !has_room(local)) {
+    if ((local->dynamic.pause && local->facts.in_recovery && loses_wal) || !has_room(local)) {
         return false;
     }
     logical_hang_up(
