@@ -13,6 +13,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "pgctl/local/sessions_uv.h"
 #include "pgctl/local/slots_uv.h"
 #include "pgctl/proc_sys.h"
 
@@ -111,7 +112,7 @@ void readers_end(struct local *local)
 {
     struct stop *stop = &local->stop;
 
-    if (stop->mode == GUARD_STOP_FAST &&
+    if (stop->mode == GUARD_STOP_FAST && (stop->knows_senders || !sessions_have_no_titles(local)) &&
         time_since(clock_boot_ms(), stop->asked_ms) >= READERS_MS) {
         proc_each_child((pid_t)local->status.server_pid, "walsender", end_reader, stop);
         stop->has_ended_readers = true;

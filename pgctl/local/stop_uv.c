@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/sessions_uv.h"
 #include "pgctl/local/slots_uv.h"
 #include "pgctl/proc_sys.h"
 #include "pgctl/version.h"
@@ -97,6 +98,14 @@ static void hash_sender(void *context, pid_t pid, const char *title)
     }
 }
 
+static void hash_work(void *context, pid_t pid, const char *title)
+{
+    uint32_t *hash = context;
+
+    (void)title;
+    *hash = *hash * 31 + proc_hash_work(pid);
+}
+
 /*
  * Processes that may hold up the end say in their titles how far they are; what they have sent
  * last the kernel still has.
@@ -104,10 +113,12 @@ static void hash_sender(void *context, pid_t pid, const char *title)
 static void note_movement(struct local *local)
 {
     const pid_t server = (pid_t)local->status.server_pid;
+    /* Without titles the kernel tells whether they read WAL or start a command. */
+    const bool no_titles = sessions_have_no_titles(local);
     uint32_t progress = proc_hash_unsent(server, local_port(local));
 
-    proc_each_child(server, "walsender", hash_sender, &progress);
-    proc_each_child(server, "archiver", hash_title, &progress);
+    proc_each_child(server, "walsender", no_titles ? hash_work : hash_sender, &progress);
+    proc_each_child(server, "archiver", no_titles ? hash_work : hash_title, &progress);
     if (progress != local->stop.progress) {
         local->stop.progress = progress;
         local->stop.moved_ms = clock_boot_ms();
@@ -135,11 +146,12 @@ static void end_if_behind(void *context, pid_t pid, const char *title)
 
 /*
  * One whose receiver takes nothing in keeps the shutdown checkpoint from being begun. Those that
- * have sent all we know of are to send that checkpoint, and are left alone.
+ * have sent all we know of are to send that checkpoint, and are left alone. A title that is no
+ * longer updated has an old position, and tells nothing.
  */
 static void end_hung_senders(struct local *local)
 {
-    if (!is_shut_down(local) && stands_still(local, STUCK_MS)) {
+    if (!is_shut_down(local) && stands_still(local, STUCK_MS) && !sessions_have_no_titles(local)) {
         proc_each_child((pid_t)local->status.server_pid, "walsender", end_if_behind, local);
         local->stop.moved_ms = clock_boot_ms();
     }
@@ -155,7 +167,7 @@ static void end_forgotten_writer(const struct local *local)
     (void)proc_signal(writer, SIGTERM); /* Most often it is gone. */
 }
 
-/* A query may take no notice of the end, see held_uv.c. Such a session keeps the shutdown
+/* A query may take no notice of the end, see sessions_uv.c. Such a session keeps the shutdown
  * checkpoint from being begun, and nobody is served meanwhile. */
 static bool waits_for_session(struct local *local)
 {
