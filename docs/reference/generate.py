@@ -52,6 +52,7 @@ settings, so use `sudo`. `CLUSTER` is `scope` of the settings, which `setup` cal
 It ends with status 0 if it has done what you asked, 1 if it has failed or was refused, and 2 if the
 command line is wrong. `check` ends with 0 if all is ok, 1 for warnings, and 2 if something is
 wrong. `PGBATONCTL_CONFIG_FILE` stands for `--config-file`, and `LOGLEVEL=DEBUG` shows each request.
+It never sends a change twice: after a lost answer it says `no answer`, and ends with 1.
 """
 
 DAEMON_TAIL = """
