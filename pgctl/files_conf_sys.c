@@ -130,6 +130,30 @@ static enum status keep_added(
     return status;
 }
 
+/* A tool or a restore may bring a file of the user's a second time. The first one is not lost. */
+static enum status replace_base(
+    const struct files *files, const char *base, const char *text, struct err *err)
+{
+    char before[FILES_PATH_SIZE];
+    char *old = NULL;
+    enum status status = read_in(files->config_dir, base, &old, NULL, err);
+
+    if (status == STATUS_OK && old[0] != '\0' && !text_equal(old, text)) {
+        (void)snprintf(before, sizeof before, "%s.before", base);
+        status = write_in(files->config_dir, before, old, err);
+        if (status == STATUS_OK) {
+            log_info(
+                "somebody has replaced a generated file; the new one is now %s, and %s keeps the "
+                "one before",
+                base, before);
+        }
+    }
+    free(old);
+    return status == STATUS_OK || status == STATUS_NOT_FOUND
+               ? write_in(files->config_dir, base, text, err)
+               : status;
+}
+
 /* The first time: what is there is the user's own, and is included from then on. */
 static enum status keep_base(
     const struct files *files, const struct names *names, bool has_custom_conf, struct err *err)
@@ -138,7 +162,7 @@ static enum status keep_base(
     enum status status = read_in(files->config_dir, names->conf, &text, NULL, err);
 
     if (status == STATUS_OK && !settings_is_generated(text)) {
-        status = write_in(files->config_dir, names->base, text, err);
+        status = replace_base(files, names->base, text, err);
     } else if (status == STATUS_OK && !has_custom_conf && settings_added(text)[0] != '\0') {
         status = keep_added(files, names, settings_added(text), err);
     } else if (status == STATUS_NOT_FOUND) {
@@ -691,7 +715,7 @@ static enum status write_access(
     const bool is_own = status == STATUS_OK && !settings_is_generated(after_let_in(old));
 
     if (lines != NULL && is_own) {
-        status = write_in(files->config_dir, base, after_let_in(old), err);
+        status = replace_base(files, base, after_let_in(old), err);
     } else if (lines == NULL && !is_own) {
         status = read_in(files->config_dir, base, &own, NULL, err);
         lines = own;
