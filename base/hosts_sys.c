@@ -29,7 +29,7 @@
 #define FILE_BYTES (sizeof FIRST_LINE + NAMES_MAX * LINE_BYTES)
 
 #define FIND_AGAIN_MS 500
-#define PEEK_AGAIN_MS 20000
+#define PEEK_AGAIN_MS 10000
 #define HANGS_MS      2000
 
 struct addresses {
@@ -45,6 +45,8 @@ struct host {
     uint64_t began_ms; /* Of the last look-up. */
     uint64_t ended_ms; /* 0: none has ended yet. */
     uint64_t asked_ms;
+    bool was_stale; /* In the last answer to a caller. */
+    uint32_t stale_count;
 };
 
 static struct {
@@ -52,6 +54,7 @@ static struct {
     struct host *hosts[NAMES_MAX];
     uint32_t count;
     char path[PATH_MAX]; /* "": nothing is written. */
+    uint64_t turned_ms;  /* When the name server last failed, or came back, for a known name. */
     bool is_unsaved;
     bool is_saving;
     bool has_told_unsaved;
@@ -187,6 +190,8 @@ static struct host *ensure_host(const char *name)
 
 /* --- The file. --- */
 
+static void begin_look_up(struct host *host);
+
 static void read_line(char *line)
 {
     struct addresses addresses = {.count = 0};
@@ -232,6 +237,11 @@ void hosts_open(const char *dir, bool writes)
         }
     }
     text_copy_cut(table.path, sizeof table.path, writes && fits ? path : "");
+    for (uint32_t i = 0; writes && i < table.count; i++) {
+        if (!table.hosts[i]->is_pending) {
+            begin_look_up(table.hosts[i]);
+        }
+    }
     unlock();
     free(data);
 }
@@ -328,6 +338,9 @@ static void tell_news(const struct host *host, int failure, const struct address
 static void end_look_up(struct host *host, int failure, const struct addresses *addresses)
 {
     tell_news(host, failure, addresses);
+    if (host->addresses.count > 0 && (failure == 0) != (host->failure == 0)) {
+        table.turned_ms = host->began_ms;
+    }
     if (failure == 0 && !are_same(&host->addresses, addresses)) {
         host->addresses = *addresses;
         table.is_unsaved = true;
@@ -375,16 +388,33 @@ static void begin_look_up(struct host *host)
 
 /* --- Questions. --- */
 
-static void describe(const struct host *host, uint64_t now_ms, struct hosts_found *found)
+static void describe(struct host *host, uint64_t now_ms, struct hosts_found *found)
 {
+    /* After a start, nothing says that the name server was there a moment ago. */
+    const uint64_t hangs_ms =
+        host->ended_ms == 0 && host->addresses.count > 0 ? HOSTS_PATIENCE_MS : HANGS_MS;
+
     found->count = host->addresses.count;
     memcpy(found->addresses, host->addresses.items, sizeof found->addresses);
     found->is_pending = host->is_pending;
     found->pending_ms = host->is_pending ? time_since(now_ms, host->began_ms) : 0;
-    found->is_stale = host->failure != 0 || found->pending_ms >= HANGS_MS;
+    found->is_stale = host->failure != 0 || found->pending_ms >= hangs_ms;
+    host->stale_count += found->is_stale && !host->was_stale;
+    host->was_stale = found->is_stale;
+    found->stale_count = host->stale_count;
     found->is_denied = host->failure == EAI_NONAME;
     found->why =
         host->failure != 0 ? gai_strerror(host->failure) : "the name server does not answer";
+}
+
+/* What has happened to another name has probably happened to this one too. */
+static bool is_due(const struct host *host, uint64_t again_ms, uint64_t now_ms)
+{
+    const bool is_outdated = again_ms == PEEK_AGAIN_MS && host->ended_ms < table.turned_ms;
+
+    return !host->is_pending &&
+           (host->ended_ms == 0 ||
+            time_since(now_ms, host->ended_ms) >= (is_outdated ? FIND_AGAIN_MS : again_ms));
 }
 
 /* Looks the name up if the last look-up ended `again_ms` ago. Returns when the newest one began. */
@@ -403,8 +433,7 @@ static uint64_t ask(const char *name, uint64_t again_ms, struct hosts_found *fou
     host = ensure_host(name);
     if (host != NULL) {
         host->asked_ms = now_ms;
-        if (!host->is_pending &&
-            (host->ended_ms == 0 || time_since(now_ms, host->ended_ms) >= again_ms)) {
+        if (is_due(host, again_ms, now_ms)) {
             begin_look_up(host);
         }
         describe(host, now_ms, found);

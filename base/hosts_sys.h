@@ -31,14 +31,16 @@
 struct hosts_found {
     uint32_t count; /* 0: the name was never found. */
     char addresses[HOSTS_ADDRESSES_MAX][HOSTS_ADDRESS_SIZE];
-    bool is_pending;     /* A look-up is under way. */
-    uint64_t pending_ms; /* For this long. */
-    bool is_stale;       /* The last look-up has failed, or this one hangs. */
-    bool is_denied;      /* The last answer was that there is no such name. */
-    const char *why;     /* Why the name is not found, if it is not. A static text. */
+    bool is_pending;      /* A look-up is under way. */
+    uint64_t pending_ms;  /* For this long. */
+    bool is_stale;        /* The last look-up has failed, or this one hangs. */
+    bool is_denied;       /* The last answer was that there is no such name. */
+    uint32_t stale_count; /* How often it has become stale. */
+    const char *why;      /* Why the name is not found, if it is not. A static text. */
 };
 
-/* Reads the file in `dir`. If `writes`, this process keeps it up to date, and logs what changes. */
+/* Reads the file in `dir`. If `writes`, this process keeps it up to date, logs what changes, and
+ * looks all its names up at once. */
 void hosts_open(const char *dir, bool writes);
 
 /* Tells what is known now, and never waits. It is for a caller that is about to connect: the name

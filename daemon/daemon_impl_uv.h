@@ -76,6 +76,7 @@ struct daemon {
         struct machine found;
     } machine_watch;
 
+    uint64_t hba_names;    /* The last hba_names_fingerprint() of all lines. */
     uint64_t mesh_cluster; /* The cluster id that the mesh was told last. */
     uint64_t peers_index;  /* The membership that the mesh was told last. */
     uint64_t peers_term;

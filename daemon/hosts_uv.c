@@ -5,7 +5,9 @@
 #include "api/auth.h"
 #include "base/assert.h"
 #include "base/hosts_sys.h"
+#include "base/log.h"
 #include "daemon/daemon_impl_uv.h"
+#include "pgctl/hba_names_sys.h"
 
 #define KEEP_EVERY_MS 1000 /* It finds new names. hosts_keep() asks the name server less often. */
 
@@ -52,9 +54,35 @@ static void keep_all(const struct daemon *daemon)
     }
 }
 
+static uint64_t find_hba_names(const struct conf_postgresql *postgresql)
+{
+    return hba_names_fingerprint(postgresql->pg_hba) +
+           hba_names_fingerprint(postgresql->pg_hba_primary) +
+           hba_names_fingerprint(postgresql->pg_hba_replica) +
+           hba_names_fingerprint(postgresql->pg_hba_standby_leader);
+}
+
+static void keep_hba(struct daemon *daemon)
+{
+    const uint64_t names = find_hba_names(&daemon->effective->postgresql);
+
+    if (names == daemon->hba_names || !local_renew_hba_names(daemon->local)) {
+        return;
+    }
+    daemon->hba_names = names;
+    log_info(
+        "the name server has failed or is back, so pg_hba.conf is renewed: a host name that cannot "
+        "be looked up is replaced by its last addresses, or clients would wait and be refused");
+}
+
 static void on_timer(uv_timer_t *timer)
 {
-    keep_all(container_of(timer, struct daemon, keep_hosts));
+    struct daemon *daemon = container_of(timer, struct daemon, keep_hosts);
+
+    keep_all(daemon);
+    if (daemon->local != NULL) {
+        keep_hba(daemon);
+    }
 }
 
 void daemon_open_hosts(struct daemon *daemon)

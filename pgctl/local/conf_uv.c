@@ -13,6 +13,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/hba_names_sys.h"
 #include "pgctl/hostaddr_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/login.h"
@@ -859,7 +860,7 @@ struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
     if (pgparams->hba != NULL && !local->refused.hba) {
         begin(&text, CONF_BYTES);
         text_add(&text, SETTINGS_BANNER "\n");
-        local_conf_lines(pgparams->hba, &text);
+        hba_names_add_lines(pgparams->hba, &text);
         job->settings.hba = end(&text, &failed);
     }
     if (pgparams->ident != NULL && !local->refused.ident) {

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/hba_names_sys.h"
 #include "pgctl/hostaddr_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/settings.h"
@@ -178,6 +179,43 @@ static void take_back(struct local *local, const struct sql_result *result)
         local->edits.running = true;
         local_write_files(local, after_files);
     }
+}
+
+/* --- Host names. --- */
+
+static enum status work_hba_names(struct job *job, struct err *err)
+{
+    return hba_names_renew_file(&job->files, err);
+}
+
+/* A server counts as starting until the daemon has had a session. SIGHUP would end a postmaster
+ * that has not written its port into postmaster.pid yet. */
+static bool takes_reload(const struct local *local)
+{
+    struct files_socket socket = {.port = 0};
+
+    if (local->facts.run == PG_RUN_STARTING) {
+        (void)files_ask_server(&local->files, (pid_t)local->status.server_pid, &socket);
+    }
+    return local->facts.run == PG_RUN_UP || socket.port != 0;
+}
+
+static void after_hba_names(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s; run reload when this is mended", job->err.text);
+    } else if (takes_reload(local)) {
+        local_signal_reload(local);
+    }
+}
+
+bool local_renew_hba_names(struct local *local)
+{
+    if (!takes_reload(local)) {
+        return false;
+    }
+    job_submit(job_new(local, work_hba_names, after_hba_names));
+    return true;
 }
 
 /* primary_conninfo has the address of its host, so the WAL receiver does not notice a new one. A

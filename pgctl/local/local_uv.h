@@ -80,6 +80,10 @@ void local_set_sync(struct local *local, const struct pg_sync *sync);
 void local_callback(
     struct local *local, enum pg_callback callback, const char *role, const char *scope);
 
+/* Brings the host names in pg_hba.conf up to date, see pgctl/hba_names_sys.h. It needs no session,
+ * because those names may be what keeps the daemon out. False if no server runs: call it again. */
+MUST_CHECK bool local_renew_hba_names(struct local *local);
+
 /* A person has asked for the next reload. */
 void local_ask_reload(struct local *local);
 

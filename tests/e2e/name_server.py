@@ -1,6 +1,7 @@
 """A name server for a lab, and nodes that know each other only by name."""
 
 import contextlib
+import ipaddress
 import pathlib
 import socket
 import struct
@@ -8,7 +9,7 @@ import threading
 from typing import Any
 
 DOMAIN = "lab.test"
-TYPE_A = 1
+TYPE_A, TYPE_PTR = 1, 12
 NO_SUCH_NAME, REFUSED = 3, 5
 
 
@@ -54,16 +55,24 @@ class NameServer:
                 if self.mode != "silent":
                     self.socket.sendto(self._answer(query), sender)
 
+    def _find(self, asked: str) -> dict[int, bytes]:
+        for name, address in self.addresses.items():
+            if asked == name:
+                return {TYPE_A: socket.inet_aton(address)}
+            if asked == ipaddress.ip_address(address).reverse_pointer:
+                labels = [*name.encode().split(b"."), b""]
+                return {TYPE_PTR: b"".join(bytes([len(label)]) + label for label in labels)}
+        return {}
+
     def _answer(self, query: bytes) -> bytes:
         labels, at = [], 12
         while query[at] != 0:
             labels.append(query[at + 1:at + 1 + query[at]].decode())
             at += 1 + query[at]
         kind = int.from_bytes(query[at + 1:at + 3], "big")
-        address = self.addresses.get(".".join(labels).lower())
-        code = REFUSED if self.mode == "refuses" else NO_SUCH_NAME if address is None else 0
-        record = b""
-        if code == 0 and kind == TYPE_A and address is not None:
-            record = struct.pack("!HHHIH", 0xC00C, TYPE_A, 1, 0, 4) + socket.inet_aton(address)
+        records = self._find(".".join(labels).lower())
+        code = REFUSED if self.mode == "refuses" else 0 if records else NO_SUCH_NAME
+        data = records.get(kind, b"") if code == 0 else b""
+        record = data and struct.pack("!HHHIH", 0xC00C, kind, 1, 0, len(data)) + data
         head = struct.pack("!HHHHH", 0x8180 | code, 1, 1 if record else 0, 0, 0)
         return query[:2] + head + query[12:at + 5] + record

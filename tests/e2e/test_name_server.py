@@ -28,6 +28,11 @@ def use_names(node, others):
         "postgresql": {
             "listen": f"{host}:{POSTGRES_PORT}",
             "connect_address": f"{host}:{POSTGRES_PORT}",
+            "pg_hba": ["local all all trust"] + [
+                f'host {database} "replicator", postgres {name}.{DOMAIN} scram-sha-256'
+                for name in ("client", node.name, *others)
+                for database in ("all", "replication")
+            ],
         },
     })
 
@@ -74,6 +79,11 @@ def test_a_replica_follows_a_name_to_its_new_address(named):
     server.addresses[host] = f"{net.SUBNET}99"
     lab.wait_for(lambda: has_address(f"{net.SUBNET}99"), "the new address")
     server.addresses[host] = lab.nodes[primary].address
+    lab.wait_for(lambda: has_address(server.addresses[host]), "the old address")
+    lab.wait_for(
+        lambda: all(".99" not in (node.raft / "hosts").read_text() for node in lab.nodes.values()),
+        "the old address on all disks",
+    )
     lab.wait_until_healthy()
 
 
@@ -81,12 +91,20 @@ def test_the_cluster_starts_while_the_name_server_refuses(named):
     lab, server = named
     server.mode = "refuses"
     restart_all(lab)
+    file = lab.nodes[lab.wait_for_primary()].data / "pg_hba.conf"
+    assert f"postgres {lab.net.addresses['client']}/32 scram-sha-256" in file.read_text()
+    server.mode = "answers"
+    lab.wait_for(lambda: "/32" not in file.read_text(), "the names in pg_hba.conf")
 
 
 def test_the_cluster_starts_fails_over_rewinds_and_clones_while_the_name_server_is_silent(named):
     lab, server = named
     server.mode = "silent"
     restart_all(lab)
+
+    primary = lab.wait_for_primary()
+    lab.kill_daemon(primary)
+    lab.recover()
 
     old = lab.wait_for_primary()
     for replica in lab.replicas():
