@@ -3442,10 +3442,11 @@ static void test_a_rewind_under_load_becomes_consistent_by_streaming(void **stat
 
 static void test_a_stop_cancels_a_clone_and_leaves_it_partial(void **state)
 {
-    const struct pg_action clone = towards(PG_ACTION_CLONE, b);
+    struct pg_action clone = towards(PG_ACTION_CLONE, b);
     struct pg_action stop = new_action(PG_ACTION_STOP);
 
     (void)state;
+    clone.is_reinit = true; /* Any other clone brings the old files back. */
     do_stop(a, PG_STOP_IMMEDIATE);
     stop.stop = PG_STOP_IMMEDIATE;
     local_start(a->local, &clone);
