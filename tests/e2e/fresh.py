@@ -1,4 +1,4 @@
-"""`make demo` and `make deb` as a new user meets them: in an empty Debian 12, from a clone.
+"""The commands of the README as a new user meets them: in an empty Debian 12, from a clone.
 
 `make e2e-fresh` runs this on what is committed. It needs root and Debian's package servers, and it
 takes minutes, so `make check` does not. The systems share the network of this machine, so the ports
@@ -75,7 +75,8 @@ class System:
         return set(self.run("dpkg-query -W -f '${Package}\\n'").split())
 
     def started_at_boot(self):
-        return self.run("find /etc/systemd/system/multi-user.target.wants /etc/rc?.d "
+        """The services. What is in rcS.d runs once and leaves no process, as procps does."""
+        return self.run("find /etc/systemd/system/multi-user.target.wants /etc/rc[2-5].d "
                         "-name '*.service' -o -name 'S*' | sort")
 
     def servers(self):
@@ -132,3 +133,13 @@ def test_the_package_is_built_and_installed_and_knows_its_revision(system):
     version = system.run("dpkg-query -W -f '${Version}' pgbaton").split("-")[0]
     for program in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
         assert system.run(f"{program} --version").split()[-1] == f"{version}+{revision(system)}"
+
+
+def test_make_deps_brings_what_the_tests_import_and_the_linters_and_enables_nothing(system):
+    before = system.started_at_boot()
+    system.type("make deps")
+    assert system.started_at_boot() == before
+    system.type("python3 -m pytest -q --collect-only tests/e2e tests/jepsen")
+    # Without ESLint and tsc: the system has none of this machine's settings for npm.
+    system.type("npm --version; python3 -m pytest -q tests/lint/test_linters.py "
+                "-k 'a_fault_in_a_new_file and not page.js'")
