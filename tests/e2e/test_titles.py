@@ -2,7 +2,10 @@
 
 import contextlib
 
-DCS = {"postgresql": {"parameters": {"update_process_title": "off"}}}
+from lab import own_by_postgres
+
+DCS = {"postgresql": {"parameters": {
+    "update_process_title": "off", "archive_mode": "on", "archive_command": "true"}}}
 
 
 @contextlib.contextmanager
@@ -33,3 +36,18 @@ def test_a_replica_that_lets_nobody_in_is_promoted(lab):
         new = lab.wait_for_another_primary(old)
     assert lab.sql(new, "SELECT id FROM rows") == [(1,)]
     assert lab.sql(new, "SHOW update_process_title") == [("off",)]
+
+
+def test_a_stop_waits_for_an_archiver_that_moves_on(lab):
+    """Each file takes less time than a stop bears an archiver that stands still. All take more."""
+    primary = lab.primary()
+    archive = lab.node(primary).home / "archive"
+    archive.mkdir()
+    own_by_postgres(archive)
+    lab.sql(primary, f"ALTER SYSTEM SET archive_command = 'sleep 2; touch {archive}/%f'")
+    lab.sql(primary, "SELECT pg_reload_conf()")
+    switch = "SELECT pg_logical_emit_message(true, 'test', ''), pg_walfile_name(pg_switch_wal())"
+    names = {lab.sql(primary, switch)[0][1] for _ in range(5)}
+    lab.ctl("restart", "demo", primary, "--force")
+    assert "hangs while it sends or archives" not in lab.node(primary).log.read_text()
+    assert names <= {path.name for path in archive.iterdir()}
