@@ -287,9 +287,6 @@ void grantee_stop(struct ha *ha, const char *why)
     ha->stopping_epoch = ha->cluster.epoch;
     ha->stopping_ms = ha->now_ms;
     ha->stopped.end_final = false;
-    if (ha->facts.unfit == PG_UNFIT_SHUTTING) {
-        ha->by_hand_epoch = ha->cluster.epoch;
-    }
     action_start(
         ha,
         (struct pg_action){

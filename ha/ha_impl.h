@@ -242,6 +242,7 @@ struct ha {
     uint32_t free_refusals; /* How often in a row the guard has refused to drop its deadline. */
     bool was_stopped;       /* An action of ours has ended the server or made its files anew. */
     uint64_t died_ms[2];    /* When the primary here died for the last two times; 0: it did not. */
+    uint64_t died_epoch;    /* Its primary has died here, and that is not counted yet; 0: none. */
     uint64_t unfit_epoch;   /* In this epoch the primary here could not serve, and gave way. */
     char why_unfit[PG_TEXT_SIZE]; /* Why it could not, or cannot now; "" if all is well. */
 
@@ -513,6 +514,9 @@ void pause_keep(struct ha *ha);
 bool pause_is_overruled(const struct ha *ha);
 
 /* stay.c: a primary that has ended, and what a change of primary would lose. */
+void stay_watch(struct ha *ha);
+/* True if somebody else has stopped the last primary that served, which ran on this node. */
+bool stay_is_by_hand(const struct ha *ha);
 /* Why the primary that has ended on this node should start here again. */
 enum ha_stay stay_find(const struct ha *ha);
 /* For the leader: why the last primary goes before other nodes; NULL: it does not. `successor` has

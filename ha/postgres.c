@@ -161,7 +161,10 @@ static void fail_in_place(struct ha *ha, const struct pg_action_done *done)
     postgres_give_up_grant(ha, epoch, done->text);
     if (done->result == PG_RESULT_FAILED && ha->cluster.last.epoch == epoch && served != NULL &&
         served->node == ha->self) {
-        ha->tries_again = !unfit_note_death(ha) && ha->dynamic.primary_start_timeout_ms > 0;
+        /* It is not to blame if `pg_ctl restart` was quicker. */
+        const bool gives_way = !ha->facts.foreign && unfit_note_death(ha);
+
+        ha->tries_again = !gives_way && ha->dynamic.primary_start_timeout_ms > 0;
     }
 }
 
@@ -587,16 +590,24 @@ static void report_stopped(struct ha *ha)
         stopped->end_final = stopped->end.lsn != 0;
         /* That its guard ended it, because the other nodes were away, says nothing against it. */
         if (!stopped->planned && ha->ready_epoch == last->epoch &&
-            facts->guard_fenced < last->epoch && stay_find(ha) != HA_STAY_BY_HAND) {
+            facts->guard_fenced < last->epoch && !stay_is_by_hand(ha)) {
             ha_note(
                 ha, HA_NOTE_PG_DIED, last->epoch, ha->self, "no writable process of it is left");
-            (void)unfit_note_death(ha);
+            ha->died_epoch = last->epoch;
         }
     }
     ASSERT(stopped->epoch == last->epoch);
     ha->has_told_stop = ha->has_told_stop || ha_log_epoch(ha) == ha->cluster.epoch;
     if (stopped->stay == HA_STAY_NO_REASON) {
         stopped->stay = stay_find(ha);
+    }
+    /* A primary with a reason to stay does not give way for its crashes. The files tell of one. */
+    if (ha->died_epoch == last->epoch &&
+        (facts->run != PG_RUN_STOPPED || postgres_is_measured(ha))) {
+        ha->died_epoch = 0;
+        if (stopped->stay == HA_STAY_NO_REASON) {
+            (void)unfit_note_death(ha);
+        }
     }
     if (stopped->end_final || postgres_was_reset(ha)) {
         return;
@@ -960,6 +971,7 @@ void postgres_tick(struct ha *ha)
     }
     forgive_failures(ha);
     unfit_tick(ha);
+    stay_watch(ha);
     report_stopped(ha);
     local_tick(ha);
     sync_tell(ha);

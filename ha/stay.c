@@ -10,21 +10,38 @@
 #include "base/assert.h"
 #include "ha/ha_impl.h"
 
+bool stay_is_by_hand(const struct ha *ha)
+{
+    return ha->by_hand_epoch != 0 && ha->by_hand_epoch == ha->cluster.served.epoch;
+}
+
+/* The files tell it for a server that is no child of the guard. */
+void stay_watch(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    if (facts->writable_start &&
+        (facts->stopped_by_hand || (facts->crashed && facts->shut_down_cleanly) ||
+         (facts->unfit == PG_UNFIT_SHUTTING && ha->stopping_epoch != facts->start_epoch))) {
+        ha->by_hand_epoch = facts->start_epoch;
+    }
+}
+
+/* A reason holds through starts that fail, until this node gives way for them. */
 enum ha_stay stay_find(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const uint64_t epoch = ha->cluster.last.epoch;
 
-    if (ha->by_hand_epoch == epoch ||
-        (facts->crashed && (facts->stopped_by_hand || facts->shut_down_cleanly))) {
-        return HA_STAY_BY_HAND;
-    }
-    /* This daemon has stopped it, because people asked for that or because it could not serve. */
-    if (ha->stopped.planned || (ha->unfit_epoch == epoch && !facts->crashed)) {
+    if (ha->cluster.served.node != ha->self || ha->unfit_epoch == epoch ||
+        ha->failed_epoch == epoch) {
         return HA_STAY_NO_REASON;
     }
-    if (ha->failed_epoch == epoch) {
-        return HA_STAY_NO_REASON; /* It has had its try. */
+    if (stay_is_by_hand(ha)) {
+        return HA_STAY_BY_HAND;
+    }
+    if (ha->stopped.planned) {
+        return HA_STAY_NO_REASON; /* People have asked this daemon for the stop. */
     }
     if (ha->dynamic.keeps_primary) {
         return HA_STAY_SETTING;

@@ -140,7 +140,7 @@ struct pg_facts {
     bool foreign;            /* Somebody else has started it here, where only the guard should. */
     bool crashed;            /* It is STOPPED although nobody asked for it. */
     bool ended_from_outside; /* With `crashed`: somebody has shut it down or killed it. */
-    bool stopped_by_hand;    /* With `crashed`: somebody has asked it to stop, in whatever mode. */
+    bool stopped_by_hand;    /* Somebody else has asked this primary to stop, in whatever mode. */
     uint64_t stopped_since_ms;
     /* A standby that ended again and again was started to find out why. Its log is for the daemon
      * only. */

@@ -492,7 +492,7 @@ MUTANTS = [
     ("stay-too-long", "a primary starts in place although its recovery takes too long", "ha/leader.c",
      " && !takes_too_long(ha, stopped));", ");"),
     ("stay-unfit", "a primary that could not serve stays for its slots", "ha/stay.c",
-     " || (ha->unfit_epoch == epoch && !facts->crashed)", ""),
+     " || ha->unfit_epoch == epoch", ""),
     ("rule-iii", "a voter does not wait after its answers", "ha/lease.c",
      "if (answer->node != node && answer->epoch < epoch) {", "if (false) {"),
     ("rule-5-position", "votes before the log position is compared", "raft/election.c",

@@ -742,7 +742,6 @@ struct local {
     struct logical logical;
     struct pg_slots slots;
     bool slots_known;
-    bool slots_failed;             /* The last statement failed, so the next one creates no slot. */
     struct slot_round *slot_round; /* Private to slots_uv.c. */
     bool slots_running;
     uint64_t slots_ms;

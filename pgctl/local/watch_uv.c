@@ -769,7 +769,7 @@ static void note_new_start(struct local *local)
     local->stale_receiver = 0;
     forget_server(local);
     local->facts.start_id = local->status.start_id;
-    local->facts.crashed = false;
+    local->facts.crashed = local->facts.stopped_by_hand = false;
     /* Its log may not be there yet. */
     local->facts.observed = local->busy && local->action.kind == PG_ACTION_START_STANDBY
                                 ? local->action.observed
@@ -840,8 +840,6 @@ static void note_stopped(struct local *local, bool was_running)
     forget_server(local);
     local->facts.crashed = was_running && !fenced && !keep_out_has_killed(local);
     local->facts.ended_from_outside = was_ended_from_outside(status);
-    local->facts.stopped_by_hand =
-        local->facts.ended_from_outside && WIFEXITED(status->exit_status);
     local->facts.stopped_since_ms = status->gone_ms != 0 ? status->gone_ms : clock_boot_ms();
     local->following = false; /* A standby starts without upstream. */
     local->cut = true;
@@ -895,6 +893,11 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
         facts->bypassed_lsn = facts->start_epoch == status->armed_epoch ? facts->bypassed_lsn : 0;
         facts->start_epoch = status->armed_epoch;
         facts->writable_start = true;
+    }
+    /* Before the daemon ends what is left of it, which would hide who has begun the stop. */
+    if (was_running && was_ended_from_outside(status) && WIFEXITED(status->exit_status) &&
+        status->fenced_epoch != facts->start_epoch) {
+        facts->stopped_by_hand = true;
     }
     facts->guard_epoch = status->armed_epoch;
     facts->guard_fenced = status->fenced_epoch;

@@ -92,7 +92,7 @@ static uint64_t timeline_bit(uint32_t timeline)
 static void new_start(struct lab_pg *pg)
 {
     pg->facts.start_id = ++pg->start_count;
-    pg->facts.foreign = false;
+    pg->facts.foreign = pg->facts.stopped_by_hand = false;
     pg->facts.observed = pg->facts.files_at_fault = false;
     pg->facts.why_ended[0] = '\0';
     pg->facts.writable_start = false;

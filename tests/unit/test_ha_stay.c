@@ -124,6 +124,18 @@ static void test_a_stop_by_hand_moves_nothing_however_often_it_comes(void **stat
     assert_int_equal(lab_node(lab, PRIMARY)->noted[HA_NOTE_PG_DIED], 0);
 }
 
+/* The server that pg_ctl starts may have the data directory first. */
+static void test_a_start_that_fails_after_a_stop_by_hand_moves_nothing(void **state)
+{
+    (void)state;
+    start(false, START_MS);
+    lab_node(lab, PRIMARY)->pg.start_deaths = 1;
+    lab_postgres_dies(lab, PRIMARY);
+    facts_of(PRIMARY)->stopped_by_hand = true;
+    assert_int_equal(next_primary(), PRIMARY);
+    assert_int_equal(lab_count(lab, COMMAND_REVOKE), 2);
+}
+
 static void test_a_primary_that_cannot_serve_or_start_does_not_stay(void **state)
 {
     (void)state;
@@ -185,6 +197,7 @@ int main(void)
         cmocka_unit_test(test_it_stays_if_wal_waits_for_the_archive),
         cmocka_unit_test(test_only_the_setting_goes_before_primary_start_timeout),
         cmocka_unit_test(test_a_stop_by_hand_moves_nothing_however_often_it_comes),
+        cmocka_unit_test(test_a_start_that_fails_after_a_stop_by_hand_moves_nothing),
         cmocka_unit_test(test_a_primary_that_cannot_serve_or_start_does_not_stay),
         cmocka_unit_test(test_a_switchover_moves_a_primary_that_would_stay),
         cmocka_unit_test(test_after_a_revocation_it_goes_first_for_its_slot),
