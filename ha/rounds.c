@@ -272,6 +272,9 @@ static bool may_send(const struct ha *ha)
     if (ha->stopping_epoch == epoch) {
         return stops_in_time(ha);
     }
+    if (unfit_lets_lease_end(ha)) {
+        return false;
+    }
     /* A server that takes no connections for a moment is still the writable one. */
     return facts->writable_start && facts->start_epoch == epoch && facts->run != PG_RUN_STOPPED &&
            facts->run != PG_RUN_DYING && !(facts->sql_ok && facts->in_recovery);
@@ -301,8 +304,9 @@ void rounds_tick(struct ha *ha)
         if (ha->holder.epoch == cluster->epoch && ha->stopped.epoch != cluster->epoch &&
             !pause_stands(ha)) {
             ha_note(
-                ha, HA_NOTE_LEASE_LOST, ha->holder.epoch, ha->self,
-                "no majority answered for %llu ms",
+                ha, HA_NOTE_LEASE_LOST, ha->holder.epoch, ha->self, "%s for %llu ms",
+                unfit_lets_lease_end(ha) ? "its disk stands still, so it has sent no round"
+                                         : "no majority answered",
                 (unsigned long long)time_since(ha->now_ms, ha->holder.completed_sent_ms));
         }
     }

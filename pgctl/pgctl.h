@@ -20,7 +20,7 @@
 #define PG_TEXT_SIZE 160
 
 enum pg_data {
-    PG_DATA_UNKNOWN, /* We have not looked at it yet, or not since a clone that failed. */
+    PG_DATA_UNKNOWN, /* We have not looked at it yet. */
     PG_DATA_EMPTY,   /* There is no directory, or it is empty. */
     PG_DATA_VALID,   /* It has a control file that can be read. */
     PG_DATA_PARTIAL, /* An initdb, clone or rewind did not end. It must be made again. */

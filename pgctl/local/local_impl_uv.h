@@ -1082,14 +1082,6 @@ void held_free_disk(struct local *local);
  * been the same one for seconds: then only SIGKILL ends it. */
 bool held_is_deaf(struct told *told, pid_t first);
 
-/* Ends all sessions and log-ins but those of the daemon's role, without SQL. If the oldest one does
- * not end, it is killed, and PostgreSQL ends with it. */
-void held_end_all(struct local *local, struct told *told, const char *why);
-
-/* Ends the sessions whose pids are in the first column. If the first one does not end, it is
- * killed, and PostgreSQL ends with it. */
-void held_end(struct local *local, const struct sql_result *result, const char *why);
-
 /* --- replay_uv.c --- */
 
 /* Replay waits for a lock or a page, or until all sessions have closed their files. */

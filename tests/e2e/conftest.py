@@ -13,7 +13,7 @@ from lab import BUILD, POSTGRES_PROGRAMS, Lab
 
 # Workers take whole files. If a long one came last, the other workers would have nothing to do.
 LONGEST = ("sync", "sites", "backup", "rejoin", "network", "members", "slots", "major_upgrade",
-           "manual")
+           "permanent_slots", "manual")
 
 
 def pytest_collection_modifyitems(items):
