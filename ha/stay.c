@@ -12,7 +12,7 @@
 
 bool stay_is_by_hand(const struct ha *ha)
 {
-    return ha->by_hand_epoch != 0 && ha->by_hand_epoch == ha->cluster.served.epoch;
+    return ha->by_hand_epoch != 0 && ha->by_hand_epoch >= ha->cluster.served.epoch;
 }
 
 /* The files tell it for a server that is no child of the guard. */
