@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,9 +55,10 @@ static int is_segment_entry(const struct dirent *entry)
     return is_segment(entry->d_name) ? 1 : 0;
 }
 
+/* See name_report(). People keep other things there too, and rename a report that has to stay. */
 static int is_report(const struct dirent *entry)
 {
-    return entry->d_name[0] != '.' ? 1 : 0;
+    return fnmatch("[0-9]*Z-timeline-*[0-9]", entry->d_name, 0) == 0 ? 1 : 0;
 }
 
 static void free_names(struct dirent **names, int count)
@@ -94,10 +96,13 @@ static enum status make_room(const char *root, uint64_t segments_max, struct err
 
     for (int i = count - 1; i >= 0 && status == STATUS_OK; i--) {
         char dir[FILES_PATH_SIZE];
+        uint64_t segments;
 
         status = files_path(dir, root, names[i]->d_name, err);
-        kept += status == STATUS_OK ? count_segments(dir) : 0;
-        if (status == STATUS_OK && kept > segments_max) {
+        segments = status == STATUS_OK ? count_segments(dir) : 0;
+        kept += segments;
+        if (segments > 0 && kept > segments_max) {
+            log_warning("the WAL in \"%s\" is removed, because of lost_wal_keep_size", dir);
             status = files_each(dir, remove_segment, NULL, err);
         }
     }
@@ -180,18 +185,17 @@ static enum status find_first(const char *wal_dir, struct files_lost *lost, stru
 }
 
 static enum status copy_segments(
-    const char *root, const char *wal_dir, const struct files_lost *lost, struct err *err)
+    const char *wal_dir, const struct files_lost *lost, struct err *err)
 {
     const uint64_t segment_bytes = lost->shape.segment_bytes;
     const uint64_t count =
         (lost->report.to_lsn - lost->first_lsn + segment_bytes - 1) / segment_bytes;
     const uint64_t count_max = lost->keep_bytes / segment_bytes;
-    enum status status;
+    enum status status = STATUS_OK;
 
     if (count > count_max) {
         return STATUS_OK; /* The report has to do. */
     }
-    status = make_room(root, count_max - count, err);
     for (uint64_t i = 0; i < count && status == STATUS_OK; i++) {
         char name[WAL_SEGMENT_NAME_SIZE];
 
@@ -203,10 +207,9 @@ static enum status copy_segments(
 }
 
 /* Without a copy, on a full disk for example, there is still the report. */
-static enum status copy_wal(
-    const char *root, const char *wal_dir, const struct files_lost *lost, struct err *err)
+static enum status copy_wal(const char *wal_dir, const struct files_lost *lost, struct err *err)
 {
-    if (copy_segments(root, wal_dir, lost, err) == STATUS_OK) {
+    if (copy_segments(wal_dir, lost, err) == STATUS_OK) {
         return STATUS_OK;
     }
     log_warning("WAL that only this node has is not kept: %s", err->text);
@@ -264,7 +267,7 @@ static enum status begin(const struct files *files, struct files_lost *lost, str
         status = file_make_dirs(lost->dir, 0700, err);
     }
     if (status == STATUS_OK) {
-        status = copy_wal(root, wal_dir, lost, err);
+        status = copy_wal(wal_dir, lost, err);
     }
     /* pg_waldump would not say that it cannot write its list. */
     if (status == STATUS_OK && !lost->report.is_spare && files_lacks_room(lost->dir, LIST_BYTES)) {
@@ -341,6 +344,7 @@ static enum status remove_oldest(const char *root, struct err *err)
 
         status = files_path(dir, root, names[i]->d_name, err);
         if (status == STATUS_OK) {
+            log_warning("\"%s\" is removed, because only %d reports are kept", dir, PG_LOST_MAX);
             status = file_remove_tree(dir, err);
         }
     }
@@ -362,12 +366,18 @@ enum status files_finish_lost(const struct files *files, struct files_lost *lost
 {
     char root[FILES_PATH_SIZE];
     enum status status = root_path(files, lost->report.is_spare, root, err);
+    struct err why;
 
     if (status != STATUS_OK) {
         return status;
     }
     files_act_begin(files);
     status = count_transactions(lost, err);
+    /* Older copies give way only to one that may have commits. */
+    if ((lost->is_unlisted || lost->report.transactions > 0) && count_segments(lost->dir) > 0 &&
+        make_room(root, lost->keep_bytes / lost->shape.segment_bytes, &why) != STATUS_OK) {
+        log_warning("%s", why.text);
+    }
     if (status == STATUS_OK && lost->is_unlisted && lost->report.transactions == 0) {
         status =
             ERR(err, IO, "pg_waldump has failed; a copy of the WAL may be in \"%s\"", lost->dir);
@@ -402,6 +412,11 @@ static bool read_report(const char *root, const char *name, struct pg_lost_wal *
     return true;
 }
 
+static int is_visible(const struct dirent *entry)
+{
+    return entry->d_name[0] != '.' ? 1 : 0;
+}
+
 /* The newest ones. Returns their number. */
 static uint32_t list_in(
     const struct files *files, bool is_spare, struct pg_lost_wal reports[PG_LOST_MAX])
@@ -416,7 +431,7 @@ static uint32_t list_in(
         return 0;
     }
     files_act_begin(files);
-    count = scandir(root, &names, is_report, alphasort);
+    count = scandir(root, &names, is_visible, alphasort);
     for (int i = count - 1; i >= 0 && found < PG_LOST_MAX; i--) {
         if (read_report(root, names[i]->d_name, &reports[found])) {
             reports[found++].is_spare = is_spare;

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/file_sys.h"
+#include "base/log.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "pgctl/files_impl_sys.h"
@@ -137,6 +138,12 @@ static enum status forget_newest(
         newest++;
     }
     while (newest > own && status == STATUS_OK && (newest > kept || is_skipped(files, newest))) {
+        if (!is_skipped(files, newest)) {
+            log_info(
+                "the history of timeline %" PRIu32 " is removed, because this node has none of its "
+                "WAL, and PostgreSQL would wait for it",
+                newest);
+        }
         status = forget(files, newest, err);
         newest--;
     }

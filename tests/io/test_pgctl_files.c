@@ -1089,6 +1089,48 @@ static void test_wal_that_could_not_be_listed_is_not_thrown_away(void **state)
     assert_false(has(world, "report"));
 }
 
+#define FIRST_REPORT "../data.lost/2001-01-01T000000Z-timeline-1"
+#define SEGMENT      "/000000010000000000000001"
+
+static void report_lost(struct world *world, uint64_t second, const char *list)
+{
+    struct files_lost lost = {
+        .shape = {.segment_bytes = 16U << 20, .page_bytes = 8192},
+        .keep_bytes = 16U << 20,
+        .report =
+            { .wall_ms = (1700000000 + second) * 1000,
+                  .timeline = 1,
+                  .from_lsn = 16U << 20,
+                  .to_lsn = 17U << 20},
+    };
+
+    test_ok(files_begin_lost(&world->files, &lost, &world->err), &world->err);
+    test_ok(file_replace(lost.list, list, strlen(list), 0600, &world->err), &world->err);
+    give(world, lost.list);
+    test_ok(files_finish_lost(&world->files, &lost, &world->err), &world->err);
+}
+
+static void test_lost_wal_gives_way_only_to_commits_and_files_of_people_stay(void **state)
+{
+    struct world *world = *state;
+
+    fill(world);
+    make_dir(world, "../data.lost");
+    make_dir(world, "../data.lost/1-saved");
+    put(world, "../data.lost/1-saved" SEGMENT, "wal");
+    make_dir(world, FIRST_REPORT);
+    put(world, FIRST_REPORT SEGMENT, "wal");
+    report_lost(world, 0, "");
+    assert_true(has(world, FIRST_REPORT SEGMENT));
+    for (uint64_t i = 0; i < PG_LOST_MAX; i++) {
+        assert_true(has(world, FIRST_REPORT));
+        report_lost(world, i, "rmgr: Transaction tx: 742, desc: COMMIT 2026-12-23 21:58:08 UTC\n");
+        assert_false(has(world, FIRST_REPORT SEGMENT));
+    }
+    assert_false(has(world, FIRST_REPORT));
+    assert_true(has(world, "../data.lost/1-saved" SEGMENT));
+}
+
 static void test_the_list_of_lost_transactions_is_synced(void **state)
 {
     struct world *world = *state;
@@ -2027,6 +2069,7 @@ int main(void)
         TEST(test_a_long_list_of_lost_transactions_is_counted_and_cut),
         TEST(test_a_volume_without_inodes_has_no_room),
         TEST(test_the_list_of_lost_transactions_is_synced),
+        TEST(test_lost_wal_gives_way_only_to_commits_and_files_of_people_stay),
         TEST(test_a_segment_below_a_mount_point_is_not_the_wal),
         TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
         TEST(test_a_lost_and_found_that_postgresql_cannot_read_goes_if_it_is_empty),
