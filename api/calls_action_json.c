@@ -211,7 +211,7 @@ void call_reinitialize(struct exchange *exchange)
         answer_sentence(exchange, 503, "Cluster has no leader, can not reinitialize");
         return;
     }
-    if (show.view->primary == show.view->self) {
+    if (show.view->primary == show.view->self && !show.view->cluster->last.standby) {
         answer_sentence(exchange, 503, "I am the leader, can not reinitialize");
         return;
     }

@@ -172,7 +172,8 @@ static int wait_for_replica(struct ctl *ctl, const struct node *member)
         if (ctl_get_from(ctl, member, "/patroni", &status, &err) != STATUS_OK) {
             continue;
         }
-        if (member_is_leader(status) || text_equal(member_field(status, "role"), "primary")) {
+        if ((member_is_leader(status) && !member_is_leader(member)) ||
+            text_equal(member_field(status, "role"), "primary")) {
             return ctl_error("member %s is the leader now, and may not have been rebuilt", name);
         }
         if (text_equal(member_field(status, "state"), "running")) {
@@ -190,12 +191,14 @@ static int select_replicas(
     for (int i = 0; i < count; i++) {
         const struct node *member = member_find(cluster, names[i]);
 
-        if (member != NULL && !member_has_role(member, "replica")) {
+        /* A standby leader accepts it only if it waits for a clone. */
+        if (member != NULL && !member_has_role(member, "replica") &&
+            !member_has_role(member, "standby-leader")) {
             return ctl_error(
                 "member \"%s\" is not a replica, so it is not reinitialized", names[i]);
         }
     }
-    return select_members(cluster, names, count, "replica", selection);
+    return select_members(cluster, names, count, count > 0 ? NULL : "replica", selection);
 }
 
 /* Only replicas; with nothing named, one is asked for rather than all taken. */

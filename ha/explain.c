@@ -422,6 +422,11 @@ static void explain_data(const struct ha *ha, const struct ha_member_view *membe
         text_addf(
             out, "its data directory cannot be used: %s; it waits to be cloned",
             or_its_log(status->trouble));
+    } else if (
+        status->data == PG_DATA_BROKEN && strstr(status->why_failed, CTL_NAME " reinit") != NULL) {
+        text_addf(
+            out, "its data directory cannot be used: %s; %s", or_its_log(status->trouble),
+            status->why_failed);
     } else if (status->data == PG_DATA_BROKEN) {
         text_addf(
             out,

@@ -174,12 +174,19 @@ static bool is_paused_without_primary(const struct ha *ha)
     return pause_stands(ha) && (primary == NULL || primary->run != PG_RUN_UP);
 }
 
+/* Only an operator can let a standby leader give up its old files before it has new ones. */
+static bool leads_and_waits_for_reinit(const struct ha *ha)
+{
+    return ha->cluster.last.standby && ha->dynamic.standby_cluster &&
+           ha->facts.why_not_kept[0] != '\0';
+}
+
 static void ask_reinit(struct ha *ha, const struct ha_local *local)
 {
     const uint64_t grantee = cluster_grantee(&ha->cluster);
     char text[CLUSTER_REASON_SIZE];
 
-    if (grantee == ha->self) {
+    if (grantee == ha->self && !leads_and_waits_for_reinit(ha)) {
         asks_reply(ha, local->id, 503, "I am the leader, can not reinitialize");
         return;
     }
@@ -250,7 +257,8 @@ static void forget_as_grantee(struct ha *ha)
     if (cluster_grantee(&ha->cluster) != ha->self) {
         return;
     }
-    if (ha->reinit_wanted) {
+    if (ha->reinit_wanted && !leads_and_waits_for_reinit(ha) &&
+        !(ha->cluster.last.standby && ha->action.kind == PG_ACTION_CLONE)) {
         ha->reinit_wanted = false;
         ha_note(
             ha, HA_NOTE_REQUEST, ha->cluster.epoch, ha->self,

@@ -399,6 +399,9 @@ static void rebuild(
 
     ASSERT(kind == PG_ACTION_CLONE || kind == PG_ACTION_REWIND);
     ASSERT(upstream->node != ha->self); /* What is here goes. */
+    if (supply_holds_back(ha, kind)) {
+        return;
+    }
     if (ha->facts.run != PG_RUN_STOPPED) {
         action_stop_server(ha, ha->reinit_wanted ? PG_STOP_IMMEDIATE : PG_STOP_FAST, why);
         return;
@@ -409,6 +412,8 @@ static void rebuild(
         .upstream = *upstream,
         .system_identifier = ha->cluster.system_identifier,
         .basebackup_only = ha->reinit_wanted && ha->reinit_from_leader,
+        .is_reinit = ha->reinit_wanted,
+        .has_spare_copies = supply_has_spare_copies(ha),
         .shared_lsn = find_shared(ha),
     };
     if (kind == PG_ACTION_CLONE && !upstream->remote) {
@@ -481,11 +486,27 @@ static bool is_rewind_due(const struct ha *ha)
     return !has_rewind_failed(ha) || time_since(ha->now_ms, ha->no_rewind_ms) >= pause_ms;
 }
 
-/* What only this node has would be lost, and nobody has allowed that. */
-static void stay_diverged(struct ha *ha, enum rejoin rejoin)
+static bool is_across_tear(const struct ha *ha)
 {
-    const bool is_across_tear = cluster_has_tear_between(
+    return cluster_has_tear_between(
         &ha->cluster, ha->facts.record.marker_epoch, ha->cluster.last.epoch);
+}
+
+/* False if it has to be cut off first: PostgreSQL sees no difference between the tables, and would
+ * stream on. */
+static bool stay_diverged(struct ha *ha)
+{
+    if (is_across_tear(ha) && ha->facts.conninfo_set && ha->facts.run != PG_RUN_STOPPED) {
+        action_start(ha, (struct pg_action){.kind = PG_ACTION_CUT}, "a primary had lost WAL");
+        return false;
+    }
+    ha->diverged_epoch = ha->cluster.epoch;
+    return true;
+}
+
+/* What only this node has would be lost, and nobody has allowed that. */
+static void explain_diverged(struct ha *ha, enum rejoin rejoin)
+{
     const char *reason = "use_pg_rewind is off";
     /* A standby leader cannot be asked to rebuild itself. */
     const char *help = ha_is_mine(ha)
@@ -493,14 +514,9 @@ static void stay_diverged(struct ha *ha, enum rejoin rejoin)
                            : "`pgbatonctl reinit` would rebuild the node";
     char why[PG_TEXT_SIZE];
 
-    /* PostgreSQL sees no difference between the tables, and would stream on. */
-    if (is_across_tear && ha->facts.conninfo_set && ha->facts.run != PG_RUN_STOPPED) {
-        action_start(ha, (struct pg_action){.kind = PG_ACTION_CUT}, "a primary had lost WAL");
-        return;
-    }
     if (is_torn(ha)) {
         reason = "it has lost WAL, and its tables may have changes from that";
-    } else if (is_across_tear) {
+    } else if (is_across_tear(ha)) {
         reason = "a primary had lost WAL, so check first which node has whole tables";
     } else if (has_rewind_failed(ha)) {
         reason = ha->why_no_rewind;
@@ -508,7 +524,6 @@ static void stay_diverged(struct ha *ha, enum rejoin rejoin)
         ASSERT(rejoin == REJOIN_CLONE);
         reason = "pg_rewind cannot tell where";
     }
-    ha->diverged_epoch = ha->cluster.epoch;
     (void)snprintf(why, sizeof why, "its WAL diverged; %s: %.75s", help, reason);
     if (!text_equal(ha->why_failed, why)) {
         text_copy_cut(ha->why_failed, sizeof ha->why_failed, why);
@@ -560,15 +575,25 @@ static void mend(struct ha *ha, enum rejoin rejoin, const struct pg_upstream *up
 {
     const bool has_only_copies =
         has_empty_fork(ha, rejoin) || was_led_astray(ha) || was_rewound_in_vain(ha);
+    /* A rewind was allowed, and would have given up the same WAL. */
+    const bool replaces_rewind = ha->facts.no_rewind_epoch == ha->cluster.epoch;
     const bool may_clone =
-        ha->dynamic.clone_diverged || (ha->dynamic.clone_without_wal && has_only_copies) ||
+        ha->dynamic.clone_diverged || replaces_rewind ||
+        (ha->dynamic.clone_without_wal && has_only_copies) ||
         (ha->dynamic.clone_after_failed_rewind && (has_rewind_failed(ha) || is_torn(ha)));
     const bool can_rewind = rejoin == REJOIN_REWIND && ha->dynamic.use_pg_rewind &&
+                            !replaces_rewind &&
                             (may_clone ? !has_rewind_failed(ha) : is_rewind_due(ha));
 
     ASSERT(rejoin != REJOIN_FOLLOW);
     if (!can_rewind && !may_clone) {
-        stay_diverged(ha, rejoin);
+        if (stay_diverged(ha)) {
+            explain_diverged(ha, rejoin);
+        }
+        return;
+    }
+    if (supply_holds_back(ha, can_rewind ? PG_ACTION_REWIND : PG_ACTION_CLONE)) {
+        (void)stay_diverged(ha);
         return;
     }
     if (!can_rewind && !supply_may_copy(ha)) {
@@ -1060,6 +1085,14 @@ static void drop_stranded(struct ha *ha)
         time_since(ha->now_ms, ha->phase_since_ms) > STRANDED_MS) {
         action_stop_server(
             ha, PG_STOP_KILL, "the node from which it copies is gone, or is no longer primary");
+    } else if (
+        ha->action.kind == PG_ACTION_CLONE && ha->action.upstream.remote &&
+        !ha->dynamic.standby_cluster &&
+        time_since(ha->now_ms, u64_max(ha->facts.progress_ms, ha->action_since_ms)) >
+            NO_PRIMARY_MS) {
+        action_stop_server(
+            ha, PG_STOP_KILL,
+            "the cluster is promoted, and its copy of the other site stands still");
     }
 }
 
@@ -1141,7 +1174,7 @@ void standby_plan(struct ha *ha)
         }
         return;
     case CLUSTER_REVOKED:
-        if (may_restore_backup(ha)) {
+        if (may_restore_backup(ha) && !supply_holds_back(ha, PG_ACTION_CLONE)) {
             restore_backup(ha);
         } else {
             pledge(ha);

@@ -9,8 +9,12 @@
  * does it: the copy loads the primary, and the others still serve and may still take over. A node
  * that fails or needs the next copy soon waits longer each time. The same goes for a replica whose
  * files are damaged, see damage.c.
+ *
+ * No clone that nobody has asked for begins in a pause. It keeps the old files until the new ones
+ * are whole. If it cannot, it begins only while two other nodes run with whole data.
  */
 #include "base/assert.h"
+#include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
@@ -23,6 +27,8 @@
 /* A new copy has to be up before the next node is cloned. One that does not start is not waited for
  * any longer. */
 #define START_MS 60000
+
+#define SPARE_COPIES 2 /* One may be lost during the clone. */
 
 #define MINUTE_MS      60000
 #define PAUSE_FIRST_MS 60000
@@ -67,10 +73,66 @@ static uint64_t pause_left_ms(const struct ha *ha)
     return time_since(pause_ms, time_since(ha->now_ms, ha->supply.cloned_ms));
 }
 
+/* A replica that streams is on the line of the primary, and lacks no WAL for ever. */
+static bool runs_with_whole_data(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *status = ha_fresh_status(ha, node);
+
+    return status != NULL && !ha_is_absent(ha, node) && status->data == PG_DATA_VALID &&
+           status->state == HA_STATE_RUNNING && !status->leaving && !status->wants_clone &&
+           status->why_unfit[0] == '\0' &&
+           (node == cluster_grantee(&ha->cluster) ||
+            (status->streaming && status->follows_epoch == ha->cluster.epoch));
+}
+
+bool supply_has_spare_copies(const struct ha *ha)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const uint64_t id = ha->cluster.members[i].id;
+
+        count += id != 0 && id != ha->self && runs_with_whole_data(ha, id) ? 1 : 0;
+    }
+    return count >= SPARE_COPIES;
+}
+
+/* NULL: it may begin. */
+static const char *why_held_back(const struct ha *ha, enum pg_action_kind kind)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    if (ha->reinit_wanted || facts->data == PG_DATA_EMPTY) {
+        return NULL;
+    }
+    if (ha->dynamic.pause) {
+        return "it cannot follow the primary, and nothing rebuilds it in a pause: run `" CTL_NAME
+               " resume` or `" CTL_NAME " reinit`";
+    }
+    return kind == PG_ACTION_CLONE && facts->why_not_kept[0] != '\0' &&
+                   facts->data != PG_DATA_PARTIAL && !supply_has_spare_copies(ha)
+               ? facts->why_not_kept
+               : NULL;
+}
+
+bool supply_holds_back(struct ha *ha, enum pg_action_kind kind)
+{
+    const char *why = why_held_back(ha, kind);
+
+    if (why != NULL) {
+        text_copy_cut(ha->why_failed, sizeof ha->why_failed, why);
+    }
+    return why != NULL;
+}
+
+static bool needs_clone(const struct ha *ha)
+{
+    return (lacks_wal_for_ever(ha) || damage_is_found(ha)) && ha->dynamic.clone_without_wal;
+}
+
 static bool wants_clone(const struct ha *ha)
 {
-    return (lacks_wal_for_ever(ha) || damage_is_found(ha)) && ha->dynamic.clone_without_wal &&
-           pause_left_ms(ha) == 0;
+    return needs_clone(ha) && pause_left_ms(ha) == 0 && why_held_back(ha, PG_ACTION_CLONE) == NULL;
 }
 
 /* People read it as long as the replica does not stream. */
@@ -78,7 +140,7 @@ static void explain(struct ha *ha)
 {
     struct text text;
 
-    if (!lacks_wal_for_ever(ha)) {
+    if ((needs_clone(ha) && supply_holds_back(ha, PG_ACTION_CLONE)) || !lacks_wal_for_ever(ha)) {
         return;
     }
     text_init(&text, ha->why_failed, sizeof ha->why_failed);
@@ -99,6 +161,10 @@ static bool is_clone_over(const struct ha *ha)
 {
     const struct ha_supply *supply = &ha->supply;
 
+    if (!supply->is_copied && ha->action.kind != PG_ACTION_CLONE &&
+        why_held_back(ha, PG_ACTION_CLONE) != NULL) {
+        return true; /* Things have changed while its server stopped. */
+    }
     /* The next primary may still have what the last one has removed. */
     return supply->clone_epoch != ha->cluster.epoch ||
            (supply->is_copied && ((ha->facts.run == PG_RUN_UP && ha->facts.sql_ok) ||
@@ -189,6 +255,9 @@ void supply_clone_ended(struct ha *ha, bool succeeded)
     ha->supply.is_copied = succeeded;
     if (!succeeded) {
         ha->supply.clone_epoch = 0; /* It is the turn of the others. */
+    }
+    if (!succeeded && ha->facts.why_not_kept[0] != '\0') {
+        ha->supply.clone_count = 0; /* It waits for room or for spare copies, and for no time. */
     }
 }
 

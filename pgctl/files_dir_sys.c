@@ -80,6 +80,11 @@ static enum status sync_file_system(
     return status;
 }
 
+enum status files_sync_volume(const char *dir, struct err *err)
+{
+    return sync_file_system(dir, "", NULL, err);
+}
+
 static enum status sync_all(const struct files *files, struct err *err)
 {
     static const char *const elsewhere[] = {"", "pg_wal"};

@@ -4,6 +4,7 @@
 #ifndef PGBATON_PGCTL_FILES_IMPL_SYS_H
 #define PGBATON_PGCTL_FILES_IMPL_SYS_H
 
+#include "base/name.h"
 #include "pgctl/files_sys.h"
 
 /* The text of standby.signal in the directory of a primary. */
@@ -37,6 +38,56 @@ MUST_CHECK enum status files_each(
 
 /* Makes `target`, which must not exist, and syncs it. */
 MUST_CHECK enum status files_copy(const char *source, const char *target, struct err *err);
+
+/* Removes all entries of a directory, except lost+found and the shelf of its old files. */
+MUST_CHECK enum status files_empty(const char *dir, struct err *err);
+
+/* The shelf inside of a folder, see files_old_sys.c. */
+#define FILES_OLD_NAME PRODUCT_NAME ".old"
+
+/* Calls `visit` for each directory elsewhere that files_wipe() would empty or remove. It fails if
+ * that function would refuse. */
+typedef void files_place_visitor(const char *path, bool has_wal, void *context);
+MUST_CHECK enum status files_each_place(
+    const struct files *files, struct files_plan *plan, files_place_visitor *visit, void *context,
+    struct err *err);
+
+/* Ends all programs that any daemon has started to fill the data directory. */
+MUST_CHECK enum status files_end_programs(const struct files *files, struct err *err);
+
+/* The first one syncs the names in a directory, and the second one its whole file system. */
+MUST_CHECK enum status files_sync_dir(const char *dir, struct err *err);
+MUST_CHECK enum status files_sync_volume(const char *dir, struct err *err);
+
+/* Copies a file, a link or a directory with all that is in it, and syncs nothing. `to` must not
+ * exist. `is_cancelled` may be NULL. Another thread may set it, and then the status is REFUSED. */
+MUST_CHECK enum status files_copy_tree(
+    const char *from, const char *to, const atomic_bool *is_cancelled, struct err *err);
+
+/* The room that it takes on its disk, as far as it can be read. Links are not followed. */
+uint64_t files_measure_tree(const char *path);
+
+/* 0 if it is not known. */
+uint64_t files_free_bytes(const char *dir);
+
+/* True even for a link that leads nowhere. */
+bool files_has_entry(const char *path);
+
+/* True for a directory of PostgreSQL's user, but not for a link to one. */
+bool files_is_users_dir(const struct files *files, const char *path);
+
+/* The path without links. One that does not exist stays as it is. */
+void files_resolve(const char *path, char real[FILES_PATH_SIZE]);
+
+/* True if `path` leads to `dir`, or to something below it. */
+bool files_lies_in(const char *path, const char *dir);
+
+/* "<dir><ending>", where the links of `dir` lead. */
+MUST_CHECK enum status files_path_beside(
+    char path[FILES_PATH_SIZE], const char *dir, const char *ending, struct err *err);
+
+/* True if rename() can move a file from one of these to the other. */
+bool files_share_mount(const char *a, const char *b);
 
 /* A new file system has this directory, and only root can remove it. */
 bool files_is_lost_and_found(const char *name);

@@ -76,6 +76,12 @@ static bool is_in_the_way(const struct lock *lock)
     return lock->pid == 0 || kill(lock->pid, 0) == 0;
 }
 
+static enum status remove_lock(const char *path, struct err *err)
+{
+    log_info("\"%s\" is removed: its server is gone, and no other one would start", path);
+    return file_remove(path, err);
+}
+
 /* The second line is the data directory. */
 static bool is_of_directory(const struct lock *lock, const struct files *files)
 {
@@ -106,7 +112,7 @@ static enum status remove_socket_lock(
     if (lock.pid == 0 ? lock.age_ms < EMPTY_LOCK_MS : !is_of_directory(&lock, files)) {
         return STATUS_OK;
     }
-    return file_remove(path, err);
+    return remove_lock(path, err);
 }
 
 /* PostgreSQL is started all the same: if a file is in its way, its log names that file, too. */
@@ -204,7 +210,7 @@ static enum status remove_locks(const struct files *files, const char *path, str
 
     files_act_begin(files);
     if (read_lock(path, &lock) && is_in_the_way(&lock) && !files_running_postmaster(files, &pid)) {
-        status = file_remove(path, err);
+        status = remove_lock(path, err);
     }
     remove_socket_locks(files);
     files_act_end(files);
@@ -215,18 +221,23 @@ static enum status remove_locks(const struct files *files, const char *path, str
 
 /* A program may have waited for the network all the time, and a clone may be complete by now: it
  * must not write into that. */
-static enum status end_programs(const struct files *files, struct err *err)
+static enum status end_programs(const struct files *files, uint64_t spared_id, struct err *err)
 {
     char mark[FILES_PATH_SIZE + sizeof FILES_WORK_MARK];
     char own[sizeof FILES_WORK_ID + 16];
     enum status status;
 
     (void)snprintf(mark, sizeof mark, FILES_WORK_MARK, files->data_dir);
-    (void)snprintf(own, sizeof own, FILES_WORK_ID, files->daemon_id);
+    (void)snprintf(own, sizeof own, FILES_WORK_ID, spared_id);
     files_act_begin(files); /* Root in a container may not read the environment of others. */
     status = proc_end_marked(mark, own, ORPHANS_MS, err);
     files_act_end(files);
     return status;
+}
+
+enum status files_end_programs(const struct files *files, struct err *err)
+{
+    return end_programs(files, ~files->daemon_id, err); /* No daemon has this id. */
 }
 
 enum status files_clean_up(const struct files *files, struct err *err)
@@ -234,7 +245,7 @@ enum status files_clean_up(const struct files *files, struct err *err)
     char path[FILES_PATH_SIZE];
     char real[PATH_MAX];
     struct lock lock = {.pid = 0};
-    enum status status = end_programs(files, err);
+    enum status status = end_programs(files, files->daemon_id, err);
 
     if (status == STATUS_OK) {
         status = files_path(path, files->data_dir, "postmaster.pid", err);

@@ -506,11 +506,21 @@ bool files_is_lost_and_found(const char *name)
     return text_equal(name, "lost+found");
 }
 
+static bool stays(const char *name)
+{
+    return files_is_lost_and_found(name) || text_equal(name, FILES_OLD_NAME);
+}
+
 static enum status remove_content(
     const char *path, const char *name, const void *context, struct err *err)
 {
     (void)context;
-    return files_is_lost_and_found(name) ? STATUS_OK : file_remove_tree(path, err);
+    return stays(name) ? STATUS_OK : file_remove_tree(path, err);
+}
+
+enum status files_empty(const char *dir, struct err *err)
+{
+    return files_each(dir, remove_content, NULL, err);
 }
 
 static enum status remove_new(const char *dir, struct err *err)
@@ -530,8 +540,8 @@ static enum status remove_all(
     for (uint32_t i = 0; i < places->count && status == STATUS_OK; i++) {
         const struct place *place = &places->items[i];
 
-        status = place->has_wal ? files_each(place->path, remove_content, NULL, err)
-                                : file_remove_tree(place->path, err);
+        status =
+            place->has_wal ? files_empty(place->path, err) : file_remove_tree(place->path, err);
     }
     for (uint32_t i = 0; i < plan->tablespace_count && status == STATUS_OK; i++) {
         status = remove_new(plan->tablespaces[i].target, err);
@@ -539,14 +549,14 @@ static enum status remove_all(
     if (status == STATUS_OK && plan->wal_dir[0] != '\0') {
         status = remove_new(plan->wal_dir, err);
     }
-    return status == STATUS_OK ? files_each(files->data_dir, remove_content, NULL, err) : status;
+    return status == STATUS_OK ? files_empty(files->data_dir, err) : status;
 }
 
 static enum status refuse_content(
     const char *path, const char *name, const void *context, struct err *err)
 {
     (void)context;
-    if (files_is_lost_and_found(name) || text_equal(name, FILES_NEW_NAME)) {
+    if (stays(name) || text_equal(name, FILES_NEW_NAME)) {
         return STATUS_OK;
     }
     return ERR(
@@ -623,14 +633,11 @@ static void forget_tablespaces(struct places *places)
     places->count = count;
 }
 
-enum status files_wipe(const struct files *files, struct files_plan *plan, struct err *err)
+static enum status find_places(
+    const struct files *files, struct files_plan *plan, struct places *places, struct err *err)
 {
-    enum status status;
-    struct places *places = new_places(err, &status);
+    enum status status = plan->gives_up_volumes ? STATUS_OK : files_check_volumes(files, NULL, err);
 
-    if (status == STATUS_OK && !plan->gives_up_volumes) {
-        status = files_check_volumes(files, NULL, err);
-    }
     if (status == STATUS_OK) {
         files_act_begin(files);
         status = add_all_links(files, plan, places, err);
@@ -648,6 +655,38 @@ enum status files_wipe(const struct files *files, struct files_plan *plan, struc
     if (status == STATUS_OK) {
         keep_wal_dir(places, plan->wal_dir);
         status = write_list(files, places, err); /* Before the links go. */
+    }
+    return status;
+}
+
+enum status files_each_place(
+    const struct files *files, struct files_plan *plan, files_place_visitor *visit, void *context,
+    struct err *err)
+{
+    enum status status;
+    struct places *places = new_places(err, &status);
+
+    if (status == STATUS_OK) {
+        status = find_places(files, plan, places, err);
+    }
+    for (uint32_t i = 0; status == STATUS_OK && i < places->count; i++) {
+        const struct place *place = &places->items[i];
+
+        if (place->inode != 0 && !is_new(place->path)) {
+            visit(place->path, place->has_wal, context);
+        }
+    }
+    free(places);
+    return status;
+}
+
+enum status files_wipe(const struct files *files, struct files_plan *plan, struct err *err)
+{
+    enum status status;
+    struct places *places = new_places(err, &status);
+
+    if (status == STATUS_OK) {
+        status = find_places(files, plan, places, err);
     }
     if (status == STATUS_OK) {
         status = files_set_partial(files, err);
@@ -674,8 +713,14 @@ static enum status move_entry(
     const char *path, const char *name, const void *context, struct err *err)
 {
     char target[FILES_PATH_SIZE];
-    const enum status status = files_path(target, context, name, err);
+    enum status status = files_path(target, context, name, err);
 
+    if (status == STATUS_OK && text_equal(name, FILES_OLD_NAME)) {
+        return file_remove_tree(path, err); /* It is the source's, and ours has this name. */
+    }
+    if (status == STATUS_OK && !files_is_lost_and_found(name)) {
+        status = file_remove_tree(target, err); /* See files_lend_own(). */
+    }
     if (status == STATUS_OK && rename(path, target) == -1) {
         return files_sys_err(err, "move to its place", path);
     }

@@ -5,24 +5,67 @@
  * From the moment it is emptied until its record is written it is marked as partial, so that a
  * daemon that comes back does not take half a copy for a database.
  *
+ * Unless an operator has asked for the clone, the old files are kept until then, and come back if
+ * it fails (files_old_sys.c). If they cannot be kept, they go only if they are of no use, or if the
+ * cluster has copies to spare. The files of this node survive in any case (files_own_sys.c).
+ *
  * If no server runs that could be copied, the action has no upstream. Then only methods that need
  * none have a turn: they restore a backup. It is recovered as far as the archive goes, and stays a
  * standby.
  */
+#include "pgctl/local/clone_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
+#include "base/name.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "conf/method.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
 
 #define BASEBACKUP_TRIES 2
 #define RETRY_MS         1000
+#define ROOM_EVERY_MS    5000
+#define MEGABYTE         (UINT64_C(1) << 20)
+
+enum old_files {
+    OLD_IN_PLACE, /* No method has had its turn yet. */
+    OLD_KEPT,
+    OLD_GONE,
+};
+
+enum restoring {
+    RESTORING_NOTHING,
+    RESTORING_FILES,
+    RESTORING_LOOK, /* The facts do not tell of the old files yet. */
+};
+
+/* While a job runs, the loop touches only `has_to_restore`, `restoring` and `is_cancelled`. */
+struct clone {
+    /* Of the running action. */
+    enum old_files old;
+    bool may_discard; /* The old files may go if they cannot be kept. */
+    bool is_custom;   /* The method whose turn it is runs a command of the settings. */
+    bool is_reinit;
+    bool is_remote;
+    bool has_run_method;
+    bool has_to_restore; /* It may have moved files, and has not succeeded. */
+    enum restoring restoring;
+    atomic_bool is_cancelled;
+    struct files_room had; /* Before the copy began. */
+
+    /* Why the last one could not keep the old files; 0 bytes: room was not the cause. */
+    struct files_room needed;
+    uint64_t looked_ms; /* When clone_watch() last looked; TIME_NEVER: it looks now. */
+};
 
 static void next_method(struct local *local);
 
@@ -132,11 +175,23 @@ static enum status work_finish(struct job *job, struct err *err)
     if (status == STATUS_OK) {
         status = files_write_record(&job->files, &job->record, err);
     }
-    return status == STATUS_OK ? files_clear_partial(&job->files, err) : status;
+    if (status == STATUS_OK) {
+        status = files_clear_partial(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_drop_old(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_return_own(&job->files, err);
+    }
+    return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
 }
 
 static void after_finish(struct local *local, struct job *job)
 {
+    local->clone->has_to_restore = false;
+    local->clone->needed.bytes = 0;
+    local->facts.no_rewind_epoch = 0;
     log_info(
         "data directory has a new identity, %016" PRIx64 ", with the WAL of epoch %" PRIu64,
         job->record.data_dir_id, job->record.marker_epoch);
@@ -279,12 +334,49 @@ static void try_next_method(struct local *local, const char *why)
     step_poll(local, RETRY_MS, wipe_again);
 }
 
+static void refuse(struct local *local)
+{
+    local_finish(
+        local, PG_RESULT_REFUSED, (struct pg_position){0}, "%s", local->facts.why_not_kept);
+}
+
+static void refuse_for_room(struct local *local)
+{
+    const struct files_room *needed = &local->clone->needed;
+
+    (void)snprintf(
+        local->facts.why_not_kept, sizeof local->facts.why_not_kept,
+        "no room for a clone beside the old data: run `" CTL_NAME " reinit`, or "
+        "have %" PRIu64 " MB free in %.56s",
+        needed->bytes / MEGABYTE + 1, needed->dir);
+    refuse(local);
+}
+
+/* The source is larger than the old files. The next try would fill the disk again. */
+static void note_full_disk(struct local *local)
+{
+    struct clone *clone = local->clone;
+
+    clone->needed = clone->had;
+    clone->needed.bytes += clone->had.bytes / 4 + MEGABYTE;
+    refuse_for_room(local);
+}
+
+static bool has_filled_disk(const struct local *local, const struct run_result *result)
+{
+    return local->clone->old == OLD_KEPT &&
+           (strstr(result->errors, "No space left on device") != NULL ||
+            strstr(result->errors, "Disk quota exceeded") != NULL);
+}
+
 static void after_method(struct local *local, const struct run_result *result)
 {
     const char *method = method_at(local, local->attempt);
     char why[PG_TEXT_SIZE - 40];
 
-    if (!run_succeeded(result)) {
+    if (!run_succeeded(result) && has_filled_disk(local, result)) {
+        note_full_disk(local);
+    } else if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
         try_next_method(local, why);
     } else if (method == NULL || text_equal(method, "basebackup")) {
@@ -495,40 +587,168 @@ static enum status keep_data(const struct files *files, struct err *err)
     return status == STATUS_OK ? files_remove_record(files, err) : status;
 }
 
+static bool has_database(const struct files_look *look)
+{
+    return look->data != PG_DATA_PARTIAL && look->data != PG_DATA_EMPTY;
+}
+
+/* People may still save rows from what a rewind has left half done. And a data directory that they
+ * have moved away needs its WAL and its tablespaces, which are still here. */
+static bool is_worth_keeping(const struct files *files, const struct files_look *look)
+{
+    if (look->data == PG_DATA_EMPTY) {
+        return file_exists(files->places_path);
+    }
+    return has_database(look) || (look->control_mtime_ns != 0 && !look->is_backup);
+}
+
+/* The status is FULL or REFUSED if they cannot be kept. Then they are still in their place. */
+static enum status try_to_keep(struct job *job, struct clone *clone, struct err *err)
+{
+    enum status status;
+
+    if (clone->needed.bytes != 0 && !files_has_room(&clone->needed)) {
+        return ERR(err, FULL, "\"%s\" has no room for a second copy", clone->needed.dir);
+    }
+    status = files_check_room(&job->files, job->plan, &clone->had, err);
+    clone->needed = clone->had;
+    clone->needed.bytes = status == STATUS_FULL ? clone->had.bytes : 0;
+    if (status == STATUS_OK && has_database(&job->look)) {
+        status = files_stash_own(&job->files, job->text, true, err);
+    }
+    return status == STATUS_OK ? files_keep_old(&job->files, job->plan, clone->is_custom, err)
+                               : status;
+}
+
+static enum status give_up_old(struct job *job, struct clone *clone, struct err *err)
+{
+    const enum status status = has_database(&job->look)
+                                   ? files_stash_own(&job->files, job->text, !clone->is_reinit, err)
+                                   : STATUS_OK;
+
+    clone->old = OLD_GONE;
+    return status == STATUS_OK ? files_drop_old(&job->files, err) : status;
+}
+
+/* Before the first method. `is_refused` becomes true if it must not run. */
+static enum status clear_way(struct job *job, struct clone *clone, struct err *err)
+{
+    const struct files_look *look = &job->look;
+    enum status status = clone->is_reinit ? STATUS_OK : files_put_back_old(&job->files, false, err);
+
+    files_look_at(&job->files, &job->look);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (clone->is_reinit || !is_worth_keeping(&job->files, look)) {
+        return give_up_old(job, clone, err);
+    }
+    status = look->data == PG_DATA_EMPTY ? files_make_dir(&job->files, err) : STATUS_OK;
+    status = status == STATUS_OK ? try_to_keep(job, clone, err) : status;
+    if (status == STATUS_OK) {
+        log_info("the old files are kept until the clone is whole");
+        clone->old = OLD_KEPT;
+        return job->keeps_data ? files_lend_old(&job->files, &clone->is_cancelled, err) : STATUS_OK;
+    }
+    if (status != STATUS_REFUSED && clone->needed.bytes == 0) {
+        return status;
+    }
+    job->is_refused = !clone->may_discard && has_database(look);
+    if (job->is_refused) {
+        return STATUS_OK;
+    }
+    log_warning(
+        "the old files go before the clone, because %s, and %s", err->text,
+        clone->may_discard ? "two other nodes run with whole data" : "they are not whole");
+    return give_up_old(job, clone, err);
+}
+
 static enum status work_prepare(struct job *job, struct err *err)
 {
-    struct files_settings *settings = &job->settings;
+    struct clone *clone = job->local->clone;
     enum status status = files_check_mount(&job->files, job->mount_id, err);
 
-    if (status == STATUS_OK) {
-        status = files_make_dir(&job->files, err);
+    if (status == STATUS_OK && clone->old == OLD_IN_PLACE) {
+        status = clear_way(job, clone, err);
+    } else if (status == STATUS_OK && clone->old == OLD_KEPT && clone->is_custom) {
+        job->is_refused = files_old_is_inside(&job->files);
     }
+    if (status != STATUS_OK || job->is_refused) {
+        return status;
+    }
+    status = files_make_dir(&job->files, err);
     if (status == STATUS_OK) {
         status =
             job->keeps_data ? keep_data(&job->files, err) : files_wipe(&job->files, job->plan, err);
     }
+    if (status == STATUS_OK && (job->keeps_data || !clone->is_custom)) {
+        status = files_lend_own(&job->files, err);
+    }
     /* Only the password file, which a method of the user's may need. */
-    return status == STATUS_OK ? files_write_passfile(&job->files, settings->passfile, err)
+    return status == STATUS_OK ? files_write_passfile(&job->files, job->settings.passfile, err)
                                : status;
+}
+
+/* Its command needs empty folders, and the old files cannot leave a mount point. */
+static void skip_method(struct local *local)
+{
+    const char *method = method_at(local, local->attempt++);
+
+    log_warning(
+        "replica method \"%s\" is left out, because it would destroy the old files", method);
+    if (method_at(local, local->attempt) != NULL) {
+        wipe_again(local);
+    } else if (local->clone->has_run_method) {
+        local_fail(local, "clone failed, and method \"%s\" would destroy the old files", method);
+    } else {
+        (void)snprintf(
+            local->facts.why_not_kept, sizeof local->facts.why_not_kept,
+            "replica method \"%.24s\" cannot clone beside the old data: run `" CTL_NAME
+            " reinit` to give them up, or add the method basebackup",
+            method);
+        refuse(local);
+    }
 }
 
 static void after_prepare(struct local *local, struct job *job)
 {
-    (void)job;
-    local->facts.data = PG_DATA_PARTIAL;
-    local->facts.record = (struct pg_record){.partial = true};
-    local_flush(local);
-    next_method(local);
+    if (job->status == STATUS_FULL && local->clone->old == OLD_KEPT) {
+        note_full_disk(local);
+    } else if (job->status != STATUS_OK) {
+        local_fail(local, "%s", job->err.text);
+    } else if (job->is_refused && local->clone->needed.bytes != 0) {
+        refuse_for_room(local);
+    } else if (job->is_refused) {
+        skip_method(local);
+    } else {
+        local->clone->has_run_method = true;
+        local->facts.data = PG_DATA_PARTIAL;
+        local->facts.record = (struct pg_record){.partial = true};
+        local_flush(local);
+        next_method(local);
+    }
 }
 
 static void wipe_again(struct local *local)
 {
+    const char *method = method_at(local, local->attempt);
+    struct clone *clone = local->clone;
     struct err err;
-    struct job *job = local_conf_job(local, after_prepare, &err);
+    struct job *job;
 
+    if (method == NULL) {
+        local_fail(local, "there is no method to make a replica");
+        return;
+    }
+    clone->is_custom = !text_equal(method, "basebackup");
+    clone->has_to_restore = clone->has_to_restore || local->facts.data != PG_DATA_EMPTY;
+    job = local_conf_job(local, after_prepare, &err);
     job->work = work_prepare;
+    job->writes_conf = false;
+    job->may_fail = true;
     job->plan = &local->plan;
-    job->keeps_data = method_says(&local->pg, method_at(local, local->attempt), "keep_data");
+    job->text = clone_list_paths(local);
+    job->keeps_data = method_says(&local->pg, method, "keep_data");
     step_files(local, job, &err);
 }
 
@@ -646,6 +866,17 @@ static void ask_identity(struct local *local)
 /* Before anything is emptied: the source is there, and of this cluster. */
 static void begin(struct local *local)
 {
+    if (local->clone == NULL) {
+        local->clone = calloc(1, sizeof *local->clone);
+        ASSERT(local->clone != NULL);
+    }
+    local->clone->old = OLD_IN_PLACE;
+    local->clone->may_discard = local->action.has_spare_copies;
+    local->clone->is_reinit = local->action.is_reinit;
+    local->clone->is_remote = local->action.upstream.remote;
+    local->clone->has_run_method = false;
+    atomic_store(&local->clone->is_cancelled, false);
+    local->facts.why_not_kept[0] = '\0';
     action_plan(local, local->pg.basebackup);
     local->plan.gives_up_volumes = local->facts.lost == PG_LOST_DISK; /* Only reinit does this. */
     local->attempt = first_attempt(local);
@@ -672,4 +903,131 @@ void action_clone(struct local *local)
         return;
     }
     lost_keep(local, begin);
+}
+
+/* --- Beside the action. --- */
+
+void clone_cancel(struct local *local)
+{
+    if (local->clone != NULL) {
+        atomic_store(&local->clone->is_cancelled, true);
+    }
+}
+
+static enum status work_restore(struct job *job, struct err *err)
+{
+    return files_put_back_old(&job->files, true, err);
+}
+
+static void after_restore(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text); /* Each look tries it again. */
+    }
+    local->clone->restoring = RESTORING_LOOK;
+    watch_look(local);
+}
+
+void clone_note_end(struct local *local)
+{
+    if (local->clone == NULL || !local->clone->has_to_restore) {
+        return;
+    }
+    local->clone->has_to_restore = false;
+    local->clone->restoring = RESTORING_FILES;
+    local->control_mtime_ns = 0;
+    forget_files(local);
+    job_submit(job_new(local, work_restore, after_restore));
+}
+
+bool clone_is_restoring(const struct local *local)
+{
+    return local->clone != NULL && local->clone->restoring != RESTORING_NOTHING;
+}
+
+void clone_note_look(struct local *local)
+{
+    if (local->clone != NULL && local->clone->restoring == RESTORING_LOOK) {
+        local->clone->restoring = RESTORING_NOTHING;
+        local_flush(local);
+    }
+    clone_watch(local);
+}
+
+static enum status work_find_room(struct job *job, struct err *err)
+{
+    (void)err;
+    job->lacks_room = !files_has_room(&job->local->clone->needed);
+    return STATUS_OK;
+}
+
+static void after_find_room(struct local *local, struct job *job)
+{
+    local->clone->looked_ms = clock_boot_ms();
+    if (!job->lacks_room) {
+        local->facts.why_not_kept[0] = '\0';
+        local_flush(local);
+    }
+}
+
+static bool has_basebackup(const struct local *local)
+{
+    const struct node *list = local->dynamic.standby_cluster.create_replica_methods;
+
+    list = local->clone->is_remote && list != NULL ? list : method_list(&local->pg);
+    for (const struct node *at = list == NULL ? NULL : list->first; at != NULL; at = at->next) {
+        if (node_text(at) != NULL && text_equal(node_text(at), "basebackup")) {
+            return true;
+        }
+    }
+    return list == NULL;
+}
+
+void clone_watch(struct local *local)
+{
+    struct pg_facts *facts = &local->facts;
+    struct clone *clone = local->clone;
+
+    if (facts->why_not_kept[0] == '\0' || local->busy || local->closing) {
+        return;
+    }
+    if (facts->writable || (clone->needed.bytes == 0 && has_basebackup(local))) {
+        facts->why_not_kept[0] = '\0';
+        local_flush(local);
+    } else if (
+        clone->needed.bytes != 0 &&
+        time_since(clock_boot_ms(), clone->looked_ms) >= ROOM_EVERY_MS) {
+        clone->looked_ms = TIME_NEVER;
+        job_submit(job_new(local, work_find_room, after_find_room));
+    }
+}
+
+char *clone_list_paths(const struct local *local)
+{
+    char *list = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&list, &size);
+    const struct node *root = local->conf->root;
+    const struct node *at = root;
+
+    ASSERT(out != NULL);
+    while (at != NULL) {
+        const char *path = at->text == NULL ? NULL : strstr(at->text, local->files.data_dir);
+
+        if (path != NULL) {
+            (void)fprintf(out, "%s\n", &path[strlen(local->files.data_dir)]); /* See fclose(). */
+        }
+        if (at->first != NULL) {
+            at = at->first;
+            continue;
+        }
+        while (at != root && at->next == NULL) {
+            at = at->parent;
+        }
+        at = at == root ? NULL : at->next;
+    }
+    if (fclose(out) != 0) {
+        UNREACHABLE(); /* There is no memory left. */
+    }
+    return list;
 }

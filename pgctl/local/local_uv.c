@@ -9,6 +9,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/clone_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 
 #define TREE_BYTES ((size_t)512 * 1024)
@@ -22,6 +23,7 @@ static void finish_close(struct local *local)
 
     free(local->refused.live);
     logical_free(local);
+    free(local->clone);
     free(local->rest_command);
     free(local->archive_command);
     free(local->backlog.command);
@@ -90,9 +92,9 @@ static void on_flush(uv_timer_t *timer)
 
     begin_next(local); /* May be done at once. */
     watch_read_origin(local);
-    count = local->done_count;
+    count = clone_is_restoring(local) ? 0 : local->done_count;
     memcpy(dones, local->dones, sizeof dones);
-    local->done_count = 0;
+    local->done_count -= count;
     local_hold(local); /* The owner may close us from its callback. */
     if (push_facts(local)) {
         local->events->facts(local->owner, &local->pushed);
@@ -152,6 +154,7 @@ void local_finish(
     local->hurry = local->holds_writes = false;
     local->facts.progress[0] = '\0';
     add_done(local, &local->action, result, position, text);
+    clone_note_end(local);
     watch_look(local);
     watch_soon(local);
 }
@@ -284,6 +287,7 @@ void local_start(struct local *local, const struct pg_action *action)
         if (local->action.kind == PG_ACTION_REWIND && local->rewind_has_marked) {
             local->facts.data = PG_DATA_PARTIAL;
         }
+        clone_cancel(local);
         step_cancel(local);
         local->hurry = local->holds_writes = false;
         local->facts.progress[0] = '\0';
@@ -431,6 +435,7 @@ void local_close(struct local *local)
     ASSERT(!local->closing);
     local_hold(local);
     local->closing = true;
+    clone_cancel(local);
     step_cancel(local);
     callbacks_close(local);
     backlog_close(local);

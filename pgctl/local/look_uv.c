@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "pgctl/files_conf_sys.h"
 #include "pgctl/history.h"
+#include "pgctl/local/clone_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
 
@@ -294,6 +295,7 @@ void watch_keep_signals(struct local *local)
     const struct pg_facts *facts = &local->facts;
     struct job *job;
 
+    clone_watch(local);
     /* A promotion needs the name that is blocked, and removes the file of a standby. */
     if (local->keeps_signals || !watch_is_managed(local) ||
         !(facts->in_recovery || facts->writable) || promote_is_under_way(local) ||
@@ -367,6 +369,22 @@ static enum status work_look(struct job *job, struct err *err)
 {
     files_look_at(&job->files, &job->look);
     return job->look.data == PG_DATA_VALID ? files_keep_places(&job->files, err) : STATUS_OK;
+}
+
+/* A rewind or clone that did not end may have left files outside of the data directory. */
+static enum status work_restore_and_look(struct job *job, struct err *err)
+{
+    const struct files_look *look = &job->look;
+    enum status status = files_put_back_old(&job->files, false, err);
+
+    files_look_at(&job->files, &job->look);
+    if (status == STATUS_OK && files_own_is_away(&job->files) && !look->server_runs &&
+        (look->data == PG_DATA_VALID || look->lost == PG_LOST_FILES)) {
+        status = files_return_own(&job->files, err);
+        files_look_at(&job->files, &job->look);
+    }
+    return status == STATUS_OK && look->data == PG_DATA_VALID ? files_keep_places(&job->files, err)
+                                                              : status;
 }
 
 void watch_note_places(struct local *local, const struct job *job)
@@ -447,6 +465,7 @@ static void after_look(struct local *local, struct job *job)
         adopt_directory(local, &job->look);
     }
     keep_protected(local, &job->look);
+    clone_note_look(local);
 }
 
 void watch_look(struct local *local)
@@ -457,7 +476,8 @@ void watch_look(struct local *local)
         return;
     }
     local->look_running = true;
-    job = job_new(local, work_look, after_look);
+    job = job_new(
+        local, watch_makes_directory(local) ? work_look : work_restore_and_look, after_look);
     job->pid = (pid_t)local->status.server_pid;
     job_submit(job);
 }

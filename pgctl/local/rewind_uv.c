@@ -6,7 +6,7 @@
  *
  * The directory is marked as partial while pg_rewind writes: what it leaves half done must be
  * cloned. The mark is outside of the directory. The record in it is replaced by that of the source
- * early.
+ * early. The files of this node wait outside too, see files_own_sys.c.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,6 +20,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/history.h"
+#include "pgctl/local/clone_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/settings.h"
 #include "pgctl/version.h"
@@ -67,7 +68,13 @@ static enum status work_finish(struct job *job, struct err *err)
     if (status == STATUS_OK) {
         status = files_write_record(&job->files, record, err);
     }
-    return status == STATUS_OK ? files_clear_partial(&job->files, err) : status;
+    if (status == STATUS_OK) {
+        status = files_clear_partial(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_return_own(&job->files, err);
+    }
+    return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
 }
 
 static void after_finish(struct local *local, struct job *job)
@@ -123,7 +130,8 @@ static void after_check(struct local *local, struct job *job)
         run_rewind(local);
     } else if (job->status == STATUS_OK) {
         finish_rewind(local, true);
-    } else if (is_before && job->status != STATUS_REFUSED) { /* The directory is still whole. */
+    } else if (is_before) { /* The directory is still whole. */
+        local->facts.no_rewind_epoch = job->status == STATUS_REFUSED ? local->action.epoch : 0;
         text_copy_cut(local->rewind_failed, sizeof local->rewind_failed, job->err.text);
         undo(local);
     } else {
@@ -177,6 +185,10 @@ static void refuse(struct local *local, const char *what, const char *why)
  * the data are not the cause. */
 static void after_question(struct local *local, const struct sql_result *result)
 {
+    if (local->facts.no_rewind_epoch != 0) {
+        local_fail(local, "it needs a clone after all: %.120s", local->rewind_failed);
+        return;
+    }
     if (result->failure != SQL_FAILURE_NONE) {
         local_fail(local, "pg_rewind lost its source: %s", result->text);
         return;
@@ -186,7 +198,9 @@ static void after_question(struct local *local, const struct sql_result *result)
 
 static enum status work_undo(struct job *job, struct err *err)
 {
-    return files_clear_partial(&job->files, err);
+    const enum status status = files_clear_partial(&job->files, err);
+
+    return status == STATUS_OK ? files_return_own(&job->files, err) : status;
 }
 
 /* While it is marked, it would be emptied and cloned. */
@@ -300,6 +314,12 @@ static enum status work_prepare(struct job *job, struct err *err)
     if (status == STATUS_OK) {
         status = files_empty_unlogged(&job->files, job->look.version, err);
     }
+    if (status == STATUS_OK) {
+        status = files_stash_own(&job->files, job->text, true, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_lend_own(&job->files, err);
+    }
     return status == STATUS_OK ? files_set_partial(&job->files, err) : status;
 }
 
@@ -328,6 +348,7 @@ static void prepare(struct local *local)
     local->rewind_restores =
         job->settings.conf != NULL && settings_has_value(job->settings.conf, "restore_command");
     job->work = work_prepare;
+    job->text = clone_list_paths(local);
     job->look.version = local->data_version;
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_STANDBY;
@@ -592,6 +613,7 @@ static void keep_lost(struct local *local)
 void action_rewind(struct local *local)
 {
     local->rewind_restores = local->rewind_recovered = local->rewind_has_marked = false;
+    local->facts.no_rewind_epoch = 0;
     if (!watch_is_gone(local)) {
         local_fail(local, "PostgreSQL is %s, cannot rewind", pg_run_name(local->facts.run));
         return;

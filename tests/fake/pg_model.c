@@ -22,6 +22,7 @@
 #define CUT_LIMIT_MS       1000
 #define QUIT_LIMIT_MS      5000 /* Then the postmaster kills its children. */
 #define STANDSTILL_MS      200
+#define NO_ROOM_MS         5000
 #define FILES_MS           20 /* To write and sync a few small ones. */
 
 #define trace(model, ...) (model)->ops->trace((model)->owner, __VA_ARGS__)
@@ -784,12 +785,24 @@ static bool may_receive(const struct pg_model *model)
 
 /* --- Actions --- */
 
+static void put_back_old(struct pg_model *model)
+{
+    model->keeps_old = false;
+    model->data = PG_DATA_VALID;
+    model->record = model->old_record;
+    model->wal.count = model->old_count;
+    trace(model, "has its old files again");
+}
+
 static void end_action(
     struct pg_model *model, enum pg_result result, struct pg_position position, const char *text)
 {
     struct pg_action_done *done;
 
     ASSERT(model->busy);
+    if (model->keeps_old) {
+        put_back_old(model);
+    }
     ASSERT(model->done_count < ARRAY_SIZE(model->dones));
     done = &model->dones[model->done_count++];
     *done = (struct pg_action_done){
@@ -1347,6 +1360,27 @@ static const struct pg_model *find_source(struct pg_model *model)
                : NULL;
 }
 
+/* False if the old files can neither be kept nor go. */
+static bool clear_way(struct pg_model *model)
+{
+    const bool is_wanted = model->data == PG_DATA_VALID && !model->action.is_reinit;
+
+    if (model->room_ms == 0 && prng_chance(&model->prng, model->weather->fail_copy)) {
+        model->room_ms = model->now_ms + span(model, NO_ROOM_MS);
+    }
+    model->facts.why_not_kept[0] = '\0';
+    if (is_wanted && model->room_ms != 0 && !model->action.has_spare_copies) {
+        text_copy_cut(model->facts.why_not_kept, PG_TEXT_SIZE, "no room for both");
+        return false;
+    }
+    model->keeps_old = is_wanted && model->room_ms == 0;
+    model->old_record = model->record;
+    model->old_count = model->wal.count;
+    become_partial(model);
+    model->wal.count = 0;
+    return true;
+}
+
 static void step_clone(struct pg_model *model)
 {
     const struct pg_model *from = find_source(model);
@@ -1355,13 +1389,14 @@ static void step_clone(struct pg_model *model)
         fail(model, "cannot clone");
         return;
     }
-    if (model->step == 0) {
-        become_partial(model);
-        model->wal.count = 0;
+    if (model->step == 0 && !clear_way(model)) {
+        end_action(model, PG_RESULT_REFUSED, (struct pg_position){0}, "no room");
+    } else if (model->step == 0) {
         next_step(model, span(model, model->weather->copy_ms));
     } else if (prng_chance(&model->prng, model->weather->fail_copy)) {
         fail(model, "clone failed");
     } else {
+        model->keeps_old = false;
         copy_from(model, from);
         succeed(model);
     }
@@ -1755,6 +1790,7 @@ static uint64_t daemon_wake_ms(const struct pg_model *model)
         return model->now_ms;
     }
     sooner(&wake_ms, model->look_ms);
+    sooner(&wake_ms, model->room_ms);
     sooner(&wake_ms, model->measure_ms);
     if (may_take_sync(model)) {
         sooner(&wake_ms, u64_max(model->sync_due_ms, model->sql_stuck_ms));
@@ -1791,6 +1827,11 @@ void pg_model_tick(struct pg_model *model, uint64_t now_ms)
     tick_server(model);
     if (!model->attached || only_wal) {
         return;
+    }
+    if (is_due(model->room_ms, now_ms)) {
+        model->room_ms = 0;
+        model->facts.why_not_kept[0] = '\0';
+        model->has_news = true;
     }
     if (is_due(model->look_ms, now_ms)) {
         look(model);
@@ -1881,7 +1922,9 @@ void pg_model_attach(struct pg_model *model, uint64_t now_ms)
     model->sync_due_ms = 0;
     model->poll_ms = now_ms;
     model->look_ms = now_ms + span(model, 2 * FILES_MS);
-    if (model->record.partial) {
+    if (model->keeps_old) {
+        put_back_old(model);
+    } else if (model->record.partial) {
         become_partial(model);
     }
 }
@@ -2045,6 +2088,7 @@ void pg_model_wipe(struct pg_model *model)
 {
     ASSERT(model->server == PG_MODEL_GONE);
     model->data = PG_DATA_EMPTY;
+    model->keeps_old = false;
     model->system_identifier = 0;
     model->record = (struct pg_record){0};
     model->wal.count = model->checkpoint = model->replayed = 0;

@@ -124,6 +124,11 @@ struct pg_model {
     bool split; /* Somebody made a standby writable on the timeline of its primary. */
     bool conninfo;
     struct pg_upstream upstream; /* With `conninfo`. */
+    bool keeps_old; /* A clone runs. If it does not succeed, this record and this much WAL are back.
+                     */
+    struct pg_record old_record;
+    uint64_t old_count;
+    uint64_t room_ms; /* Until then there is no room for old and new files; 0: there is. */
 
     /* Server. */
     enum pg_model_server server;
