@@ -200,6 +200,10 @@ static void test_the_users_own_file_is_kept_once_as_the_base(void **state)
     assert_text(world, "postgresql.conf", GENERATED);
     write_conf(world, (char[]){GENERATED "port = '1'\n"});
     assert_text(world, "postgresql.base.conf", "work_mem = 5MB\n");
+    put(world, "postgresql.conf", "jit = off\n");
+    write_conf(world, (char[]){GENERATED});
+    assert_text(world, "postgresql.base.conf", "jit = off\n");
+    assert_text(world, "postgresql.base.conf.before", "work_mem = 5MB\n");
 }
 
 static void test_lines_that_somebody_appends_move_to_the_base(void **state)
