@@ -296,7 +296,7 @@ static void note_failure(struct local *local, const struct slot_step *step, cons
 {
     static const char *const verbs[] = {
         [SLOT_DROP] = "drop", [SLOT_MAKE] = "make", [SLOT_MOVE] = "move"};
-    struct slot_round *round = round_of(local);
+    struct slot_round *round = local->slot_round;
     struct slot_found *slot = slot_plan_find(&round->scene, step->name);
     bool is_known = round->make_had_failed;
 
@@ -315,7 +315,7 @@ static void note_failure(struct local *local, const struct slot_step *step, cons
 static void on_step(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct slot_round *round = round_of(local);
+    struct slot_round *round = local->slot_round;
     const struct slot_step *step = &round->plan.steps[round->at++];
 
     if (result->failure != SQL_FAILURE_NONE) {
@@ -364,7 +364,7 @@ static void add_statement(const struct slot_step *step, struct text *sql)
 /* The rest of a round is left to the next one if an action or a pause has begun meanwhile. */
 static void take_step(struct local *local)
 {
-    const struct slot_round *round = round_of(local);
+    const struct slot_round *round = local->slot_round;
     char data[1024];
     struct text sql;
     struct err err;

@@ -1,4 +1,7 @@
-"""Hundreds of slots, slots that never existed, and readers that do not confirm."""
+"""Hundreds of slots, slots that never existed, and readers that do not confirm.
+
+Each test goes on with the settings that the one before has left.
+"""
 
 import contextlib
 import re
@@ -12,8 +15,8 @@ from lab import ROOT, dsn
 DCS = {"ttl": 10, "postgresql": {"parameters": {"max_replication_slots": 260}}}
 
 LOGICAL = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}
-PHYSICAL_NAMES = [f"physical_{number:03}".ljust(63, "x") for number in range(128)]
-LOGICAL_NAMES = [f"logical_{number:03}".ljust(63, "x") for number in range(128)]
+PHYSICAL_NAMES = [f"physical_{number:03}".ljust(63, "x") for number in range(240)]
+LOGICAL_NAMES = [f"logical_{number:03}".ljust(63, "x") for number in range(16)]
 
 
 def switch_over(lab, candidate):
@@ -97,6 +100,22 @@ def test_readers_that_do_not_confirm_are_not_waited_for(lab):
     assert "hangs while it sends" not in log
 
 
+def test_a_slot_that_cannot_be_made_does_not_stop_the_others(lab):
+    primary = lab.primary()
+    obstacle = lab.nodes[primary].data / "pg_replslot" / "first.tmp"
+    obstacle.touch()
+    try:
+        lab.patch_config({"slots": {"first": {}, "second": {}}})
+        lab.wait_for(lambda: all("second" in slots(lab, name) for name in lab.nodes), "the other")
+        assert "first" not in slots(lab, primary)
+        told = 'could not make the replication slot "first"'
+        assert lab.nodes[primary].log.read_text().count(told) == 1
+    finally:
+        obstacle.unlink()
+    lab.wait_for(lambda: "first" in slots(lab, primary), "the slot")
+    lab.patch_config({"slots": None})
+
+
 def test_256_slots_with_the_longest_names_go_on_where_their_readers_were(lab):
     old, candidate = lab.primary(), lab.replicas()[0]
     lab.wait_for(lambda: all(len(slots(lab, name)) == 2 for name in lab.nodes), "no older slots")
@@ -116,15 +135,17 @@ def test_256_slots_with_the_longest_names_go_on_where_their_readers_were(lab):
     assert len(set(places.values())) == len(PHYSICAL_NAMES)
 
     def has_ready_copies():
+        kinds = list(slots(lab, candidate, pattern="logical%").values())
+        marks = list((lab.nodes[candidate].data / "pg_replslot").glob("*/pgbaton.unready"))
+        if kinds == ["logical"] * len(LOGICAL_NAMES) and not marks:
+            return True
         lab.sql(old, "CHECKPOINT")
         lab.sql(
             old,
             "SELECT pg_replication_slot_advance(slot_name, pg_current_wal_lsn())"
             " FROM pg_replication_slots WHERE slot_type = 'logical' AND NOT active",
         )
-        kinds = list(slots(lab, candidate, pattern="logical%").values())
-        marks = list((lab.nodes[candidate].data / "pg_replslot").glob("*/pgbaton.unready"))
-        return kinds == ["logical"] * len(LOGICAL_NAMES) and not marks
+        return False
 
     lab.wait_for(has_ready_copies, "copies of all logical slots")
     lab.wait_for(
@@ -157,6 +178,15 @@ def test_list_says_when_there_is_no_room_and_postgres_keeps_its_own_slot(lab):
     lab.wait_for(lambda: "later" in slots(lab, primary), "a slot in the place of a dropped one")
     assert (own in slots(lab, primary)) == (own != "stand_in")
     assert PHYSICAL_NAMES[0] not in slots(lab, primary)
+
+
+def test_the_name_of_a_snapshot_has_no_leading_zeros(lab):
+    header = (ROOT / "pgctl/slot_state.h").read_text()
+    macro = re.search(r"#define SLOT_SNAPSHOT_PATH_SQL(.*?)\n\n", header, re.S)[1]
+    path = "".join(re.findall(r'"([^"]*)"', macro))
+    query = f"SELECT {path} FROM (SELECT %s::pg_lsn) AS slot (restart_lsn)"
+    for position, name in (("0/05027170", "0-5027170"), ("FFFFFFFF/0000000A", "FFFFFFFF-A")):
+        assert lab.sql(lab.primary(), query, position) == [(f"pg_logical/snapshots/{name}.snap",)]
 
 
 def test_no_source_makes_anything_of_the_text_of_a_position():
