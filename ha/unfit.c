@@ -7,7 +7,7 @@
  *
  * No signal ends a process that waits for its disk. So the next primary has to wait for the end of
  * the lease anyway, and the server is not killed before that. It only sends no more rounds. If the
- * disk comes back while the lease runs, the rounds go on, and nothing has happened.
+ * disk comes back before the grant is revoked, the rounds go on, and nothing has happened.
  */
 #include <stdio.h>
 
@@ -95,6 +95,11 @@ enum unfit_remedy unfit_choose_remedy(struct ha *ha)
     ASSERT(ha_is_mine(ha) && ha->cluster.phase == CLUSTER_SERVING);
     if (facts->unfit == PG_UNFIT_SHUTTING) {
         return UNFIT_STOP;
+    }
+    if (unfit_lets_lease_end(ha)) {
+        give_way(ha, facts->why_unfit); /* Otherwise it would be granted again. */
+    } else if (ha->unfit_epoch == ha->cluster.last.epoch && !unfit_is_known(ha, ha->now_ms)) {
+        ha->unfit_epoch = 0; /* Its disk is back in time. */
     }
     /* People may want a pause that has not begun yet. */
     if (is_unkillable(ha) || ha->dynamic.pause) {

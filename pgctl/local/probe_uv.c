@@ -27,6 +27,7 @@
 #define AGAIN_MS       5000   /* With one. */
 #define SILENT_MS      3000   /* An answer that takes longer is a sign of trouble. */
 #define PATIENCE_MS    600000 /* Then the log-in was lost on its way. */
+#define CATCH_UP_MS    10000  /* After its disk has stood still. */
 
 #define ROOM_SEGMENTS 3 /* A promotion copies one, and the next one is needed soon. */
 
@@ -349,6 +350,19 @@ static void try_tablespaces(struct local *local)
     job_submit_aside(job);
 }
 
+/* A disk that comes back has work waiting, and our commit comes after it. The time in which the
+ * server may be silent must not end before that. */
+static void grant_time_to_catch_up(struct local *local)
+{
+    const uint64_t timeout_ms = (uint64_t)local->dynamic.primary_probe_timeout_ms;
+    const uint64_t used_ms = timeout_ms - u64_min(timeout_ms, CATCH_UP_MS);
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (time_since(now_ms, local->facts.unfit_since_ms) > used_ms) {
+        local->facts.unfit_since_ms = now_ms - used_ms;
+    }
+}
+
 /* This looks at all processes, so it does so only while something has not come back. */
 static void watch_disk(struct local *local)
 {
@@ -361,6 +375,9 @@ static void watch_disk(struct local *local)
                          (pid_t)local->status.server_pid, &probe->disk_pid, &probe->disk_switches);
 
     if (waits != facts->waits_for_disk) {
+        if (!waits && facts->unfit == PG_UNFIT_SILENT) {
+            grant_time_to_catch_up(local);
+        }
         facts->waits_for_disk = waits;
         local_flush(local);
     }
