@@ -304,7 +304,8 @@ static bool serves_still(const struct ha *ha, const struct ha_status *old)
     const bool lately =
         ha->regranted_ms != 0 && time_since(ha->now_ms, ha->regranted_ms) < OLD_PRIMARY_AGAIN_MS;
 
-    return old->writable && old->writable_epoch == last->epoch && last->served && !lately;
+    return old->writable && old->writable_epoch == last->epoch && last->served && !lately &&
+           old->unfit_epoch != last->epoch;
 }
 
 static bool grant_old_again(struct ha *ha)
