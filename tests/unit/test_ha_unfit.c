@@ -150,6 +150,7 @@ static void test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing(void 
     assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.run, PG_RUN_UP);
     freeze_volume(false);
     lab_run(lab, 3 * TTL_MS);
+    assert_string_equal(lab_node(lab, PRIMARY)->ha->why_unfit, "");
     assert_int_equal(lab_primary(lab), PRIMARY);
     assert_int_equal(epoch(), 1);
 }
@@ -164,6 +165,17 @@ static void test_the_only_server_is_not_killed_while_it_waits_for_its_disk(void 
     lab_run(lab, 100);
     assert_int_equal(lab_primary(lab), PRIMARY);
     assert_int_equal(epoch(), 1);
+}
+
+static void test_a_disk_that_does_not_come_back_costs_the_lease(void **state)
+{
+    (void)state;
+    running(3);
+    lab_node(lab, PRIMARY)->pg.hangs = true;
+    freeze_volume(true);
+    lab_run(lab, TIMEOUT_MS);
+    assert_int_equal(epoch(), 1);
+    lab_until(lab, another_serves, 3 * TTL_MS);
 }
 
 static bool primary_serves_again(const struct lab *any)
@@ -463,6 +475,7 @@ int main(void)
         cmocka_unit_test(test_wal_that_stands_still_is_borne_for_the_whole_time),
         cmocka_unit_test(test_no_start_timeout_is_a_shortcut_for_a_silent_primary),
         cmocka_unit_test(test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing),
+        cmocka_unit_test(test_a_disk_that_does_not_come_back_costs_the_lease),
         cmocka_unit_test(test_the_only_server_is_not_killed_while_it_waits_for_its_disk),
         cmocka_unit_test(test_a_primary_that_serves_again_in_time_stays),
         cmocka_unit_test(test_it_stays_and_says_why_if_nobody_can_take_over),
