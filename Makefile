@@ -6,7 +6,7 @@
 
 MODE    ?= debug
 OUT     ?= build/$(MODE)
-FOLDERS ?= base raft peer ha node machine pgctl pgctl/local pgctl/guard api conf cli daemon
+FOLDERS ?= base raft peer ha node machine pgctl api conf cli daemon
 PREFIX  ?= /usr/local
 PYTHON  ?= /usr/bin/python3
 SEED    ?= 1
@@ -32,7 +32,8 @@ PKG_CONFIG   ?= pkg-config
 SUFFIXES_IO := uv lmdb pq msgpack yaml sys gnutls json curl
 MAINS       := daemon/main.c pgctl/guard/main.c cli/main.c
 
-SRC       := $(wildcard $(addsuffix /*.c,$(FOLDERS)))
+SRC_DIRS  := $(sort $(shell find $(FOLDERS) -type d))
+SRC       := $(wildcard $(addsuffix /*.c,$(SRC_DIRS)))
 GUARD_SRC := $(filter-out $(MAINS),$(filter pgctl/guard/%,$(SRC)))
 CLI_SRC   := $(filter-out $(MAINS),$(filter cli/%,$(SRC)))
 LIB_SRC   := $(filter-out $(MAINS) $(GUARD_SRC) $(CLI_SRC),$(SRC))
@@ -42,8 +43,8 @@ SIM_SRC   := $(wildcard tests/sim/*.c)
 TEST_LIB_SRC := $(wildcard tests/lib/*.c) $(if $(filter raft ha,$(FOLDERS)),$(wildcard tests/fake/*.c))
 
 # All tests; or those of the folders named on the command line.
-tests_of = $(foreach f,$(FOLDERS),$(wildcard tests/$(1)/test_$(subst /,_,$(f))_*.c \
-	tests/$(1)/test_$(notdir $(f))*.c))
+tests_of = $(foreach f,$(FOLDERS) $(if $(filter pgctl,$(FOLDERS)),guard), \
+	$(wildcard tests/$(1)/test_$(f)*.c))
 ifeq ($(origin FOLDERS),file)
 UNIT_SRC := $(wildcard tests/unit/test_*.c)
 IO_SRC   := $(wildcard tests/io/test_*.c)
@@ -69,7 +70,7 @@ DRILL := $(OUT)/tests/jepsen/hardware.so $(OUT)/tests/jepsen/pgbaton-guard
 PURE := $(filter-out $(foreach s,$(SUFFIXES_IO),%_$(s).c) base/assert.c base/log.c daemon/% cli/%, \
 	$(LIB_SRC) $(GUARD_SRC))
 
-FORMATTED := $(wildcard $(foreach f,$(FOLDERS) tests/unit tests/io tests/lib tests/fake tests/sim \
+FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib tests/fake tests/sim \
 	tests/fuzz tests/jepsen tests/model tests/vm,$(f)/*.c $(f)/*.cpp $(f)/*.h))
 
 # --- Flags. The compiler and pkg-config are asked only when something is to be compiled, so ---

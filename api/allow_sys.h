@@ -12,7 +12,7 @@
 
 #include "api/auth.h"
 #include "conf/conf.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 
 #define ALLOW_NETS_MAX      64
 #define ALLOW_HOSTS_MAX     32

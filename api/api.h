@@ -14,7 +14,7 @@
 
 #include "conf/conf.h"
 #include "ha/ha.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 #include "machine/machine.h"
 
 #define API_PEERS_MAX 32

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "conf/tree.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 
 #define HEALTH_TAGS_MAX 32
 

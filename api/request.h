@@ -12,7 +12,7 @@
 
 #include "conf/tree.h"
 #include "ha/ha.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 
 struct request_refusal {
     uint32_t code; /* Of HTTP. */

@@ -12,9 +12,9 @@
 
 #include "api/auth.h"
 #include "api/caller_sys.h"
-#include "api/conn_sys.h"
 #include "api/health.h"
-#include "api/kept_sys.h"
+#include "api/http/conn_sys.h"
+#include "api/http/kept_sys.h"
 #include "api/passed_json.h"
 #include "api/route.h"
 #include "base/assert.h"

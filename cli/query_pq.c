@@ -76,7 +76,7 @@ enum status query_open(const struct query_target *target, struct query **query, 
                    : ERR(err, REFUSED,
                          "the server wants a password: use --password, or put it into ~/.pgpass");
     }
-    return query_run(made, "SET datestyle = ISO", err); /* What cli/value.h expects. */
+    return query_run(made, "SET datestyle = ISO", err); /* What cli/output/value.h expects. */
 }
 
 void query_close(struct query *query)

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/attr.h"
-#include "cli/here_sys.h"
+#include "cli/check/here_sys.h"
 
 #define ARGUMENTS_MAX 15
 #define NOT_RUN       127

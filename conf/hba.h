@@ -1,9 +1,9 @@
 /*
  * conf/hba.h - whether the access lines of PostgreSQL let a replica in. Pure.
  *
- * PostgreSQL itself checks the form of the lines, see pgctl/trial.h. But it does not tell for whom
- * a line is missing before somebody is refused, and of a replica that is refused only logs tell.
- * And before there is a database it is not asked, so the usual mistakes are found here.
+ * PostgreSQL itself checks the form of the lines, see pgctl/format/trial.h. But it does not tell
+ * for whom a line is missing before somebody is refused, and of a replica that is refused only logs
+ * tell. And before there is a database it is not asked, so the usual mistakes are found here.
  */
 #ifndef PGBATON_CONF_HBA_H
 #define PGBATON_CONF_HBA_H

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/https_gnutls.h"
+#include "api/http/https_gnutls.h"
 #include "base/text.h"
 #include "peer/tls_gnutls.h"
 

@@ -3,7 +3,7 @@
  */
 #include "base/hosts_sys.h"
 #include "daemon/daemon_impl_uv.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 
 /* PgBouncer keeps the name as long as it can look it up, because a certificate may be for it. */
 static void lead_to(const struct daemon *daemon, const struct cluster_member *primary)

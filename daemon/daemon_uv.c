@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "api/kept_sys.h"
+#include "api/http/kept_sys.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"

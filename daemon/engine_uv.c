@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/memory_sys.h"
-#include "pgctl/files_sys.h"
+#include "pgctl/datadir/files_sys.h"
 
 #define SNAPSHOT_ENTRIES 256
 

@@ -7,7 +7,7 @@
 #include "base/hosts_sys.h"
 #include "base/log.h"
 #include "daemon/daemon_impl_uv.h"
-#include "pgctl/hba_names_sys.h"
+#include "pgctl/datadir/hba_names_sys.h"
 
 #define KEEP_EVERY_MS 1000 /* It finds new names. hosts_keep() asks the name server less often. */
 

@@ -13,8 +13,8 @@
 #include "daemon/certificates.h"
 #include "daemon/daemon_uv.h"
 #include "daemon/generate_sys.h"
-#include "pgctl/priority_sys.h"
-#include "pgctl/programs_sys.h"
+#include "pgctl/os/priority_sys.h"
+#include "pgctl/os/programs_sys.h"
 
 static void usage(FILE *out)
 {

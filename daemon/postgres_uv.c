@@ -3,7 +3,7 @@
  */
 #include "base/clock_sys.h"
 #include "daemon/daemon_impl_uv.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 
 static void on_facts(void *owner, const struct pg_facts *facts)
 {

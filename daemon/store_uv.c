@@ -8,7 +8,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "daemon/daemon_impl_uv.h"
-#include "pgctl/files_sys.h"
+#include "pgctl/datadir/files_sys.h"
 #include "raft/mark_sys.h"
 
 static void on_persisted(void *owner, uint64_t number)

@@ -21,8 +21,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "ha/cluster.h"
-#include "ha/message.h"
+#include "ha/state/cluster.h"
+#include "ha/state/message.h"
 #include "pgctl/pgctl.h"
 
 struct ha;

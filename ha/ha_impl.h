@@ -5,10 +5,10 @@
 #define PGBATON_HA_HA_IMPL_H
 
 #include "base/text.h"
-#include "ha/choose.h"
 #include "ha/ha.h"
-#include "ha/lease.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
+#include "ha/rules/choose.h"
+#include "ha/rules/lease.h"
 
 #define HA_TAIL_MAX 1024 /* As many entries as Raft's log may hold. */
 #define HA_ASKS_MAX 4

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "ha/cluster.h"
+#include "ha/state/cluster.h"
 
 struct ha;
 

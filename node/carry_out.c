@@ -3,8 +3,8 @@
  * PostgreSQL, then what moves the log.
  */
 #include "base/assert.h"
-#include "ha/command_msgpack.h"
-#include "ha/message_msgpack.h"
+#include "ha/state/command_msgpack.h"
+#include "ha/state/message_msgpack.h"
 #include "node/engine_impl.h"
 
 static void send_messages(struct engine *engine)

@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/number.h"
-#include "ha/command_msgpack.h"
-#include "ha/message_msgpack.h"
+#include "ha/state/command_msgpack.h"
+#include "ha/state/message_msgpack.h"
 #include "node/engine_impl.h"
 #include "node/raft_view.h"
 #include "raft/wire.h"

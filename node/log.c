@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/number.h"
-#include "ha/command_msgpack.h"
+#include "ha/state/command_msgpack.h"
 #include "node/engine_impl.h"
 #include "raft/wire.h"
 

@@ -25,9 +25,9 @@
 enum frame_channel {
     FRAME_CHANNEL_GREETING, /* The first frame of each side. Its payload is the sender's address. */
     FRAME_CHANNEL_RAFT,     /* See raft/wire.h. */
-    FRAME_CHANNEL_HA,       /* See ha/message_msgpack.h. */
+    FRAME_CHANNEL_HA,       /* See ha/state/message_msgpack.h. */
     FRAME_CHANNEL_API,      /* See api/passed_json.h. */
-    FRAME_CHANNEL_WAL,      /* See pgctl/tail.h. */
+    FRAME_CHANNEL_WAL,      /* See pgctl/format/tail.h. */
     FRAME_CHANNEL_MOVE,     /* See daemon/move.h. */
     FRAME_CHANNELS,
 };

@@ -12,7 +12,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
-#include "pgctl/socket_path_sys.h"
+#include "pgctl/os/socket_path_sys.h"
 
 #define RETRY_MS 50
 

@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/text.h"
-#include "pgctl/lines.h"
+#include "pgctl/format/lines.h"
 
 #define HEADING      "# Written by pgbaton; belongs to this data directory. Do not edit.\n"
 #define CHECKSUM_KEY "checksum: "

@@ -2,7 +2,7 @@
  * pgctl/slot_places.h - the text that says where the readers of permanent slots are. Pure.
  *
  * It has the form "name lsn,name lsn". A status carries its beginning, and a message between the
- * daemons carries all of it. That message shares its channel with those of pgctl/tail.h:
+ * daemons carries all of it. That message shares its channel with those of pgctl/format/tail.h:
  *
  *   0  kind, big-endian     4  ANSWER: the text, without a NUL
  */

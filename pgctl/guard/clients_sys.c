@@ -12,7 +12,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/socket_path_sys.h"
+#include "pgctl/os/socket_path_sys.h"
 
 static void drop(struct client *client)
 {

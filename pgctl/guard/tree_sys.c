@@ -13,7 +13,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/text.h"
-#include "pgctl/proc_sys.h"
+#include "pgctl/os/proc_sys.h"
 
 #define DEPTH_MAX       64 /* Of a chain of parents; PostgreSQL's is two, with a script four. */
 #define FLAG_EXITING    0x4UL

@@ -20,10 +20,10 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/format/settings.h"
+#include "pgctl/format/trial.h"
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/proc_sys.h"
-#include "pgctl/settings.h"
-#include "pgctl/trial.h"
+#include "pgctl/os/proc_sys.h"
 
 #define TEXT_BYTES ((size_t)256 * 1024)
 #define ROUNDS_MAX 12

@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/login.h"
+#include "pgctl/sql/login.h"
 
 /* Settings of a connection, with the texts that some of them point to. */
 struct target {

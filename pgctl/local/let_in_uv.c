@@ -17,8 +17,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/format/quote.h"
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/quote.h"
 
 #define MAP_NAME     "pgbaton"
 #define LINE_SIZE    512

@@ -17,15 +17,15 @@
 
 #include "conf/conf.h"
 #include "conf/pgparams.h"
-#include "pgctl/controldata.h"
-#include "pgctl/facts_pq.h"
-#include "pgctl/files_sys.h"
+#include "pgctl/datadir/files_sys.h"
+#include "pgctl/format/controldata.h"
+#include "pgctl/format/slot_state.h"
+#include "pgctl/format/wal.h"
 #include "pgctl/guard_client_uv.h"
 #include "pgctl/local/local_uv.h"
-#include "pgctl/run_uv.h"
-#include "pgctl/slot_state.h"
-#include "pgctl/sql_uv.h"
-#include "pgctl/wal.h"
+#include "pgctl/os/run_uv.h"
+#include "pgctl/sql/facts_pq.h"
+#include "pgctl/sql/sql_uv.h"
 
 #define LOCAL_TICK_MS       1000 /* Normally. */
 #define LOCAL_TICK_CLOSE_MS 30   /* While the primary changes. */

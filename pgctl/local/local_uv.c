@@ -9,7 +9,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/clone_uv.h"
+#include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 
 #define TREE_BYTES ((size_t)512 * 1024)

@@ -40,7 +40,7 @@ MUST_CHECK enum status local_open(
 
 void local_start(struct local *local, const struct pg_action *action);
 
-/* Takes a message that events->send of another node has given; see pgctl/tail.h. */
+/* Takes a message that events->send of another node has given; see pgctl/format/tail.h. */
 void local_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uint32_t size);
 
 /* Tells the guard the new end of the lease. Call it after every completed round. */
@@ -80,8 +80,9 @@ void local_set_sync(struct local *local, const struct pg_sync *sync);
 void local_callback(
     struct local *local, enum pg_callback callback, const char *role, const char *scope);
 
-/* Brings the host names in pg_hba.conf up to date, see pgctl/hba_names_sys.h. It needs no session,
- * because those names may be what keeps the daemon out. False if no server runs: call it again. */
+/* Brings the host names in pg_hba.conf up to date, see pgctl/datadir/hba_names_sys.h. It needs no
+ * session, because those names may be what keeps the daemon out. False if no server runs: call it
+ * again. */
 MUST_CHECK bool local_renew_hba_names(struct local *local);
 
 /* A person has asked for the next reload. */

@@ -11,9 +11,9 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/files_conf_sys.h"
-#include "pgctl/history.h"
-#include "pgctl/local/clone_uv.h"
+#include "pgctl/datadir/files_conf_sys.h"
+#include "pgctl/format/history.h"
+#include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
 

@@ -17,7 +17,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/slots_uv.h"
+#include "pgctl/local/slots/slots_uv.h"
 
 /* Reading WAL goes at some 500 MB/s; whoever has more than this to replay needs not know. */
 #define SCAN_LIMIT_MS 20000

@@ -7,8 +7,8 @@
 #include "base/clock_sys.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/priority_sys.h"
-#include "pgctl/proc_sys.h"
+#include "pgctl/os/priority_sys.h"
+#include "pgctl/os/proc_sys.h"
 
 #define RAISED_MS 1000
 #define HASTE_MS  300

@@ -6,7 +6,7 @@
 #define PGBATON_PGCTL_LOCAL_SESSIONS_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/proc_sys.h"
+#include "pgctl/os/proc_sys.h"
 
 /* What some sessions are in the way of. */
 struct obstacle {

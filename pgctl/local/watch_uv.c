@@ -16,12 +16,12 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/ended.h"
+#include "pgctl/format/ended.h"
+#include "pgctl/format/trial.h"
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/local/mute_uv.h"
+#include "pgctl/local/monitor/mute_uv.h"
 #include "pgctl/local/sessions_uv.h"
-#include "pgctl/proc_sys.h"
-#include "pgctl/trial.h"
+#include "pgctl/os/proc_sys.h"
 
 #define STATEMENT_TIMEOUT_MS 2000
 #define SQL_STALE_MS         3000

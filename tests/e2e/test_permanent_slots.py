@@ -181,7 +181,7 @@ def test_list_says_when_there_is_no_room_and_postgres_keeps_its_own_slot(lab):
 
 
 def test_the_name_of_a_snapshot_has_no_leading_zeros(lab):
-    header = (ROOT / "pgctl/slot_state.h").read_text()
+    header = (ROOT / "pgctl/format/slot_state.h").read_text()
     macro = re.search(r"#define SLOT_SNAPSHOT_PATH_SQL(.*?)\n\n", header, re.S)[1]
     path = "".join(re.findall(r'"([^"]*)"', macro))
     query = f"SELECT {path} FROM (SELECT %s::pg_lsn) AS slot (restart_lsn)"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "ha/command_msgpack.h"
+#include "ha/state/command_msgpack.h"
 #include "tests/fuzz/fuzz.h"
 
 #define BYTES_MAX ((size_t)CLUSTER_CONFIG_SIZE + 65536)

@@ -9,10 +9,10 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "conf/hba.h"
-#include "pgctl/history.h"
-#include "pgctl/opts.h"
-#include "pgctl/settings.h"
-#include "pgctl/wal.h"
+#include "pgctl/format/history.h"
+#include "pgctl/format/opts.h"
+#include "pgctl/format/settings.h"
+#include "pgctl/format/wal.h"
 #include "tests/fuzz/fuzz.h"
 
 /* The second history is what follows the first NUL. */

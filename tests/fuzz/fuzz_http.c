@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/http.h"
+#include "api/http/http.h"
 #include "base/assert.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "ha/message_msgpack.h"
-#include "pgctl/tail.h"
+#include "ha/state/message_msgpack.h"
+#include "pgctl/format/tail.h"
 #include "tests/fuzz/fuzz.h"
 
 #define BYTES_MAX ((size_t)CLUSTER_CONFIG_SIZE + 65536)

@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "pgctl/controldata.h"
-#include "pgctl/ended.h"
-#include "pgctl/lost.h"
+#include "pgctl/format/controldata.h"
+#include "pgctl/format/ended.h"
+#include "pgctl/format/lost.h"
+#include "pgctl/format/slot_state.h"
+#include "pgctl/format/trial.h"
 #include "pgctl/record.h"
-#include "pgctl/slot_state.h"
-#include "pgctl/trial.h"
 #include "tests/fuzz/fuzz.h"
 
 static void read_record(const char *text)

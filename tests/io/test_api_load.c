@@ -27,8 +27,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "api/conn_sys.h"
-#include "api/fair.h"
+#include "api/http/conn_sys.h"
+#include "api/http/fair.h"
 #include "api/server_uv.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"

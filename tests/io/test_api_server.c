@@ -19,7 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "api/kept_sys.h"
+#include "api/http/kept_sys.h"
 #include "api/server_uv.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"

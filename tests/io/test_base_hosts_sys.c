@@ -8,8 +8,8 @@
 #include "base/file_sys.h"
 #include "base/hosts_sys.h"
 #include "base/text.h"
-#include "pgctl/hostaddr_sys.h"
-#include "pgctl/listen_sys.h"
+#include "pgctl/os/listen_sys.h"
+#include "pgctl/sql/hostaddr_sys.h"
 #include "tests/lib/test.h"
 
 #define GONE  "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"

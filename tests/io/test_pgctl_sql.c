@@ -2,7 +2,7 @@
  * sql_uv.c and sql_pq.c against a real PostgreSQL, one server for all tests. It has few
  * connections, so that they can be used up.
  */
-#include "pgctl/sql_uv.h"
+#include "pgctl/sql/sql_uv.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>

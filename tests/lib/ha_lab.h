@@ -16,7 +16,7 @@
 #define PGBATON_TESTS_LIB_HA_LAB_H
 
 #include "ha/ha.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 #include "tests/lib/test.h"
 
 #define LAB_NODES_MAX   5

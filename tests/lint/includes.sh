@@ -9,25 +9,25 @@ find base raft peer pgctl machine ha node api conf cli daemon -name "*.[ch]" 2>/
     awk -v file="$file" '
         BEGIN {
             adapter = "_(uv|lmdb|pq|msgpack|yaml|sys|gnutls|json|curl)[.][ch]$"
-            folder = file
-            sub(/[\/].*/, "", folder)
+            folder = parent(file)
             suffix = "*"
             if (match(file, adapter)) {
                 suffix = substr(file, RSTART, RLENGTH - 2)
             } else if (file ~ /\/main[.]c$/) {
                 suffix = "main"
             }
-            joins = folder == "daemon" || folder == "cli" || file ~ /^pgctl\/guard\//
+            joins = file ~ /^(daemon|cli|pgctl\/guard)\//
         }
         FNR == NR && /^#/ { part++; next }
-        FNR == NR && part == 1 { for (i = 2; i <= NF; i++) own[$1, $i] = 1; next }
+        FNR == NR && part == 1 { ruled[$1] = 1; for (i = 2; i <= NF; i++) own[$1, $i] = 1; next }
         FNR == NR { sys[$1] = $2; next }
         /^#include "/ {
             path = $2
             gsub(/"/, "", path)
-            top = path
-            sub(/[\/].*/, "", top)
-            if (!((folder, top) in own) && !((folder, path) in own)) {
+            while (!(folder in ruled) && folder ~ /\//) {
+                folder = parent(folder)
+            }
+            if (!is_allowed(path)) {
                 bad()
             } else if (suffix == "*" && !joins && path ~ adapter && !((folder, path) in own)) {
                 bad()
@@ -39,6 +39,19 @@ find base raft peer pgctl machine ha node api conf cli daemon -name "*.[ch]" 2>/
             if (name !~ "^(" sys["*"] ")$" && (suffix == "*" || name !~ "^(" sys[suffix] ")$")) {
                 bad()
             }
+        }
+        function parent(name) { sub(/[\/][^\/]*$/, "", name); return name }
+        function is_allowed(name) {
+            if ((folder, name) in own || (folder, parent(name)) in own) {
+                return 1
+            }
+            while (name ~ /\//) {
+                name = parent(name)
+                if ((folder, name "/...") in own) {
+                    return 1
+                }
+            }
+            return 0
         }
         function bad() { printf "%s:%d: %s is not for this file\n", file, FNR, $2; found = 1 }
         END { exit found }

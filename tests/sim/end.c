@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/time.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 #include "tests/lib/chance.h"
 #include "tests/sim/world.h"
 

@@ -10,7 +10,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/command_msgpack.h"
+#include "ha/state/command_msgpack.h"
 #include "raft/note_text.h"
 #include "tests/fake/raft_trace.h"
 #include "tests/sim/world.h"

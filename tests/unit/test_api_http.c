@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/http.h"
+#include "api/http/http.h"
 
 static char bytes[4096];
 

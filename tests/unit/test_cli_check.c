@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/check_cluster.h"
-#include "cli/check_database.h"
-#include "cli/check_here.h"
-#include "cli/check_machine.h"
+#include "cli/check/check_cluster.h"
+#include "cli/check/check_database.h"
+#include "cli/check/check_here.h"
+#include "cli/check/check_machine.h"
 #include "conf/tree_json.h"
 #include "tests/lib/test.h"
 

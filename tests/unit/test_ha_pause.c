@@ -7,7 +7,7 @@
 
 #include "base/text.h"
 #include "ha/ha_impl.h"
-#include "ha/view.h"
+#include "ha/report/view.h"
 #include "tests/lib/ha_lab.h"
 
 #define TTL_MS    2000

@@ -11,7 +11,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "ha/ha_impl.h"
-#include "ha/message_msgpack.h"
+#include "ha/state/message_msgpack.h"
 #include "raft/config.h"
 #include "raft/wire.h"
 #include "tests/fake/disk.h"

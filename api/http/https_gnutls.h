@@ -1,0 +1,47 @@
+/*
+ * api/http/https_gnutls.h - TLS below HTTP: our certificate, and sessions with callers.
+ *
+ * Nothing blocks. A function that would have to wait for the socket returns HTTPS_AGAIN. Call it
+ * again when the socket is ready.
+ */
+#ifndef PGBATON_API_HTTPS_GNUTLS_H
+#define PGBATON_API_HTTPS_GNUTLS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/status.h"
+#include "conf/conf.h"
+
+struct https; /* Certificate, key, authorities, ciphers. */
+struct https_session;
+
+/* Reads the files of `settings`. NOT_FOUND if one is missing, INVALID if one cannot be used. */
+MUST_CHECK enum status https_open(
+    const struct conf_restapi *settings, struct https **https, struct err *err);
+void https_close(struct https *https); /* Its sessions go on until their end; NULL is fine. */
+
+/* Begins a session on a connected socket, which still belongs to the caller. NULL: there is no
+ * memory. */
+struct https_session *https_session_open(struct https *https, int fd);
+void https_session_close(struct https_session *session); /* NULL is fine. */
+
+#define HTTPS_AGAIN  (-1) /* Wait for the socket. */
+#define HTTPS_FAILED (-2)
+
+/* 0: done. */
+int https_handshake(struct https_session *session);
+
+/* These return how many bytes they took, 0 at the end of the stream, or one of the values above. If
+ * you have to send again, send the same bytes. */
+int64_t https_receive(struct https_session *session, void *bytes, size_t size);
+int64_t https_send(struct https_session *session, const void *bytes, size_t size);
+
+/* Tells the other end that nothing more comes. It does not wait. */
+void https_end(struct https_session *session);
+
+/* True if the caller has shown a certificate that one of our authorities signed. */
+bool https_has_certificate(const struct https_session *session);
+
+#endif

@@ -1,0 +1,37 @@
+/*
+ * cli/check/check_cluster.h - judges what the members of a cluster tell. Pure.
+ */
+#ifndef PGBATON_CLI_CHECK_CLUSTER_H
+#define PGBATON_CLI_CHECK_CLUSTER_H
+
+#include <stdint.h>
+
+#include "cli/check/check_member.h"
+
+/* `wanted` is how many nodes the settings name; 0: they do not say. */
+void check_cluster(
+    struct check *check, const struct node *cluster, const struct check_member members[],
+    uint32_t count, uint32_t wanted);
+
+/* Warns if the cluster may lose more nodes than have each synchronous commit. `config` is that of
+ * the cluster. */
+void check_synchronous(
+    struct check *check, const struct node *cluster, const struct node *config,
+    const struct check_member members[], uint32_t count);
+
+/*
+ * For a node that has not started yet: another one may have its name already. `address` is its
+ * raft.self_addr.
+ */
+void check_own_name(
+    struct check *check, const char *name, const char *address, const struct check_member members[],
+    uint32_t count);
+
+/*
+ * Warns of members that the settings of HAProxy lack: when such a node becomes the primary, nobody
+ * finds it. And of settings that ask no node for its role. Nothing is said if the file names no
+ * member at all, because it may use host names.
+ */
+void check_proxy_file(struct check *check, const struct node *cluster, const char *text);
+
+#endif

@@ -1,0 +1,439 @@
+/*
+ * The command check: asks every node that can be found, looks at this machine if the settings are
+ * those of a node, and prints a line for each thing. check_*.c judge what is found.
+ */
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/file_sys.h"
+#include "cli/check/check_cluster.h"
+#include "cli/check/check_machine.h"
+#include "cli/check/here_postgres_sys.h"
+#include "cli/check/here_sys.h"
+#include "cli/cmd.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/output/show.h"
+#include "conf/hba.h"
+#include "conf/load_sys.h"
+#include "daemon/certificates.h"
+#include "machine/look_sys.h"
+#include "pgctl/os/programs_sys.h"
+
+#define PROXY_FILE       "/etc/haproxy/haproxy.cfg"
+#define PROXY_FILE_BYTES ((size_t)1 << 20)
+
+struct look {
+    struct ctl *ctl;
+    struct check check;
+    struct check_member members[NODES_MAX];
+    uint32_t member_count;
+};
+
+/* --- The nodes. Each tells what only it knows. --- */
+
+/* One node may have several addresses: its own, and localhost. */
+static bool is_known(const struct look *look, const struct node *state)
+{
+    const char *node = member_field(state, "node");
+
+    for (uint32_t i = 0; i < look->member_count; i++) {
+        if (text_equal(member_field(look->members[i].state, "node"), node)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* False if it does not answer. */
+static bool ask(struct look *look, const char *base, struct check_member *member)
+{
+    const uint64_t start_ms = clock_boot_ms();
+    struct node *state = NULL;
+    struct err err;
+
+    if (ctl_get_at(look->ctl, base, "/state", &state, NULL, &err) != STATUS_OK) {
+        text_copy_cut(member->why, sizeof member->why, err.text);
+        return false;
+    }
+    member->took_ms = clock_boot_ms() - start_ms;
+    member->here_wall_ms = clock_wall_ms();
+    member->state = state;
+    member->name = member_field(state, "name");
+    member->primary_code = ctl_health(look->ctl, base, "/primary");
+    member->replica_code = ctl_health(look->ctl, base, "/replica");
+    return true;
+}
+
+static void ask_members(struct look *look, const struct node *cluster)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *entry = members == NULL ? NULL : members->first;
+
+    for (; entry != NULL && look->member_count < NODES_MAX; entry = entry->next) {
+        struct check_member *member = &look->members[look->member_count++];
+        char base[NODES_URL_SIZE];
+
+        *member = (struct check_member){.name = member_field(entry, "name"), .entry = entry};
+        if (nodes_base(member_field(entry, "api_url"), "http", "8008", base)) {
+            (void)ask(look, base, member);
+        }
+    }
+}
+
+static bool is_member_url(const struct node *cluster, const char *url)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *entry = members == NULL ? NULL : members->first;
+    char base[NODES_URL_SIZE];
+
+    while (entry != NULL && !(nodes_base(member_field(entry, "api_url"), "http", "8008", base) &&
+                              text_equal(base, url))) {
+        entry = entry->next;
+    }
+    return entry != NULL;
+}
+
+/* Nodes that the settings name and the cluster does not have: they wait, or were refused. */
+static void ask_strangers(struct look *look, const struct node *cluster)
+{
+    const struct nodes *nodes = &look->ctl->nodes;
+
+    for (uint32_t i = 0; i < nodes->count && look->member_count < NODES_MAX; i++) {
+        struct check_member *member = &look->members[look->member_count];
+
+        *member = (struct check_member){.name = ""};
+        if (!is_member_url(cluster, nodes->urls[i]) && ask(look, nodes->urls[i], member) &&
+            !is_known(look, member->state)) {
+            look->member_count++;
+        }
+    }
+}
+
+/*
+ * A node that the others refuse sees no cluster, and it may be the one that was asked first. So a
+ * view with a primary counts, wherever it comes from.
+ */
+static const struct node *find_view(struct ctl *ctl, const struct node *first)
+{
+    for (uint32_t i = 0; i < ctl->nodes.count && member_find_leader(first) == NULL; i++) {
+        struct node *other = NULL;
+        struct err err;
+
+        if (ctl_get_at(ctl, ctl->nodes.urls[i], "/cluster", &other, NULL, &err) == STATUS_OK &&
+            member_find_leader(other) != NULL) {
+            return other;
+        }
+    }
+    return first;
+}
+
+/* Many clusters have an HAProxy on each node. */
+static void look_at_proxy(struct look *look, const struct node *cluster)
+{
+    char *text = NULL;
+    struct err err;
+
+    if (file_read_alloc(PROXY_FILE, PROXY_FILE_BYTES, &text, NULL, &err) == STATUS_OK) {
+        check_proxy_file(&look->check, cluster, text);
+        free(text);
+    }
+}
+
+/* `node_count` is how many nodes the settings name; 0: they do not say. */
+static void look_at_cluster(struct look *look, const char *name, uint32_t node_count, bool is_new)
+{
+    struct node *cluster = NULL;
+    struct node *config = NULL;
+    struct err err;
+
+    if (ctl_cluster(look->ctl, name, &cluster, &err) == STATUS_OK) {
+        const struct node *view = find_view(look->ctl, cluster);
+
+        ask_members(look, view);
+        ask_strangers(look, view);
+        check_cluster(&look->check, view, look->members, look->member_count, node_count);
+        if (ctl_get(look->ctl, "/config", &config, NULL, &err) == STATUS_OK) {
+            check_synchronous(&look->check, view, config, look->members, look->member_count);
+        }
+        look_at_proxy(look, view);
+    } else if (is_new && cluster == NULL) {
+        check_add(&look->check, CHECK_OK, "cluster", "", "no daemon answers yet");
+    } else {
+        check_add(&look->check, CHECK_WRONG, "cluster", "", "%s", err.text);
+        check_help(
+            &look->check, "%s",
+            cluster != NULL ? "correct `scope` in the settings"
+                            : "start the daemons: `systemctl start pgbaton` on each node");
+    }
+}
+
+/* --- This machine, if the settings are those of a node. --- */
+
+static void tell_problems(struct check *check, const struct problems *problems, bool is_fatal)
+{
+    for (uint32_t i = 0; i < problems->count; i++) {
+        const bool is_wrong = problems->items[i].is_error || problems->items[i].is_mistake;
+
+        check_add(
+            check, is_wrong && is_fatal ? CHECK_WRONG : CHECK_WARNING, "settings", "", "%s",
+            problems->items[i].text);
+    }
+}
+
+/* A short file for the command line, on the machine of somebody who looks after a cluster, has
+ * nothing of a node in it. */
+static bool is_of_node(const struct conf *conf)
+{
+    return conf->name != NULL || conf->raft.self_addr.host[0] != '\0' ||
+           tree_get(conf->root, "postgresql") != NULL;
+}
+
+/* What a daemon that runs has already shown, or tells itself, is not looked at. */
+static void look_before_start(struct check *check, struct conf_file *file)
+{
+    const struct conf *conf = &file->conf;
+    struct here *here = calloc(1, sizeof *here);
+    struct conf_postgresql postgresql;
+    struct machine_places places;
+    struct problems problems;
+    struct machine machine;
+
+    ASSERT(here != NULL);
+    /* Those of a new cluster. Their problems were told with the others. */
+    problems_init(&problems);
+    conf_postgresql_read(
+        &postgresql, &file->tree, conf, tree_get(conf->root, "bootstrap.dcs.postgresql"),
+        &problems);
+    here_look(conf, &postgresql, here);
+    check_here(check, here);
+    free(here);
+    machine_find_places(conf, &postgresql, &places);
+    machine_look(&places, &machine);
+    check_machine(check, "", &machine, clock_wall_ms());
+}
+
+static void look_at_own_name(struct look *look, const struct conf *conf)
+{
+    const struct conf_address *own = &conf->raft.self_addr;
+    char address[CONF_ADDRESS_TEXT_SIZE];
+    struct text text;
+
+    /* As the nodes tell theirs. */
+    text_init(&text, address, sizeof address);
+    text_addf(&text, "%s:%u", own->host, (unsigned)own->port);
+    if (conf->name != NULL) {
+        check_own_name(&look->check, conf->name, address, look->members, look->member_count);
+    }
+}
+
+static void try_login(
+    struct check *check, const struct conf *conf, const struct here_server *server,
+    const char *member, bool replicates)
+{
+    const struct conf_postgresql *postgresql = &conf->postgresql;
+    const struct conf_user *user = replicates ? &postgresql->replication : &postgresql->rewind_user;
+    struct here_login login = {
+        .member = member,
+        .user = user->username,
+        .from = postgresql->connect_address.host,
+        .replicates = replicates,
+        .has_lines = hba_lines(postgresql) != NULL,
+    };
+
+    /* Without a password the settings leave it to other means, which are not ours. */
+    if (user->username != NULL && user->password != NULL) {
+        here_try_login(conf, server, &login);
+        check_login(check, &login);
+    }
+}
+
+static void check_own_programs(struct check *check, const struct conf *conf, uint64_t running)
+{
+    struct here *here = calloc(1, sizeof *here);
+
+    ASSERT(here != NULL);
+    here->data_major = (uint32_t)(running / 10000);
+    here_look_at_programs(&conf->postgresql, here);
+    check_installed(check, here->version, running, conf->scope);
+    free(here);
+}
+
+/*
+ * The members as the daemon of this node sees them; NULL if it does not run. Passwords are sent to
+ * no other ones: where a daemon is down, any user of its machine may answer in its place, and name
+ * his own server.
+ */
+static const struct node *find_trusted_view(struct ctl *ctl, const struct conf *conf)
+{
+    char address[CONF_ADDRESS_TEXT_SIZE];
+    char base[NODES_URL_SIZE];
+    struct node *cluster = NULL;
+    struct err err;
+
+    value_print_address(&conf->restapi.connect_address, address);
+    return conf->raft.data_dir != NULL && here_runs(conf->raft.data_dir) &&
+                   nodes_base(
+                       address, conf->restapi.certfile != NULL ? "https" : "http", "8008", base) &&
+                   ctl_get_at(ctl, base, "/cluster", &cluster, NULL, &err) == STATUS_OK
+               ? cluster
+               : NULL;
+}
+
+/* A replica proves only that it can follow the present primary. */
+static void ask_server(
+    struct check *check, const struct conf *conf, const struct node *view,
+    const struct check_member *member)
+{
+    const struct node *postgresql = tree_child(member->state, "postgresql");
+    const struct node *entry = member_find(view, member->name);
+    const struct here_server server = {
+        .host = member_field(entry, "host"),
+        .port = member_field(entry, "port"),
+        .major = (uint32_t)member_number(postgresql, "server_version") / 10000,
+    };
+
+    if (entry == NULL || text_equal(member_field(entry, "state"), "unknown") ||
+        !member_flag(postgresql, "answers")) {
+        return;
+    }
+    if (text_equal(member->name, conf->name)) {
+        check_own_programs(check, conf, member_number(postgresql, "server_version"));
+    } else {
+        try_login(check, conf, &server, member->name, true);
+        try_login(check, conf, &server, member->name, false);
+    }
+    if (member_is_leader(entry) && conf->postgresql.superuser.password != NULL) {
+        here_ask_databases(conf, &server, member->name, check);
+    }
+}
+
+/* A member must run even with settings with which no new cluster would be made. */
+static void check_settings(
+    struct check *check, struct conf_file *file, const char *path, bool is_new)
+{
+    struct conf_file judged;
+    struct problems problems;
+
+    problems_init(&problems);
+    if (conf_load(
+            &judged, path, here_environment(), is_new ? CONF_CHECK_STRICT : CONF_CHECK_START,
+            &problems) == STATUS_OK) {
+        certificates_check(&judged.conf, &problems);
+        programs_check(&judged.conf, &problems);
+        conf_unload(&judged);
+    }
+    tell_problems(check, &problems, true);
+    if (!is_new) {
+        problems_init(&problems);
+        conf_check_new(&file->conf, &file->tree, &problems);
+        tell_problems(check, &problems, false);
+    }
+    if (check->counts[CHECK_WRONG] + check->counts[CHECK_WARNING] == 0) {
+        check_add(check, CHECK_OK, "settings", "", "%s", path == NULL ? "the environment" : path);
+    }
+}
+
+/* False if the settings cannot be read, or are not those of a node. */
+static bool load(struct check *check, struct conf_file *file, const char *path)
+{
+    struct problems problems;
+
+    problems_init(&problems);
+    if (conf_load(file, path, here_environment(), CONF_CHECK_CTL, &problems) != STATUS_OK) {
+        tell_problems(check, &problems, true);
+        return false;
+    }
+    if (!is_of_node(&file->conf)) {
+        conf_unload(file);
+        return false;
+    }
+    return true;
+}
+
+static void look_at_all(struct look *look, const char *name)
+{
+    const char *path = look->ctl->settings.path;
+    struct conf_file file;
+    bool is_new = false;
+    uint32_t node_count = 0;
+    bool has_settings;
+
+    if (path != NULL) {
+        here_become_owner(path);
+    }
+    has_settings = load(&look->check, &file, path);
+    if (has_settings) {
+        const char *store_dir = file.conf.raft.data_dir;
+
+        is_new = store_dir == NULL || !here_was_member(store_dir);
+        node_count = file.conf.raft.partner_addrs.count + 1;
+        check_settings(&look->check, &file, path, is_new);
+        if (store_dir == NULL || !here_runs(store_dir)) {
+            look_before_start(&look->check, &file);
+        }
+        check_services(&look->check, here_service("pgbaton"), here_service("postgresql"));
+        here_ask_pgbouncers(&file.conf.pgbouncer, &look->check);
+    }
+    if (look->ctl->client != NULL) {
+        look_at_cluster(look, name, node_count, is_new);
+    }
+    if (has_settings) {
+        const struct node *view = file.conf.witness || look->member_count == 0
+                                      ? NULL
+                                      : find_trusted_view(look->ctl, &file.conf);
+
+        look_at_own_name(look, &file.conf);
+        for (uint32_t i = 0; i < look->member_count && view != NULL; i++) {
+            ask_server(&look->check, &file.conf, view, &look->members[i]);
+        }
+        conf_unload(&file);
+    }
+}
+
+static int print(struct look *look, enum rows_form form, bool is_short)
+{
+    struct rows_layout layout;
+
+    if (look->check.rows == NULL || tree_full(&look->ctl->tree)) {
+        return ctl_error("out of memory");
+    }
+    if (form == ROWS_PRETTY) {
+        check_print(&look->check, is_short, &look->ctl->text);
+        return ctl_print(look->ctl);
+    }
+    check_layout(&layout);
+    return show_rows(look->ctl, look->check.rows, &layout, form);
+}
+
+int cmd_check(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "check [OPTION]... [CLUSTER]";
+    enum rows_form form = ROWS_PRETTY;
+    const char *format = "pretty";
+    bool is_short = false;
+    const struct options_spec specs[] = {
+        OPTION_FLAG("quiet", 'q', &is_short, "leave out what is ok"),
+        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
+    };
+    struct look *look;
+    int first;
+    int status;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &form)) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    look = calloc(1, sizeof *look);
+    if (look == NULL) {
+        return ctl_error("out of memory");
+    }
+    look->ctl = ctl;
+    check_init(&look->check, &ctl->tree);
+    look_at_all(look, argv[first]);
+    status = print(look, form, is_short) == CTL_OK ? (int)check_worst(&look->check) : CHECK_WRONG;
+    free(look);
+    return status;
+}

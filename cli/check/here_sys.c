@@ -1,0 +1,360 @@
+#include "cli/check/here_sys.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <ifaddrs.h>
+#include <linux/magic.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "api/http/listen_sys.h"
+#include "base/clock_sys.h"
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/check/here_postgres_sys.h"
+#include "cli/place_sys.h"
+#include "cli/run_sys.h"
+#include "raft/disk_sys.h"
+
+/* The service makes it when it starts: StateDirectory in its unit. */
+#define SERVICE_DIR "/var/lib/" PRODUCT_NAME
+
+#define CONNECT_MS  2000
+#define SYNC_WRITES 8
+#define PATH_SIZE   1024
+
+const char *const *here_environment(void)
+{
+    return (const char *const *)environ;
+}
+
+void here_become_owner(const char *path)
+{
+    const struct passwd *user;
+    struct stat info;
+
+    if (geteuid() != 0 || stat(path, &info) != 0 || info.st_uid == 0) {
+        return;
+    }
+    user = getpwuid(info.st_uid);
+    /* If any of these fails, we look as root, and are refused less. */
+    if (user != NULL && initgroups(user->pw_name, user->pw_gid) == 0 &&
+        setresgid(user->pw_gid, user->pw_gid, user->pw_gid) == 0) {
+        (void)!setresuid(user->pw_uid, user->pw_uid, user->pw_uid);
+        (void)setenv("HOME", user->pw_dir, 1); /* libpq looks for certificates there. */
+    }
+}
+
+/* --- Addresses. --- */
+
+static bool print_address(const struct sockaddr *address, char text[INET6_ADDRSTRLEN])
+{
+    struct sockaddr_in6 v6;
+    struct sockaddr_in v4;
+
+    if (address != NULL && address->sa_family == AF_INET) {
+        memcpy(&v4, address, sizeof v4);
+        return inet_ntop(AF_INET, &v4.sin_addr, text, INET6_ADDRSTRLEN) != NULL;
+    }
+    if (address != NULL && address->sa_family == AF_INET6) {
+        memcpy(&v6, address, sizeof v6);
+        return !IN6_IS_ADDR_LINKLOCAL(&v6.sin6_addr) &&
+               inet_ntop(AF_INET6, &v6.sin6_addr, text, INET6_ADDRSTRLEN) != NULL;
+    }
+    return false;
+}
+
+static void list_own_hosts(struct here *here)
+{
+    struct ifaddrs *list = NULL;
+    struct text text;
+
+    text_init(&text, here->own_hosts, sizeof here->own_hosts);
+    if (getifaddrs(&list) == 0) {
+        for (const struct ifaddrs *at = list; at != NULL; at = at->ifa_next) {
+            char address[INET6_ADDRSTRLEN];
+
+            if (print_address(at->ifa_addr, address) && !value_is_loopback(address)) {
+                text_addf(&text, "%s%s", text.length == 0 ? "" : ", ", address);
+            }
+        }
+        freeifaddrs(list);
+    }
+    if (text.length == 0) {
+        text_add(&text, "no address in a network");
+    }
+}
+
+/* Only an own address can be bound. The port does not matter: the system chooses one. */
+static enum here_host judge_address(const struct addrinfo *found)
+{
+    const int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    char address[INET6_ADDRSTRLEN];
+    bool is_ours;
+
+    if (fd == -1) {
+        return HERE_HOST_FOREIGN; /* Such as IPv6 where it is switched off. */
+    }
+    is_ours = bind(fd, found->ai_addr, found->ai_addrlen) == 0;
+    (void)close(fd);
+    if (!is_ours) {
+        return HERE_HOST_FOREIGN;
+    }
+    return print_address(found->ai_addr, address) && value_is_loopback(address) ? HERE_HOST_LOOPBACK
+                                                                                : HERE_HOST_OURS;
+}
+
+static enum here_host judge_host(const char *host)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    enum here_host kind;
+
+    if (getaddrinfo(host, NULL, &hints, &found) != 0) {
+        return HERE_HOST_UNKNOWN;
+    }
+    kind = judge_address(found); /* The daemon takes the first one, too. */
+    freeaddrinfo(found);
+    return kind;
+}
+
+/* `own` is the address that the others use, and `listen` the one at which the daemon listens. */
+static void look_at_port(
+    struct here *here, const char *setting, const struct conf_address *own,
+    const struct conf_address *listen)
+{
+    struct here_port *port = &here->ports[here->port_count++];
+    struct listen_sockets sockets;
+    struct err err;
+
+    *port = (struct here_port){
+        .setting = setting,
+        .host = own->host,
+        .kind = judge_host(own->host),
+        .is_behind = !text_equal(own->host, listen->host),
+        .port = listen->port,
+    };
+    if (listen_open(listen->host, listen->port, 1, &sockets, &err) == STATUS_OK) {
+        listen_close(&sockets);
+    } else {
+        port->is_taken = err.status == STATUS_REFUSED;
+        port->is_elsewhere = !port->is_taken;
+    }
+}
+
+/* --- Partners. --- */
+
+static int wait_for_connection(int fd)
+{
+    struct pollfd pollfd = {.fd = fd, .events = POLLOUT};
+    socklen_t size = sizeof(int);
+    int code = 0;
+
+    if (poll(&pollfd, 1, CONNECT_MS) != 1) {
+        return ETIMEDOUT;
+    }
+    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &size) == 0 ? code : errno;
+}
+
+static int try_connection(const struct addrinfo *found)
+{
+    const int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int code = 0;
+
+    if (fd == -1) {
+        return errno;
+    }
+    if (connect(fd, found->ai_addr, found->ai_addrlen) != 0) {
+        code = errno == EINPROGRESS ? wait_for_connection(fd) : errno;
+    }
+    (void)close(fd);
+    return code;
+}
+
+static void look_at_partner(const struct conf_address *address, struct here_partner *partner)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    char port[8];
+    int code;
+
+    value_print_address(address, partner->address);
+    (void)snprintf(port, sizeof port, "%u", (unsigned)address->port);
+    code = getaddrinfo(address->host, port, &hints, &found);
+    partner->reach = HERE_REACH_SILENT;
+    if (code != 0) {
+        text_copy_cut(partner->why, sizeof partner->why, gai_strerror(code));
+        return;
+    }
+    code = try_connection(found);
+    freeaddrinfo(found);
+    if (code == 0 || code == ECONNREFUSED) {
+        partner->reach = code == 0 ? HERE_REACH_OPEN : HERE_REACH_REFUSED;
+    } else {
+        text_copy_cut(partner->why, sizeof partner->why, strerror(code));
+    }
+}
+
+/* --- Directories. --- */
+
+/* The directory itself, or the nearest one above it that exists. */
+static void find_existing(const char *path, char found[PATH_SIZE])
+{
+    text_copy_cut(found, PATH_SIZE, path);
+    while (!file_exists(found) && !text_equal(found, "/")) {
+        char *slash = strrchr(found, '/');
+
+        if (slash == NULL) {
+            return;
+        }
+        slash[slash == found ? 1 : 0] = '\0';
+    }
+}
+
+static void look_at_dir(const char *path, struct here_dir *dir, char found[PATH_SIZE])
+{
+    struct statfs volume;
+
+    *dir = (struct here_dir){.path = path, .exists = file_exists(path)};
+    find_existing(path, found);
+    dir->can_write =
+        access(found, W_OK | X_OK) == 0 || (!dir->exists && text_equal(path, SERVICE_DIR));
+    dir->is_memory = statfs(found, &volume) == 0 &&
+                     (volume.f_type == TMPFS_MAGIC || volume.f_type == RAMFS_MAGIC);
+}
+
+/* The average time of a write that is synced, as the store of Raft does it. */
+static uint32_t measure_sync(const char *dir)
+{
+    static const char block[4096] = "This file is of no use. Remove it.\n";
+    char path[PATH_SIZE + 32];
+    uint64_t start_ms;
+    uint64_t end_ms;
+    int fd;
+
+    (void)snprintf(path, sizeof path, "%s/pgbaton.check.XXXXXX", dir);
+    fd = mkstemp(path);
+    if (fd == -1) {
+        return HERE_NOT_MEASURED; /* The directory is not there yet. */
+    }
+    (void)unlink(path);
+    (void)!pwrite(fd, block, sizeof block, 0);
+    (void)fdatasync(fd); /* The first one makes the file, which takes longer. */
+    start_ms = clock_boot_ms();
+    for (int i = 0; i < SYNC_WRITES; i++) {
+        (void)!pwrite(fd, block, sizeof block, 0);
+        (void)fdatasync(fd);
+    }
+    end_ms = clock_boot_ms();
+    (void)close(fd);
+    return (uint32_t)((end_ms - start_ms) / SYNC_WRITES);
+}
+
+static bool has_file(const char *dir, const char *name)
+{
+    char path[PATH_SIZE];
+    const int length = snprintf(path, sizeof path, "%s/%s", dir, name);
+
+    return length > 0 && (size_t)length < sizeof path && file_exists(path);
+}
+
+bool here_was_member(const char *store_dir)
+{
+    return has_file(store_dir, "data.mdb");
+}
+
+/* Without a lock file there was no daemon yet, and none is made for it. */
+bool here_runs(const char *store_dir)
+{
+    struct err err;
+    int fd;
+
+    if (!has_file(store_dir, "owner.lock")) {
+        return false;
+    }
+    if (disk_lock(store_dir, &fd, &err) == STATUS_OK) {
+        disk_unlock(fd);
+        return false;
+    }
+    return err.status == STATUS_REFUSED;
+}
+
+static uint32_t read_major(const char *dir)
+{
+    char path[PATH_SIZE];
+    char text[16] = "";
+    struct err err;
+    const int length = snprintf(path, sizeof path, "%s/PG_VERSION", dir);
+
+    if (length <= 0 || (size_t)length >= sizeof path ||
+        file_read(path, text, sizeof text, NULL, &err) != STATUS_OK) {
+        return 0;
+    }
+    return (uint32_t)strtoul(text, NULL, 10);
+}
+
+enum here_service here_service(const char *name)
+{
+    const char *const arguments[] = {"systemctl", "is-enabled", name, NULL};
+    char output[64];
+
+    (void)run_program(arguments, output, sizeof output);
+    if (text_equal(output, "enabled\n")) {
+        return HERE_SERVICE_ENABLED;
+    }
+    return text_equal(output, "disabled\n") ? HERE_SERVICE_DISABLED : HERE_SERVICE_UNKNOWN;
+}
+
+static void look_at_postgresql(const struct conf_postgresql *postgresql, struct here *here)
+{
+    char found[PATH_SIZE];
+
+    look_at_port(
+        here, "postgresql.connect_address", &postgresql->connect_address, &postgresql->listen);
+    if (postgresql->data_dir != NULL) {
+        look_at_dir(postgresql->data_dir, &here->data_dir, found);
+        here->data_major = read_major(postgresql->data_dir);
+        here->has_other_files = here->data_major == 0 && here->data_dir.can_write &&
+                                !place_is_empty(postgresql->data_dir);
+        /* The daemon was stopped or killed, and its PostgreSQL still runs. */
+        if (has_file(postgresql->data_dir, "postmaster.pid")) {
+            here->ports[here->port_count - 1].is_taken = false;
+        }
+    }
+    here_look_at_programs(postgresql, here);
+}
+
+void here_look(const struct conf *conf, const struct conf_postgresql *postgresql, struct here *here)
+{
+    const struct conf_raft *raft = &conf->raft;
+    char found[PATH_SIZE];
+
+    *here = (struct here){
+        .is_on_one_machine = conf_is_on_one_machine(conf), .is_witness = conf->witness};
+    list_own_hosts(here);
+    look_at_port(here, "raft.self_addr", &raft->self_addr, &raft->bind_addr);
+    look_at_port(
+        here, "restapi.connect_address", &conf->restapi.connect_address, &conf->restapi.listen);
+    for (uint32_t i = 0; i < raft->partner_addrs.count; i++) {
+        look_at_partner(&raft->partner_addrs.items[i], &here->partners[here->partner_count++]);
+    }
+    if (raft->data_dir != NULL) {
+        look_at_dir(raft->data_dir, &here->store_dir, found);
+        here->was_member = here_was_member(raft->data_dir);
+        here->sync_ms = here->store_dir.can_write ? measure_sync(found) : HERE_NOT_MEASURED;
+    }
+    if (!conf->witness) {
+        look_at_postgresql(postgresql, here);
+    }
+}

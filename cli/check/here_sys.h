@@ -1,0 +1,36 @@
+/*
+ * cli/check/here_sys.h - finds out how the settings of a node fit this machine. See check_here.h.
+ */
+#ifndef PGBATON_CLI_HERE_SYS_H
+#define PGBATON_CLI_HERE_SYS_H
+
+#include "cli/check/check_here.h"
+
+/*
+ * Becomes the owner of this file or directory for the rest of the process, if this process is root.
+ * The daemon runs as the owner of its settings, and root may read and write what the daemon may
+ * not.
+ */
+void here_become_owner(const char *path);
+
+/*
+ * Looks up names, listens for a moment at the ports, connects to the partners, and writes a small
+ * file below raft.data_dir, which it removes. Call it only while no daemon runs here. The texts
+ * are those of the settings, or in `here`. `postgresql` is the section that is in effect.
+ */
+void here_look(
+    const struct conf *conf, const struct conf_postgresql *postgresql, struct here *here);
+
+/* The variables of this process, for conf_load(). */
+const char *const *here_environment(void);
+
+/* True if a daemon has this raft.data_dir at the moment. */
+bool here_runs(const char *store_dir);
+
+/* True if a daemon has ever used it. */
+bool here_was_member(const char *store_dir);
+
+/* Asks systemd about a service. */
+enum here_service here_service(const char *name);
+
+#endif

@@ -1,0 +1,576 @@
+/*
+ * The configuration of the cluster. The command compares the text that it read with the text that
+ * the user wants, and sends only the difference. It also sends the version that it read. So if two
+ * users edit at the same time, one of them is told.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/cmd.h"
+#include "cli/cmd/config.h"
+#include "cli/edit.h"
+#include "cli/editor_sys.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/output/diff.h"
+#include "cli/prompt_sys.h"
+#include "conf/tree_yaml.h"
+#include "conf/value.h"
+
+#define YAML_BYTES ((size_t)1 << 20)
+#define WRONG_SIZE 4096
+#define TRIES_MAX  5
+#define COMMENT    "#!" /* What our own comments in an edited text begin with. */
+
+struct change {
+    bool quiet;
+    bool force;
+    struct options_list settings;   /* -s */
+    struct options_list parameters; /* -p */
+    const char *apply;
+    const char *replace;
+    struct node *wanted; /* The whole configuration; NULL: the others say what is wanted. */
+};
+
+int cmd_show_config(struct ctl *ctl, int argc, char **argv)
+{
+    struct node *cluster = NULL;
+    struct node *config = NULL;
+    struct err err;
+    int first;
+    const enum options_result result = options_parse(argc, argv, NULL, 0, false, &first);
+
+    if (result != OPTIONS_OK || argc - first > 1) {
+        return ctl_usage("show-config [CLUSTER]", NULL, 0, result != OPTIONS_HELP);
+    }
+    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK ||
+        ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    edit_sort(config);
+    if (tree_yaml_print(config, &ctl->text, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return ctl_print(ctl);
+}
+
+/* "a.b.c=VALUE" or, behind `prefix`, "work_mem=VALUE"; VALUE is YAML. */
+static int apply_setting(
+    struct ctl *ctl, struct node *config, const char *prefix, const char *setting)
+{
+    const char *equals = strchr(setting, '=');
+    struct node *value = NULL;
+    char path[TREE_PATH_MAX];
+    struct text text;
+    struct err err;
+
+    if (equals == NULL) {
+        return ctl_error("\"%s\": this is not KEY=VALUE", setting);
+    }
+    text_init(&text, path, sizeof path);
+    text_add(&text, prefix);
+    text_add_bytes(&text, setting, (size_t)(equals - setting));
+    /* A document without a value would be taken for an empty map. */
+    if (tree_plain_kind(equals + 1) == NODE_NULL) {
+        value = tree_scalar(&ctl->tree, NODE_NULL, "");
+    } else if (
+        tree_yaml_parse(&ctl->tree, equals + 1, strlen(equals + 1), NULL, &value, &err) !=
+        STATUS_OK) {
+        return ctl_error("\"%s\": %s", setting, err.text);
+    }
+    if (text_overflowed(&text) || value == NULL || !edit_set(&ctl->tree, config, path, value)) {
+        return ctl_error("the configuration has no place \"%s\"", setting);
+    }
+    return CTL_OK;
+}
+
+static int apply_settings(struct ctl *ctl, const struct change *change, struct node *config)
+{
+    int status = CTL_OK;
+
+    for (size_t i = 0; status == CTL_OK && i < change->settings.count; i++) {
+        status = apply_setting(ctl, config, "", change->settings.values[i]);
+    }
+    for (size_t i = 0; status == CTL_OK && i < change->parameters.count; i++) {
+        status = apply_setting(ctl, config, "postgresql.parameters.", change->parameters.values[i]);
+    }
+    return status;
+}
+
+static enum status parse_map(
+    struct ctl *ctl, const char *data, size_t length, const char *file, struct node **root,
+    struct err *err)
+{
+    const enum status status = tree_yaml_parse(&ctl->tree, data, length, file, root, err);
+
+    return status != STATUS_OK || (*root)->kind == NODE_MAP
+               ? status
+               : ERR(err, INVALID, "%s: this is not a map of settings", file);
+}
+
+static int read_file(struct ctl *ctl, const char *path, struct node **root)
+{
+    char *data = NULL;
+    size_t length = 0;
+    enum status status;
+    struct err err;
+
+    if (editor_read(path, &data, &length, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    status = parse_map(ctl, data, length, path, root, &err);
+    free(data);
+    return status != STATUS_OK ? ctl_fail(&err) : CTL_OK;
+}
+
+/* The configuration as the options want it, made from a copy of what there is. */
+static int make_wanted(struct ctl *ctl, const struct change *change, struct node **config)
+{
+    struct node *patch = NULL;
+    int status = CTL_OK;
+
+    if (change->wanted != NULL) {
+        *config = change->wanted;
+    } else if (change->replace != NULL) {
+        status = read_file(ctl, change->replace, config);
+        if (status == CTL_OK &&
+            (*config)->count == 0) { /* Most often a command before it failed. */
+            return ctl_error(
+                "%s has no settings, and would remove all; give at least one, such as ttl",
+                change->replace);
+        }
+    } else if (change->apply != NULL) {
+        status = read_file(ctl, change->apply, &patch);
+        if (status == CTL_OK) {
+            (void)tree_merge(&ctl->tree, *config, patch);
+        }
+    }
+    return status != CTL_OK ? status : apply_settings(ctl, change, *config);
+}
+
+static const char *colour_of(char mark)
+{
+    switch (mark) {
+    case '+':
+        return "\033[32m";
+    case '-':
+        return "\033[31m";
+    case '@':
+        return "\033[36m";
+    default:
+        return "";
+    }
+}
+
+static void print_difference(const char *difference)
+{
+    const bool coloured = prompt_is_terminal();
+
+    while (*difference != '\0') {
+        const int length = (int)strcspn(difference, "\n");
+        const char *colour = coloured ? colour_of(difference[0]) : "";
+
+        (void)printf("%s%.*s%s\n", colour, length, difference, colour[0] != '\0' ? "\033[0m" : "");
+        difference += length;
+        difference += *difference == '\n';
+    }
+}
+
+static int show_difference(struct ctl *ctl, const char *before, const struct node *wanted)
+{
+    struct diff *diff = malloc(sizeof *diff);
+    char *after = malloc(YAML_BYTES);
+    struct text text;
+    struct err err;
+    int status = CTL_OK;
+
+    if (diff == NULL || after == NULL) {
+        status = ctl_error("out of memory");
+        goto out;
+    }
+    text_init(&text, after, YAML_BYTES);
+    if (tree_yaml_print(wanted, &text, &err) != STATUS_OK) {
+        status = ctl_fail(&err);
+        goto out;
+    }
+    diff_unified(diff, before, after, &ctl->text);
+    print_difference(ctl->text.data);
+    text_init(&ctl->text, ctl->text.data, ctl->text.size);
+
+out:
+    free(after);
+    free(diff);
+    return status;
+}
+
+/* What became of a configuration that somebody wants. */
+enum outcome {
+    OUTCOME_DONE,
+    OUTCOME_WRONG, /* It can be corrected, and a text says what is wrong. */
+    OUTCOME_ENDED, /* It failed for another reason, which was printed. */
+};
+
+static enum outcome report(struct client_answer *answer, struct text *wrong)
+{
+    const char *body = ctl_answer_text(answer);
+
+    switch (answer->code) {
+    case 200:
+        (void)printf("Configuration changed\n");
+        return OUTCOME_DONE;
+    case 400:
+    case 422:
+        text_addf(wrong, "the configuration was refused: %s", body);
+        return OUTCOME_WRONG;
+    case 409:
+    case 412:
+        (void)ctl_error(
+            "the configuration was changed by somebody else meanwhile; run edit-config again");
+        return OUTCOME_ENDED;
+    default:
+        (void)ctl_error("the configuration was not changed: %ld, %s", answer->code, body);
+        return OUTCOME_ENDED;
+    }
+}
+
+/* A configuration that is being edited. */
+struct edited {
+    const struct node *config; /* What there is ... */
+    const char *before;        /* ... and the same as text. */
+    const char *etag;
+};
+
+static int64_t ttl_of(const struct node *config)
+{
+    const char *text = node_text(tree_child(config, "ttl"));
+    int64_t ttl_ms = 0;
+
+    return text != NULL && value_seconds(text, &ttl_ms) ? ttl_ms : 2000; /* The default. */
+}
+
+/* It is in use only when no lease of the old one can run any more. */
+static void tell_ttl(const struct node *config, const struct node *wanted)
+{
+    const int64_t old_ms = ttl_of(config);
+    const int64_t new_ms = ttl_of(wanted);
+    const int64_t wait_ms = (old_ms > new_ms ? old_ms : new_ms) * 101 / 100;
+
+    if (old_ms != new_ms) {
+        (void)printf(
+            "The new ttl takes effect %lld s after the change, or as long after a failover. "
+            "Until then a failover takes as long as before\n",
+            (long long)(wait_ms + 999) / 1000);
+    }
+}
+
+/* Somebody else was faster. True if that changed other settings, so that the same difference is
+ * still what the user wants; `etag` is then that of the newest version. Whoever replaces the whole
+ * configuration wants nothing else in it. */
+static bool is_compatible(
+    struct ctl *ctl, const struct change *change, const struct edited *edited,
+    const struct node *difference, char *etag)
+{
+    struct node *newest = NULL;
+    struct err err;
+
+    return change->replace == NULL && change->wanted == NULL &&
+           ctl_get(ctl, "/config", &newest, etag, &err) == STATUS_OK && newest->kind == NODE_MAP &&
+           edit_is_compatible(&ctl->tree, edited->config, newest, difference);
+}
+
+static enum outcome send_difference(
+    struct ctl *ctl, const struct change *change, const struct edited *edited,
+    const struct node *wanted, struct text *wrong)
+{
+    const struct node *difference = edit_difference(&ctl->tree, edited->config, wanted);
+    char etag[CLIENT_ETAG_SIZE];
+    const struct ctl_request request = {
+        .method = "PATCH",
+        .path = "/config",
+        .body = difference,
+        .if_match = etag,
+        .timeout_ms = CTL_ACTION_MS,
+    };
+    enum outcome outcome = OUTCOME_ENDED;
+    struct client_answer answer;
+    bool again = true;
+    struct err err;
+
+    text_copy_cut(etag, sizeof etag, edited->etag);
+    for (int tries = 1; again; tries++) {
+        if (tree_full(&ctl->tree)) {
+            (void)ctl_error("out of memory");
+            return OUTCOME_ENDED;
+        }
+        if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
+            (void)ctl_fail(&err);
+            again = false;
+        } else {
+            again = (answer.code == 409 || answer.code == 412) && tries < TRIES_MAX &&
+                    is_compatible(ctl, change, edited, difference, etag);
+            outcome = again ? OUTCOME_ENDED : report(&answer, wrong);
+        }
+        client_answer_deinit(&answer);
+    }
+    return outcome;
+}
+
+static bool is_stdin(const char *path)
+{
+    return path != NULL && text_equal(path, "-");
+}
+
+/* Shows the difference, asks whether it is meant, and sends it. */
+static enum outcome change_to(
+    struct ctl *ctl, const struct change *change, const struct edited *edited, struct node *wanted,
+    struct text *wrong)
+{
+    edit_drop_nulls(wanted);
+    edit_sort(wanted);
+    if (tree_equal(edited->config, wanted)) {
+        (void)printf("Not changed\n");
+        return OUTCOME_DONE;
+    }
+    if (!change->quiet) {
+        if (show_difference(ctl, edited->before, wanted) != CTL_OK) {
+            return OUTCOME_ENDED;
+        }
+        tell_ttl(edited->config, wanted);
+        edit_tell_overruled(
+            edit_difference(&ctl->tree, edited->config, wanted), ctl->settings.postgresql,
+            &ctl->text);
+        if (ctl_print(ctl) != CTL_OK) {
+            return OUTCOME_ENDED;
+        }
+    }
+    if (!change->force && (is_stdin(change->apply) || is_stdin(change->replace))) {
+        (void)printf("Use --force option to apply changes\n"); /* Nobody can be asked. */
+        return OUTCOME_DONE;
+    }
+    if (!change->force && !prompt_confirm("Apply these changes?")) {
+        return OUTCOME_ENDED;
+    }
+    return send_difference(ctl, change, edited, wanted, wrong);
+}
+
+static int edit_by_options(
+    struct ctl *ctl, const struct change *change, const struct edited *edited)
+{
+    struct node *wanted = tree_copy(&ctl->tree, edited->config);
+    char why[WRONG_SIZE];
+    struct text wrong;
+    enum outcome outcome;
+
+    text_init(&wrong, why, sizeof why);
+    if (wanted == NULL) {
+        return ctl_error("out of memory");
+    }
+    if (make_wanted(ctl, change, &wanted) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    outcome = change_to(ctl, change, edited, wanted, &wrong);
+    if (outcome == OUTCOME_WRONG) {
+        return ctl_error("%s", why);
+    }
+    return outcome == OUTCOME_DONE ? CTL_OK : CTL_FAILED;
+}
+
+/* The text without our own comment on top of it. */
+static const char *skip_comment(const char *text)
+{
+    while (text_starts_with(text, COMMENT)) {
+        text += strcspn(text, "\n");
+        text += *text == '\n';
+    }
+    return text;
+}
+
+/* The text with the reason why it was not accepted on top, for the editor. */
+static enum status add_comment(const char *why, const char *typed, char **text, struct err *err)
+{
+    const size_t size = strlen(why) + strlen(typed) + 256;
+    struct text out;
+
+    *text = malloc(size);
+    if (*text == NULL) {
+        return ERR(err, FULL, "out of memory");
+    }
+    text_init(&out, *text, size);
+    text_add(&out, COMMENT " This was not accepted:\n" COMMENT "   ");
+    for (; *why != '\0'; why++) {
+        text_addf(&out, "%c", *why == '\n' ? ' ' : *why);
+    }
+    text_addf(&out, "\n" COMMENT " Correct it, or save it unchanged to give up.\n%s", typed);
+    return STATUS_OK;
+}
+
+/* The lines are counted as they are below our comment, which has three. */
+static enum outcome change_to_text(
+    struct ctl *ctl, const struct change *change, const struct edited *edited, const char *typed,
+    struct text *wrong)
+{
+    const size_t size = strlen(typed) + 4;
+    char *copy = malloc(size);
+    struct node *wanted = NULL;
+    struct text text;
+    struct err err;
+    enum status status;
+
+    if (copy == NULL) {
+        (void)ctl_error("out of memory");
+        return OUTCOME_ENDED;
+    }
+    text_init(&text, copy, size);
+    text_addf(&text, "\n\n\n%s", typed);
+    status = parse_map(ctl, copy, text.length, "the edited configuration", &wanted, &err);
+    free(copy);
+    if (status != STATUS_OK) {
+        text_add(wrong, err.text);
+        return OUTCOME_WRONG;
+    }
+    return change_to(ctl, change, edited, wanted, wrong);
+}
+
+/* Nothing that somebody typed is lost. */
+static int keep_text(const char *path, const char *before)
+{
+    char *data = NULL;
+    size_t length = 0;
+    struct err err;
+
+    if (editor_read(path, &data, &length, &err) == STATUS_OK && text_equal(data, before)) {
+        editor_remove(path);
+    } else {
+        (void)ctl_error("the edited text is kept: edit-config --replace %s", path);
+    }
+    free(data);
+    return CTL_FAILED;
+}
+
+/* The editor opens again until the text is accepted or the user gives up. */
+static int edit_by_hand(
+    struct ctl *ctl, const struct change *change, const struct edited *edited, const char *scope)
+{
+    const char *shown = edited->before;
+    char path[EDITOR_PATH_SIZE];
+    char why[WRONG_SIZE];
+    struct text wrong;
+    struct err err;
+
+    if (editor_create(scope, path, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    for (;;) {
+        enum outcome outcome;
+        char *typed = NULL;
+        char *next = NULL;
+        size_t length = 0;
+
+        if (editor_run(path, shown, &typed, &length, &err) != STATUS_OK) {
+            (void)ctl_fail(&err);
+            return keep_text(path, edited->before);
+        }
+        if (shown != edited->before && text_equal(skip_comment(typed), skip_comment(shown))) {
+            return keep_text(path, edited->before);
+        }
+        text_init(&wrong, why, sizeof why);
+        outcome = change_to_text(ctl, change, edited, skip_comment(typed), &wrong);
+        if (outcome == OUTCOME_DONE) {
+            editor_remove(path);
+            return CTL_OK;
+        }
+        if (outcome == OUTCOME_ENDED) {
+            return keep_text(path, edited->before);
+        }
+        (void)ctl_error("%s", why);
+        if (add_comment(why, skip_comment(typed), &next, &err) != STATUS_OK) {
+            (void)ctl_fail(&err);
+            return keep_text(path, edited->before);
+        }
+        shown = next;
+    }
+}
+
+static int edit(struct ctl *ctl, const struct change *change, const char *scope)
+{
+    const bool by_hand = change->wanted == NULL && change->apply == NULL &&
+                         change->replace == NULL && change->settings.count == 0 &&
+                         change->parameters.count == 0;
+    char *before = malloc(YAML_BYTES);
+    struct node *config = NULL;
+    char etag[CLIENT_ETAG_SIZE];
+    struct edited edited = {.before = before, .etag = etag};
+    struct text text;
+    struct err err;
+    int status;
+
+    if (before == NULL) {
+        return ctl_error("out of memory");
+    }
+    text_init(&text, before, YAML_BYTES);
+    if (ctl_get(ctl, "/config", &config, etag, &err) != STATUS_OK) {
+        status = ctl_fail(&err);
+        goto out;
+    }
+    if (config->kind != NODE_MAP) {
+        status = ctl_error("the node sent a configuration that is not a map");
+        goto out;
+    }
+    edit_drop_nulls(config);
+    edit_sort(config);
+    edited.config = config;
+    if (tree_yaml_print(config, &text, &err) != STATUS_OK) {
+        status = ctl_fail(&err);
+    } else {
+        status = by_hand ? edit_by_hand(ctl, change, &edited, scope)
+                         : edit_by_options(ctl, change, &edited);
+    }
+
+out:
+    free(before);
+    return status;
+}
+
+int config_replace(struct ctl *ctl, const char *scope, struct node *wanted, bool force)
+{
+    const struct change change = {.wanted = wanted, .force = force};
+
+    return edit(ctl, &change, scope);
+}
+
+int cmd_edit_config(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "edit-config [OPTION]... [CLUSTER]";
+    struct change change = {.quiet = false};
+    const struct options_spec specs[] = {
+        OPTION_FLAG("quiet", 'q', &change.quiet, "do not show the difference"),
+        OPTION_LIST(
+            "set", 's', &change.settings, "KEY=VALUE",
+            "change this setting; the value null removes it"),
+        OPTION_LIST(
+            "pg", 'p', &change.parameters, "NAME=VALUE", "change this parameter of PostgreSQL"),
+        OPTION_VALUE(
+            "apply", 0, &change.apply, "FILE", "change what this file names; - is standard input"),
+        OPTION_VALUE(
+            "replace", 0, &change.replace, "FILE", "replace the whole configuration by this file"),
+        OPTION_FLAG("force", 0, &change.force, "do not ask whether this is meant"),
+    };
+    struct node *cluster = NULL;
+    struct err err;
+    int first;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result == OPTIONS_OK && argc - first > 1) {
+        (void)ctl_error("write each setting as -s KEY=VALUE, without spaces or in quotes");
+    }
+    if (result != OPTIONS_OK || argc - first > 1 ||
+        (change.apply != NULL && change.replace != NULL)) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return edit(ctl, &change, member_field(cluster, "scope"));
+}

@@ -1,0 +1,314 @@
+/*
+ * The members of Raft: which nodes have a vote, and how a node comes and goes.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "base/url.h"
+#include "cli/cmd.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/output/table.h"
+#include "cli/place_sys.h"
+#include "cli/prompt_sys.h"
+#include "cli/select.h"
+#include "cli/setup/invite.h"
+
+#define ROWS_MAX      32
+#define QUESTION_SIZE 256
+#define PATH_SIZE     256
+
+static bool says(const struct node *member, const char *key)
+{
+    bool value = false;
+
+    return node_bool(tree_child(member, key), &value) && value;
+}
+
+static const char *vote_of(const struct node *member)
+{
+    if (!says(member, "in_raft")) {
+        return "no member";
+    }
+    if (says(member, "voter")) {
+        return "yes";
+    }
+    return says(member, "novote") ? "no" : "not yet";
+}
+
+/* Without a majority of the voters nothing can be decided. */
+static void add_majority(const struct node *members, struct text *out)
+{
+    unsigned voters = 0;
+    unsigned heard = 0;
+
+    for (const struct node *at = members->first; at != NULL; at = at->next) {
+        voters += says(at, "voter");
+        heard += says(at, "voter") && says(at, "fresh");
+    }
+    if (voters == 0) {
+        text_add(out, " The cluster has no members yet; `" CTL_NAME " list` says why\n");
+        return;
+    }
+    text_addf(
+        out, " %u of %u voters are heard, and %u are needed\n", heard, voters, voters / 2 + 1);
+}
+
+static int list_votes(struct ctl *ctl)
+{
+    static const struct table_column columns[] = {
+        {"Member",     TABLE_LEFT},
+        {"Vote",       TABLE_LEFT},
+        {"PostgreSQL", TABLE_LEFT},
+        {"Heard",      TABLE_LEFT},
+    };
+    const char *cells[ROWS_MAX * ARRAY_SIZE(columns)];
+    struct table table = {.columns = columns, .column_count = ARRAY_SIZE(columns), .cells = cells};
+    const struct node *members;
+    struct node *state = NULL;
+    struct err err;
+
+    if (ctl_get(ctl, "/state", &state, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    members = tree_child(state, "members");
+    if (members == NULL) {
+        return ctl_error("the node does not tell its members");
+    }
+    for (const struct node *at = members->first; at != NULL && table.row_count < ROWS_MAX;
+         at = at->next) {
+        const char **row = &cells[table.row_count++ * ARRAY_SIZE(columns)];
+
+        row[0] = member_field(at, "name");
+        row[1] = vote_of(at);
+        row[2] = says(at, "witness") ? "no" : "yes";
+        row[3] = says(at, "fresh") ? "yes" : "no";
+    }
+    table_render(&table, &ctl->text);
+    add_majority(members, &ctl->text);
+    return ctl_print(ctl);
+}
+
+static bool is_confirmed(const struct node *member)
+{
+    char question[QUESTION_SIZE];
+
+    (void)snprintf(
+        question, sizeof question, "Are you sure you want to remove member %.60s from the cluster?",
+        member_field(member, "name"));
+    return prompt_confirm(question);
+}
+
+static int remove_member(struct ctl *ctl, const struct node *member)
+{
+    char path[PATH_SIZE];
+    const struct ctl_request request = {
+        .method = "DELETE", .path = path, .timeout_ms = CTL_ACTION_MS};
+    const char *name = member_field(member, "name");
+    struct client_answer answer;
+    struct text text;
+    struct err err;
+    int status = CTL_FAILED;
+
+    text_init(&text, path, sizeof path);
+    text_add(&text, "/members/");
+    url_add_escaped(&text, name); /* Otherwise "n1#old" would remove n1. */
+    if (text_overflowed(&text)) {
+        return ctl_error("the name \"%s\" is too long for a member", name);
+    }
+    if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
+        status = ctl_fail(&err);
+    } else if (answer.code == 200) {
+        (void)printf(
+            "Success: member %s is removed. Before it joins again, empty its raft.data_dir\n",
+            name);
+        status = CTL_OK;
+    } else {
+        (void)printf("Failed: %ld, %s\n", answer.code, ctl_answer_text(&answer));
+    }
+    client_answer_deinit(&answer);
+    return status;
+}
+
+/* As any node knows it. NULL if none answers, which is normal before the cluster is made. */
+static const struct node *find_members(struct ctl *ctl)
+{
+    struct node *cluster = NULL;
+    struct err err;
+
+    return ctl_get(ctl, "/cluster", &cluster, NULL, &err) == STATUS_OK ? cluster : NULL;
+}
+
+static bool is_made(const struct node *cluster)
+{
+    const struct node *members = cluster == NULL ? NULL : tree_child(cluster, "members");
+
+    return members != NULL && members->count > 0;
+}
+
+/* The cluster would refuse a node with the address of another member, when it is too late. */
+static enum status check_address(
+    const struct node *cluster, const struct plan_node *node, struct err *err)
+{
+    const struct node *members = cluster == NULL ? NULL : tree_child(cluster, "members");
+
+    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
+         at = at->next) {
+        char host[PLAN_ADDRESS_SIZE];
+
+        if (nodes_bare_host(member_field(at, "api_url"), host, sizeof host) &&
+            text_equal(host, node->address) && !text_equal(member_field(at, "name"), node->name)) {
+            return ERR(
+                err, REFUSED,
+                "%s has the address %s. If its machine is lost, use: member replace %s",
+                member_field(at, "name"), host, member_field(at, "name"));
+        }
+    }
+    return STATUS_OK;
+}
+
+/* NULL: no node answers, and the settings of this one have to do. */
+static const struct node *find_peers(struct ctl *ctl)
+{
+    struct node *state = NULL;
+    struct err err;
+
+    return ctl_get(ctl, "/state", &state, NULL, &err) == STATUS_OK ? tree_get(state, "raft.peers")
+                                                                   : NULL;
+}
+
+static int add_member(struct ctl *ctl, const char *text, bool is_witness, bool reads_only)
+{
+    const struct node *cluster = find_members(ctl);
+    struct plan_node node;
+    struct err err;
+
+    if (invite_read_node(text, &node, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (is_witness && reads_only) {
+        return ctl_error("a witness serves no reads; give --witness or --read-replica");
+    }
+    node.witness = is_witness;
+    node.reads_only = reads_only;
+    node.joins = is_made(cluster);
+    if (cluster != NULL && member_find(cluster, node.name) != NULL) {
+        return ctl_error(
+            "%s is a member already. If its machine is lost, use: member replace %s", node.name,
+            node.name);
+    }
+    if (check_address(cluster, &node, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    node.peers = find_peers(ctl);
+    return invite(ctl, &node, 1);
+}
+
+/* "n2", or "n2=10.0.0.9" if the new machine has another address. */
+static enum status read_replacement(
+    const char *text, const char *old_address, struct plan_node *node, struct err *err)
+{
+    char typed[PLAN_ADDRESS_SIZE];
+
+    if (strchr(text, '=') != NULL) {
+        const enum status status = plan_read_node(text, node, err);
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+    } else if (old_address[0] == '\0') {
+        return ERR(err, INVALID, "the address of %s is not known; give %s=ADDRESS", text, text);
+    } else {
+        *node = (struct plan_node){.witness = false};
+        text_copy_cut(node->name, sizeof node->name, text);
+        text_copy_cut(node->address, sizeof node->address, old_address);
+    }
+    memcpy(typed, node->address, sizeof typed);
+    return place_read_address(typed, node->address, sizeof node->address, err);
+}
+
+static int replace_member(struct ctl *ctl, const char *text, bool force)
+{
+    char old_address[PLAN_ADDRESS_SIZE];
+    char name[CONF_NAME_MAX];
+    const struct node *cluster = find_members(ctl);
+    const struct node *member;
+    struct plan_node node;
+    struct err err;
+
+    text_copy_cut(name, sizeof name, text);
+    name[strcspn(name, "=")] = '\0';
+    member = cluster == NULL ? NULL : member_find(cluster, name);
+    if (member == NULL) {
+        return ctl_error("no member has the name %s; for a new one use: member add", name);
+    }
+    if (!text_equal(member_field(member, "state"), "unknown") &&
+        !text_equal(member_field(member, "state"), "stopped")) {
+        return ctl_error(
+            "%s still runs. Stop its daemon before another machine takes its place. To copy only "
+            "its data anew, use: reinit",
+            name);
+    }
+    if (!nodes_bare_host(member_field(member, "api_url"), old_address, sizeof old_address)) {
+        old_address[0] = '\0'; /* It has not told where it is. */
+    }
+    if (read_replacement(text, old_address, &node, &err) != STATUS_OK ||
+        check_address(cluster, &node, &err) != STATUS_OK || invite_check(ctl, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    node.witness = member_is_witness(member);
+    node.tags = tree_child(member, "tags");
+    node.joins = true;
+    /* With the same address the new machine takes the place and the vote of the old one. */
+    if (!text_equal(old_address, node.address) &&
+        ((!force && !is_confirmed(member)) || remove_member(ctl, member) != CTL_OK)) {
+        return CTL_FAILED;
+    }
+    node.peers = find_peers(ctl);
+    return invite(ctl, &node, 1);
+}
+
+int cmd_member(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] =
+        "member [OPTION]... list | add NAME=ADDRESS | replace NAME[=ADDRESS] | remove MEMBER";
+    bool force = false;
+    bool is_witness = false;
+    bool reads_only = false;
+    const struct options_spec specs[] = {
+        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+        OPTION_FLAG("witness", 0, &is_witness, "the new node votes and runs no PostgreSQL"),
+        OPTION_FLAG(
+            "read-replica", 0, &reads_only,
+            "the new node serves reads, has no vote, and does not become the primary"),
+    };
+    struct node *cluster = NULL;
+    const struct node *member;
+    struct err err;
+    int first;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const int count = result == OPTIONS_OK ? argc - first : 0;
+
+    if (count == 1 && text_equal(argv[first], "list")) {
+        return list_votes(ctl);
+    }
+    if (count == 2 && text_equal(argv[first], "add")) {
+        return add_member(ctl, argv[first + 1], is_witness, reads_only);
+    }
+    if (count == 2 && text_equal(argv[first], "replace")) {
+        return replace_member(ctl, argv[first + 1], force);
+    }
+    if (count != 2 || !text_equal(argv[first], "remove")) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    if (ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    member = member_find(cluster, argv[first + 1]);
+    if (member == NULL) {
+        return select_unknown(tree_child(cluster, "members"), argv[first + 1]);
+    }
+    return force || is_confirmed(member) ? remove_member(ctl, member) : CTL_FAILED;
+}

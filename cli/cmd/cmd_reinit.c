@@ -1,0 +1,382 @@
+/* What is asked of single members besides a restart: reload, reinit, flush. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cmd.h"
+#include "cli/each.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/output/show.h"
+#include "cli/prompt_sys.h"
+
+#define QUESTION_SIZE 2048
+#define POLL_SECONDS  2.0
+#define STOPPED_LOOKS 3
+
+/* "Are you sure you want to <action> members n1, n2?" */
+static int confirm(const char *action, const struct selection *selection, bool force)
+{
+    char question[QUESTION_SIZE];
+    struct text text;
+
+    if (force) {
+        return CTL_OK;
+    }
+    text_init(&text, question, sizeof question);
+    text_addf(&text, "Are you sure you want to %s members ", action);
+    select_names(selection, &text);
+    text_add(&text, "?");
+    return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
+}
+
+/* Asks for the cluster and shows it, as every command does that is about to change something. */
+static int get_and_show(struct ctl *ctl, const char *name, struct node **cluster)
+{
+    struct err err;
+
+    if (ctl_cluster(ctl, name, cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return show_members(ctl, *cluster, ROWS_PRETTY, false);
+}
+
+int cmd_reload(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "reload [OPTION]... CLUSTER [MEMBER...]";
+    static const struct each_meaning meanings[] = {
+        {200, true, "No changes to apply on member",      NULL},
+        {202, true, "Reload request received for member", NULL},
+    };
+    const struct each_call call = {
+        .request = {.method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS},
+        .action = "reload",
+        .meanings = meanings,
+        .meaning_count = ARRAY_SIZE(meanings),
+    };
+    const char *role = NULL;
+    bool force = false;
+    const struct options_spec specs[] = {
+        OPTION_VALUE("role", 'r', &role, "leader|replica|any", "only members with this role"),
+        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+    };
+    struct node *cluster = NULL;
+    struct selection selection;
+    int first;
+    int status;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || !select_cluster(argc - first)) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    status = get_and_show(ctl, argv[first], &cluster);
+    if (status == CTL_OK) {
+        status = select_members(cluster, argv + first + 1, argc - first - 1, role, &selection);
+    }
+    status = status != CTL_OK ? status : confirm("reload", &selection, force);
+    return status != CTL_OK ? status : each_send(ctl, &selection, &call);
+}
+
+struct reinit {
+    bool force;
+    bool from_leader;
+    bool wait;
+};
+
+/* Sends it once; `busy` tells that the member is in the middle of something else. */
+static int send_reinit(
+    struct ctl *ctl, const struct node *member, const struct reinit *reinit, bool cancel,
+    bool *busy)
+{
+    const char *name = member_field(member, "name");
+    struct node *body = tree_map(&ctl->tree);
+    const struct ctl_request request = {
+        .method = "POST", .path = "/reinitialize", .body = body, .timeout_ms = CTL_ACTION_MS};
+    struct client_answer answer = {0};
+    struct err err;
+    int status = CTL_FAILED;
+
+    *busy = false;
+    tree_put(
+        &ctl->tree, body, "force", tree_scalar(&ctl->tree, NODE_BOOL, cancel ? "true" : "false"));
+    tree_put(
+        &ctl->tree, body, "from_leader",
+        tree_scalar(&ctl->tree, NODE_BOOL, reinit->from_leader ? "true" : "false"));
+    if (tree_full(&ctl->tree)) {
+        return ctl_error("out of memory");
+    }
+    if (ctl_send_to(ctl, member, &request, &answer, &err) != STATUS_OK) {
+        (void)printf("Failed: reinitialize for member %s, (%s)\n", name, err.text);
+    } else if (answer.code == 200) {
+        (void)printf("Success: reinitialize for member %s\n", name);
+        status = CTL_OK;
+    } else {
+        *busy = text_ends_with(ctl_answer_text(&answer), " already in progress");
+        (void)printf(
+            "Failed: reinitialize for member %s, status code=%ld, (%s)\n", name, answer.code,
+            ctl_answer_text(&answer));
+    }
+    client_answer_deinit(&answer);
+    return status;
+}
+
+static int reinit_member(struct ctl *ctl, const struct node *member, const struct reinit *reinit)
+{
+    bool busy = false;
+    bool yes = false;
+    int status = send_reinit(ctl, member, reinit, reinit->force, &busy);
+
+    if (!busy || reinit->force) {
+        return status;
+    }
+    if (!prompt_yes("Do you want to cancel it and reinitialize anyway?", &yes) || !yes) {
+        return CTL_FAILED;
+    }
+    return send_reinit(ctl, member, reinit, true, &busy);
+}
+
+static int tell_failure(struct ctl *ctl, const char *name)
+{
+    struct node *cluster = NULL;
+    struct err err;
+    const struct node *member = ctl_get(ctl, "/cluster", &cluster, NULL, &err) == STATUS_OK
+                                    ? member_find(cluster, name)
+                                    : NULL;
+    const char *problem = member == NULL ? "" : member_field(member, "problem");
+
+    return ctl_error(
+        "member %s is not rebuilt, and its daemon tries it again: %s", name,
+        problem[0] != '\0' ? problem : "look at its log");
+}
+
+static bool is_under_way(const char *state)
+{
+    return text_equal(state, "creating replica") || text_equal(state, "starting");
+}
+
+/* Until the member runs as a replica; a member that does not answer is asked again. Between two
+ * steps it is stopped for a moment, and after a failure for longer and longer. */
+static int wait_for_replica(struct ctl *ctl, const struct node *member)
+{
+    const char *name = member_field(member, "name");
+    const struct tree before = ctl->tree;
+
+    for (uint32_t stopped = 0; stopped < STOPPED_LOOKS;) {
+        struct node *status = NULL;
+        struct err err;
+
+        if (!prompt_pause(POLL_SECONDS)) {
+            return CTL_FAILED;
+        }
+        ctl->tree = before;
+        if (ctl_get_from(ctl, member, "/patroni", &status, &err) != STATUS_OK) {
+            continue;
+        }
+        if ((member_is_leader(status) && !member_is_leader(member)) ||
+            text_equal(member_field(status, "role"), "primary")) {
+            return ctl_error("member %s is the leader now, and may not have been rebuilt", name);
+        }
+        if (text_equal(member_field(status, "state"), "running")) {
+            (void)printf("Reinitialize is completed on: %s\n", name);
+            return CTL_OK;
+        }
+        stopped = is_under_way(member_field(status, "state")) ? 0 : stopped + 1;
+    }
+    return tell_failure(ctl, name);
+}
+
+static int select_replicas(
+    const struct node *cluster, char *const names[], int count, struct selection *selection)
+{
+    for (int i = 0; i < count; i++) {
+        const struct node *member = member_find(cluster, names[i]);
+
+        /* A standby leader accepts it only if it waits for a clone. */
+        if (member != NULL && !member_has_role(member, "replica") &&
+            !member_has_role(member, "standby-leader")) {
+            return ctl_error(
+                "member \"%s\" is not a replica, so it is not reinitialized", names[i]);
+        }
+    }
+    return select_members(cluster, names, count, count > 0 ? NULL : "replica", selection);
+}
+
+/* Only replicas; with nothing named, one is asked for rather than all taken. */
+static int select_for_reinit(
+    const struct node *cluster, char *const names[], int count, bool force,
+    struct selection *selection)
+{
+    char typed[256];
+    char *name = typed;
+    struct selection replicas;
+    char question[QUESTION_SIZE];
+    struct text text;
+    int status;
+
+    if (member_find_leader(cluster) == NULL) {
+        return ctl_no_leader(cluster, "from which a replica could be rebuilt");
+    }
+    status = select_replicas(cluster, names, count, selection);
+    if (status != CTL_OK || count > 0) {
+        return status;
+    }
+    replicas = *selection;
+    selection->count = 0;
+    if (force) {
+        /* As it always was: nothing was named, and nobody is to be asked. */
+        (void)printf("No member was named, so none is reinitialized\n");
+        return CTL_OK;
+    }
+    text_init(&text, question, sizeof question);
+    text_add(&text, "Which member do you want to reinitialize (");
+    select_names(&replicas, &text);
+    text_add(&text, ")?");
+    do {
+        if (!prompt_text(question, "", typed, sizeof typed)) {
+            return CTL_FAILED;
+        }
+    } while (select_replicas(cluster, &name, 1, selection) != CTL_OK);
+    return CTL_OK;
+}
+
+static int reinit_selected(
+    struct ctl *ctl, const struct selection *selection, const struct reinit *reinit)
+{
+    struct selection started = {.count = 0};
+    int status = CTL_OK;
+
+    for (uint32_t i = 0; i < selection->count; i++) {
+        if (reinit_member(ctl, selection->members[i], reinit) == CTL_OK) {
+            started.members[started.count++] = selection->members[i];
+        } else {
+            status = CTL_FAILED;
+        }
+    }
+    if (reinit->wait && started.count > 0) {
+        text_add(&ctl->text, "Waiting for reinitialize to complete on: ");
+        select_names(&started, &ctl->text);
+        text_add(&ctl->text, "\n");
+        status = ctl_print(ctl) == CTL_OK ? status : CTL_FAILED;
+    }
+    for (uint32_t i = 0; reinit->wait && i < started.count; i++) {
+        if (wait_for_replica(ctl, started.members[i]) != CTL_OK) {
+            return CTL_FAILED;
+        }
+    }
+    return status;
+}
+
+int cmd_reinit(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "reinit [OPTION]... CLUSTER [MEMBER...]";
+    struct reinit reinit = {.force = false};
+    const struct options_spec specs[] = {
+        OPTION_FLAG("force", 0, &reinit.force, "do not ask, and cancel what the member is doing"),
+        OPTION_FLAG("from-leader", 0, &reinit.from_leader, "copy the data from the leader"),
+        OPTION_FLAG("wait", 0, &reinit.wait, "wait until the members are replicas again"),
+    };
+    struct node *cluster = NULL;
+    struct selection selection = {.count = 0};
+    int first;
+    int status;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || !select_cluster(argc - first)) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    status = get_and_show(ctl, argv[first], &cluster);
+    if (status == CTL_OK) {
+        status = select_for_reinit(
+            cluster, argv + first + 1, argc - first - 1, reinit.force, &selection);
+    }
+    status = status != CTL_OK ? status : confirm("reinitialize", &selection, reinit.force);
+    return status != CTL_OK ? status : reinit_selected(ctl, &selection, &reinit);
+}
+
+static int flush_restart(
+    struct ctl *ctl, const struct node *cluster, char *const names[], int count, const char *role,
+    bool force)
+{
+    static const struct each_meaning meanings[] = {
+        {200, true, "flush scheduled restart for member", NULL},
+        {404, true, "no scheduled restart for member",    NULL},
+    };
+    const struct each_call call = {
+        .request = {.method = "DELETE", .path = "/restart", .timeout_ms = CTL_ACTION_MS},
+        .action = "flush scheduled restart",
+        .meanings = meanings,
+        .meaning_count = ARRAY_SIZE(meanings),
+    };
+    struct selection selection;
+    struct selection scheduled = {.count = 0};
+    int status = select_members(cluster, names, count, role, &selection);
+
+    if (status != CTL_OK) {
+        return status;
+    }
+    for (uint32_t i = 0; i < selection.count; i++) {
+        if (tree_get(selection.members[i], "scheduled_restart") != NULL) {
+            scheduled.members[scheduled.count++] = selection.members[i];
+        } else {
+            (void)printf(
+                "No scheduled restart for member %s\n", member_field(selection.members[i], "name"));
+        }
+    }
+    if (scheduled.count == 0) {
+        return CTL_OK;
+    }
+    status = confirm("flush the scheduled restart of", &scheduled, force);
+    return status != CTL_OK ? status : each_send(ctl, &scheduled, &call);
+}
+
+static int flush_switchover(struct ctl *ctl, const struct node *cluster)
+{
+    const struct ctl_request request = {
+        .method = "DELETE", .path = "/switchover", .timeout_ms = CTL_ACTION_MS};
+    struct client_answer answer;
+    struct err err;
+    int status = CTL_OK;
+
+    if (tree_get(cluster, "scheduled_switchover") == NULL) {
+        (void)printf("No scheduled switchover for cluster %s\n", member_field(cluster, "scope"));
+        return CTL_OK;
+    }
+    if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
+        status = ctl_fail(&err);
+    } else if (answer.code == 200 || answer.code == 404) {
+        (void)printf("Success: %s\n", ctl_answer_text(&answer));
+    } else {
+        (void)printf("Failed: %ld, %s\n", answer.code, ctl_answer_text(&answer));
+        status = CTL_FAILED;
+    }
+    client_answer_deinit(&answer);
+    return status;
+}
+
+int cmd_flush(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "flush [OPTION]... CLUSTER [MEMBER...] restart|switchover";
+    const char *role = NULL;
+    bool force = false;
+    const struct options_spec specs[] = {
+        OPTION_VALUE("role", 'r', &role, "leader|replica|any", "only members with this role"),
+        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+    };
+    struct node *cluster = NULL;
+    struct err err;
+    int first;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const char *target = result == OPTIONS_OK && argc - first >= 2 ? argv[argc - 1] : "";
+    const bool restart = text_equal(target, "restart");
+
+    if (!restart && !text_equal(target, "switchover")) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return restart ? flush_restart(ctl, cluster, argv + first + 1, argc - first - 2, role, force)
+                   : flush_switchover(ctl, cluster);
+}

@@ -1,0 +1,237 @@
+/* The commands that only tell: history, lost, dsn, version. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/name.h"
+#include "cli/cmd.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/output/show.h"
+#include "cli/select.h"
+
+int cmd_history(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "history [OPTION]... [CLUSTER]";
+    enum rows_form form = ROWS_PRETTY;
+    bool verbose = false;
+    const char *format = "pretty";
+    const struct options_spec specs[] = {
+        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
+        OPTION_FLAG("verbose", 'v', &verbose, "every grant, and why no commit was lost by it"),
+    };
+    struct node *cluster = NULL;
+    struct node *history = NULL;
+    struct err err;
+    int first;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &form)) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK ||
+        ctl_get(ctl, verbose ? "/state" : "/history", &history, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return verbose ? show_grants_table(ctl, history, form) : show_history_table(ctl, history, form);
+}
+
+/* What the members report. False if one of them does not answer. */
+static bool collect_lost(struct ctl *ctl, const struct node *cluster, struct node *rows)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *member = members == NULL ? NULL : members->first;
+    bool all = true;
+
+    for (; member != NULL; member = member->next) {
+        struct node *reports = NULL;
+        struct err err;
+
+        if (ctl_get_from(ctl, member, "/lost", &reports, &err) == STATUS_OK) {
+            rows_add_lost(&ctl->tree, rows, member_field(member, "name"), reports);
+        } else {
+            (void)ctl_fail(&err);
+            all = false;
+        }
+    }
+    return all;
+}
+
+int cmd_lost(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "lost [OPTION]... [CLUSTER]";
+    enum rows_form form = ROWS_PRETTY;
+    const char *format = "pretty";
+    const struct options_spec specs[] = {
+        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
+    };
+    struct node *cluster = NULL;
+    struct rows_layout layout;
+    struct node *rows;
+    struct err err;
+    bool all;
+    int first;
+    int status;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &form)) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    rows = tree_list(&ctl->tree);
+    all = collect_lost(ctl, cluster, rows);
+    if (rows == NULL || tree_full(&ctl->tree)) {
+        return ctl_error("there are too many reports to be shown");
+    }
+    if (form == ROWS_PRETTY && rows->first == NULL) {
+        text_add(
+            &ctl->text, all ? "No member has reported a lost transaction.\n"
+                            : "No member that answers has reported a lost transaction.\n");
+        text_add(
+            &ctl->text, "A member looks for them when it is rewound or rebuilt, in the WAL that it "
+                        "still has.\n");
+        status = ctl_print(ctl);
+        return all ? status : CTL_FAILED;
+    }
+    rows_lost_layout(&layout);
+    status = show_rows(ctl, rows, &layout, form);
+    if (status == CTL_OK && form == ROWS_PRETTY) {
+        text_add(
+            &ctl->text,
+            "The reports are on these members, usually in <data_dir>.lost, with the WAL\n"
+            "if it fits into postgresql.lost_wal_keep_size.\n"
+            "Clients may have been told that these were committed, unless they still waited for a "
+            "synchronous replica.\n");
+        status = ctl_print(ctl);
+    }
+    return all ? status : CTL_FAILED;
+}
+
+static const struct node *find_for_dsn(
+    const struct node *cluster, const char *role, const char *name)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *member = members == NULL ? NULL : members->first;
+
+    if (name != NULL) {
+        return member_find(cluster, name);
+    }
+    while (member != NULL && !member_has_role(member, role)) {
+        member = member->next;
+    }
+    return member;
+}
+
+int cmd_dsn(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "dsn [OPTION]... [CLUSTER]";
+    const char *role = NULL;
+    const char *name = NULL;
+    const struct options_spec specs[] = {
+        OPTION_VALUE(
+            "role", 'r', &role, "leader|replica|any",
+            "a member with this role; the default is the leader"),
+        OPTION_VALUE("member", 'm', &name, "MEMBER", "this member"),
+    };
+    struct node *cluster = NULL;
+    const struct node *member;
+    struct err err;
+    int first;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || argc - first > 1 || !select_role(role)) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    if (role != NULL && name != NULL) {
+        return ctl_error("a role and a member exclude each other");
+    }
+    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    member = find_for_dsn(cluster, role == NULL ? "leader" : role, name);
+    if (member == NULL && name != NULL) {
+        return select_unknown(tree_child(cluster, "members"), name);
+    }
+    if (member == NULL && role == NULL) {
+        return ctl_no_leader(cluster, "to connect to");
+    }
+    if (member == NULL) {
+        return ctl_error("no member of the cluster has the role \"%s\"", role);
+    }
+    if (member_field(member, "host")[0] == '\0') {
+        return ctl_error("member \"%s\" runs no PostgreSQL", member_field(member, "name"));
+    }
+    text_addf(
+        &ctl->text, "host=%s port=%s\n", member_field(member, "host"),
+        member_field(member, "port"));
+    return ctl_print(ctl);
+}
+
+/* 160004 as "16.4". */
+static void add_server_version(const char *number, struct text *out)
+{
+    const long version = strtol(number, NULL, 10);
+
+    text_addf(out, "%ld.%ld", version / 10000, version % 10000);
+}
+
+/* False if the member does not tell. */
+static bool add_member_version(struct ctl *ctl, const struct node *member)
+{
+    struct node *status = NULL;
+    struct err err;
+    const char *server;
+
+    text_addf(&ctl->text, "%s: ", member_field(member, "name"));
+    if (ctl_get_from(ctl, member, "/patroni", &status, &err) != STATUS_OK) {
+        text_addf(&ctl->text, "could not get the version: %s\n", err.text);
+        return false;
+    }
+    server = member_field(status, "server_version");
+    text_addf(
+        &ctl->text, "%s %s", PRODUCT_NAME,
+        member_field(tree_child(status, PRODUCT_NAME), "version"));
+    if (server[0] != '\0') {
+        text_add(&ctl->text, " PostgreSQL ");
+        add_server_version(server, &ctl->text);
+    }
+    text_add(&ctl->text, "\n");
+    return true;
+}
+
+int cmd_version(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "version [CLUSTER [MEMBER...]]";
+    struct selection selection;
+    struct node *cluster = NULL;
+    struct err err;
+    bool all = true;
+    int first;
+    int status;
+    const enum options_result result = options_parse(argc, argv, NULL, 0, false, &first);
+
+    if (result != OPTIONS_OK) {
+        return ctl_usage(usage, NULL, 0, result != OPTIONS_HELP);
+    }
+    text_addf(&ctl->text, "%s version %s\n", CTL_NAME, PRODUCT_VERSION);
+    if (first == argc) {
+        return ctl_print(ctl);
+    }
+    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    status = select_members(cluster, argv + first + 1, argc - first - 1, NULL, &selection);
+    if (status != CTL_OK) {
+        return status;
+    }
+    text_add(&ctl->text, "\n");
+    for (uint32_t i = 0; i < selection.count; i++) {
+        all = add_member_version(ctl, selection.members[i]) && all;
+    }
+    status = ctl_print(ctl);
+    return all ? status : CTL_FAILED;
+}

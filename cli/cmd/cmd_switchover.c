@@ -1,0 +1,430 @@
+/*
+ * Switchover and failover: the cluster is shown, what was not said is asked for, what cannot
+ * work is refused here, the rest is for the leader to decide.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cmd.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/output/show.h"
+#include "cli/prompt_sys.h"
+#include "cli/schedule.h"
+#include "cli/select.h"
+#include "cli/zone_sys.h"
+
+#define NAME_SIZE     256
+#define QUESTION_SIZE 2048
+
+struct change {
+    const char *action; /* "switchover" or "failover" */
+    bool planned;       /* A switchover. */
+    bool force;
+    const char *leader;    /* As typed; NULL: not said. */
+    const char *candidate; /* As typed; NULL: not said; "": anybody. */
+    const char *scheduled; /* As typed; NULL: not said. */
+    char leader_answer[NAME_SIZE];
+    char candidate_answer[NAME_SIZE];
+    char scheduled_at[WHEN_SIZE]; /* "" for now. */
+};
+
+/* "['n2', 'n3']", and in `others` why the other members are not in this list. Returns how many are
+ * in it. */
+static uint32_t list_candidates(const struct node *cluster, struct text *out, struct text *others)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *member = members == NULL ? NULL : members->first;
+    uint32_t count = 0;
+
+    text_add(out, "[");
+    for (; member != NULL; member = member->next) {
+        const char *name = member_field(member, "name");
+        const char *why = member_why_no_candidate(member);
+
+        if (why[0] == '\0') {
+            text_addf(out, "%s'%s'", count++ == 0 ? "" : ", ", name);
+        } else if (!member_is_leader(member)) {
+            text_addf(others, "%s\"%s\" %s", others->length == 0 ? "" : "; ", name, why);
+        }
+    }
+    text_add(out, "]");
+    return count;
+}
+
+static int check_leader(const struct change *change, const char *current)
+{
+    return text_equal(change->leader, current)
+               ? CTL_OK
+               : ctl_error(
+                     "member \"%s\" is not the leader of the cluster; the leader is \"%s\"",
+                     change->leader, current);
+}
+
+static int ask_leader(struct change *change, const struct node *leader)
+{
+    const bool standby = text_equal(member_field(leader, "role"), "standby_leader");
+    const char *current = member_field(leader, "name");
+
+    if (change->leader != NULL) {
+        return check_leader(change, current);
+    }
+    change->leader = change->force ? current : change->leader_answer;
+    while (!change->force) {
+        if (!prompt_text(
+                standby ? "Standby Leader" : "Primary", current, change->leader_answer,
+                sizeof change->leader_answer)) {
+            return CTL_FAILED;
+        }
+        if (check_leader(change, current) == CTL_OK) {
+            break;
+        }
+    }
+    return CTL_OK;
+}
+
+/* Whether a member may take over is for the nodes to decide: they know more, and say why not. */
+static int check_candidate(const struct change *change, const struct node *cluster)
+{
+    const struct node *member = member_find(cluster, change->candidate);
+    const struct node *members = tree_child(cluster, "members");
+
+    if (change->candidate[0] == '\0') {
+        return change->planned ? CTL_OK
+                               : ctl_error("a failover needs a candidate: use --candidate NAME");
+    }
+    if (member == NULL) {
+        return select_unknown(members, change->candidate);
+    }
+    if (member_is_leader(member)) {
+        return ctl_error("member \"%s\" is the leader already", change->candidate);
+    }
+    return CTL_OK;
+}
+
+/* The same, and a switchover that would be refused is not even begun. An operator may name any
+ * member in a failover. */
+static int check_answer(const struct change *change, const struct node *cluster)
+{
+    const int status = check_candidate(change, cluster);
+    const struct node *member = member_find(cluster, change->candidate);
+    const char *why = member == NULL ? "" : member_why_no_candidate(member);
+
+    if (status == CTL_OK && change->planned && why[0] != '\0') {
+        return ctl_error("member \"%s\" cannot take over: it %s", change->candidate, why);
+    }
+    return status;
+}
+
+static int ask_candidate(struct change *change, const struct node *cluster)
+{
+    char question[QUESTION_SIZE];
+    char why[QUESTION_SIZE];
+    struct text text;
+    struct text others;
+    uint32_t count;
+
+    if (change->candidate != NULL) {
+        return check_candidate(change, cluster);
+    }
+    text_init(&text, question, sizeof question);
+    text_init(&others, why, sizeof why);
+    text_add(&text, "Candidate ");
+    count = list_candidates(cluster, &text, &others);
+    if (count == 0 && (change->planned || change->force || why[0] == '\0')) {
+        return ctl_error(
+            "No candidates found to %s to: %s", change->action,
+            why[0] == '\0' ? "there is no other member" : why);
+    }
+    change->candidate = change->force ? "" : change->candidate_answer;
+    if (change->force) {
+        return check_candidate(change, cluster);
+    }
+    if (why[0] != '\0') {
+        (void)printf("Not in the list: %s\n", why);
+    }
+    do {
+        if (!prompt_text(question, "", change->candidate_answer, sizeof change->candidate_answer)) {
+            return CTL_FAILED;
+        }
+    } while (check_answer(change, cluster) != CTL_OK);
+    return CTL_OK;
+}
+
+static bool is_synchronous(const struct node *member)
+{
+    const char *role = member_field(member, "role");
+
+    return text_equal(role, "sync_standby") || text_equal(role, "quorum_standby");
+}
+
+/* A failover may go to a node that lacks acknowledged commits: only if that is really meant. */
+static int confirm_asynchronous(const struct change *change, const struct node *cluster)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *member = members == NULL ? NULL : members->first;
+    char question[QUESTION_SIZE];
+    struct text text;
+    bool synchronous = false;
+
+    for (; member != NULL; member = member->next) {
+        synchronous = synchronous || is_synchronous(member);
+    }
+    member = member_find(cluster, change->candidate);
+    if (change->planned || change->force || !synchronous || is_synchronous(member)) {
+        return CTL_OK;
+    }
+    text_init(&text, question, sizeof question);
+    text_addf(
+        &text, "Are you sure you want to fail over to the asynchronous node %s?",
+        change->candidate);
+    return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
+}
+
+/* A replica that does not tell where its WAL ends may be the only one with some commits. A primary
+ * that runs hands over all its WAL, and with synchronous_mode on each synchronous replica has it.
+ */
+static const struct node *find_untold(const struct node *cluster, const struct node *candidate)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *member = members == NULL ? NULL : members->first;
+
+    if (member_leader_hands_over(cluster) ||
+        text_equal(member_field(candidate, "role"), "sync_standby")) {
+        return NULL;
+    }
+    for (; member != NULL; member = member->next) {
+        if (member != candidate && !member_is_leader(member) && !member_has_lag(member) &&
+            !text_equal(member_field(member, "role"), "witness")) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
+/* With --force it is told all the same: people read it when they wonder about lost rows. */
+static void tell_who_is_ahead(const struct change *change, const struct node *cluster)
+{
+    const struct node *member = member_find(cluster, change->candidate);
+    const struct node *ahead = change->planned ? NULL : member_ahead_of(cluster, member);
+    const struct node *untold = change->planned ? NULL : find_untold(cluster, member);
+
+    if (ahead != NULL) {
+        (void)printf(
+            "\"%s\" has more WAL than \"%s\": fewer commits are lost if you name it instead\n",
+            member_field(ahead, "name"), change->candidate);
+    } else if (untold != NULL) {
+        (void)printf(
+            "\"%s\" does not tell where its WAL ends, and may have more than \"%s\": if you can, "
+            "start it first, or commits may be lost\n",
+            member_field(untold, "name"), change->candidate);
+    }
+    if ((ahead != NULL || untold != NULL) &&
+        text_equal(member_field(member_find_leader(cluster), "state"), "running")) {
+        (void)printf("This does not matter if the primary still runs.\n");
+    }
+}
+
+static int ask_time(struct change *change, const struct node *cluster)
+{
+    int status = CTL_OK;
+    bool paused = false;
+
+    if (change->scheduled != NULL) {
+        status = schedule_parse(change->scheduled, change->scheduled_at);
+    } else if (change->planned && !change->force) {
+        status = schedule_ask(change->action, change->scheduled_at);
+    }
+    if (status == CTL_OK && change->scheduled_at[0] != '\0' &&
+        node_bool(tree_child(cluster, "pause"), &paused) && paused) {
+        return ctl_error("Can't schedule switchover in the paused state");
+    }
+    return status;
+}
+
+static int confirm(const struct change *change, const char *scope, const char *leader)
+{
+    char question[QUESTION_SIZE];
+    struct text text;
+
+    if (change->force) {
+        return CTL_OK;
+    }
+    text_init(&text, question, sizeof question);
+    text_addf(&text, "Are you sure you want to ");
+    if (change->scheduled_at[0] != '\0') {
+        text_addf(&text, "schedule %s of", change->action);
+    } else {
+        text_add(&text, change->action);
+    }
+    text_addf(&text, " cluster %s", scope);
+    if (change->scheduled_at[0] != '\0') {
+        text_addf(&text, " at %s", change->scheduled_at);
+    }
+    if (leader[0] != '\0') {
+        text_addf(&text, ", demoting current leader %s", leader);
+    }
+    text_add(&text, "?");
+    return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
+}
+
+/* Everything that can be known and asked before the request is sent. */
+static int prepare(struct change *change, const struct node *cluster)
+{
+    const struct node *leader = member_find_leader(cluster);
+    int status;
+
+    if (leader == NULL && change->planned) {
+        return ctl_no_leader(cluster, "to switch over from; `failover` does not need one");
+    }
+    status = change->planned ? ask_leader(change, leader) : CTL_OK;
+    status = status != CTL_OK ? status : ask_candidate(change, cluster);
+    if (status == CTL_OK) {
+        tell_who_is_ahead(change, cluster);
+        status = confirm_asynchronous(change, cluster);
+    }
+    status = status != CTL_OK ? status : ask_time(change, cluster);
+    if (status != CTL_OK) {
+        return status;
+    }
+    return confirm(
+        change, member_field(cluster, "scope"), leader == NULL ? "" : member_field(leader, "name"));
+}
+
+/* The answer as a line; a refusal is a failure also of this program. */
+static int report(struct ctl *ctl, const struct change *change, struct client_answer *answer)
+{
+    const char *body = ctl_answer_text(answer);
+    const char *name = change->planned ? "Switchover" : "Failover";
+    struct when now;
+
+    if (answer->code == 200 || answer->code == 202) {
+        zone_now(0, &now);
+        when_format(&now, &ctl->text);
+        text_addf(&ctl->text, " %s\n", body);
+        return ctl_print(ctl);
+    }
+    (void)printf(
+        "%s %s: %ld, %s\n", name,
+        strstr(body, "status unknown") != NULL ? "result unknown, details" : "failed, details",
+        answer->code, body);
+    return CTL_FAILED;
+}
+
+static int send_change(struct ctl *ctl, const struct change *change)
+{
+    struct node *body = tree_map(&ctl->tree);
+    const struct ctl_request request = {
+        .method = "POST",
+        .path = change->planned ? "/switchover" : "/failover",
+        .body = body,
+        .timeout_ms = CTL_ACTION_MS,
+    };
+    struct client_answer answer;
+    struct err err;
+    int status;
+
+    if (change->planned) {
+        ctl_put_text(ctl, body, "leader", change->leader);
+    }
+    if (change->candidate[0] != '\0') {
+        ctl_put_text(ctl, body, "candidate", change->candidate);
+    }
+    if (change->scheduled_at[0] != '\0') {
+        ctl_put_text(ctl, body, "scheduled_at", change->scheduled_at);
+    }
+    if (tree_full(&ctl->tree)) {
+        return ctl_error("out of memory");
+    }
+    status = ctl_send(ctl, &request, &answer, &err) == STATUS_OK ? report(ctl, change, &answer)
+                                                                 : ctl_fail(&err);
+    client_answer_deinit(&answer);
+    return status;
+}
+
+static int run(struct ctl *ctl, const char *name, struct change *change)
+{
+    struct node *cluster = NULL;
+    struct err err;
+    int status;
+
+    if (ctl_cluster(ctl, name, &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    text_add(&ctl->text, "Current cluster topology\n");
+    status = show_members(ctl, cluster, ROWS_PRETTY, false);
+    status = status != CTL_OK ? status : prepare(change, cluster);
+    status = status != CTL_OK ? status : send_change(ctl, change);
+    if (status != CTL_OK) {
+        return status;
+    }
+    /* It has happened; that nobody can show it now does not change that. */
+    if (ctl_cluster(ctl, name, &cluster, &err) != STATUS_OK) {
+        (void)fprintf(stderr, "Warning: %s\n", err.text);
+        return CTL_OK;
+    }
+    return show_members(ctl, cluster, ROWS_PRETTY, false);
+}
+
+/* "switchover demo n2" or "failover demo n2". */
+static int too_many(const char *word)
+{
+    (void)ctl_error("\"%s\" is one word too many; write --candidate %s", word, word);
+    return CTL_USAGE;
+}
+
+/* The options have their place in `change`. What is left may name the cluster. */
+static int parse_and_run(
+    struct ctl *ctl, int argc, char **argv, const char *usage, const struct options_spec *specs,
+    size_t spec_count, struct change *change)
+{
+    int first;
+    const enum options_result result = options_parse(argc, argv, specs, spec_count, false, &first);
+
+    if (result == OPTIONS_OK && argc - first == 2) {
+        return too_many(argv[first + 1]);
+    }
+    if (result != OPTIONS_OK || argc - first > 1) {
+        return ctl_usage(usage, specs, spec_count, result != OPTIONS_HELP);
+    }
+    if (!change->planned && change->leader != NULL) {
+        change->action = "switchover"; /* As it always was. */
+        change->planned = true;
+    }
+    return run(ctl, argv[first], change);
+}
+
+int cmd_switchover(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "switchover [OPTION]... [CLUSTER]";
+    struct change change = {.action = "switchover", .planned = true};
+    const struct options_spec specs[] = {
+        OPTION_VALUE("leader", 0, &change.leader, "MEMBER", "do it only if this is the leader"),
+        OPTION_VALUE("primary", 0, &change.leader, "MEMBER", NULL),
+        OPTION_VALUE("master", 0, &change.leader, "MEMBER", NULL), /* In old scripts. */
+        OPTION_VALUE(
+            "candidate", 0, &change.candidate, "MEMBER",
+            "the next leader; without it the cluster chooses"),
+        OPTION_VALUE(
+            "scheduled", 0, &change.scheduled, "TIME",
+            "do it then, for example at 2026-12-24T03:00+01:00"),
+        OPTION_FLAG("force", 0, &change.force, "do not ask whether this is meant"),
+    };
+
+    return parse_and_run(ctl, argc, argv, usage, specs, ARRAY_SIZE(specs), &change);
+}
+
+int cmd_failover(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "failover [OPTION]... [CLUSTER]";
+    struct change change = {.action = "failover"};
+    const struct options_spec specs[] = {
+        OPTION_VALUE("candidate", 0, &change.candidate, "MEMBER", "the next leader"),
+        OPTION_VALUE("leader", 0, &change.leader, "MEMBER", NULL), /* These are in old scripts. */
+        OPTION_VALUE("primary", 0, &change.leader, "MEMBER", NULL),
+        OPTION_VALUE("master", 0, &change.leader, "MEMBER", NULL),
+        OPTION_FLAG("force", 0, &change.force, "do not ask whether this is meant"),
+    };
+
+    return parse_and_run(ctl, argc, argv, usage, specs, ARRAY_SIZE(specs), &change);
+}

@@ -1,0 +1,479 @@
+/*
+ * The beginning of a cluster: setup on the first machine, and join on each other one.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/cmd.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/place_sys.h"
+#include "cli/prompt_sys.h"
+#include "cli/setup/handout_sys.h"
+#include "cli/setup/invite.h"
+#include "cli/setup/proxies.h"
+#include "conf/tree_yaml.h"
+#include "pgctl/os/programs_sys.h"
+
+#define ANSWER_SIZE 1024
+#define MAJOR_FIRST 13
+#define MAJOR_LAST  99
+
+struct choice {
+    const char *scope;
+    const char *mode;
+    const char *major;
+    const char *data_dir;
+    const char *vip;
+    const char *proxy_vip;
+    struct options_list witnesses;
+    bool is_again; /* The command was interrupted, and continues. */
+};
+
+/* --- Which nodes --- */
+
+static enum status add_node(struct plan *plan, const char *text, struct err *err)
+{
+    struct plan_node *node = &plan->nodes[plan->node_count];
+    enum status status;
+
+    if (plan->node_count == PLAN_NODES_MAX) {
+        return ERR(err, INVALID, "a cluster has at most %d nodes", PLAN_NODES_MAX);
+    }
+    status = invite_read_node(text, node, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        if (text_equal(plan->nodes[i].name, node->name) ||
+            text_equal(plan->nodes[i].address, node->address)) {
+            return ERR(
+                err, INVALID, "%s=%s and %s=%s: each node needs a name and an address of its own",
+                plan->nodes[i].name, plan->nodes[i].address, node->name, node->address);
+        }
+    }
+    plan->node_count++;
+    return STATUS_OK;
+}
+
+static enum status mark_witnesses(
+    struct plan *plan, const struct options_list *names, struct err *err)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        bool found = false;
+
+        for (uint32_t j = 0; j < plan->node_count; j++) {
+            if (text_equal(plan->nodes[j].name, names->values[i])) {
+                plan->nodes[j].witness = true;
+                found = true;
+            }
+        }
+        if (!found) {
+            return ERR(err, INVALID, "--witness %s: no node has this name", names->values[i]);
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status find_self(struct plan *plan, struct err *err)
+{
+    char own[PLAN_ADDRESS_SIZE];
+    uint32_t database_count = 0;
+
+    for (plan->self = 0; plan->self < plan->node_count; plan->self++) {
+        if (place_is_here(plan->nodes[plan->self].address)) {
+            break;
+        }
+    }
+    if (plan->self == plan->node_count) {
+        place_own_address(own, sizeof own);
+        return ERR(
+            err, INVALID, "no node has an address of this machine, such as %s",
+            own[0] == '\0' ? "none: its network is down" : own);
+    }
+    if (plan->nodes[plan->self].witness) {
+        return ERR(err, INVALID, "this machine is the witness; begin on one that has a PostgreSQL");
+    }
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        database_count += !plan->nodes[i].witness;
+    }
+    if (plan->node_count > 2 && database_count < 2) {
+        return ERR(
+            err, INVALID, "only %s has a PostgreSQL, so nothing replaces it; name fewer witnesses",
+            plan->nodes[plan->self].name);
+    }
+    if (plan->node_count == 2) {
+        return ERR(
+            err, INVALID,
+            "two nodes cannot replace each other: if one is lost, the other has no majority. Add a "
+            "third one. If it is small, make it a witness, which runs no PostgreSQL: --witness n3");
+    }
+    return STATUS_OK;
+}
+
+static enum status check_nodes(const struct choice *choice, struct plan *plan, struct err *err)
+{
+    const enum status status = mark_witnesses(plan, &choice->witnesses, err);
+
+    return status == STATUS_OK ? find_self(plan, err) : status;
+}
+
+/* --- The rest of the plan --- */
+
+/* The newest version, or the one that is asked for. */
+static enum status find_postgresql(
+    const struct choice *choice, char *dir, size_t size, uint32_t *major, struct err *err)
+{
+    const uint32_t wanted = choice->major == NULL ? 0 : (uint32_t)strtoul(choice->major, NULL, 10);
+
+    for (*major = MAJOR_LAST; *major >= MAJOR_FIRST; (*major)--) {
+        if ((choice->major == NULL || *major == wanted) &&
+            programs_find("postgres", "", "", *major, dir, size)) {
+            return STATUS_OK;
+        }
+    }
+    return choice->major == NULL
+               ? ERR(err, NOT_FOUND, "this machine has no PostgreSQL; install it first")
+               : ERR(err, NOT_FOUND, "this machine has no PostgreSQL %s; install it first",
+                     choice->major);
+}
+
+static enum status choose_places(
+    struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
+{
+    char bin_dir[PLACE_PATH_SIZE];
+    char data_dir[2 * PLACE_PATH_SIZE];
+    struct place_user user;
+    uint32_t major = 0;
+    enum status status = place_find_user(&user, err);
+
+    if (status == STATUS_OK) {
+        status = find_postgresql(choice, bin_dir, sizeof bin_dir, &major, err);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    (void)snprintf(
+        data_dir, sizeof data_dir, "%s/%u/%s", user.home, (unsigned)major, choice->scope);
+    plan->bin_dir = tree_text(&ctl->tree, bin_dir);
+    plan->data_dir = choice->data_dir != NULL ? choice->data_dir : tree_text(&ctl->tree, data_dir);
+    return STATUS_OK;
+}
+
+/* An address that moves belongs to no machine. */
+static enum status check_vip(
+    const struct choice *choice, const struct plan *plan, const char *option, const char *value,
+    struct err *err)
+{
+    char address[PLAN_ADDRESS_SIZE];
+    uint32_t bits = 0;
+
+    if (value == NULL) {
+        return STATUS_OK;
+    }
+    if (!value_network(value, address, sizeof address, &bits)) {
+        return ERR(
+            err, INVALID,
+            "%s %s: give an address and the length of its network, such as 10.0.0.100/24", option,
+            value);
+    }
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        if (text_equal(plan->nodes[i].address, address)) {
+            return ERR(
+                err, INVALID, "%s %s: %s has this address; give one that no machine has", option,
+                value, plan->nodes[i].name);
+        }
+    }
+    if (!choice->is_again && place_is_elsewhere(address)) {
+        return ERR(
+            err, INVALID, "%s %s: a machine answers at this address; give one that no machine has",
+            option, value);
+    }
+    return STATUS_OK;
+}
+
+static bool is_mode(const char *typed)
+{
+    return text_equal(typed, "quorum") || text_equal(typed, "async");
+}
+
+static enum status choose_mode(const struct choice *choice, struct plan *plan, struct err *err)
+{
+    plan->is_synchronous =
+        choice->mode == NULL ? plan->node_count >= 3 : text_equal(choice->mode, "quorum");
+    return choice->mode == NULL || is_mode(choice->mode)
+               ? STATUS_OK
+               : ERR(err, INVALID, "--mode %s: give quorum or async", choice->mode);
+}
+
+/* --- Questions, if the command line says nothing --- */
+
+static enum status read_nodes(
+    char *answer, const struct choice *choice, struct plan *plan, struct err *err)
+{
+    char *rest = answer;
+    enum status status = STATUS_OK;
+
+    plan->node_count = 0;
+    for (char *word = strtok_r(answer, " ,", &rest); word != NULL && status == STATUS_OK;
+         word = strtok_r(NULL, " ,", &rest)) {
+        status = add_node(plan, word, err);
+    }
+    return status == STATUS_OK ? check_nodes(choice, plan, err) : status;
+}
+
+static bool ask_nodes(const struct choice *choice, struct plan *plan)
+{
+    char proposal[PLAN_ADDRESS_SIZE + 4] = "n1=";
+    char answer[ANSWER_SIZE];
+    struct err err;
+
+    place_own_address(proposal + 3, sizeof proposal - 3);
+    (void)printf(
+        "Give the nodes as NAME=ADDRESS, with spaces between them. This machine is one of them.\n");
+    while (prompt_text("Nodes", proposal, answer, sizeof answer)) {
+        if (read_nodes(answer, choice, plan, &err) == STATUS_OK) {
+            return true;
+        }
+        (void)ctl_fail(&err);
+    }
+    return false;
+}
+
+static bool ask_mode(struct ctl *ctl, struct choice *choice)
+{
+    char answer[32];
+
+    (void)printf("With quorum a commit waits until a replica has it, and a failover loses none.\n"
+                 "With async it does not wait, and a failover may lose the last ones.\n");
+    do {
+        if (!prompt_text("quorum or async", "quorum", answer, sizeof answer)) {
+            return false;
+        }
+    } while (!is_mode(answer));
+    choice->mode = tree_text(&ctl->tree, answer);
+    return true;
+}
+
+/* Each question comes again until its answer can be used. */
+static bool ask(struct ctl *ctl, struct choice *choice, struct plan *plan)
+{
+    return ask_nodes(choice, plan) &&
+           (choice->mode != NULL || plan->node_count < 3 || ask_mode(ctl, choice));
+}
+
+/* --- The command --- */
+
+static enum status make_plan(
+    struct ctl *ctl, const struct choice *choice, int count, char **words, struct plan *plan,
+    struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    for (int i = 0; i < count && status == STATUS_OK; i++) {
+        status = add_node(plan, words[i], err);
+    }
+    if (status == STATUS_OK) {
+        status = check_nodes(choice, plan, err);
+    }
+    if (status == STATUS_OK) {
+        status = plan_check_name(plan->scope, err);
+    }
+    if (status == STATUS_OK) {
+        status = choose_mode(choice, plan, err);
+    }
+    if (status == STATUS_OK) {
+        status = check_vip(choice, plan, "--vip", choice->vip, err);
+    }
+    if (status == STATUS_OK) {
+        status = check_vip(choice, plan, "--proxy-vip", choice->proxy_vip, err);
+    }
+    return status == STATUS_OK ? choose_places(ctl, choice, plan, err) : status;
+}
+
+static enum status write_first(struct ctl *ctl, const struct plan *plan, struct err *err)
+{
+    struct plan full = *plan;
+    const struct node *root;
+    enum status status;
+
+    full.raft_password = invite_password(ctl, "raft.password");
+    full.superuser_password = invite_password(ctl, "postgresql.authentication.superuser.password");
+    full.replication_password =
+        invite_password(ctl, "postgresql.authentication.replication.password");
+    root = plan_first(&ctl->tree, &full);
+    if (root == NULL) {
+        return ERR(err, FULL, "out of memory");
+    }
+    text_add(&ctl->text, INVITE_HEAD);
+    status = tree_yaml_print(root, &ctl->text, err);
+    if (status == STATUS_OK) {
+        status = invite_settle(ctl, root, ctl->text.data, INVITE_ALONE, err);
+    }
+    text_init(&ctl->text, ctl->text.data, ctl->text.size);
+    return status;
+}
+
+/* Beside the settings, and not where the programs look for them: there may be others already. */
+static enum status write_beside(
+    const struct ctl *ctl, const char *name, const char *where, struct text *text, struct err *err)
+{
+    const char *path = invite_path(ctl);
+    const char *slash = strrchr(path, '/');
+    char beside[PLACE_PATH_SIZE];
+    struct place_user user;
+    enum status status = place_find_user(&user, err);
+
+    (void)snprintf(
+        beside, sizeof beside, "%.*s%s", slash == NULL ? 0 : (int)(slash - path + 1), path, name);
+    if (status == STATUS_OK) {
+        status = place_file(beside, text->data, &user, NULL, err);
+    }
+    if (status == STATUS_OK) {
+        (void)printf("For %s there is %s.\n", where, beside);
+    } else if (status == STATUS_REFUSED) {
+        (void)printf("%s.\n", err->text); /* It does not matter to the cluster. */
+        status = STATUS_OK;
+    }
+    text_init(text, text->data, text->size);
+    return status;
+}
+
+static enum status write_proxies(
+    struct ctl *ctl, const struct choice *choice, const struct plan *plan, struct err *err)
+{
+    static const char clients[] = "the machines of your clients";
+    char interface[32];
+    enum status status;
+
+    proxies_add_haproxy(plan, &ctl->text);
+    status = write_beside(ctl, "haproxy.cfg", clients, &ctl->text, err);
+    if (status == STATUS_OK) {
+        proxies_add_pgbouncer(plan, &ctl->text);
+        status = write_beside(
+            ctl, "pgbouncer.ini", plan->has_pgbouncers ? "/etc/pgbouncer on each node" : clients,
+            &ctl->text, err);
+    }
+    if (status == STATUS_OK && choice->proxy_vip != NULL) {
+        place_interface_of(plan->nodes[plan->self].address, interface, sizeof interface);
+        proxies_add_keepalived(choice->proxy_vip, interface, &ctl->text);
+        status = write_beside(ctl, "keepalived.conf", clients, &ctl->text, err);
+    }
+    return status;
+}
+
+/* Those that joined before the command was interrupted have their settings. */
+static uint32_t list_others(
+    struct ctl *ctl, const struct choice *choice, const struct plan *plan,
+    struct plan_node others[])
+{
+    struct node *cluster = NULL;
+    uint32_t count = 0;
+    struct err err;
+
+    if (!choice->is_again || ctl_configure(ctl, invite_path(ctl), NULL, false, &err) != STATUS_OK ||
+        ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+        cluster = NULL; /* Then all are invited: a node may join twice. */
+    }
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        const char *name = plan->nodes[i].name;
+
+        if (i != plan->self && (cluster == NULL || member_find(cluster, name) == NULL)) {
+            others[count++] = plan->nodes[i];
+        }
+    }
+    return count;
+}
+
+int cmd_setup(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "setup [OPTION]... [NAME=ADDRESS]...";
+    struct choice choice = {.scope = "ha"};
+    struct plan plan = {.node_count = 0};
+    const struct options_spec specs[] = {
+        OPTION_VALUE("cluster", 0, &choice.scope, "NAME", "the name of the cluster; default ha"),
+        OPTION_VALUE(
+            "mode", 0, &choice.mode, "quorum|async",
+            "whether a commit waits for a replica; default quorum"),
+        OPTION_VALUE(
+            "vip", 0, &choice.vip, "ADDRESS/BITS", "an address that the primary always has"),
+        OPTION_VALUE(
+            "proxy-vip", 0, &choice.proxy_vip, "ADDRESS/BITS",
+            "an address for the machines with HAProxy; writes keepalived.conf"),
+        OPTION_FLAG(
+            "pgbouncer", 0, &plan.has_pgbouncers,
+            "each node has a PgBouncer, whose clients wait during a planned change"),
+        OPTION_LIST(
+            "witness", 0, &choice.witnesses, "NAME", "this node votes and runs no PostgreSQL"),
+        OPTION_VALUE(
+            "postgresql", 0, &choice.major, "VERSION",
+            "a version such as 17; default the newest one here"),
+        OPTION_VALUE("data-dir", 0, &choice.data_dir, "DIR", "where PostgreSQL keeps its data"),
+    };
+    struct plan_node others[PLAN_NODES_MAX];
+    uint32_t count;
+    struct err err;
+    int first;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || (first == argc && !prompt_is_terminal())) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    plan.scope = choice.scope;
+    plan.vip = choice.vip;
+    if (first == argc && !ask(ctl, &choice, &plan)) {
+        return CTL_FAILED;
+    }
+    choice.is_again = file_exists(invite_path(ctl));
+    if (make_plan(ctl, &choice, argc - first, argv + first, &plan, &err) != STATUS_OK ||
+        write_first(ctl, &plan, &err) != STATUS_OK ||
+        write_proxies(ctl, &choice, &plan, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)printf("%s has its settings, in %s.\n", plan.nodes[plan.self].name, invite_path(ctl));
+    if (invite_start(ctl) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    count = list_others(ctl, &choice, &plan, others);
+    return count == 0 ? CTL_OK : invite(ctl, others, count);
+}
+
+/* --- The other machines --- */
+
+static enum status keep(void *owner, char *text, struct err *err)
+{
+    struct ctl *ctl = owner;
+    struct node *root = NULL;
+    enum status status = tree_yaml_parse(&ctl->tree, text, strlen(text), NULL, &root, err);
+
+    return status == STATUS_OK ? invite_settle(ctl, root, text, INVITE_ALONE, err) : status;
+}
+
+int cmd_join(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "join ADDRESS";
+    struct place_user user;
+    char code[64];
+    struct err err;
+    int first;
+    const enum options_result result = options_parse(argc, argv, NULL, 0, false, &first);
+
+    if (result != OPTIONS_OK || argc - first != 1) {
+        return ctl_usage(usage, NULL, 0, result != OPTIONS_HELP);
+    }
+    if (place_find_user(&user, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (!prompt_secret("Code", code, sizeof code)) {
+        return CTL_FAILED;
+    }
+    if (handout_fetch(argv[first], HANDOUT_PORT, code, keep, ctl, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)printf("This machine has its settings, in %s.\n", invite_path(ctl));
+    return invite_start(ctl);
+}

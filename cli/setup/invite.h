@@ -1,0 +1,62 @@
+/*
+ * cli/setup/invite.h - lets other machines fetch their settings from this node, and takes them in
+ * there.
+ */
+#ifndef PGBATON_CLI_INVITE_H
+#define PGBATON_CLI_INVITE_H
+
+#include "base/name.h"
+#include "cli/ctl.h"
+#include "cli/setup/handout_sys.h"
+#include "cli/setup/plan.h"
+
+#define INVITE_DEFAULT_PATH "/etc/" PRODUCT_NAME "/" PRODUCT_NAME ".yaml"
+
+/* The first lines of each file that is made here. */
+#define INVITE_HEAD                                                                           \
+    "# Made by " CTL_NAME ". /usr/share/doc/" PRODUCT_NAME "/examples/" PRODUCT_NAME ".yaml " \
+    "explains all settings.\n"
+
+/* How long the code for the other machines is valid. */
+#define INVITE_MINUTES ((uint64_t)15)
+#define INVITE_MS      (INVITE_MINUTES * 60 * 1000)
+
+/* The file with the settings of this node. */
+const char *invite_path(const struct ctl *ctl);
+
+/* Prints the code and the command for the other machines, and waits until they have their settings,
+ * which come from the file of this node. Returns an exit status. */
+int invite(struct ctl *ctl, const struct plan_node nodes[], uint32_t count);
+
+/* Fails if this machine has no settings that others could get. Call it before you change the
+ * cluster for a node that is to be invited. */
+MUST_CHECK enum status invite_check(struct ctl *ctl, struct err *err);
+
+/* Takes the "NAME=ADDRESS" of a new node apart. INVALID if it cannot have this name or address. */
+MUST_CHECK enum status invite_read_node(const char *text, struct plan_node *node, struct err *err);
+
+/* A new password for the setting at `path`. If this machine has settings, because the command was
+ * interrupted and is run again, it is theirs. NULL if the tree is full. */
+const char *invite_password(struct ctl *ctl, const char *path);
+
+/* Says that a node has its settings, or that somebody was refused; see struct handout. */
+void invite_tell(const struct handout_item *item, const char *address, const char *why);
+
+/* Whether something else uses the ports of the node now, and will stop before the daemon starts. */
+enum invite_place {
+    INVITE_ALONE,
+    INVITE_BESIDE,
+};
+
+/*
+ * Writes the settings of this machine, with all that the daemon needs around them. REFUSED if it
+ * has other settings, INVALID if they do not fit this machine.
+ */
+MUST_CHECK enum status invite_settle(
+    struct ctl *ctl, const struct node *root, const char *text, enum invite_place place,
+    struct err *err);
+
+/* Starts the daemon, or says how. Returns an exit status. */
+int invite_start(const struct ctl *ctl);
+
+#endif

@@ -1,0 +1,65 @@
+/*
+ * cli/setup/plan.h - the settings of the nodes of a new cluster.
+ *
+ * There is one plan for the first node. The settings of each other node are those of the node that
+ * gives them, with another name and other addresses. So what somebody has changed in his file since
+ * the cluster was made is in the file of a node that joins later, too.
+ */
+#ifndef PGBATON_CLI_PLAN_H
+#define PGBATON_CLI_PLAN_H
+
+#include "base/status.h"
+#include "conf/conf.h"
+#include "conf/tree.h"
+
+#define PLAN_NODES_MAX    16
+#define PLAN_ADDRESS_SIZE 46
+
+/* Where the daemon tells PgBouncer the address of the primary. */
+#define PLAN_DATABASES_FILE "/var/lib/postgresql/databases.ini"
+
+struct plan_node {
+    char name[CONF_NAME_MAX];
+    char address[PLAN_ADDRESS_SIZE]; /* Of IPv4 or IPv6, as the system prints it. */
+    bool witness;
+    bool reads_only; /* It has no vote, and does not become the primary. */
+    /* The cluster has its data already. So this node must never begin an empty one, not even with
+     * others that are as new, while those with the data are down. */
+    bool joins;
+    const struct node *tags; /* Of the node whose place it takes; NULL: none. */
+    const struct node
+        *peers; /* GET /state: those that a node of the cluster reaches; NULL: none. */
+};
+
+struct plan {
+    const char *scope;
+    struct plan_node nodes[PLAN_NODES_MAX];
+    uint32_t node_count;
+    uint32_t self; /* The node on this machine. */
+    bool is_synchronous;
+    const char *vip;     /* NULL: none. */
+    bool has_pgbouncers; /* One on each node with a PostgreSQL. */
+    const char *data_dir;
+    const char *bin_dir;
+    const char *raft_password;
+    const char *superuser_password;
+    const char *replication_password;
+};
+
+/* Takes "NAME=ADDRESS" apart. INVALID if it has another form. Neither part is checked itself. */
+MUST_CHECK enum status plan_read_node(const char *text, struct plan_node *node, struct err *err);
+
+/* INVALID if a new cluster or node should not have this name. Old ones may have odd names. */
+MUST_CHECK enum status plan_check_name(const char *name, struct err *err);
+
+/* The settings of the first node. NULL if the tree is full. */
+struct node *plan_first(struct tree *tree, const struct plan *plan);
+
+/*
+ * Changes the settings of one node to those of another one. `root` is a copy that the caller may
+ * change. INVALID if they are those of a witness and the other node needs a PostgreSQL.
+ */
+MUST_CHECK enum status plan_other(
+    struct tree *tree, struct node *root, const struct plan_node *node, struct err *err);
+
+#endif

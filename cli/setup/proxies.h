@@ -1,0 +1,21 @@
+/*
+ * cli/setup/proxies.h - writes the files of the programs between the clients and the cluster.
+ */
+#ifndef PGBATON_CLI_PROXIES_H
+#define PGBATON_CLI_PROXIES_H
+
+#include "base/text.h"
+#include "cli/setup/plan.h"
+
+/* The size of a buffer that is large enough for each of these files. */
+#define PROXIES_BYTES ((size_t)16 << 10)
+
+void proxies_add_haproxy(const struct plan *plan, struct text *out);
+
+/* It leads to the vip, or to HAProxy on the same machine. */
+void proxies_add_pgbouncer(const struct plan *plan, struct text *out);
+
+/* One address, such as "10.0.0.101/24", for all machines that run HAProxy. */
+void proxies_add_keepalived(const char *address, const char *interface, struct text *out);
+
+#endif

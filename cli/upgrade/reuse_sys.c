@@ -1,0 +1,528 @@
+/*
+ * NEW_DATA.rest on the node of the primary has four files: what pg_controldata said of the old
+ * cluster and of the new one, the files with two names, and an archive of all others.
+ */
+#include "cli/upgrade/reuse_sys.h"
+
+#include <errno.h>
+#include <fts.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "base/text.h"
+#include "cli/run_sys.h"
+#include "pgctl/format/controldata.h"
+#include "pgctl/os/programs_sys.h"
+
+#define OLD_CONTROL "old"
+#define NEW_CONTROL "new"
+#define LINKS       "links" /* "OLD/PATH\tNEW/PATH\n" */
+#define ARCHIVE     "archive.tar"
+#define NAMES       "names"
+
+#define PATH_SIZE     (UPGRADE_PATH_SIZE + 128)
+#define LINE_SIZE     2048
+#define CONTROL_BYTES 16384
+#define PIECE_BYTES   (4 << 20)
+
+static void rest_path(const char *data, const char *name, char path[PATH_SIZE])
+{
+    (void)snprintf(path, PATH_SIZE, "%s.rest%s%s", data, name[0] == '\0' ? "" : "/", name);
+}
+
+static void control_path(const char *data, const char *suffix, char path[PATH_SIZE])
+{
+    (void)snprintf(path, PATH_SIZE, "%s/global/pg_control%s", data, suffix);
+}
+
+static enum status run_controldata(
+    const char *programs, const char *data, char output[CONTROL_BYTES], struct err *err)
+{
+    char program[PATH_SIZE];
+
+    (void)snprintf(program, sizeof program, "%s/pg_controldata", programs);
+    return run_program((const char *const[]){program, data, NULL}, output, CONTROL_BYTES) == 0
+               ? STATUS_OK
+               : ERR(err, IO, "%s %s failed: %.200s", program, data, output);
+}
+
+static enum status keep_controldata(
+    const char *programs, const char *data, const struct upgrade *upgrade, const char *name,
+    struct err *err)
+{
+    char output[CONTROL_BYTES];
+    char path[PATH_SIZE];
+    enum status status = run_controldata(programs, data, output, err);
+
+    rest_path(upgrade->new_data, name, path);
+    return status == STATUS_OK ? file_replace(path, output, strlen(output), 0600, err) : status;
+}
+
+/* --- On the node of the primary --- */
+
+enum status reuse_begin(const struct upgrade *upgrade, struct err *err)
+{
+    char dir[PATH_SIZE];
+    enum status status = reuse_remove(upgrade, err);
+
+    rest_path(upgrade->new_data, "", dir);
+    status = status == STATUS_OK ? file_make_dirs(dir, 0700, err) : status;
+    return status == STATUS_OK
+               ? keep_controldata(
+                     upgrade->old_programs, upgrade->old_data, upgrade, OLD_CONTROL, err)
+               : status;
+}
+
+struct pg_position reuse_old_checkpoint(const struct upgrade *upgrade)
+{
+    char path[PATH_SIZE];
+    char text[CONTROL_BYTES];
+    struct controldata control;
+    struct err err;
+
+    rest_path(upgrade->new_data, OLD_CONTROL, path);
+    return file_read(path, text, sizeof text, NULL, &err) == STATUS_OK &&
+                   controldata_parse(text, &control, &err) == STATUS_OK
+               ? (struct pg_position){.timeline = control.timeline, .lsn = control.checkpoint_lsn}
+               : (struct pg_position){.lsn = 0};
+}
+
+bool reuse_has_begun(const struct upgrade *upgrade)
+{
+    char dir[PATH_SIZE];
+
+    rest_path(upgrade->new_data, "", dir);
+    return file_exists(dir);
+}
+
+/* A server changes its control file when it starts. */
+bool reuse_is_fresh(const struct upgrade *upgrade)
+{
+    char path[PATH_SIZE];
+    char kept[CONTROL_BYTES];
+    char now[CONTROL_BYTES];
+    struct err err;
+
+    rest_path(upgrade->new_data, NEW_CONTROL, path);
+    return file_read(path, kept, sizeof kept, NULL, &err) == STATUS_OK &&
+           run_controldata(upgrade->new_programs, upgrade->new_data, now, &err) == STATUS_OK &&
+           text_equal(kept, now);
+}
+
+enum status reuse_remove(const struct upgrade *upgrade, struct err *err)
+{
+    char dir[PATH_SIZE];
+
+    rest_path(upgrade->new_data, "", dir);
+    return file_remove_tree(dir, err);
+}
+
+struct file {
+    ino_t inode;
+    char *path; /* Below the data directory. */
+};
+
+struct files {
+    struct file *items;
+    size_t count;
+    size_t size;
+};
+
+static void add_file(struct files *files, ino_t inode, const char *path)
+{
+    if (files->count == files->size) {
+        files->size = files->size == 0 ? 1024 : 2 * files->size;
+        files->items = realloc(files->items, files->size * sizeof *files->items);
+        ASSERT(files->items != NULL);
+    }
+    files->items[files->count] = (struct file){.inode = inode, .path = strdup(path)};
+    ASSERT(files->items[files->count].path != NULL);
+    files->count++;
+}
+
+static int compare_files(const void *a, const void *b)
+{
+    const ino_t left = ((const struct file *)a)->inode;
+    const ino_t right = ((const struct file *)b)->inode;
+
+    return (left > right) - (left < right);
+}
+
+static enum status open_tree(const char *data, FTS **tree, struct err *err)
+{
+    char *path = strdup(data);
+    char *const paths[] = {path, NULL};
+
+    ASSERT(path != NULL);
+    *tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    free(path);
+    return *tree != NULL ? STATUS_OK : ERR(err, IO, "could not read \"%s\"", data);
+}
+
+static enum status list_old(const char *data, struct files *files, struct err *err)
+{
+    FTS *tree = NULL;
+    enum status status = open_tree(data, &tree, err);
+
+    for (FTSENT *at = NULL; status == STATUS_OK && (at = fts_read(tree)) != NULL;) {
+        if (at->fts_info == FTS_F && at->fts_statp->st_nlink > 1) {
+            add_file(files, at->fts_statp->st_ino, at->fts_path + strlen(data) + 1);
+        }
+    }
+    if (tree != NULL) {
+        (void)fts_close(tree);
+    }
+    if (files->count > 0) {
+        qsort(files->items, files->count, sizeof *files->items, compare_files);
+    }
+    return status;
+}
+
+/* Writes each name into one of the two lists. */
+static enum status part_new(
+    const char *data, const struct files *old, FILE *links, FILE *names, struct err *err)
+{
+    FTS *tree = NULL;
+    enum status status = open_tree(data, &tree, err);
+
+    for (FTSENT *at = NULL; status == STATUS_OK && (at = fts_read(tree)) != NULL;) {
+        const struct file key = {.inode = at->fts_statp->st_ino};
+        const struct file *found = NULL;
+
+        if (at->fts_info == FTS_DNR || at->fts_info == FTS_ERR || at->fts_info == FTS_NS) {
+            status = ERR(err, IO, "could not read \"%s\"", at->fts_path);
+            break;
+        }
+        if (at->fts_level == 0 || at->fts_info == FTS_DP) {
+            continue;
+        }
+        if (text_equal(at->fts_name, "pg_upgrade_output.d")) { /* Logs. */
+            (void)fts_set(tree, at, FTS_SKIP);
+            continue;
+        }
+        if (at->fts_info == FTS_SL) { /* What it leads to has files of both versions. */
+            status = ERR(err, REFUSED, "there are tablespaces");
+            break;
+        }
+        if (at->fts_info == FTS_F && at->fts_statp->st_nlink > 1 && old->count > 0) {
+            found = bsearch(&key, old->items, old->count, sizeof key, compare_files);
+        }
+        if (found != NULL) {
+            (void)fprintf(links, "%s\t%s\n", found->path, at->fts_path + strlen(data) + 1);
+        } else {
+            (void)fprintf(names, "%s%c", at->fts_path + strlen(data) + 1, '\0');
+        }
+    }
+    if (tree != NULL) {
+        (void)fts_close(tree);
+    }
+    return status;
+}
+
+/* 1 if something is missing in the file. */
+static int close_list(FILE *file)
+{
+    const bool is_cut = file != NULL && ferror(file) != 0;
+
+    return file != NULL && (fclose(file) != 0 || is_cut) ? 1 : 0;
+}
+
+static enum status write_lists(
+    const struct upgrade *upgrade, const char *links_path, const char *names_path, struct err *err)
+{
+    struct files old = {.count = 0};
+    FILE *links = fopen(links_path, "we");
+    FILE *names = fopen(names_path, "we");
+    enum status status = links == NULL || names == NULL
+                             ? ERR(err, IO, "could not write \"%s\"", links_path)
+                             : list_old(upgrade->old_data, &old, err);
+
+    if (status == STATUS_OK) {
+        status = part_new(upgrade->new_data, &old, links, names, err);
+    }
+    if (close_list(links) + close_list(names) > 0 && status == STATUS_OK) {
+        status = ERR(err, IO, "could not write \"%s\": %s", links_path, strerror(errno));
+    }
+    for (size_t i = 0; i < old.count; i++) {
+        free(old.items[i].path);
+    }
+    free(old.items);
+    return status;
+}
+
+enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
+{
+    char links[PATH_SIZE];
+    char names[PATH_SIZE];
+    char archive[PATH_SIZE];
+    char output[1024];
+    enum status status;
+
+    rest_path(upgrade->new_data, LINKS, links);
+    rest_path(upgrade->new_data, NAMES, names);
+    rest_path(upgrade->new_data, ARCHIVE, archive);
+    status = keep_controldata(upgrade->new_programs, upgrade->new_data, upgrade, NEW_CONTROL, err);
+    status = status != STATUS_OK ? status : write_lists(upgrade, links, names, err);
+    if (status == STATUS_OK &&
+        run_program(
+            (const char *const[]){
+                "tar", "--create", "--file", archive, "--directory", upgrade->new_data,
+                "--no-recursion", "--null", "--files-from", names, NULL},
+            output, sizeof output) != 0) {
+        status = ERR(err, IO, "tar failed: %.200s", output);
+    }
+    return status;
+}
+
+void reuse_command(const char *settings, const char *old_data, char *command, size_t size)
+{
+    char program[UPGRADE_PATH_SIZE] = CTL_NAME;
+    char *path = realpath(settings, NULL);
+    const ssize_t length = readlink("/proc/self/exe", program, sizeof program - 1);
+
+    program[length > 0 ? (size_t)length : strlen(CTL_NAME)] = '\0';
+    (void)snprintf(
+        command, size, "%s -c '%s' upgrade --reuse '%s'", program, path == NULL ? settings : path,
+        old_data);
+    free(path);
+}
+
+/* --- On the node of a replica --- */
+
+static enum status read_piece(
+    struct query *query, const char *name, uint64_t offset, FILE *file, size_t *length,
+    struct err *err)
+{
+    char sql[256];
+    const char *digits;
+    enum status status;
+
+    (void)snprintf(
+        sql, sizeof sql,
+        "SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file(pg_catalog.concat("
+        "pg_catalog.current_setting('data_directory'), '.rest/%s'), %" PRIu64 ", %d), 'hex')",
+        name, offset, PIECE_BYTES);
+    status = query_run(query, sql, err);
+    digits = status == STATUS_OK ? query_value(query, 0, 0) : NULL;
+    *length = digits == NULL ? 0 : strlen(digits) / 2;
+    for (size_t i = 0; i < *length; i++) {
+        const char pair[] = {digits[2 * i], digits[2 * i + 1], '\0'};
+
+        if (fputc((int)strtoul(pair, NULL, 16), file) == EOF) {
+            return ERR(err, IO, "could not write: %s", strerror(errno));
+        }
+    }
+    return status;
+}
+
+static enum status fetch(
+    struct query *query, const char *name, const char *data, char path[PATH_SIZE], struct err *err)
+{
+    size_t length = 1;
+    enum status status = STATUS_OK;
+    FILE *file;
+
+    rest_path(data, name, path);
+    file = fopen(path, "we");
+    if (file == NULL) {
+        return ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
+    }
+    for (uint64_t offset = 0; status == STATUS_OK && length > 0; offset += length) {
+        status = read_piece(query, name, offset, file, &length, err);
+    }
+    if (fclose(file) != 0 && status == STATUS_OK) {
+        status = ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
+    }
+    return status;
+}
+
+static enum status fetch_controldata(
+    struct query *query, const char *name, const char *data, struct controldata *control,
+    struct err *err)
+{
+    char path[PATH_SIZE];
+    char text[CONTROL_BYTES];
+    enum status status = fetch(query, name, data, path, err);
+
+    status = status == STATUS_OK ? file_read(path, text, sizeof text, NULL, err) : status;
+    return status == STATUS_OK ? controldata_parse(text, control, err) : status;
+}
+
+static enum status read_own_controldata(
+    const char *data, struct controldata *control, struct err *err)
+{
+    char programs[UPGRADE_PATH_SIZE];
+    char path[PATH_SIZE];
+    char text[CONTROL_BYTES];
+    enum status status;
+
+    (void)snprintf(path, sizeof path, "%s/PG_VERSION", data);
+    status = file_read(path, text, sizeof text, NULL, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (!programs_find(
+            "pg_controldata", "", "", (uint32_t)strtoul(text, NULL, 10), programs,
+            sizeof programs)) {
+        return ERR(err, NOT_FOUND, "the programs of the old version are missing");
+    }
+    status = run_controldata(programs, data, text, err);
+    return status == STATUS_OK ? controldata_parse(text, control, err) : status;
+}
+
+/* Whether the files of the tables are the same, and the rest belongs to this cluster. */
+static enum status compare(
+    struct query *query, const char *old_data, const char *new_data, struct err *err)
+{
+    struct controldata primary;
+    struct controldata own;
+    struct controldata upgraded;
+    char identifier[24];
+    enum status status = fetch_controldata(query, OLD_CONTROL, new_data, &primary, err);
+
+    status = status != STATUS_OK ? status
+                                 : fetch_controldata(query, NEW_CONTROL, new_data, &upgraded, err);
+    status = status != STATUS_OK ? status : read_own_controldata(old_data, &own, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (!controldata_has_all(&own, &primary)) {
+        return ERR(
+            err, REFUSED,
+            "\"%s\" was not stopped at the same checkpoint as the primary before the upgrade",
+            old_data);
+    }
+    status = query_run(query, "SELECT system_identifier FROM pg_catalog.pg_control_system()", err);
+    (void)snprintf(identifier, sizeof identifier, "%" PRIu64, upgraded.system_identifier);
+    return status != STATUS_OK || text_equal(query_value(query, 0, 0), identifier)
+               ? status
+               : ERR(err, REFUSED, "the primary has another database than that of the upgrade");
+}
+
+/*
+ * A standby has no unlogged tables, only their empty form, and may lack the maps of free space and
+ * of visible pages. It makes all of these anew.
+ */
+static bool may_be_missing(const char *path)
+{
+    const char *name = strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
+    const size_t digits = strspn(name, "0123456789");
+    char init[PATH_SIZE];
+
+    (void)snprintf(init, sizeof init, "%.*s_init", (int)((size_t)(name - path) + digits), path);
+    return text_starts_with(name + digits, "_fsm") || text_starts_with(name + digits, "_vm") ||
+           file_exists(init);
+}
+
+static enum status make_links(
+    const char *list, const char *old_data, const char *new_data, struct err *err)
+{
+    char line[LINE_SIZE];
+    FILE *file = fopen(list, "re");
+    enum status status = file == NULL ? ERR(err, IO, "could not read \"%s\"", list) : STATUS_OK;
+
+    while (status == STATUS_OK && fgets(line, sizeof line, file) != NULL) {
+        char *name = line;
+        const char *old_name = strsep(&name, "\t");
+        char from[PATH_SIZE + LINE_SIZE];
+        char to[PATH_SIZE + LINE_SIZE];
+
+        if (name == NULL || name[strcspn(name, "\n")] != '\n') {
+            status = ERR(err, INVALID, "\"%s\" is not a list of files", list);
+            break;
+        }
+        name[strcspn(name, "\n")] = '\0';
+        (void)snprintf(from, sizeof from, "%s/%s", old_data, old_name);
+        (void)snprintf(to, sizeof to, "%s/%s", new_data, name);
+        if (link(from, to) != 0 && (errno != ENOENT || !may_be_missing(from))) {
+            status = ERR(err, IO, "could not link \"%s\" to \"%s\": %s", to, from, strerror(errno));
+        }
+    }
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    return status;
+}
+
+/* Nobody may start the old version with files that the new one changes, or link them a second time.
+ * A second name and then file_remove() put this on the disk before the first link. */
+static enum status take_control_away(const char *data, struct err *err)
+{
+    char control[PATH_SIZE];
+    char away[PATH_SIZE];
+
+    control_path(data, "", control);
+    control_path(data, ".old", away);
+    return link(control, away) == 0
+               ? file_remove(control, err)
+               : ERR(err, IO, "could not link \"%s\": %s", control, strerror(errno));
+}
+
+static enum status bring_control_back(const char *data, struct err *err)
+{
+    char control[PATH_SIZE];
+    char away[PATH_SIZE];
+
+    control_path(data, "", control);
+    control_path(data, ".old", away);
+    return rename(away, control) == 0
+               ? STATUS_OK
+               : ERR(err, IO, "could not rename \"%s\": %s", away, strerror(errno));
+}
+
+static enum status fill(
+    struct query *query, const char *old_data, const char *new_data, struct err *err)
+{
+    char archive[PATH_SIZE];
+    char links[PATH_SIZE];
+    char output[1024];
+    struct err ignored;
+    enum status status = fetch(query, ARCHIVE, new_data, archive, err);
+
+    status = status != STATUS_OK ? status : fetch(query, LINKS, new_data, links, err);
+    if (status == STATUS_OK &&
+        run_program(
+            (const char *const[]){
+                "tar", "--extract", "--file", archive, "--directory", new_data, NULL},
+            output, sizeof output) != 0) {
+        status = ERR(err, IO, "tar failed: %.200s", output);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = take_control_away(old_data, err);
+    if (status == STATUS_OK) {
+        status = make_links(links, old_data, new_data, err);
+        if (status != STATUS_OK && bring_control_back(old_data, &ignored) != STATUS_OK) {
+            err_add_context(err, "%s", ignored.text);
+        }
+    }
+    return status;
+}
+
+enum status reuse_take(
+    const struct query_target *primary, const char *old_data, const char *new_data, struct err *err)
+{
+    char dir[PATH_SIZE];
+    struct query *query = NULL;
+    struct err ignored;
+    enum status status;
+
+    rest_path(new_data, "", dir);
+    status = file_make_dirs(dir, 0700, err);
+    status = status != STATUS_OK ? status : query_open(primary, &query, err);
+    status = status != STATUS_OK ? status : compare(query, old_data, new_data, err);
+    status = status != STATUS_OK ? status : fill(query, old_data, new_data, err);
+    query_close(query);
+    if (file_remove_tree(dir, &ignored) != STATUS_OK && status == STATUS_OK) {
+        (void)fprintf(stderr, "%s\n", ignored.text); /* It takes only room. */
+    }
+    return status;
+}

@@ -1,0 +1,83 @@
+/*
+ * cli/upgrade/upgrade_node.h - what a major upgrade does on one node. The functions print what
+ * fails, and return exit statuses. Each does its work as the owner of the files that it touches.
+ */
+#ifndef PGBATON_CLI_UPGRADE_NODE_H
+#define PGBATON_CLI_UPGRADE_NODE_H
+
+#include "cli/ctl.h"
+#include "cli/upgrade/upgrade_sys.h"
+#include "conf/load_sys.h"
+
+struct upgrade_node {
+    struct ctl *ctl;
+    const char *settings;  /* The path of the file. */
+    struct conf_file file; /* Those before the upgrade. */
+    bool witness;          /* It has no data, so `upgrade` is not set. */
+    struct upgrade upgrade;
+    char *text; /* The new settings. */
+};
+
+/* Reads the settings, which is enough for upgrade_node_has_run(). The second function also finds
+ * the programs and directories of both versions. `bin_dir` and `data_dir` are NULL or an option of
+ * the user. */
+int upgrade_node_read(struct ctl *ctl, struct upgrade_node *node);
+int upgrade_node_find(
+    struct ctl *ctl, const char *to, const char *bin_dir, const char *data_dir,
+    struct upgrade_node *node);
+
+/* On the other nodes: whether there is a place for the new data. */
+int upgrade_node_is_free(const struct upgrade_node *node);
+
+/* On the node of the primary: whether pg_upgrade can take over the data. Makes the new directory,
+ * which the second function removes. */
+int upgrade_node_check(const struct upgrade_node *node);
+int upgrade_node_remove(const struct upgrade_node *node);
+
+/* On the node of the primary: PostgreSQL stops, and the new directory gets its data. If this fails,
+ * the old one is as it was. `can_reuse`: the replicas can keep their tables. */
+int upgrade_node_run(const struct upgrade_node *node, bool *can_reuse);
+
+/* True if pg_upgrade has taken over the data, or has stopped in the middle. The second function
+ * makes the old directory what it was. */
+bool upgrade_node_has_run(const struct upgrade_node *node);
+int upgrade_node_undo(const struct upgrade_node *node);
+
+/* Stops what pg_upgrade has left running with the old data. */
+int upgrade_node_end_servers(const struct upgrade_node *node);
+
+/*
+ * Ends PostgreSQL and the daemon, and puts the node onto the new settings and an empty store.
+ * `config` is that of the cluster; NULL: another node begins the new cluster with it. `reuses`: the
+ * replica keeps its tables.
+ */
+int upgrade_node_leave(struct upgrade_node *node, const struct node *config, bool reuses);
+
+/* Starts the daemon, if it does not run. */
+int upgrade_node_start(const struct upgrade_node *node);
+
+/* True if the node has left, and nobody has said that it stays with the new version. */
+bool upgrade_node_has_left(const char *settings);
+
+/* The new version runs, or has run, with the new data. */
+bool upgrade_node_is_in_use(const struct upgrade_node *node);
+
+/* The old data are still what they were. */
+bool upgrade_node_is_whole(const struct upgrade_node *node);
+
+/* Goes back into the old cluster, before the new version was in use anywhere. */
+int upgrade_node_back(struct upgrade_node *node);
+
+/* Like upgrade_node_leave(), but to the old version. Its data stay only if they are whole. */
+int upgrade_node_return(struct upgrade_node *node, const struct node *config);
+
+/* The same for a node that has its old settings again, because the command was interrupted. */
+int upgrade_node_return_again(struct upgrade_node *node);
+
+/* The daemon of a replica runs this, to fill its new directory. `leader` is the member. */
+int upgrade_node_reuse(struct ctl *ctl, const struct node *leader, const char *old_data);
+
+/* Removes the data and settings of before. */
+int upgrade_node_forget(struct upgrade_node *node, bool force);
+
+#endif

@@ -1,0 +1,81 @@
+/*
+ * cli/upgrade/upgrade_sys.h - takes the data of this node to another major version of PostgreSQL,
+ * by PostgreSQL's own pg_upgrade.
+ *
+ * All functions run as the owner of the data directory. If a program fails, they print what it said
+ * on standard error.
+ */
+#ifndef PGBATON_CLI_UPGRADE_SYS_H
+#define PGBATON_CLI_UPGRADE_SYS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/status.h"
+#include "conf/conf.h"
+
+#define UPGRADE_PATH_SIZE 1024
+
+struct upgrade {
+    uint32_t from; /* 15 */
+    uint32_t to;   /* 18 */
+    const char *user;
+    const char *password; /* NULL: none. */
+    char old_programs[UPGRADE_PATH_SIZE];
+    char new_programs[UPGRADE_PATH_SIZE];
+    char old_data[UPGRADE_PATH_SIZE];
+    char new_data[UPGRADE_PATH_SIZE];
+    bool is_ours; /* An upgrade has made `new_data`, so it may be removed. */
+};
+
+/*
+ * Finds the programs of both versions. The new directories can be NULL. Then the programs are those
+ * of the packages, and the data are next to the old ones: /var/lib/postgresql/18/demo after
+ * /var/lib/postgresql/15/demo. `upgrade` borrows from `conf`.
+ */
+MUST_CHECK enum status upgrade_find(
+    const struct conf_postgresql *conf, uint32_t to, const char *new_programs, const char *new_data,
+    struct upgrade *upgrade, struct err *err);
+
+/* The same after the upgrade, when `now` are the settings. The old data and programs may be gone,
+ * or only in part: somebody removes them, and the power is lost. */
+MUST_CHECK enum status upgrade_find_again(
+    const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
+    struct upgrade *upgrade, struct err *err);
+
+/* The major version of a data directory; 0 if there is none. */
+uint32_t upgrade_read_version(const char *data);
+
+/* Makes the new directory, which must not exist, and asks pg_upgrade whether it can take over the
+ * data. PostgreSQL runs meanwhile. */
+MUST_CHECK enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err);
+
+/* Makes the databases ready for pg_upgrade, which is no change that users notice. */
+MUST_CHECK enum status upgrade_smooth(const struct upgrade *upgrade, struct err *err);
+
+/* Stops the PostgreSQL that has the old or the new data, if one runs. */
+MUST_CHECK enum status upgrade_stop(const struct upgrade *upgrade, struct err *err);
+
+/* Stops what pg_upgrade has started, if it was killed itself. */
+MUST_CHECK enum status upgrade_end_servers(const struct upgrade *upgrade, struct err *err);
+
+/* Fills the new directory. The files of the tables are then in both. */
+MUST_CHECK enum status upgrade_run(const struct upgrade *upgrade, struct err *err);
+
+/* True if upgrade_run() has succeeded, or has failed at its end. */
+bool upgrade_has_run(const struct upgrade *upgrade);
+
+/* True if the old version could start with its data. */
+bool upgrade_is_whole(const struct upgrade *upgrade);
+
+/* True if a daemon has already used the new directory, with data of the new version. */
+bool upgrade_is_in_use(const struct upgrade *upgrade);
+
+/* Makes the old directory what it was. The new one stays, because pg_upgrade has left its logs
+ * there. */
+MUST_CHECK enum status upgrade_undo(const struct upgrade *upgrade, struct err *err);
+
+/* Removes the new directory. */
+MUST_CHECK enum status upgrade_remove(const struct upgrade *upgrade, struct err *err);
+
+#endif

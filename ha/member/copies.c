@@ -1,0 +1,85 @@
+/*
+ * When a replica is restarted for its copies of logical slots.
+ *
+ * PostgreSQL reads its slots only when it starts (pgctl/local/slots/logical_uv.c). One replica at a
+ * time does it, so that reads go on, and synchronous commits have somebody to wait for. No replica
+ * does it unless a failover gains from it, nor in a pause or during a change of primary. If a
+ * restart has brought no usable copy, the next one comes later each time.
+ */
+#include "base/text.h"
+#include "base/time.h"
+#include "ha/ha_impl.h"
+
+/* After this time each node knows which other nodes want to restart. */
+#define WISH_MS 2000
+
+/* A replica that does not come back is not waited for any longer. */
+#define AWAY_MS 60000
+
+#define PAUSE_FIRST_MS 10000
+#define PAUSE_MOST_MS  600000
+
+void copies_tick(struct ha *ha)
+{
+    struct ha_copies *copies = &ha->copies;
+    const bool streams = text_equal(ha->facts.receiver_state, "streaming");
+    const bool is_paused = ha->dynamic.pause || pause_stands(ha);
+
+    if (!ha->facts.slots_wait || !streams || is_paused || ha->slots.needs_no_copies) {
+        copies->wish_ms = 0;
+    } else if (copies->wish_ms == 0) {
+        copies->wish_ms = ha->now_ms;
+    }
+    if (streams && ha->facts.slots_ready) {
+        copies->restart_count = 0;
+    }
+}
+
+/* Replicas that can take over go first. */
+static bool goes_first(const struct ha *ha, const struct ha_status *other)
+{
+    return other->nofailover != ha->settings.nofailover ? !other->nofailover
+                                                        : other->member.id < ha->self;
+}
+
+/* While it is away, this replica may be the only one for a failover, or for commits to wait for. */
+static bool is_missed(const struct ha *ha, const struct ha_status *other)
+{
+    return !other->streaming && !other->nostream &&
+           (!other->nofailover || (sync_is_wanted(ha) && !other->nosync));
+}
+
+static bool is_another_first(const struct ha *ha)
+{
+    const bool is_patient = time_since(ha->now_ms, ha->copies.wish_ms) < AWAY_MS;
+
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const uint64_t id = ha->cluster.members[i].id;
+        const struct ha_status *status = id == 0 ? NULL : ha_fresh_status(ha, id);
+        const bool is_replica = status != NULL && id != ha->self && !status->member.witness &&
+                                id != cluster_grantee(&ha->cluster);
+
+        if (is_replica && ((status->slots_wait && goes_first(ha, status)) ||
+                           (is_missed(ha, status) && is_patient))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool copies_begin_restart(struct ha *ha)
+{
+    struct ha_copies *copies = &ha->copies;
+
+    if (copies->wish_ms == 0 || ha_is_moving(ha) ||
+        time_since(ha->now_ms, copies->wish_ms) < WISH_MS ||
+        time_since(ha->now_ms, copies->restarted_ms) <
+            time_pause(PAUSE_FIRST_MS, copies->restart_count, PAUSE_MOST_MS) ||
+        is_another_first(ha)) {
+        return false;
+    }
+    copies->restart_count++;
+    copies->restarted_ms = ha->now_ms;
+    copies->wish_ms = 0;
+    return true;
+}

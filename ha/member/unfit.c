@@ -1,0 +1,153 @@
+/*
+ * A primary that lives and cannot serve, or that dies again and again: another node is better.
+ *
+ * pgctl/local/monitor/probe_uv.c tells what is wrong with the server, and here we decide for how
+ * long that is borne. It gives way only if a node can replace it that lacks no more than may be
+ * lost. If there is none, it stays: some sessions may still get their answers.
+ *
+ * No signal ends a process that waits for its disk. So the next primary has to wait for the end of
+ * the lease anyway, and the server is not killed before that. It only sends no more rounds. If the
+ * disk comes back before the grant is revoked, the rounds go on, and nothing has happened.
+ */
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "ha/ha_impl.h"
+
+/* Even if nothing is to be started in place: a disk may stand still for some seconds. */
+#define SILENT_LEAST_MS 10000
+
+#define DEATHS_MS 300000 /* Three deaths within this time are too many. */
+
+bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const uint64_t timeout_ms = ha->dynamic.primary_probe_timeout_ms;
+
+    if (facts->unfit == PG_FIT || facts->unfit == PG_UNFIT_SHUTTING) {
+        return facts->unfit != PG_FIT; /* No smart shutdown is taken back. */
+    }
+    if (facts->unfit == PG_UNFIT_BROKEN && facts->in_recovery) {
+        return true; /* No standby is granted in the hope that its files come back. */
+    }
+    if (facts->unfit == PG_UNFIT_BROKEN && facts->data == PG_DATA_BROKEN) {
+        return timeout_ms != 0; /* Files that are gone do not come back. */
+    }
+    return timeout_ms != 0 && time_since(now_ms, facts->unfit_since_ms) >= timeout_ms;
+}
+
+/* A standby need not stream any more: a server that hangs may send nothing. And no subscriber gets
+ * anything here either. */
+bool unfit_has_replacement(const struct ha *ha)
+{
+    struct choose_input input;
+
+    candidates_find(ha, CHOOSE_SERVING, &input);
+    for (uint32_t i = 0; i < input.count; i++) {
+        const enum choose_why_not why_not = choose_judge(&input, &input.candidates[i]);
+        /* It has not even got the marker of a new primary. */
+        const bool is_before_marker = why_not == CHOOSE_OTHER_LINE &&
+                                      input.candidates[i].marker_epoch == ha->cluster.last.parent;
+
+        if ((why_not == CHOOSE_ELIGIBLE || why_not == CHOOSE_NOT_STREAMING ||
+             why_not == CHOOSE_NO_FOLLOWER || why_not == CHOOSE_NO_SLOTS || is_before_marker) &&
+            choose_lag(&input, &input.candidates[i]) <= ha->dynamic.maximum_lag_bytes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void give_way(struct ha *ha, const char *why)
+{
+    ASSERT(ha->cluster.last.node == ha->self && ha->cluster.last.epoch != 0);
+    ha->unfit_epoch = ha->cluster.last.epoch;
+    text_copy_cut(ha->why_unfit, sizeof ha->why_unfit, why);
+}
+
+/* Nobody gets an answer out of it: a new start may help, even if it is the only server. */
+static bool is_silent_for_long(const struct ha *ha)
+{
+    const uint64_t patience_ms = u64_max(ha->dynamic.primary_start_timeout_ms, SILENT_LEAST_MS);
+
+    return ha->facts.unfit == PG_UNFIT_SILENT && unfit_is_known(ha, ha->now_ms) &&
+           time_since(ha->now_ms, ha->facts.unfit_since_ms) >= patience_ms;
+}
+
+static bool is_unkillable(const struct ha *ha)
+{
+    return ha->facts.unfit == PG_UNFIT_SILENT && ha->facts.waits_for_disk;
+}
+
+bool unfit_lets_lease_end(const struct ha *ha)
+{
+    return is_unkillable(ha) && !ha->dynamic.pause && !pause_is_set(ha) &&
+           unfit_is_known(ha, ha->now_ms) && unfit_has_replacement(ha);
+}
+
+enum unfit_remedy unfit_choose_remedy(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    ASSERT(ha_is_mine(ha) && ha->cluster.phase == CLUSTER_SERVING);
+    if (facts->unfit == PG_UNFIT_SHUTTING) {
+        return UNFIT_STOP;
+    }
+    if (unfit_lets_lease_end(ha)) {
+        give_way(ha, facts->why_unfit); /* Otherwise it would be granted again. */
+    } else if (ha->unfit_epoch == ha->cluster.last.epoch && !unfit_is_known(ha, ha->now_ms)) {
+        ha->unfit_epoch = 0; /* Its disk is back in time. */
+    }
+    /* People may want a pause that has not begun yet. */
+    if (is_unkillable(ha) || ha->dynamic.pause) {
+        return UNFIT_BEAR;
+    }
+    if (unfit_is_known(ha, ha->now_ms) && unfit_has_replacement(ha)) {
+        give_way(ha, facts->why_unfit);
+        return facts->unfit == PG_UNFIT_SILENT ? UNFIT_KILL : UNFIT_STOP;
+    }
+    return is_silent_for_long(ha) ? UNFIT_KILL : UNFIT_BEAR;
+}
+
+bool unfit_note_death(struct ha *ha)
+{
+    const uint64_t first_ms = ha->died_ms[0];
+    const bool too_often = first_ms != 0 && time_since(ha->now_ms, first_ms) < DEATHS_MS;
+    char why[PG_TEXT_SIZE];
+
+    ha->died_ms[0] = ha->died_ms[1];
+    ha->died_ms[1] = ha->now_ms;
+    if (too_often) {
+        (void)snprintf(
+            why, sizeof why, "it died or did not start three times within %llu s",
+            (unsigned long long)(time_since(ha->now_ms, first_ms) / 1000));
+        give_way(ha, why);
+    }
+    return too_often;
+}
+
+/* What people and the leader are told. It stays until the server is fit again, or another epoch has
+ * begun. The files of initdb are not started before the first grant, so nothing would end it there.
+ */
+void unfit_tick(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    if (unfit_is_known(ha, ha->now_ms)) {
+        if (!text_equal(ha->why_unfit, facts->why_unfit)) {
+            text_copy_cut(ha->why_unfit, sizeof ha->why_unfit, facts->why_unfit);
+            ha_note(
+                ha, HA_NOTE_UNFIT, facts->start_epoch, ha->self, "%s%s", facts->why_unfit,
+                facts->in_recovery || facts->unfit == PG_UNFIT_SHUTTING || unfit_has_replacement(ha)
+                    ? ""
+                    : "; it stays primary, because no other node may take over");
+        }
+    } else if (
+        (facts->run == PG_RUN_UP || ha->cluster.last.epoch == 0) &&
+        (ha->unfit_epoch == 0 || ha->unfit_epoch != ha->cluster.last.epoch)) {
+        ha->why_unfit[0] = '\0';
+    }
+}

@@ -1,0 +1,282 @@
+#include "ha/report/view.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "ha/ha_impl.h"
+
+/* People see a member as it last said it was for one ttl, within these limits. A status comes at
+ * least once a second. */
+#define FRESH_MIN_MS 2000
+#define FRESH_MAX_MS 5000
+
+const char *ha_state_name(enum ha_member_state state)
+{
+    switch (state) {
+    case HA_STATE_INITDB:
+        return "initializing new cluster";
+    case HA_STATE_INITDB_FAILED:
+        return "initdb failed";
+    case HA_STATE_CUSTOM_BOOTSTRAP:
+        return "running custom bootstrap script";
+    case HA_STATE_CUSTOM_BOOTSTRAP_FAILED:
+        return "custom bootstrap failed";
+    case HA_STATE_CREATING_REPLICA:
+        return "creating replica";
+    case HA_STATE_RUNNING:
+        return "running";
+    case HA_STATE_STARTING:
+        return "starting";
+    case HA_STATE_CUSTOM_BOOTSTRAP_STARTING:
+        return "starting after custom bootstrap";
+    case HA_STATE_START_FAILED:
+        return "start failed";
+    case HA_STATE_RESTARTING:
+        return "restarting";
+    case HA_STATE_RESTART_FAILED:
+        return "restart failed";
+    case HA_STATE_STOPPING:
+        return "stopping";
+    case HA_STATE_STOPPED:
+        return "stopped";
+    case HA_STATE_STOP_FAILED:
+        return "stop failed";
+    case HA_STATE_CRASHED:
+        return "crashed";
+    case HA_STATE_UNKNOWN:
+        return "unknown";
+    }
+    UNREACHABLE();
+}
+
+const char *ha_role_name(enum ha_member_role role)
+{
+    switch (role) {
+    case HA_ROLE_UNINITIALIZED:
+        return "uninitialized";
+    case HA_ROLE_REPLICA:
+        return "replica";
+    case HA_ROLE_PROMOTED:
+        return "promoted";
+    case HA_ROLE_PRIMARY:
+        return "primary";
+    case HA_ROLE_DEMOTED:
+        return "demoted";
+    case HA_ROLE_WITNESS:
+        return "witness";
+    case HA_ROLE_STANDBY_LEADER:
+        return "standby_leader";
+    case HA_ROLE_UNKNOWN:
+        return "unknown";
+    }
+    UNREACHABLE();
+}
+
+const char *ha_replication_state(bool streaming, bool restores_wal)
+{
+    if (streaming) {
+        return "streaming";
+    }
+    return restores_wal ? "in archive recovery" : "";
+}
+
+static const char *replication_state(const struct pg_facts *facts)
+{
+    return facts->run == PG_RUN_UP && facts->in_recovery
+               ? ha_replication_state(
+                     text_equal(facts->receiver_state, "streaming"), facts->restores_wal)
+               : "";
+}
+
+/* Without a primary the lag is measured from the last one, because then somebody has to choose. */
+static uint64_t leader_lsn(const struct ha *ha)
+{
+    const struct ha_status *primary =
+        ha->cluster.phase == CLUSTER_SERVING ? ha_known_status(ha, ha->cluster.last.node) : NULL;
+
+    return u64_max(candidates_last_lsn(ha), primary == NULL ? 0 : primary->position.lsn);
+}
+
+void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const uint64_t epoch = ha->cluster.epoch;
+    const bool serving = ha->cluster.phase == CLUSTER_SERVING && ha_is_granted(ha);
+    /* Another node may have taken over with a proof while the lease here still runs. */
+    const bool is_left = sync_standbys_prove(ha) &&
+                         time_since(now_ms, ha->holder.completed_sent_ms) >= rounds_soon(ha);
+    const bool has_lease = ha->holder.epoch == epoch && lease_holder_runs(&ha->holder, now_ms) &&
+                           !is_left && !standstill_is_in_doubt(ha) && facts->guard_fenced < epoch;
+    const bool lease =
+        serving && !ha->raft.retired && (has_lease || (pause_stands(ha) && pause_is_free(ha)));
+    const bool fit = !unfit_is_known(ha, now_ms);
+    const bool cluster_known =
+        time_since(now_ms, u64_max(ha->seen_ms, ha->start_ms)) < ha_ttl(ha) ||
+        ha->raft.leader_id != 0;
+    /* A standby that is cut off does not hear that commits wait for another one. */
+    const bool is_waited_for = cluster_known && sync_waits_for(ha, ha->self);
+
+    *health = (struct ha_health){
+        .lease = lease,
+        .primary = lease && fit && facts->run == PG_RUN_UP && facts->writable_start &&
+                   facts->start_epoch == epoch && !facts->in_recovery &&
+                   ha->stopping_epoch != epoch && !sync_keeps_clients_off(ha, now_ms),
+        .standby_leader =
+            lease && ha->cluster.last.standby && facts->run == PG_RUN_UP && facts->in_recovery,
+        .running = facts->run == PG_RUN_UP && !facts->mute && ha->action.kind != PG_ACTION_STOP,
+        .replica = fit && facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
+                   !facts->keeps_clients_out && ha->action.kind != PG_ACTION_PROMOTE,
+        .streaming = text_equal(facts->receiver_state, "streaming"),
+        .sync_standby = is_waited_for && !sync_is_quorum(ha),
+        .quorum_standby = is_waited_for && sync_is_quorum(ha),
+        .cut_off = supply_is_cut_off(ha, now_ms),
+        .noloadbalance = ha->settings.noloadbalance,
+        /* A daemon that has just started has not applied its log yet. */
+        .pause_wanted = ha->dynamic.pause || (ha->cluster.pause_index == 0 && pause_is_set(ha)),
+        .paused = ha->cluster.pause_index != 0 &&
+                  (!serving || facts->run != PG_RUN_UP || pause_is_free(ha) ||
+                   (pause_is_guarded(ha) && !(ha->dynamic.pause && ha->free_refusals > 0))),
+        .cluster_known = cluster_known,
+        .unlocked = ha->cluster.phase != CLUSTER_SERVING,
+        .witness = ha->settings.witness,
+        .failsafe = lease && ha->holder.by_failsafe,
+        .received_lsn = facts->received_lsn,
+        .replayed_lsn = facts->replayed_lsn,
+        .leader_lsn = leader_lsn(ha),
+        .maximum_lag_bytes = ha->dynamic.maximum_lag_bytes,
+        .replication_state = replication_state(facts),
+        .tags = ha->settings.tags,
+    };
+}
+
+static void fill_member(
+    const struct ha *ha, uint64_t id, uint64_t now_ms, struct ha_member_view *view)
+{
+    const struct cluster_member *member = cluster_find(&ha->cluster, id);
+
+    *view = (struct ha_member_view){.id = id, .self = id == ha->self};
+    if (member != NULL) {
+        view->member = *member;
+    }
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        if (ha->raft.members[i].id == id) {
+            view->in_raft = true;
+            view->voter = ha->raft.members[i].voter;
+        }
+    }
+    view->leader = ha->cluster.phase == CLUSTER_SERVING && cluster_grantee(&ha->cluster) == id;
+    view->sync_standby = sync_waits_for(ha, id) && !sync_is_quorum(ha);
+    view->quorum_standby = sync_waits_for(ha, id) && sync_is_quorum(ha);
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        const struct ha_peer *peer = &ha->peers[i];
+
+        if (peer->id == id && peer->heard_ms != 0) {
+            view->known = true;
+            view->heard_ago_ms = time_since(now_ms, peer->heard_ms);
+            view->fresh =
+                view->heard_ago_ms <= u64_min(u64_max(ha_ttl(ha), FRESH_MIN_MS), FRESH_MAX_MS);
+            view->status = peer->status;
+            if (member == NULL) {
+                view->member = peer->status.member;
+            }
+        }
+    }
+    view->waits_for_none = view->leader && sync_waits_for_nobody(ha);
+    explain_member(ha, view, view->problem, sizeof view->problem);
+}
+
+/* A node that has joined and never said its name. It is shown by its address, so that people can
+ * remove it. */
+static void add_unnamed(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count && ha_settled(ha); i++) {
+        const struct ha_raft_member *one = &ha->raft.members[i];
+        struct ha_member_view *member = &view->members[view->member_count];
+
+        if (view->member_count < CLUSTER_MEMBERS_MAX &&
+            cluster_find(&ha->cluster, one->id) == NULL) {
+            fill_member(ha, one->id, now_ms, member);
+            text_copy_cut(member->member.name, sizeof member->member.name, one->address);
+            view->member_count++;
+        }
+    }
+}
+
+static void sort_members(struct ha_view *view)
+{
+    ASSERT(view->member_count <= CLUSTER_MEMBERS_MAX);
+    for (uint32_t i = 1; i < view->member_count; i++) {
+        for (uint32_t j = i;
+             j > 0 && strcmp(view->members[j - 1].member.name, view->members[j].member.name) > 0;
+             j--) {
+            const struct ha_member_view swap = view->members[j];
+
+            view->members[j] = view->members[j - 1];
+            view->members[j - 1] = swap;
+        }
+    }
+}
+
+/* As the leader would judge if it had to choose now. */
+static void judge_members(const struct ha *ha, struct ha_view *view)
+{
+    struct choose_input input;
+    enum choose_why_not why_not;
+
+    candidates_begin(ha, candidates_moment(ha), &input);
+    for (uint32_t i = 0; i < view->member_count; i++) {
+        candidates_add(ha, &input, view->members[i].id);
+        why_not = choose_judge(&input, &input.candidates[i]);
+        view->members[i].takeover = choose_why_not_text(why_not);
+        view->members[i].candidate = choose_why_not_lasts(why_not) == CHOOSE_PASSES;
+    }
+}
+
+static bool has_newer_config(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->tail_count; i++) {
+        if (ha->tail[i].kind == COMMAND_CONFIG_SET) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
+{
+    view->cluster = &ha->cluster;
+    view->self = ha->self;
+    view->now_ms = now_ms;
+    view->is_raft_leader = ha->raft.leader;
+    view->raft_leader = ha->raft.leader_id;
+    view->raft_term = ha->raft.term;
+    view->log_epoch = ha_log_epoch(ha);
+    view->applied_index = ha->applied_index;
+    view->config_may_be_old = has_newer_config(ha);
+    view->primary = ha->cluster.phase == CLUSTER_SERVING ? cluster_grantee(&ha->cluster) : 0;
+    view->lease_runs = lease_holder_runs(&ha->holder, now_ms);
+    view->lease_left_ms = time_since(ha->holder.expires_ms, now_ms);
+    view->round_number = ha->holder.number;
+    view->completed_number = ha->holder.completed_number;
+    view->completed_ago_ms = time_since(now_ms, u64_max(ha->seen_ms, ha->start_ms));
+    view->no_grant_reason = explain_no_grant(ha, now_ms);
+    explain_cluster(ha, now_ms, view->problem, sizeof view->problem);
+    view->facts = &ha->facts;
+    view->wal_epoch = postgres_marker(ha);
+    view->wal_end =
+        ha->facts.run == PG_RUN_STOPPED ? ha->facts.wal_end.lsn : ha->facts.position.lsn;
+    view->member_count = 0;
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        if (ha->cluster.members[i].id != 0) {
+            fill_member(
+                ha, ha->cluster.members[i].id, now_ms, &view->members[view->member_count++]);
+        }
+    }
+    add_unnamed(ha, now_ms, view);
+    sort_members(view);
+    judge_members(ha, view);
+}

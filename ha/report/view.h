@@ -1,0 +1,106 @@
+/*
+ * ha/report/view.h - what the outside may see of ha/. It is filled from memory on request. Pure.
+ *
+ * The structs are copies, or they borrow from struct ha until its next step. api/ turns them into
+ * health codes, JSON and metrics.
+ */
+#ifndef PGBATON_HA_VIEW_H
+#define PGBATON_HA_VIEW_H
+
+#include "ha/state/cluster.h"
+#include "ha/state/message.h"
+
+struct ha;
+
+#define HA_PROBLEM_SIZE (HA_WHY_SIZE + 40)
+
+/* This is small and fast, because health checks need it thousands of times a second. */
+struct ha_health {
+    bool lease;          /* The lease of this node runs, and its epoch is SERVING. */
+    bool primary;        /* `lease`, and PostgreSQL is up, writable under this epoch, and serves. */
+    bool standby_leader; /* `lease`, and PostgreSQL follows a primary outside of this cluster. */
+    bool running;        /* PostgreSQL accepts connections. */
+    bool replica;        /* In recovery. */
+    bool streaming;
+    bool sync_standby;   /* Commits wait for this node. */
+    bool quorum_standby; /* They wait for some of several nodes, and this is one of them. */
+    bool cut_off; /* The primary writes, but this replica has received nothing for a while. */
+    bool noloadbalance;
+    bool pause_wanted;  /* Dynamic `pause`. */
+    bool paused;        /* Nothing happens here by itself, and a primary needs no lease. */
+    bool cluster_known; /* A leader was heard within `ttl`. */
+    bool unlocked;      /* This node knows of no serving primary. */
+    bool witness;
+    bool failsafe; /* No majority answers. The lease of this node runs by failsafe_mode. */
+    uint64_t received_lsn;
+    uint64_t replayed_lsn;
+    uint64_t
+        leader_lsn; /* The newest known position of the primary, or of the last one; 0: unknown. */
+    uint64_t maximum_lag_bytes;    /* Dynamic `maximum_lag_on_failover`. */
+    const char *replication_state; /* "streaming", "in archive recovery" or "" */
+    const char *tags;              /* JSON object text */
+};
+void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health);
+
+struct ha_member_view {
+    uint64_t id;
+    struct cluster_member member;
+    bool self;
+    bool in_raft; /* It is in Raft's newest membership ... */
+    bool voter;   /* ... with a vote. */
+    bool known;   /* A status was heard since this daemon started ... */
+    bool fresh;   /* ... and within the last ttl, but at least 2 and at most 5 seconds. */
+    uint64_t heard_ago_ms;
+    bool leader;       /* Grantee of a SERVING epoch. */
+    bool sync_standby; /* As in struct ha_health. */
+    bool quorum_standby;
+    bool waits_for_none;  /* The leader, in a synchronous mode without a synchronous replica. */
+    const char *takeover; /* "may take over", or why not. The text follows the name. */
+    bool candidate;       /* A switchover to it, for now, would be accepted. */
+    char problem[HA_PROBLEM_SIZE]; /* Why it does not run as it should, and what helps; or "". */
+    struct ha_status status;       /* Zero unless known. */
+};
+
+struct ha_view {
+    const struct cluster *cluster;
+    uint64_t self;
+    uint64_t now_ms;
+    bool is_raft_leader;
+    uint64_t raft_leader;
+    uint64_t raft_term;
+    uint64_t log_epoch;
+    uint64_t applied_index;
+    bool config_may_be_old; /* A newer one than that of `cluster` is in the log of this node. */
+    uint64_t primary;       /* Node id of the grantee of a SERVING epoch; 0: none. */
+    bool lease_runs;
+    uint64_t lease_left_ms;
+    uint64_t round_number;
+    uint64_t completed_number;
+    uint64_t completed_ago_ms;
+    const char *no_grant_reason; /* Why no node is granted, or "". */
+    /* Why no node is primary, or that another cluster may have one too, and what helps; or "". */
+    char problem[HA_PROBLEM_SIZE];
+    const struct pg_facts *facts; /* Of this node. */
+    uint64_t wal_epoch;           /* The newest epoch of which this node has WAL ... */
+    uint64_t wal_end;             /* ... and where it ends; 0: not known. */
+    uint32_t member_count;
+    struct ha_member_view members[CLUSTER_MEMBERS_MAX]; /* Sorted by name. */
+};
+
+/* Fills `view`. It is large, so the caller keeps one. */
+void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view);
+
+/* What the PgBouncer beside this node is to do. */
+struct ha_pooler {
+    bool holds; /* Clients wait, because the primary is about to stop and another one follows. */
+    bool is_awaited;                      /* HA_EVENT_HELD is to say when they do. */
+    const struct cluster_member *primary; /* This is where they belong. NULL: nobody serves now. */
+};
+void ha_pooler(const struct ha *ha, struct ha_pooler *pooler);
+
+/* "streaming", "in archive recovery" or "", for a PostgreSQL in recovery. */
+const char *ha_replication_state(bool streaming, bool restores_wal);
+const char *ha_state_name(enum ha_member_state state); /* "running" and so on. */
+const char *ha_role_name(enum ha_member_role role);    /* "primary", "replica", ... */
+
+#endif

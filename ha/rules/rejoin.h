@@ -1,0 +1,44 @@
+/*
+ * ha/rules/rejoin.h - decides whether a node follows the primary, is rewound, or is cloned. Pure.
+ *
+ * The grants describe the line of an epoch, because each grant continued the WAL of its parent
+ * epoch from `start` on. Take a node whose WAL has the marker of epoch m and ends at L. It is on
+ * the line of epoch e if m is e or an ancestor of e, and if L is not past the point where the next
+ * grant of this line left epoch m.
+ *
+ * Timelines are not compared (rule 9), with one exception. A promotion may end before its first
+ * commit, and no grant describes it. A node that streamed from it, or was granted after it, has a
+ * timeline that is not the timeline of its marker.
+ */
+#ifndef PGBATON_HA_REJOIN_H
+#define PGBATON_HA_REJOIN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "ha/state/cluster.h"
+#include "pgctl/pgctl.h"
+
+enum rejoin {
+    REJOIN_FOLLOW, /* It is on the line and can stream. */
+    REJOIN_REWIND, /* It is off the line: use pg_rewind, or clone it if that is not possible. */
+    REJOIN_CLONE,  /* It is off the line, but pg_rewind would not see this, or it is too old. */
+};
+
+/*
+ * `record` and `end` are those of the node. `cluster->last` is the grant to follow, and
+ * `primary_timeline` is the timeline on which its grantee writes. SERVING may not be decided yet.
+ */
+enum rejoin rejoin_decide(
+    const struct cluster *cluster, uint32_t primary_timeline, const struct pg_record *record,
+    struct pg_position end);
+
+/*
+ * Where the line of `cluster->last` has left `own_timeline` and the timelines after it. A primary
+ * that was replaced may have written more there, and may have archived it. If there are too many
+ * such places, the oldest are left out.
+ */
+struct pg_forks rejoin_find_forks(
+    const struct cluster *cluster, uint32_t primary_timeline, uint32_t own_timeline);
+
+#endif

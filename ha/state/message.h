@@ -1,0 +1,231 @@
+/*
+ * ha/state/message.h - what the nodes tell each other outside the log.
+ *
+ * These messages are never written to disk. A status contains everything that a node has to say. So
+ * the newest one is enough, and a lost one does no harm.
+ */
+#ifndef PGBATON_HA_MESSAGE_H
+#define PGBATON_HA_MESSAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "ha/state/cluster.h"
+#include "pgctl/pgctl.h"
+
+#define HA_TAGS_SIZE 512
+#define HA_WHY_SIZE  400 /* A sentence about all members. */
+
+enum ha_message_kind {
+    HA_MESSAGE_NONE,    /* None, or one that only a newer version knows. */
+    HA_MESSAGE_RENEW,   /* From the grantee to every member: one round of the lease. */
+    HA_MESSAGE_ANSWER,  /* From a member to the grantee. */
+    HA_MESSAGE_STATUS,  /* From every node to every node, each second and after a change. */
+    HA_MESSAGE_FORWARD, /* To the leader: a command that somebody asked for. */
+    HA_MESSAGE_REFUSED, /* From the leader, back: why it will not propose the command. */
+    HA_MESSAGE_KINDS,
+};
+
+/* All fields together name a round. So an old answer is never mistaken for a new one. */
+struct ha_round {
+    uint64_t epoch;
+    uint64_t grant_term;
+    uint64_t grant_index;
+    uint64_t start_id; /* A random number, new at every start of the grantee's daemon. */
+    uint64_t number;   /* From 1. */
+};
+
+enum ha_member_role {
+    HA_ROLE_UNINITIALIZED,
+    HA_ROLE_REPLICA,
+    HA_ROLE_PROMOTED, /* The promotion has begun and is not done. */
+    HA_ROLE_PRIMARY,
+    HA_ROLE_DEMOTED,
+    HA_ROLE_WITNESS,
+    HA_ROLE_STANDBY_LEADER, /* It follows the primary of another cluster. */
+    HA_ROLE_UNKNOWN = 255,  /* One that only a newer version knows; never sent. */
+};
+
+/* The state of a member as the outside sees it. Programs read these numbers from the metrics. */
+enum ha_member_state {
+    HA_STATE_INITDB = 0,
+    HA_STATE_INITDB_FAILED = 1,
+    HA_STATE_CUSTOM_BOOTSTRAP = 2,
+    HA_STATE_CUSTOM_BOOTSTRAP_FAILED = 3,
+    HA_STATE_CREATING_REPLICA = 4,
+    HA_STATE_RUNNING = 5,
+    HA_STATE_STARTING = 6,
+    HA_STATE_CUSTOM_BOOTSTRAP_STARTING = 7,
+    HA_STATE_START_FAILED = 8,
+    HA_STATE_RESTARTING = 9,
+    HA_STATE_RESTART_FAILED = 10,
+    HA_STATE_STOPPING = 11,
+    HA_STATE_STOPPED = 12,
+    HA_STATE_STOP_FAILED = 13,
+    HA_STATE_CRASHED = 14,
+    HA_STATE_UNKNOWN = 255, /* One that only a newer version knows; never sent. */
+};
+
+/* Why a primary that has ended starts again on its node, although another node has all its WAL. The
+ * numbers are on the wire, so add new reasons only at the end. */
+#define HA_STAY_MAP(X)                                  \
+    X(NO_REASON, "")                                    \
+    X(BY_HAND, "somebody has stopped it by hand")       \
+    X(SETTING, "keep_primary_after_crash is set")       \
+    X(SLOT, "a failover would lose a replication slot") \
+    X(ARCHIVE, "WAL waits there for the archive")       \
+    X(UNKNOWN, "it has asked for that")
+
+enum ha_stay {
+#define X(code, text) HA_STAY_##code,
+    HA_STAY_MAP(X)
+#undef X
+};
+
+/* "The PostgreSQL that I ran writable in `epoch` is gone: no process of it is left." */
+struct ha_stopped {
+    uint64_t epoch;         /* 0: nothing to report. */
+    bool planned;           /* It stopped for a switchover or restart. Otherwise it died. */
+    bool restart;           /* This node itself wants to be the next primary. */
+    enum ha_stay stay;      /* It is known in full when the end is final. */
+    struct pg_position end; /* The end of its WAL; lsn 0: not known yet. */
+    bool end_final;         /* The end was read from the files, and nothing comes after it. */
+    uint64_t redo_bytes;    /* How much a start on this node would have to replay. */
+};
+
+#define HA_ROLE_SIZE 16
+
+/* When, under which conditions and how the PostgreSQL of this node is restarted. */
+struct ha_restart {
+    uint64_t at_wall_ms;     /* 0: now. In a schedule 0 means that there is none. */
+    bool pending_only;       /* Only if settings wait for a restart. */
+    char role[HA_ROLE_SIZE]; /* Only if it is a "primary" or a "replica"; "": either. */
+    uint32_t below_version;  /* Only if the server is older than this, such as 150004; 0: any. */
+    uint64_t timeout_ms;     /* How long the start may take; 0: as configured. */
+};
+
+struct ha_status {
+    uint64_t start_id;
+    uint64_t start_wall_ms;       /* It only shows which of two starts is the older one. */
+    uint64_t number;              /* It grows with every status of this start. */
+    struct cluster_member member; /* Name and addresses of this node, for the member table. */
+
+    /* Log. */
+    uint64_t log_epoch; /* The highest epoch in my log on disk. This is my pledge as a voter. */
+    uint64_t applied_index;
+    bool position_checked;
+
+    /* Lease, as seen from here. */
+    uint64_t suspects_epoch; /* I saw no completed round of this epoch for ttl / 2; 0: all well. */
+    uint64_t wait_left_ms;   /* The time until my own wait (iii) is over; 0: it is over. */
+
+    /* PostgreSQL. */
+    enum pg_data data;
+    enum pg_run run;
+    uint64_t system_identifier;
+    bool writable;
+    uint64_t writable_epoch;   /* The epoch of its writable start or promotion; 0: none. */
+    uint64_t bypassed_lsn;     /* As in struct pg_facts. It belongs to this epoch. */
+    uint64_t old_copy_wall_ms; /* As in struct pg_facts. */
+    bool in_recovery;
+    bool left_alone; /* The cluster is paused, and nobody here stops or starts PostgreSQL. */
+    struct pg_position position;
+    uint64_t received_lsn;
+    uint64_t replayed_lsn;
+    int64_t replayed_wall_ms;
+    bool receiver_running;
+    bool streaming;
+    bool replay_paused;
+    bool replay_stands;    /* For some seconds, although WAL waits. */
+    bool restores_wal;     /* A restore_command is in effect. */
+    bool commits_alone;    /* As in struct pg_facts. */
+    bool was_primary;      /* Before the first epoch: my data directory was last a primary's. */
+    bool restored;         /* See pg_record. */
+    bool may_have_more;    /* I am being copied, or replay has not found the end of my WAL. */
+    bool wants_clone;      /* The primary has removed WAL that I need, and I wait for my turn. */
+    uint64_t marker_epoch; /* The newest epoch whose first commit is in my WAL. */
+    uint64_t follows_epoch;
+    char progress[PG_TEXT_SIZE];
+    uint64_t progressed_ago_ms;
+
+    /* The standby's half of the pledge: I receive nothing from an older primary any more. */
+    uint64_t pledged_epoch;
+    struct pg_position pledged_position;
+    bool lost_wal;  /* That, or the end in `stopped`, is less than I had before. */
+    bool was_reset; /* By pg_resetwal. Then `lost_wal` is true as well. */
+    bool torn;      /* I wrote the lost WAL myself, so my tables may have its changes. */
+
+    /* The grantee's reports. */
+    uint64_t ready_epoch;        /* PostgreSQL is writable under this epoch ... */
+    struct pg_position ready_at; /* ... and its first commit is here. */
+    uint64_t refused_epoch;      /* I cannot take this grant: too little WAL, or other data. */
+    struct ha_stopped stopped;
+    uint64_t guarded_epoch; /* In this epoch my guard has a deadline again ... */
+    uint64_t guarded_pause; /* ... after this PAUSE, for good. */
+    bool wants_new_pause;   /* It has it for a change that did not happen. */
+    bool guard_refuses_pause;
+    uint64_t unfit_epoch; /* My PostgreSQL of this epoch could not serve: others go before me. */
+    char why_unfit[PG_TEXT_SIZE]; /* What is or was wrong with it; "" if it is fit to serve. */
+
+    /* For the choice of a primary, and for people. */
+    bool novote; /* I stay a learner. */
+    bool nofailover;
+    int32_t failover_priority;
+    bool noloadbalance;
+    bool nosync;
+    int32_t sync_priority;
+    bool nostream;  /* It follows the archive, and needs no slot. */
+    bool may_fetch; /* I fetch what I lack of the WAL of the primary if its PostgreSQL dies. */
+    bool clonefrom;
+    char replicatefrom[PG_NAME_SIZE]; /* The tag; "": none. */
+    uint64_t upstream;                /* The node that it follows in `follows_epoch`; 0: none. */
+    bool can_bootstrap;
+    bool has_first_config; /* The settings have bootstrap.dcs. */
+    bool shut_out;         /* PostgreSQL takes connections, and its daemon cannot log in. */
+    bool watchdog_failed;
+    uint32_t guard_rings;
+    uint32_t server_version;
+    enum ha_member_state state;
+    enum ha_member_role role;
+    bool pending_restart;
+    bool leaving;    /* The daemon is being stopped. */
+    bool stopping;   /* I am the primary, and a planned stop is prepared or in progress. */
+    bool has_pooler; /* There is a PgBouncer beside me. */
+    struct ha_restart restart; /* The restart that is scheduled on this node. */
+    /* I am the primary and about to stop: hold the clients of PgBouncer back. It has a new value
+     * each time; 0: nothing is asked for. */
+    uint64_t hold;
+    uint64_t held;         /* For this `hold` the PgBouncer beside me has done what it can. */
+    uint64_t failed_epoch; /* I tried this grant and failed. */
+    uint64_t rest_ms;      /* A grant failed or was refused. Do not grant me again for this time. */
+    char why_failed[PG_TEXT_SIZE];
+    char no_grant_reason[HA_WHY_SIZE]; /* Of the leader: why no node is primary, and what helps. */
+    char pending_restart_reason[512];
+    char settings_refused[PG_TEXT_SIZE];
+    char permanent_slots[PG_PERMANENT_SIZE]; /* Of the primary, as in struct pg_facts. */
+    uint32_t permanent_slot_count;           /* The same. */
+    struct pg_unmade_slots unmade_slots;     /* The same. */
+    struct pg_position unarchived;           /* The same. */
+    bool slots_wait;                         /* It wants to restart for copies of logical slots. */
+    bool slots_unready;                      /* A failover to it would lose a logical slot. */
+    bool stream_refused;        /* It streams, but could not log in for a new stream. */
+    char trouble[PG_TEXT_SIZE]; /* What people have to mend, and no node takes over for. */
+    char tags[HA_TAGS_SIZE];    /* The text of a JSON object. */
+    char version[16];           /* Of the daemon. */
+};
+
+struct ha_message {
+    enum ha_message_kind kind;
+    uint64_t from;
+    uint64_t to;
+    struct ha_round round;     /* RENEW, ANSWER */
+    uint64_t completed_number; /* RENEW: the newest completed round of this start; 0: none. */
+    uint64_t ttl_ms;           /* RENEW */
+    bool served;               /* ANSWER: SERVING of this epoch is in my log and on disk. */
+    struct ha_status status;   /* STATUS */
+    uint64_t forward_id;       /* FORWARD, REFUSED */
+    struct command command;    /* FORWARD: REQUEST_SET, REQUEST_CLEAR, CONFIG_SET, MEMBER_REMOVE. */
+    struct cluster_outcome refusal; /* REFUSED */
+};
+
+#endif

@@ -1,0 +1,145 @@
+/*
+ * Disks that are full or fail: a reserve for the daemon's own files, and writes that try a disk.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/file_sys.h"
+#include "base/log.h"
+#include "base/name.h"
+#include "base/prng.h"
+#include "pgctl/datadir/files_impl_sys.h"
+
+#define RESERVE_BYTES ((size_t)128 * 1024)
+#define ROOMY_BYTES   (UINT64_C(32) << 20) /* With less room the reserve is not made. */
+#define ROOMY_INODES  100
+#define FEW_INODES    4
+
+/* --- Room for the daemon's own files. --- */
+
+static bool is_roomy(const char *dir)
+{
+    struct statvfs volume;
+
+    return statvfs(dir, &volume) == 0 && volume.f_bavail >= ROOMY_BYTES / volume.f_frsize &&
+           (volume.f_files == 0 || volume.f_favail >= ROOMY_INODES);
+}
+
+bool files_lacks_room(const char *dir, uint64_t wanted_bytes)
+{
+    struct statvfs volume;
+
+    return statvfs(dir, &volume) == 0 && volume.f_blocks != 0 &&
+           (volume.f_bavail < wanted_bytes / volume.f_frsize ||
+            (volume.f_files != 0 && volume.f_favail < FEW_INODES));
+}
+
+bool files_wal_lacks_room(const struct files *files, uint64_t wanted_bytes)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    return files_path(path, files->data_dir, "pg_wal", &err) == STATUS_OK &&
+           files_lacks_room(path, wanted_bytes);
+}
+
+/* Random bytes, because a file system may need no room for zeros. */
+enum status files_keep_reserve(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, FILES_RESERVE_NAME, err);
+
+    files_act_begin(files);
+    if (status == STATUS_OK && !file_exists(path) && is_roomy(files->data_dir)) {
+        uint64_t *words = malloc(RESERVE_BYTES);
+        struct prng prng;
+
+        ASSERT(words != NULL);
+        prng_init(&prng, files->daemon_id);
+        for (size_t i = 0; i < RESERVE_BYTES / sizeof *words; i++) {
+            words[i] = prng_next(&prng);
+        }
+        status = file_replace(path, words, RESERVE_BYTES, 0600, err);
+        free(words);
+    }
+    files_act_end(files);
+    return status;
+}
+
+bool files_use_reserve(const struct files *files)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    if (files_path(path, files->data_dir, FILES_RESERVE_NAME, &err) != STATUS_OK ||
+        !file_exists(path) || file_remove(path, &err) != STATUS_OK) {
+        return false;
+    }
+    log_warning(
+        "the volume of \"%s\" has no free blocks or no free inodes, so the daemon uses its "
+        "reserve: make room",
+        files->data_dir);
+    return true;
+}
+
+/* --- Whether a disk fails. --- */
+
+static enum status try_write(const struct files *files, const char *name, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, name, err);
+
+    if (status == STATUS_OK) {
+        status = file_replace(path, "\n", 1, 0600, err);
+    }
+    if (status == STATUS_OK) {
+        status = file_remove(path, err);
+    }
+    return status == STATUS_FULL ? STATUS_OK : status;
+}
+
+enum status files_try_write(const struct files *files, struct err *err)
+{
+    enum status status;
+
+    files_act_begin(files);
+    status = try_write(files, PRODUCT_NAME ".try", err);
+    if (status == STATUS_OK) {
+        status = try_write(files, "pg_wal/" PRODUCT_NAME ".try", err);
+    }
+    files_act_end(files);
+    return status;
+}
+
+static enum status try_tablespace(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int cause = fd == -1 || fsync(fd) == -1 ? errno : 0;
+
+    (void)context;
+    if (fd != -1) {
+        (void)close(fd);
+    }
+    return cause == EIO ? ERR(err, CORRUPT, "the disk of the tablespace pg_tblspc/%.20s fails: %s",
+                              name, strerror(cause))
+                        : STATUS_OK;
+}
+
+enum status files_try_tablespaces(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, "pg_tblspc", err);
+
+    files_act_begin(files);
+    if (status == STATUS_OK) {
+        status = files_each(path, try_tablespace, NULL, err);
+    }
+    files_act_end(files);
+    return status;
+}

@@ -1,0 +1,86 @@
+/*
+ * The log of PostgreSQL, where its logging collector writes it. Else it goes where the guard's
+ * does.
+ */
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file_sys.h"
+#include "base/text.h"
+#include "pgctl/datadir/files_impl_sys.h"
+
+#define TAIL_BYTES 16384
+
+/* The first line of current_logfiles is "stderr log/postgresql-Fri.log". */
+static bool find_log(const struct files *files, char path[FILES_PATH_SIZE])
+{
+    char list[FILES_PATH_SIZE];
+    char *name;
+    struct err err;
+
+    if (files_path(path, files->data_dir, "current_logfiles", &err) != STATUS_OK ||
+        file_read(path, list, sizeof list, NULL, &err) != STATUS_OK) {
+        return false;
+    }
+    list[strcspn(list, "\n")] = '\0';
+    name = strchr(list, ' ');
+    if (name == NULL) {
+        return false;
+    }
+    name++;
+    return name[0] == '/' ? text_copy(path, FILES_PATH_SIZE, name)
+                          : files_path(path, files->data_dir, name, &err) == STATUS_OK;
+}
+
+static void read_tail(const char *path, char tail[TAIL_BYTES])
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    const off_t size = fd == -1 ? 0 : lseek(fd, 0, SEEK_END);
+    ssize_t count = 0;
+
+    if (size > 0) {
+        count = pread(fd, tail, TAIL_BYTES - 1, size < TAIL_BYTES ? 0 : size - TAIL_BYTES + 1);
+    }
+    tail[count < 0 ? 0 : count] = '\0';
+    if (fd != -1) {
+        (void)close(fd);
+    }
+}
+
+/* The first one, but for those that clients get meanwhile: "the database system is starting up". */
+static const char *find_fatal(const char *log)
+{
+    static const char clients[] = "FATAL:  the database system is";
+    const char *at = strstr(log, "FATAL:");
+
+    while (at != NULL && text_starts_with(at, clients)) {
+        at = strstr(&at[1], "FATAL:");
+    }
+    return at != NULL ? at : strstr(log, "PANIC:");
+}
+
+void files_explain_start(const struct files *files, char *why, size_t size)
+{
+    static const char begins[] = "starting PostgreSQL";
+    char tail[TAIL_BYTES] = "";
+    char path[FILES_PATH_SIZE];
+    const char *start = tail;
+    const char *fatal;
+
+    why[0] = '\0';
+    files_act_begin(files);
+    if (find_log(files, path)) {
+        read_tail(path, tail);
+    }
+    files_act_end(files);
+    for (const char *at = strstr(tail, begins); at != NULL; at = strstr(&at[1], begins)) {
+        start = at;
+    }
+    /* A start that ends very early leaves the name of an old log, of a server that came up. */
+    fatal = strstr(start, "ready to accept") != NULL ? NULL : find_fatal(start);
+    if (fatal != NULL) {
+        (void)snprintf(why, size, "%.*s", (int)strcspn(fatal, "\n"), fatal);
+    }
+}

@@ -1,0 +1,806 @@
+/*
+ * The parts of a data directory that are elsewhere: pg_wal and the tablespaces may be links.
+ *
+ * What these links lead to belongs to the directory, and is emptied with it. But the links are gone
+ * when a clone breaks off, or when the disk of the data directory is lost and another one is not.
+ * So a list of these places is kept beside the daemon's own store. It has the inode of each, so
+ * that a directory that somebody else made there later is not taken for ours.
+ *
+ * initdb and pg_basebackup want empty directories. But a mount point has lost+found, and the folder
+ * of a tablespace may have the files of another version. So they work in a new directory inside of
+ * each place. When all is complete, its entries move up.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/file_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "pgctl/datadir/files_impl_sys.h"
+
+#define PLACES_MAX       (FILES_TABLESPACES_MAX * 2)
+#define PLACES_TEXT_SIZE ((size_t)PLACES_MAX * (FILES_PATH_SIZE + 32))
+
+/* A directory elsewhere in which everything is ours. */
+struct place {
+    bool has_wal; /* Else a tablespace's, such as "/tablespaces/PG_15_202209061". */
+    uint64_t inode;
+    char path[FILES_PATH_SIZE];
+};
+
+struct places {
+    uint32_t count;
+    struct place items[PLACES_MAX];
+};
+
+static bool find_inode(const char *path, uint64_t *inode)
+{
+    struct stat info;
+
+    if (stat(path, &info) == -1 || !S_ISDIR(info.st_mode)) {
+        return false;
+    }
+    *inode = info.st_ino;
+    return true;
+}
+
+static const struct place *find_place(const struct places *places, const char *path)
+{
+    for (uint32_t i = 0; i < places->count; i++) {
+        if (text_equal(places->items[i].path, path)) {
+            return &places->items[i];
+        }
+    }
+    return NULL;
+}
+
+static enum status add_place(struct places *places, bool has_wal, const char *path, struct err *err)
+{
+    struct place *place = &places->items[places->count];
+
+    if (find_place(places, path) != NULL || !find_inode(path, &place->inode)) {
+        return STATUS_OK;
+    }
+    if (places->count + 1 == PLACES_MAX) { /* keep_wal_dir() needs the last one. */
+        return ERR(err, FULL, "the data directory has more than %d tablespaces", PLACES_MAX - 1);
+    }
+    place->has_wal = has_wal;
+    text_copy_cut(place->path, sizeof place->path, path);
+    places->count++;
+    return STATUS_OK;
+}
+
+/* --- The links of a data directory. --- */
+
+static bool is_new(const char *path)
+{
+    return text_ends_with(path, "/" FILES_NEW_NAME);
+}
+
+/* Where a link leads; "" if it is none. */
+static void read_link(const char *path, char target[FILES_PATH_SIZE])
+{
+    const ssize_t length = readlink(path, target, FILES_PATH_SIZE - 1);
+
+    target[length > 0 ? length : 0] = '\0';
+}
+
+/* pg_control begins with the system identifier and the version of its format. */
+static uint32_t read_catalog_version(const char *control_path)
+{
+    uint32_t words[4] = {0};
+    FILE *file = fopen(control_path, "re");
+    const bool read_all = file != NULL && fread(words, sizeof words, 1, file) == 1;
+
+    if (file != NULL) {
+        (void)fclose(file); /* Was only read. */
+    }
+    return read_all ? words[3] : 0;
+}
+
+/* The directory of a server in each of its tablespaces. Where the control file is missing only the
+ * beginning is known, and without PG_VERSION nothing. */
+struct version_dir {
+    char name[FILES_VERSION_DIR_SIZE];
+    bool is_whole;
+};
+
+static enum status find_version_dir(
+    const char *data_dir, struct version_dir *version, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char major[16];
+    uint32_t catalog = 0;
+    enum status status = files_path(path, data_dir, "global/pg_control", err);
+
+    *version = (struct version_dir){0};
+    if (status == STATUS_OK) {
+        catalog = read_catalog_version(path);
+        status = files_path(path, data_dir, "PG_VERSION", err);
+    }
+    if (status != STATUS_OK || file_read(path, major, sizeof major, NULL, err) != STATUS_OK) {
+        return status;
+    }
+    major[strcspn(major, "\n")] = '\0';
+    version->is_whole = catalog != 0;
+    if (version->is_whole) {
+        (void)snprintf(version->name, sizeof version->name, "PG_%s_%" PRIu32, major, catalog);
+    } else {
+        (void)snprintf(version->name, sizeof version->name, "PG_%s_", major);
+    }
+    return STATUS_OK;
+}
+
+struct search {
+    struct places *places;
+    struct version_dir version;
+};
+
+/* Another server may have its files in the same folder, such as the one before a pg_upgrade. */
+static enum status add_version_dir(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    const struct search *search = context;
+    const struct version_dir *version = &search->version;
+    const bool is_ours =
+        version->is_whole ? text_equal(name, version->name) : text_starts_with(name, version->name);
+
+    return version->name[0] != '\0' && is_ours ? add_place(search->places, false, path, err)
+                                               : STATUS_OK;
+}
+
+static enum status add_tablespace(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    const struct search *search = context;
+    char target[FILES_PATH_SIZE];
+
+    (void)name;
+    read_link(path, target);
+    if (target[0] != '/') {
+        return STATUS_OK;
+    }
+    return is_new(target) ? add_place(search->places, false, target, err)
+                          : files_each(target, add_version_dir, context, err);
+}
+
+static enum status add_links(
+    const char *data_dir, const char *version_dir, struct places *places, struct err *err)
+{
+    struct search search = {.places = places};
+    char path[FILES_PATH_SIZE];
+    char target[FILES_PATH_SIZE];
+    enum status status = find_version_dir(data_dir, &search.version, err);
+
+    if (!search.version.is_whole && version_dir[0] != '\0') {
+        search.version.is_whole = true;
+        text_copy_cut(search.version.name, sizeof search.version.name, version_dir);
+    }
+    if (status == STATUS_OK) {
+        status = files_path(path, data_dir, "pg_wal", err);
+    }
+    if (status == STATUS_OK) {
+        read_link(path, target);
+        status = target[0] == '/' ? add_place(places, !is_new(target), target, err) : STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        status = files_path(path, data_dir, "pg_tblspc", err);
+    }
+    return status == STATUS_OK ? files_each(path, add_tablespace, &search, err) : status;
+}
+
+/* --- The list. --- */
+
+/* "wal 1234 /path" or "tablespace 1234 /path" */
+static bool parse_place(char *line, struct place *place)
+{
+    const char *number = line + strcspn(line, " ");
+    char *path = strchr(line, '/');
+    char *end = NULL;
+
+    place->inode = strtoull(number, &end, 10);
+    if (path == NULL || end == number) {
+        return false;
+    }
+    place->has_wal = text_starts_with(line, "wal ");
+    text_copy_cut(place->path, sizeof place->path, path);
+    return true;
+}
+
+/* The places of the list that are still what they were; and the path of the WAL in any case. */
+static enum status add_listed(
+    const struct files *files, struct places *places, char wal_dir[FILES_PATH_SIZE],
+    struct err *err)
+{
+    char *text = NULL;
+    char *rest = NULL;
+    enum status status = file_read_alloc(files->places_path, PLACES_TEXT_SIZE, &text, NULL, err);
+
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    for (char *line = strtok_r(text, "\n", &rest); line != NULL && status == STATUS_OK;
+         line = strtok_r(NULL, "\n", &rest)) {
+        struct place place;
+        uint64_t inode = 0;
+
+        if (!parse_place(line, &place)) {
+            continue;
+        }
+        if (place.has_wal && wal_dir[0] == '\0') {
+            text_copy_cut(wal_dir, FILES_PATH_SIZE, place.path);
+        }
+        files_act_begin(files);
+        if (find_inode(place.path, &inode) && inode == place.inode) {
+            status = add_place(places, place.has_wal, place.path, err);
+        }
+        files_act_end(files);
+    }
+    free(text);
+    return status;
+}
+
+/* The whole text, in a heap block. It is empty if there is no list. */
+static enum status read_list(const struct files *files, char **list, struct err *err)
+{
+    const enum status status =
+        file_read_alloc(files->places_path, PLACES_TEXT_SIZE, list, NULL, err);
+
+    if (status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    *list = calloc(1, 1);
+    return *list != NULL ? STATUS_OK : ERR(err, FULL, "out of memory for an empty list");
+}
+
+static bool is_listed(const char *list, const char *path)
+{
+    char end_of_line[FILES_PATH_SIZE + 2];
+
+    (void)snprintf(end_of_line, sizeof end_of_line, " %s\n", path);
+    return strstr(list, end_of_line) != NULL;
+}
+
+static enum status write_list(
+    const struct files *files, const struct places *places, struct err *err)
+{
+    struct text out;
+    enum status status;
+    char *text;
+
+    if (places->count == 0 && !file_exists(files->places_path)) {
+        return STATUS_OK;
+    }
+    text = malloc(PLACES_TEXT_SIZE);
+    if (text == NULL) {
+        return ERR(err, FULL, "out of memory for \"%s\"", files->places_path);
+    }
+    text_init(&out, text, PLACES_TEXT_SIZE);
+    for (uint32_t i = 0; i < places->count; i++) {
+        const struct place *place = &places->items[i];
+
+        text_addf(
+            &out, "%s %" PRIu64 " %s\n", place->has_wal ? "wal" : "tablespace", place->inode,
+            place->path);
+    }
+    ASSERT(!text_overflowed(&out));
+    status = file_replace_if_changed(files->places_path, text, out.length, 0600, NULL, err);
+    free(text);
+    return status;
+}
+
+static struct places *new_places(struct err *err, enum status *status)
+{
+    struct places *places = calloc(1, sizeof *places);
+
+    *status = places == NULL ? ERR(err, FULL, "out of memory for the places of the data directory")
+                             : STATUS_OK;
+    return places;
+}
+
+/* Each tablespace leads to a folder in which this server has a directory. */
+struct absence {
+    const struct files *files;
+    const char *list;
+    const char *version_dir;
+    char *folder; /* The first one whose directory is on the list, and not there. */
+};
+
+/* Replay makes the directory anew there. The note about the volumes is the daemon's own. */
+static bool is_below_mount_point(const struct files *files, const char *dir)
+{
+    struct err err;
+    bool is_below;
+
+    files_act_end(files);
+    is_below = files_check_volumes(files, dir, &err) != STATUS_OK;
+    files_act_begin(files);
+    return is_below;
+}
+
+static enum status find_absent(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    const struct absence *absence = context;
+    char target[FILES_PATH_SIZE];
+    char dir[FILES_PATH_SIZE];
+    enum status status;
+
+    (void)name;
+    read_link(path, target);
+    if (target[0] != '/') {
+        return STATUS_OK;
+    }
+    status = files_path(dir, target, absence->version_dir, err);
+    if (status == STATUS_OK && is_listed(absence->list, dir) &&
+        (!file_exists(dir) || is_below_mount_point(absence->files, dir))) {
+        text_copy_cut(absence->folder, FILES_PATH_SIZE, target);
+    }
+    return status;
+}
+
+enum status files_find_unmounted(
+    const struct files *files, char folder[FILES_PATH_SIZE], struct err *err)
+{
+    struct version_dir version;
+    struct absence absence = {.files = files, .version_dir = version.name, .folder = folder};
+    char path[FILES_PATH_SIZE];
+    char *list = NULL;
+    enum status status = read_list(files, &list, err);
+
+    folder[0] = '\0';
+    absence.list = list;
+    files_act_begin(files);
+    if (status == STATUS_OK) {
+        status = find_version_dir(files->data_dir, &version, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_path(path, files->data_dir, "pg_tblspc", err);
+    }
+    if (status == STATUS_OK && version.is_whole) {
+        status = files_each(path, find_absent, &absence, err);
+    }
+    files_act_end(files);
+    free(list);
+    return status;
+}
+
+/* What is on the list survives a power cut. Else a new tablespace could seem to be unmounted. */
+static enum status sync_new_places(
+    const struct files *files, const struct places *places, struct err *err)
+{
+    char *list = NULL;
+    enum status status = read_list(files, &list, err);
+
+    for (uint32_t i = 0; i < places->count && status == STATUS_OK; i++) {
+        if (!is_listed(list, places->items[i].path)) {
+            status = file_sync_parent(places->items[i].path, err);
+        }
+    }
+    free(list);
+    return status;
+}
+
+static enum status keep_volumes(
+    const struct files *files, const struct places *places, struct err *err)
+{
+    const char *paths[PLACES_MAX];
+
+    for (uint32_t i = 0; i < places->count; i++) {
+        paths[i] = places->items[i].path;
+    }
+    return files_keep_volumes(files, paths, places->count, err);
+}
+
+/*
+ * pg_basebackup and pg_rewind read every directory, and fail at one that only root may open. mkfs
+ * makes such a one on each volume. An empty one is of no use, because fsck makes it again.
+ */
+static enum status remove_lost_and_found(
+    const char *dir, const char *name, const void *context, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    const enum status status = files_path(path, dir, "lost+found", err);
+    const int fd = status == STATUS_OK ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+
+    (void)name;
+    (void)context;
+    if (fd != -1) {
+        (void)close(fd); /* Nothing was written. */
+    }
+    if (status != STATUS_OK || fd != -1 || errno != EACCES) {
+        return status;
+    }
+    if (rmdir(path) == -1) {
+        return ERR(
+            err, IO,
+            "PostgreSQL cannot read \"%s\", so clones and rewinds fail: move it away, or give it "
+            "to PostgreSQL's user",
+            path);
+    }
+    log_info("\"%s\" was empty and is removed, because PostgreSQL cannot read it", path);
+    return STATUS_OK;
+}
+
+static enum status clear_volumes(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status;
+
+    files_act_begin(files);
+    status = remove_lost_and_found(files->data_dir, "", NULL, err);
+    if (status == STATUS_OK) {
+        status = files_path(path, files->data_dir, "pg_wal", err);
+    }
+    if (status == STATUS_OK) {
+        status = remove_lost_and_found(path, "", NULL, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_path(path, files->data_dir, "pg_tblspc", err);
+    }
+    if (status == STATUS_OK) {
+        status = files_each(path, remove_lost_and_found, NULL, err);
+    }
+    files_act_end(files);
+    return status;
+}
+
+static enum status keep_places(const struct files *files, struct places *places, struct err *err)
+{
+    enum status status;
+
+    files_act_begin(files);
+    status = add_links(files->data_dir, "", places, err);
+    files_act_end(files);
+    if (status == STATUS_OK) {
+        status = sync_new_places(files, places, err);
+    }
+    if (status == STATUS_OK) {
+        status = write_list(files, places, err);
+    }
+    if (status == STATUS_OK) {
+        status = keep_volumes(files, places, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_keep_store_volume(files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_keep_reserve(files, err);
+    }
+    return status == STATUS_OK ? clear_volumes(files, err) : status;
+}
+
+enum status files_keep_places(const struct files *files, struct err *err)
+{
+    char unmounted[FILES_PATH_SIZE];
+    char control[FILES_PATH_SIZE];
+    enum status status;
+    struct places *places = new_places(err, &status);
+
+    if (status == STATUS_OK) {
+        status = files_path(control, files->data_dir, "global/pg_control", err);
+    }
+    if (status == STATUS_OK) {
+        status = files_find_unmounted(files, unmounted, err);
+    }
+    /* What is gone or not mounted is still on the list. */
+    if (status == STATUS_OK && unmounted[0] == '\0' && !files_wal_is_unmounted(files) &&
+        file_exists(control)) {
+        status = keep_places(files, places, err);
+    }
+    free(places);
+    return status;
+}
+
+/* --- Emptying. --- */
+
+bool files_is_lost_and_found(const char *name)
+{
+    return text_equal(name, "lost+found");
+}
+
+static bool stays(const char *name)
+{
+    return files_is_lost_and_found(name) || text_equal(name, FILES_OLD_NAME);
+}
+
+static enum status remove_content(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    (void)context;
+    return stays(name) ? STATUS_OK : file_remove_tree(path, err);
+}
+
+enum status files_empty(const char *dir, struct err *err)
+{
+    return files_each(dir, remove_content, NULL, err);
+}
+
+static enum status remove_new(const char *dir, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    const enum status status = files_path(path, dir, FILES_NEW_NAME, err);
+
+    return status == STATUS_OK ? file_remove_tree(path, err) : status;
+}
+
+static enum status remove_all(
+    const struct files *files, const struct files_plan *plan, const struct places *places,
+    struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    for (uint32_t i = 0; i < places->count && status == STATUS_OK; i++) {
+        const struct place *place = &places->items[i];
+
+        status =
+            place->has_wal ? files_empty(place->path, err) : file_remove_tree(place->path, err);
+    }
+    for (uint32_t i = 0; i < plan->tablespace_count && status == STATUS_OK; i++) {
+        status = remove_new(plan->tablespaces[i].target, err);
+    }
+    if (status == STATUS_OK && plan->wal_dir[0] != '\0') {
+        status = remove_new(plan->wal_dir, err);
+    }
+    return status == STATUS_OK ? files_empty(files->data_dir, err) : status;
+}
+
+static enum status refuse_content(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    (void)context;
+    if (stays(name) || text_equal(name, FILES_NEW_NAME)) {
+        return STATUS_OK;
+    }
+    return ERR(
+        err, INVALID,
+        "\"%s\" may belong to another server, so the data directory is not made: remove it if it "
+        "does not",
+        path);
+}
+
+/* Nothing that is not known to be ours is in the way. */
+static enum status check_free(
+    const struct files_plan *plan, const struct places *places, struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    if (plan->wal_dir[0] != '\0' && find_place(places, plan->wal_dir) == NULL) {
+        status = files_each(plan->wal_dir, refuse_content, NULL, err);
+    }
+    for (uint32_t i = 0; i < plan->tablespace_count && status == STATUS_OK; i++) {
+        char path[FILES_PATH_SIZE];
+
+        status = files_path(path, plan->tablespaces[i].target, plan->version_dir, err);
+        if (status == STATUS_OK && find_place(places, path) == NULL && file_exists(path)) {
+            status = refuse_content(path, plan->version_dir, NULL, err);
+        }
+    }
+    return status;
+}
+
+/* The links of the directory, and of a new one in it that was not finished. */
+static enum status add_all_links(
+    const struct files *files, const struct files_plan *plan, struct places *places,
+    struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = add_links(files->data_dir, plan->version_dir, places, err);
+
+    if (status == STATUS_OK) {
+        status = files_path(path, files->data_dir, FILES_NEW_NAME, err);
+    }
+    return status == STATUS_OK ? add_links(path, plan->version_dir, places, err) : status;
+}
+
+static void find_wal_dir(const struct places *places, char wal_dir[FILES_PATH_SIZE])
+{
+    for (uint32_t i = 0; i < places->count && wal_dir[0] == '\0'; i++) {
+        if (places->items[i].has_wal) {
+            text_copy_cut(wal_dir, FILES_PATH_SIZE, places->items[i].path);
+        }
+    }
+}
+
+/* The next try has to know it, even if its disk is a new one. */
+static void keep_wal_dir(struct places *places, const char *wal_dir)
+{
+    if (wal_dir[0] != '\0' && find_place(places, wal_dir) == NULL) {
+        struct place *place = &places->items[places->count++];
+
+        *place = (struct place){.has_wal = true};
+        text_copy_cut(place->path, sizeof place->path, wal_dir);
+    }
+}
+
+/* They are gone, and another server may get their paths and inodes. The WAL's directory stays. */
+static void forget_tablespaces(struct places *places)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < places->count; i++) {
+        if (places->items[i].has_wal) {
+            places->items[count++] = places->items[i];
+        }
+    }
+    places->count = count;
+}
+
+static enum status find_places(
+    const struct files *files, struct files_plan *plan, struct places *places, struct err *err)
+{
+    enum status status = plan->gives_up_volumes ? STATUS_OK : files_check_volumes(files, NULL, err);
+
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = add_all_links(files, plan, places, err);
+        files_act_end(files);
+    }
+    if (status == STATUS_OK) {
+        find_wal_dir(places, plan->wal_dir);
+        status = add_listed(files, places, plan->wal_dir, err);
+    }
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = check_free(plan, places, err);
+        files_act_end(files);
+    }
+    if (status == STATUS_OK) {
+        keep_wal_dir(places, plan->wal_dir);
+        status = write_list(files, places, err); /* Before the links go. */
+    }
+    return status;
+}
+
+enum status files_each_place(
+    const struct files *files, struct files_plan *plan, files_place_visitor *visit, void *context,
+    struct err *err)
+{
+    enum status status;
+    struct places *places = new_places(err, &status);
+
+    if (status == STATUS_OK) {
+        status = find_places(files, plan, places, err);
+    }
+    for (uint32_t i = 0; status == STATUS_OK && i < places->count; i++) {
+        const struct place *place = &places->items[i];
+
+        if (place->inode != 0 && !is_new(place->path)) {
+            visit(place->path, place->has_wal, context);
+        }
+    }
+    free(places);
+    return status;
+}
+
+enum status files_wipe(const struct files *files, struct files_plan *plan, struct err *err)
+{
+    enum status status;
+    struct places *places = new_places(err, &status);
+
+    if (status == STATUS_OK) {
+        status = find_places(files, plan, places, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_set_partial(files, err);
+    }
+    if (status == STATUS_OK && plan->gives_up_volumes) {
+        status = files_forget_volumes(files, err);
+    }
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = remove_all(files, plan, places, err);
+        files_act_end(files);
+    }
+    if (status == STATUS_OK) {
+        forget_tablespaces(places);
+        status = write_list(files, places, err);
+    }
+    free(places);
+    return status;
+}
+
+/* --- The end of a new directory. --- */
+
+static enum status move_entry(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    char target[FILES_PATH_SIZE];
+    enum status status = files_path(target, context, name, err);
+
+    if (status == STATUS_OK && text_equal(name, FILES_OLD_NAME)) {
+        return file_remove_tree(path, err); /* It is the source's, and ours has this name. */
+    }
+    if (status == STATUS_OK && !files_is_lost_and_found(name)) {
+        status = file_remove_tree(target, err); /* See files_lend_own(). */
+    }
+    if (status == STATUS_OK && rename(path, target) == -1) {
+        return files_sys_err(err, "move to its place", path);
+    }
+    return status;
+}
+
+/* `dir` ends with FILES_NEW_NAME. */
+static enum status move_up(const char *dir, struct err *err)
+{
+    char parent[FILES_PATH_SIZE];
+    enum status status;
+
+    text_copy_cut(parent, sizeof parent, dir);
+    *strrchr(parent, '/') = '\0';
+    status = files_each(dir, move_entry, parent, err);
+    if (status == STATUS_OK && rmdir(dir) == -1) {
+        return files_sys_err(err, "remove", dir);
+    }
+    return status;
+}
+
+/* A link to a new directory becomes one to the directory above it, with all that was in it. */
+static enum status settle_link(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    char target[FILES_PATH_SIZE];
+    char link[FILES_PATH_SIZE + 8];
+    enum status status;
+
+    (void)name;
+    (void)context;
+    read_link(path, target);
+    if (!is_new(target)) {
+        return STATUS_OK;
+    }
+    status = move_up(target, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    *strrchr(target, '/') = '\0';
+    (void)snprintf(link, sizeof link, "%s.link", path);
+    if (symlink(target, link) == -1 || rename(link, path) == -1) {
+        return files_sys_err(err, "make link", path);
+    }
+    return STATUS_OK;
+}
+
+static enum status settle(const struct files *files, struct err *err)
+{
+    char dir[FILES_PATH_SIZE];
+    char path[FILES_PATH_SIZE];
+    struct stat info;
+    enum status status = files_path(dir, files->data_dir, FILES_NEW_NAME, err);
+
+    if (status != STATUS_OK || stat(dir, &info) == -1) {
+        return status; /* A command of the settings has filled the data directory itself. */
+    }
+    status = files_path(path, dir, "pg_wal", err);
+    if (status == STATUS_OK) {
+        status = settle_link(path, "", NULL, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_path(path, dir, "pg_tblspc", err);
+    }
+    if (status == STATUS_OK) {
+        status = files_each(path, settle_link, NULL, err);
+    }
+    /* It may be open to the group, if the cluster is. */
+    if (status == STATUS_OK && chmod(files->data_dir, info.st_mode & 0750) == -1) {
+        return files_sys_err(err, "set the mode of", files->data_dir);
+    }
+    return status == STATUS_OK ? move_up(dir, err) : status;
+}
+
+enum status files_settle(const struct files *files, struct err *err)
+{
+    enum status status;
+
+    files_act_begin(files);
+    status = settle(files, err);
+    files_act_end(files);
+    return status;
+}

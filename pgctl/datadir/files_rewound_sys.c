@@ -1,0 +1,154 @@
+/*
+ * Whether replay can make a database of what pg_rewind has left.
+ *
+ * CREATE DATABASE with the strategy FILE_COPY (up to version 14 there is no other one) and ALTER
+ * DATABASE SET TABLESPACE log only "copy this directory". After a rewind that directory is as it is
+ * now, and not as it was then. Replay would copy the wrong files, and report no error.
+ *
+ * And pg_rewind keeps the blocks here that no WAL names. If the source has given the name of their
+ * file to another table, their rows appear in that table.
+ */
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/file_sys.h"
+#include "base/text.h"
+#include "pgctl/datadir/files_impl_sys.h"
+
+#define LABEL_BYTES_MAX 4096
+
+static enum status read_start(const struct files *files, uint64_t *lsn, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char start[PG_LSN_TEXT_SIZE];
+    char *label = NULL;
+    enum status status = files_path(path, files->data_dir, "backup_label", err);
+
+    if (status == STATUS_OK) {
+        status = file_read_alloc(path, LABEL_BYTES_MAX, &label, NULL, err);
+    }
+    if (status == STATUS_OK &&
+        (sscanf(label, "START WAL LOCATION: %17s", start) != 1 || !pg_lsn_parse(start, lsn))) {
+        status = ERR(err, INVALID, "\"%s\" does not say where replay begins", path);
+    }
+    free(label);
+    return status;
+}
+
+static enum status search_segment(
+    const char *path, uint64_t lsn, struct wal_search *search, struct err *err)
+{
+    const uint32_t page_bytes = search->shape.page_bytes;
+    enum status status = STATUS_OK;
+    FILE *file = fopen(path, "re");
+    uint8_t *page;
+
+    if (file == NULL) {
+        return files_sys_err(err, "open", path);
+    }
+    page = malloc(page_bytes);
+    while (page != NULL && fread(page, page_bytes, 1, file) == 1 &&
+           wal_search_page(search, page, lsn)) {
+        lsn += page_bytes;
+    }
+    if (page == NULL || ferror(file) != 0) {
+        status = files_sys_err(err, "read", path);
+    }
+    free(page);
+    (void)fclose(file); /* It was only read. */
+    return status;
+}
+
+/* In the order of their names, which is that of the timelines, and then that of the positions. */
+static enum status search_segments(const char *dir, struct wal_search *search, struct err *err)
+{
+    struct dirent **names = NULL;
+    const int count = scandir(dir, &names, NULL, alphasort);
+    enum status status = count < 0 ? files_sys_err(err, "read directory", dir) : STATUS_OK;
+
+    for (int i = 0; i < count; i++) {
+        char path[FILES_PATH_SIZE];
+        uint32_t timeline = 0;
+        uint64_t lsn = 0;
+
+        if (status == STATUS_OK &&
+            wal_segment_parse(names[i]->d_name, search->shape, &timeline, &lsn) &&
+            lsn + search->shape.segment_bytes > search->from_lsn) {
+            status = files_path(path, dir, names[i]->d_name, err);
+            status = status == STATUS_OK ? search_segment(path, lsn, search, err) : status;
+        }
+        free(names[i]);
+    }
+    free(names);
+    return status;
+}
+
+enum status files_check_file_copies(
+    const struct files *files, struct wal_shape shape, uint64_t from_lsn, struct err *err)
+{
+    struct wal_search search = {.shape = shape, .from_lsn = from_lsn};
+    char dir[FILES_PATH_SIZE];
+    enum status status = files_path(dir, files->data_dir, "pg_wal", err);
+
+    files_act_begin(files);
+    if (status == STATUS_OK && from_lsn == 0) {
+        status = read_start(files, &search.from_lsn, err);
+    }
+    if (status == STATUS_OK) {
+        status = search_segments(dir, &search, err);
+    }
+    files_act_end(files);
+    if (status == STATUS_OK && search.has_file_copy) {
+        return ERR(err, REFUSED, "a database was created or moved meanwhile, by a copy of files");
+    }
+    return status;
+}
+
+struct walk {
+    uint32_t depth;   /* Of the tables below this directory. */
+    char version[16]; /* "PG_15_": a tablespace may have a directory of another server too. */
+};
+
+/* The file "16385_init" says that "16385", "16385.1", "16385_fsm" and so on are unlogged. */
+static enum status remove_if_unlogged(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    struct walk walk = *(const struct walk *)context;
+    const size_t digits = strspn(name, "0123456789");
+    char init[FILES_PATH_SIZE + sizeof "_init"];
+
+    if (walk.depth > 0) {
+        const bool is_ours = name[digits] == '\0' || text_starts_with(name, walk.version);
+
+        walk.depth--;
+        return is_ours ? files_each(path, remove_if_unlogged, &walk, err) : STATUS_OK;
+    }
+    (void)snprintf(
+        init, sizeof init, "%.*s_init", (int)(strlen(path) - strlen(name) + digits), path);
+    return digits > 0 && !text_equal(init, path) && file_exists(init) ? file_remove(path, err)
+                                                                      : STATUS_OK;
+}
+
+enum status files_empty_unlogged(const struct files *files, uint32_t major, struct err *err)
+{
+    struct walk walk = {.depth = 1};
+    char dir[FILES_PATH_SIZE];
+    enum status status = files_path(dir, files->data_dir, "base", err);
+
+    (void)snprintf(walk.version, sizeof walk.version, "PG_%u_", major);
+    files_act_begin(files);
+    if (status == STATUS_OK) {
+        status = files_each(dir, remove_if_unlogged, &walk, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_path(dir, files->data_dir, "pg_tblspc", err);
+    }
+    if (status == STATUS_OK) {
+        walk.depth = 3;
+        status = files_each(dir, remove_if_unlogged, &walk, err);
+    }
+    files_act_end(files);
+    return status;
+}

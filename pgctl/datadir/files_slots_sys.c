@@ -1,0 +1,169 @@
+/*
+ * Copies of logical replication slots.
+ *
+ * PostgreSQL reads its slots only when it starts, so a copy is written before a start. It takes the
+ * place of a physical slot of the same name, which has kept the WAL for it until then.
+ *
+ * A copy can be used only when the standby has passed all rows of the catalogue that the primary
+ * may have removed before it knew of the copy. Until then a file beside the copy says so. Whatever
+ * removes a slot removes its directory, and this file with it: a drop, a clone, a rewind.
+ */
+#include "pgctl/datadir/files_slots_sys.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "pgctl/datadir/files_impl_sys.h"
+
+static enum status slot_path(
+    const struct files *files, const char *slot, const char *name, char path[FILES_PATH_SIZE],
+    struct err *err)
+{
+    char tail[PG_NAME_SIZE + 48];
+
+    (void)snprintf(tail, sizeof tail, "pg_replslot/%s/%s", slot, name);
+    return files_path(path, files->data_dir, tail, err);
+}
+
+static bool has_file(const struct files *files, const char *slot, const char *name)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    return slot_path(files, slot, name, path, &err) == STATUS_OK && file_exists(path);
+}
+
+static enum status write_file(
+    const struct files *files, const char *slot, const char *name, const void *bytes, size_t size,
+    struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    const enum status status = slot_path(files, slot, name, path, err);
+
+    return status == STATUS_OK ? file_replace(path, bytes, size, 0600, err) : status;
+}
+
+static enum status mark(const struct files *files, const char *slot, bool is_ready, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status;
+
+    if (!is_ready) {
+        return write_file(files, slot, FILES_UNREADY_NAME, "", 0, err);
+    }
+    status = slot_path(files, slot, FILES_UNREADY_NAME, path, err);
+    return status == STATUS_OK ? file_remove(path, err) : status;
+}
+
+enum status files_mark_slot(
+    const struct files *files, const char *slot, bool is_ready, struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    files_act_begin(files);
+    if (has_file(files, slot, "state")) { /* Else it was dropped meanwhile. */
+        status = mark(files, slot, is_ready, err);
+    }
+    files_act_end(files);
+    return status;
+}
+
+bool files_is_slot_unready(const struct files *files, const char *slot)
+{
+    bool is_unready;
+
+    files_act_begin(files);
+    is_unready = has_file(files, slot, FILES_UNREADY_NAME);
+    files_act_end(files);
+    return is_unready;
+}
+
+/* PostgreSQL looks for it by the position where the slot begins to read. */
+static enum status write_snapshot(
+    const struct files *files, const struct slot_state *state, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char name[64];
+    enum status status;
+
+    if (state->snapshot_size == 0) {
+        return STATUS_OK;
+    }
+    (void)snprintf(
+        name, sizeof name, "pg_logical/snapshots/%" PRIX32 "-%" PRIX32 ".snap",
+        (uint32_t)(state->restart_lsn >> 32), (uint32_t)state->restart_lsn);
+    status = files_path(path, files->data_dir, name, err);
+    return status == STATUS_OK
+               ? file_replace(path, state->snapshot, state->snapshot_size, 0600, err)
+               : status;
+}
+
+enum status files_copy_slot(
+    const struct files *files, const char *slot, const struct slot_state *state, struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    files_act_begin(files);
+    if (has_file(files, slot, "state")) {
+        status = mark(files, slot, false, err);
+        if (status == STATUS_OK) {
+            status = write_snapshot(files, state, err);
+        }
+        if (status == STATUS_OK) {
+            status = write_file(files, slot, "state", state->bytes, state->size, err);
+        }
+    }
+    files_act_end(files);
+    return status;
+}
+
+struct slot_walk {
+    const struct files *files;
+    files_slot_visit *visit;
+    void *context;
+};
+
+/* PostgreSQL renames the directory to "<name>.tmp" while it makes or drops a slot. */
+static enum status visit_slot(
+    const char *dir, const char *name, const void *context, struct err *err)
+{
+    const struct slot_walk *walk = context;
+    char bytes[SLOT_STATE_SIZE + 1];
+    char path[FILES_PATH_SIZE];
+    struct slot_summary summary;
+    size_t size = 0;
+    enum status status;
+
+    if (text_ends_with(name, ".tmp") || !has_file(walk->files, name, "state")) {
+        return STATUS_OK;
+    }
+    status = files_path(path, dir, "state", err);
+    status = status != STATUS_OK ? status : file_read(path, bytes, sizeof bytes, &size, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (!slot_state_summarize((const uint8_t *)bytes, size, &summary)) {
+        return ERR(err, INVALID, "\"%s\" is not the file of a replication slot", path);
+    }
+    if (summary.is_persistent) {
+        walk->visit(walk->context, name, &summary);
+    }
+    return STATUS_OK;
+}
+
+enum status files_each_slot(
+    const struct files *files, files_slot_visit *visit, void *context, struct err *err)
+{
+    const struct slot_walk walk = {.files = files, .visit = visit, .context = context};
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, "pg_replslot", err);
+
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = files_each(path, visit_slot, &walk, err);
+        files_act_end(files);
+    }
+    return status;
+}

@@ -1,0 +1,326 @@
+/*
+ * The directory of a trial: see trial.h. It has what a start reads before it comes to the data. It
+ * is beside the password file and not in the data directory, which may be emptied or copied
+ * meanwhile.
+ *
+ * A relative path in the settings begins in the directory of the server. So the trial has links to
+ * all files there that are not PostgreSQL's own, such as server.crt.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file_sys.h"
+#include "base/text.h"
+#include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/format/quote.h"
+#include "pgctl/format/settings.h"
+#include "pgctl/format/trial.h"
+
+#define CONF_LIMIT_BYTES ((size_t)1024 * 1024)
+#define READS_MAX        5
+
+/* The files live for a second: nothing is synced. */
+static enum status put_file(
+    const char *dir, const char *name, const void *data, size_t size, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, dir, name, err);
+    ssize_t count;
+    int fd;
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    count = fd == -1 ? -1 : write(fd, data, size);
+    if (count != (ssize_t)size) {
+        errno = count == -1 ? errno : ENOSPC;
+        status = files_sys_err(err, "write", path);
+    }
+    if (fd != -1) {
+        (void)close(fd);
+    }
+    return status;
+}
+
+static enum status put_dirs(const char *trial, struct err *err)
+{
+    static const char *const names[] = {"global",      "base",        "pg_notify",
+                                        "pg_dynshmem", "pg_stat_tmp", "pg_replslot",
+                                        "pg_tblspc",   "pg_stat",     "pg_logical"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        char path[FILES_PATH_SIZE];
+        const enum status status = files_path(path, trial, names[i], err);
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (mkdir(path, 0700) == -1) {
+            return files_sys_err(err, "create directory", path);
+        }
+    }
+    return STATUS_OK;
+}
+
+/* A server that runs may write the control file meanwhile: two reads agree if it did not. */
+static enum status copy_steady(
+    const struct files *files, const char *trial, const char *name, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char *last = NULL;
+    size_t last_size = 0;
+    bool steady = false;
+    enum status status = files_path(path, files->data_dir, name, err);
+
+    for (int i = 0; i < READS_MAX && status == STATUS_OK && !steady; i++) {
+        char *data = NULL;
+        size_t size = 0;
+
+        status = file_read_alloc(path, CONF_LIMIT_BYTES, &data, &size, err);
+        steady = status == STATUS_OK && last != NULL && size == last_size &&
+                 memcmp(data, last, size) == 0;
+        free(last);
+        last = data;
+        last_size = size;
+    }
+    if (status == STATUS_OK) {
+        status = put_file(trial, name, last, last_size, err);
+    }
+    free(last);
+    return status;
+}
+
+static bool is_postgresqls(const char *name)
+{
+    static const char *const names[] = {
+        "base",
+        "global",
+        "log",
+        "current_logfiles",
+        "PG_VERSION",
+        "backup_label",
+        "tablespace_map",
+        "backup_manifest",
+        "lost+found",
+        ".",
+        ".."};
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (text_equal(name, names[i])) {
+            return true;
+        }
+    }
+    return text_starts_with(name, "pg_") || text_starts_with(name, "pgbaton") ||
+           text_starts_with(name, "postmaster.") || text_starts_with(name, "postgresql.") ||
+           text_ends_with(name, ".signal");
+}
+
+static enum status link_others(const struct files *files, const char *trial, struct err *err)
+{
+    enum status status = STATUS_OK;
+    const struct dirent *entry;
+    DIR *dir = opendir(files->data_dir);
+
+    if (dir == NULL) {
+        return files_sys_err(err, "open directory", files->data_dir);
+    }
+    while (status == STATUS_OK) {
+        char from[FILES_PATH_SIZE];
+        char to[FILES_PATH_SIZE];
+
+        entry = file_next_entry(dir);
+        if (entry == NULL) {
+            status = errno == 0 ? STATUS_OK : files_sys_err(err, "read directory", files->data_dir);
+            break;
+        }
+        if (is_postgresqls(entry->d_name)) {
+            continue;
+        }
+        status = files_path(from, files->data_dir, entry->d_name, err);
+        if (status == STATUS_OK) {
+            status = files_path(to, trial, entry->d_name, err);
+        }
+        if (status == STATUS_OK && symlink(from, to) == -1) {
+            status = files_sys_err(err, "create link", to);
+        }
+    }
+    (void)closedir(dir);
+    return status;
+}
+
+/* What the generated file includes: the user's own, or what will become that when it is first
+ * written. */
+static void add_include(
+    const struct files *files, const char *conf, const char *live, struct text *out)
+{
+    const bool is_users = live != NULL && !settings_is_generated(live);
+    char name[96];
+    char path[FILES_PATH_SIZE];
+    struct err err;
+
+    (void)snprintf(name, sizeof name, "%s%s.conf", files->base_name, is_users ? "" : ".base");
+    if (!text_starts_with(conf, "include ") &&
+        files_path(path, files->config_dir, name, &err) == STATUS_OK && file_exists(path)) {
+        text_add(out, "include ");
+        quote_setting(out, path);
+        text_add(out, "\n");
+    }
+}
+
+static enum status put_conf(
+    const struct files *files, const char *trial, const char *conf, char **live, struct err *err)
+{
+    const size_t size = strlen(conf) + (size_t)2 * FILES_PATH_SIZE + 16;
+    char path[FILES_PATH_SIZE];
+    char name[96];
+    char *data = malloc(size);
+    enum status status;
+    struct text text;
+
+    if (data == NULL) {
+        return ERR(err, FULL, "out of memory for a trial");
+    }
+    (void)snprintf(name, sizeof name, "%s.conf", files->base_name);
+    status = files_path(path, files->config_dir, name, err);
+    if (status == STATUS_OK) {
+        status = file_read_alloc(path, CONF_LIMIT_BYTES, live, NULL, err);
+    }
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        text_init(&text, data, size);
+        add_include(files, conf, *live, &text);
+        text_add(&text, conf);
+        status = put_file(trial, "postgresql.conf", data, text.length, err);
+    }
+    free(data);
+    return status;
+}
+
+/* What ALTER SYSTEM has set, without what the daemon itself has there. */
+static enum status put_auto(const struct files *files, const char *trial, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char *data = NULL;
+    char *made = NULL;
+    enum status status = files_path(path, files->data_dir, "postgresql.auto.conf", err);
+    struct text text;
+
+    if (status == STATUS_OK) {
+        status = file_read_alloc(path, CONF_LIMIT_BYTES, &data, NULL, err);
+    }
+    made = status == STATUS_OK ? malloc(strlen(data) + 1) : NULL;
+    if (made != NULL) {
+        text_init(&text, made, strlen(data) + 1);
+        settings_strip_auto(data, &text);
+        status = put_file(trial, "postgresql.auto.conf", made, text.length, err);
+    }
+    free(made);
+    free(data);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status make(
+    const struct files *files, const struct files_settings *settings, const char *trial,
+    char **live, struct err *err)
+{
+    const struct {
+        const char *name;
+        const char *text;
+    } lines[] = {
+        {"postgresql.auto.conf", settings->with_auto ? NULL : ""},
+        {"pg_hba.conf",          settings->hba                  },
+        {"pg_ident.conf",        settings->ident                },
+    };
+    enum status status = put_dirs(trial, err);
+
+    if (status == STATUS_OK) {
+        status = copy_steady(files, trial, "PG_VERSION", err);
+    }
+    if (status == STATUS_OK) {
+        status = copy_steady(files, trial, "global/pg_control", err);
+    }
+    if (status == STATUS_OK) {
+        status = link_others(files, trial, err);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(lines) && status == STATUS_OK; i++) {
+        if (lines[i].text != NULL) {
+            status = put_file(trial, lines[i].name, lines[i].text, strlen(lines[i].text), err);
+        }
+    }
+    if (status == STATUS_OK && settings->with_auto) {
+        status = put_auto(files, trial, err);
+    }
+    return status == STATUS_OK ? put_conf(files, trial, settings->conf, live, err) : status;
+}
+
+enum status files_make_trial(
+    const struct files *files, const struct files_settings *settings, char **live, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, "global/pg_control", err);
+    bool has_data;
+
+    *live = NULL;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    files_act_begin(files);
+    has_data = file_exists(path);
+    files_act_end(files);
+    if (!has_data) {
+        return ERR(err, NOT_FOUND, "there is no data directory yet");
+    }
+    status = files_remove_private_dir(files, files->trial_dir, err);
+    if (status == STATUS_OK) {
+        status = files_make_private_dir(files, files->trial_dir, err);
+    }
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = make(files, settings, files->trial_dir, live, err);
+        files_act_end(files);
+    }
+    return status;
+}
+
+/* A file without a name: nothing is left of it. Not every file system has them. */
+static bool takes_files(const char *dir)
+{
+    const int fd = open(dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+    if (fd != -1) {
+        (void)close(fd);
+    }
+    return fd != -1 || (errno != ENOENT && errno != ENOTDIR && errno != EACCES && errno != EROFS);
+}
+
+void files_try_log_dir(const struct files *files, const char *dir, char *why, size_t size)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err;
+    bool works;
+    int cause;
+
+    why[0] = '\0';
+    if (dir[0] == '/') {
+        text_copy_cut(path, sizeof path, dir);
+    } else if (files_path(path, files->data_dir, dir, &err) != STATUS_OK) {
+        return;
+    }
+    files_act_begin(files);
+    works = takes_files(path);
+    if (!works && errno == ENOENT) { /* PostgreSQL makes the last part itself. */
+        path[strlen(path) - strlen(strrchr(path, '/')) + 1] = '\0';
+        works = takes_files(path);
+    }
+    cause = errno;
+    files_act_end(files);
+    if (!works) {
+        (void)snprintf(why, size, "log_directory \"%.60s\": %s", dir, strerror(cause));
+    }
+}

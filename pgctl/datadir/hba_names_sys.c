@@ -1,0 +1,168 @@
+#include "pgctl/datadir/hba_names_sys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "base/file_sys.h"
+#include "base/hosts_sys.h"
+#include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/format/settings.h"
+
+/* By these two the line can be put back: the first stands before it, the second behind each line
+ * that takes its place. */
+#define ORIGINAL_MARK "# While the name server does not answer, addresses replace this line: "
+#define ADDRESS_MARK  " # The last address of the name above."
+
+#define FILE_BYTES ((size_t)1 << 20)
+
+#define SPACES     " \t"
+#define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
+
+/* A line whose name cannot be looked up now. */
+struct stale_line {
+    int head_bytes;   /* What stands before the name. */
+    const char *tail; /* What stands behind it. */
+    struct hosts_found found;
+};
+
+/* A field is a list with commas, and may have quotes. Returns the beginning of the next one. */
+static const char *skip_field(const char *at)
+{
+    bool in_quotes = false;
+
+    while (*at != '\0' && (in_quotes || strchr(SPACES "#", *at) == NULL)) {
+        in_quotes = in_quotes != (*at == '"');
+        at += !in_quotes && *at == ',' ? 1 + strspn(&at[1], SPACES) : 1;
+    }
+    return at + strspn(at, SPACES);
+}
+
+static bool needs_name_server(const char *word)
+{
+    return word[0] != '.' && !text_equal(word, "all") && !text_equal(word, "samehost") &&
+           !text_equal(word, "samenet") && !text_equal(word, "localhost") && hosts_is_name(word);
+}
+
+/* A name that the name server denies stays, so that it lets nobody in. */
+static bool find_stale(const char *line, struct stale_line *stale)
+{
+    const char *type = line + strspn(line, SPACES);
+    const char *address = skip_field(skip_field(skip_field(type)));
+    const size_t length = strspn(address, NAME_BYTES);
+    char name[HOSTS_NAME_SIZE];
+
+    if (!text_starts_with(type, "host") || strchr(line, '\n') != NULL ||
+        text_ends_with(line, "\\") || length >= sizeof name ||
+        strspn(&address[length], SPACES) == 0) {
+        return false;
+    }
+    (void)snprintf(name, sizeof name, "%.*s", (int)length, address);
+    if (!needs_name_server(name)) {
+        return false;
+    }
+    stale->head_bytes = (int)(address - line);
+    stale->tail = &address[length];
+    hosts_peek(name, &stale->found);
+    return stale->found.count > 0 && stale->found.is_stale && !stale->found.is_denied;
+}
+
+static void add_line(const char *line, struct text *out)
+{
+    struct stale_line stale;
+
+    if (!find_stale(line, &stale)) {
+        text_addf(out, "%s\n", line);
+        return;
+    }
+    text_addf(out, ORIGINAL_MARK "%s\n", line);
+    for (uint32_t i = 0; i < stale.found.count; i++) {
+        const char *address = stale.found.addresses[i];
+
+        text_addf(
+            out, "%.*s%s/%s%s" ADDRESS_MARK "\n", stale.head_bytes, line, address,
+            strchr(address, ':') == NULL ? "32" : "128", stale.tail);
+    }
+}
+
+void hba_names_add_lines(const struct node *lines, struct text *out)
+{
+    for (const struct node *at = lines->first; at != NULL; at = at->next) {
+        if (node_text(at) != NULL) {
+            add_line(node_text(at), out);
+        }
+    }
+}
+
+uint64_t hba_names_fingerprint(const struct node *lines)
+{
+    uint64_t sum = 0;
+
+    for (const struct node *at = lines == NULL ? NULL : lines->first; at != NULL; at = at->next) {
+        struct stale_line stale = {.tail = NULL};
+        const bool is_stale = node_text(at) != NULL && find_stale(node_text(at), &stale);
+
+        /* The file may have been written during a failure that was over before this call. */
+        sum += stale.found.count > 0 ? stale.found.stale_count : 0;
+        for (uint32_t i = 0; is_stale && i < stale.found.count; i++) {
+            sum += hash64(HASH64_SEED, stale.found.addresses[i], strlen(stale.found.addresses[i]));
+        }
+    }
+    return sum;
+}
+
+/* It changes `old`. */
+static void renew_lines(char *old, struct text *out)
+{
+    for (char *line = old, *next; *line != '\0'; line = next) {
+        char *end = &line[strcspn(line, "\n")];
+
+        next = *end == '\0' ? end : &end[1];
+        *end = '\0';
+        if (text_starts_with(line, ORIGINAL_MARK)) {
+            add_line(&line[strlen(ORIGINAL_MARK)], out);
+        } else if (!text_ends_with(line, ADDRESS_MARK)) {
+            add_line(line, out);
+        }
+    }
+}
+
+static enum status write_renewed(
+    const struct files *files, const char *path, char *old, struct err *err)
+{
+    char *made = malloc(FILE_BYTES);
+    enum status status;
+    struct text text;
+
+    ASSERT(made != NULL);
+    text_init(&text, made, FILE_BYTES);
+    renew_lines(old, &text); /* A look-up that begins here must not act as PostgreSQL's user. */
+    files_act_begin(files);
+    status = text_overflowed(&text)
+                 ? ERR(err, FULL, "file \"%s\" would become too long", path)
+                 : file_replace_if_changed(path, made, text.length, 0600, NULL, err);
+    files_act_end(files);
+    free(made);
+    return status;
+}
+
+enum status hba_names_renew_file(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char *old = NULL;
+    enum status status = files_path(path, files->config_dir, "pg_hba.conf", err);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    files_act_begin(files);
+    status = file_read_alloc(path, FILE_BYTES, &old, NULL, err);
+    files_act_end(files);
+    if (status == STATUS_OK && strstr(old, SETTINGS_BANNER) != NULL) {
+        status = write_renewed(files, path, old, err);
+    }
+    free(old);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}

@@ -1,0 +1,82 @@
+/*
+ * pgctl/format/controldata.h - turns the output of `pg_controldata` into a struct. Pure.
+ *
+ * The layout of the control file changes between major versions, but the words of the program
+ * hardly change. The program must run with LC_ALL=C. Unknown lines are ignored.
+ */
+#ifndef PGBATON_PGCTL_CONTROLDATA_H
+#define PGBATON_PGCTL_CONTROLDATA_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/status.h"
+#include "pgctl/position.h"
+
+enum control_state {
+    CONTROL_STATE_UNKNOWN,
+    CONTROL_STATE_STARTING_UP,
+    CONTROL_STATE_SHUT_DOWN,
+    CONTROL_STATE_SHUT_DOWN_IN_RECOVERY,
+    CONTROL_STATE_SHUTTING_DOWN,
+    CONTROL_STATE_IN_CRASH_RECOVERY,
+    CONTROL_STATE_IN_ARCHIVE_RECOVERY,
+    CONTROL_STATE_IN_PRODUCTION,
+};
+
+struct controldata {
+    uint64_t system_identifier;
+    enum control_state state;
+    uint64_t checkpoint_lsn;         /* Where the record of the newest checkpoint begins. */
+    uint64_t redo_lsn;               /* Where replay after a crash begins. */
+    uint32_t timeline;               /* Of the newest checkpoint. */
+    struct pg_position min_recovery; /* It is 0/0 if the server was not a standby. */
+    uint64_t backup_start_lsn; /* Of a restored backup that still needs WAL; 0: it is consistent. */
+    uint32_t segment_bytes;
+    uint32_t page_bytes; /* Of WAL. */
+    bool is_minimal;     /* That is its wal_level, so it cannot start as a standby. */
+    bool wal_log_hints;
+    bool data_checksums;
+    /* A standby must not be started with lower values than these. */
+    uint32_t max_connections;
+    uint32_t max_worker_processes;
+    uint32_t max_wal_senders;
+    uint32_t max_prepared_transactions;
+    uint32_t max_locks_per_transaction;
+};
+
+/* The status is INVALID if a line that every version prints is missing or has an unknown value. */
+MUST_CHECK enum status controldata_parse(
+    const char *text, struct controldata *control, struct err *err);
+
+/* True if the state is "shut down" or "shut down in recovery". */
+bool controldata_is_clean(const struct controldata *control);
+
+/*
+ * True if only a primary leaves this state behind. A server that dies again while it recovers from
+ * a crash was a primary, too. A directory that was once a primary's and is now a standby's may have
+ * such a state as well, so standby.signal decides first.
+ */
+bool controldata_is_primarys(const struct controldata *control);
+
+/* pg_resetwal writes wal_level = minimal beside a max_wal_senders with which no server would start.
+ */
+bool controldata_was_reset(const struct controldata *control);
+
+/* The control file alone proves that the WAL reaches at least this position. It is the redo
+ * position or the minimum recovery point. */
+struct pg_position controldata_end(const struct controldata *control);
+
+/* True if both servers were stopped in order, the primary first, and the standby had all of its
+ * WAL. Then the files of their tables are the same. */
+bool controldata_has_all(const struct controldata *standby, const struct controldata *primary);
+
+/*
+ * True if the timeline `newer` continues these files. `history` is the text of its history file.
+ * PostgreSQL makes the same check before it replays a newer timeline: this timeline must contain
+ * the newest checkpoint and everything up to the minimum recovery point. A timeline that was given
+ * up does not contain them.
+ */
+bool controldata_goes_on(const struct controldata *control, uint32_t newer, const char *history);
+
+#endif

@@ -1,0 +1,288 @@
+#include "pgctl/format/wal.h"
+
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/text.h"
+#include "pgctl/position.h"
+
+/* Headers of a WAL page and of the first page of a segment; the same since 9.3. */
+#define PAGE_HEADER_BYTES    24
+#define SEGMENT_HEADER_BYTES 40
+#define PAGE_ADDRESS_OFFSET  8  /* xlp_pageaddr */
+#define PAGE_REST_OFFSET     16 /* xlp_rem_len */
+#define RECORD_ALIGN         8
+#define SEGMENT_NAME_LENGTH  24
+
+#define RECORD_KIND_OFFSET 16   /* xl_info, and behind it xl_rmid */
+#define KIND_MASK          0xf0 /* XLR_RMGR_INFO_MASK */
+#define KIND_FILE_COPY     0    /* XLOG_DBASE_CREATE_FILE_COPY; up to 14 XLOG_DBASE_CREATE */
+#define MANAGER_DATABASE   4    /* RM_DBASE_ID */
+
+static bool parse_hex8(const char *text, uint32_t *value)
+{
+    *value = 0;
+    for (size_t i = 0; i < 8; i++) {
+        const char c = text[i];
+
+        if (c >= '0' && c <= '9') {
+            *value = (*value << 4) | (uint32_t)(c - '0');
+        } else if (c >= 'A' && c <= 'F') {
+            *value = (*value << 4) | (uint32_t)(c - 'A' + 10);
+        } else {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* "1 <tab> 0/3000060 <tab> no recovery target specified"; other lines are comments. */
+static bool parse_switch(const char *line, uint32_t *timeline, uint64_t *lsn)
+{
+    char text[PG_LSN_TEXT_SIZE];
+    char *at = NULL;
+    size_t length;
+
+    *timeline = (uint32_t)strtoul(line, &at, 10);
+    at += strspn(at, " \t");
+    length = strcspn(at, " \t\r\n");
+    if (*timeline == 0 || length >= sizeof text) {
+        return false;
+    }
+    memcpy(text, at, length);
+    text[length] = '\0';
+    return pg_lsn_parse(text, lsn);
+}
+
+uint32_t wal_history_timeline(const char *history, uint64_t lsn, uint32_t newest)
+{
+    for (const char *line = history; line != NULL; line = strchr(line, '\n')) {
+        uint32_t timeline = 0;
+        uint64_t end_lsn = 0;
+
+        line += *line == '\n';
+        if (parse_switch(line, &timeline, &end_lsn) && lsn < end_lsn) {
+            return timeline;
+        }
+    }
+    return newest;
+}
+
+bool wal_segment_timeline(const char *name, uint32_t *timeline)
+{
+    const struct wal_shape any = {.segment_bytes = 1};
+    uint64_t lsn = 0;
+
+    return wal_segment_parse(name, any, timeline, &lsn) && *timeline != 0;
+}
+
+bool wal_segment_parse(const char *name, struct wal_shape shape, uint32_t *timeline, uint64_t *lsn)
+{
+    uint32_t high = 0;
+    uint32_t low = 0;
+
+    ASSERT(shape.segment_bytes > 0);
+    if (strnlen(name, SEGMENT_NAME_LENGTH + 1) != SEGMENT_NAME_LENGTH) {
+        return false;
+    }
+    if (!parse_hex8(name, timeline) || !parse_hex8(&name[8], &high) ||
+        !parse_hex8(&name[16], &low)) {
+        return false;
+    }
+    *lsn = ((uint64_t)high << 32) + (uint64_t)low * shape.segment_bytes;
+    return true;
+}
+
+void wal_segment_print(
+    uint32_t timeline, uint64_t lsn, struct wal_shape shape, char name[WAL_SEGMENT_NAME_SIZE])
+{
+    const uint32_t low = (uint32_t)lsn;
+
+    ASSERT(shape.segment_bytes > 0);
+    (void)snprintf(
+        name, WAL_SEGMENT_NAME_SIZE, "%08" PRIX32 "%08" PRIX32 "%08" PRIX32, timeline,
+        (uint32_t)(lsn >> 32), low / shape.segment_bytes);
+}
+
+static uint32_t page_header_bytes(uint64_t page_lsn, struct wal_shape shape)
+{
+    return page_lsn % shape.segment_bytes == 0 ? SEGMENT_HEADER_BYTES : PAGE_HEADER_BYTES;
+}
+
+uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape)
+{
+    return end_lsn + (end_lsn % shape.page_bytes == 0 ? page_header_bytes(end_lsn, shape) : 0);
+}
+
+bool wal_file_parse(const char *name, struct wal_shape shape, uint32_t *timeline, uint64_t *lsn)
+{
+    char segment[WAL_SEGMENT_NAME_SIZE];
+
+    if (parse_hex8(name, timeline) && text_starts_with(&name[8], ".history")) {
+        *lsn = 0;
+        return true;
+    }
+    (void)snprintf(segment, sizeof segment, "%.*s", SEGMENT_NAME_LENGTH, name);
+    return wal_segment_parse(segment, shape, timeline, lsn);
+}
+
+void wal_file_print(
+    uint32_t timeline, uint64_t lsn, struct wal_shape shape, char name[WAL_SEGMENT_NAME_SIZE])
+{
+    if (lsn == 0) {
+        (void)snprintf(name, WAL_SEGMENT_NAME_SIZE, "%08" PRIX32 ".history", timeline);
+    } else {
+        wal_segment_print(timeline, lsn, shape, name);
+    }
+}
+
+uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape)
+{
+    uint64_t left = total_bytes;
+    uint64_t end = lsn;
+
+    ASSERT(shape.page_bytes > SEGMENT_HEADER_BYTES);
+    while (true) {
+        const uint64_t room = shape.page_bytes - end % shape.page_bytes;
+
+        if (left <= room) {
+            end += left;
+            break;
+        }
+        left -= room;
+        end += room;
+        end += page_header_bytes(end, shape);
+    }
+    return (end + RECORD_ALIGN - 1) / RECORD_ALIGN * RECORD_ALIGN;
+}
+
+/* The LSN that begins at `text`, whatever follows it. */
+static bool lsn_at(const char *text, uint64_t *lsn)
+{
+    char copy[PG_LSN_TEXT_SIZE];
+    const size_t length = strspn(text, "0123456789ABCDEFabcdef/");
+
+    if (length == 0 || length >= sizeof copy) {
+        return false;
+    }
+    memcpy(copy, text, length);
+    copy[length] = '\0';
+    return pg_lsn_parse(copy, lsn);
+}
+
+uint64_t wal_record_next(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape)
+{
+    const uint64_t end = wal_record_end(lsn, total_bytes, shape);
+
+    if (total_bytes > WAL_RECORD_BYTES_MIN) {
+        return end;
+    }
+    return (end + shape.segment_bytes - 1) / shape.segment_bytes * shape.segment_bytes;
+}
+
+/* A segment that is missing: WAL ends where the one before it does. */
+static bool missing_segment(const char *messages, struct wal_shape shape, uint64_t *lsn)
+{
+    static const char label[] = "could not find file \"";
+    const char *name = strstr(messages, label);
+    char copy[SEGMENT_NAME_LENGTH + 1];
+    uint32_t timeline;
+
+    if (name == NULL) {
+        return false;
+    }
+    name += sizeof label - 1;
+    if (strnlen(name, SEGMENT_NAME_LENGTH) < SEGMENT_NAME_LENGTH) {
+        return false;
+    }
+    memcpy(copy, name, SEGMENT_NAME_LENGTH);
+    copy[SEGMENT_NAME_LENGTH] = '\0';
+    return wal_segment_parse(copy, shape, &timeline, lsn);
+}
+
+enum wal_stop wal_stop_parse(const char *messages, struct wal_shape shape, uint64_t *lsn)
+{
+    static const char no_record[] = "invalid record length at ";
+    static const char last_record[] = "error in WAL record at ";
+    const char *found = strstr(messages, no_record);
+
+    /* The usual end: zeroes where the next record would be. */
+    if (found != NULL && lsn_at(&found[sizeof no_record - 1], lsn)) {
+        return WAL_STOP_AT_END;
+    }
+    /* Left-overs of a recycled segment, a torn record: the record before is the last one. */
+    found = strstr(messages, last_record);
+    if (found != NULL && lsn_at(&found[sizeof last_record - 1], lsn)) {
+        return WAL_STOP_AFTER;
+    }
+    return missing_segment(messages, shape, lsn) ? WAL_STOP_NO_SEGMENT : WAL_STOP_UNKNOWN;
+}
+
+bool wal_page_find_end(
+    const uint8_t *page, uint64_t page_lsn, struct wal_shape shape, uint64_t limit_lsn,
+    uint64_t *end_lsn)
+{
+    const uint64_t first_lsn = page_lsn + page_header_bytes(page_lsn, shape);
+    const uint64_t next_page_lsn = page_lsn + shape.page_bytes;
+    uint64_t address;
+    uint32_t bytes; /* At first those of a record that began on an earlier page. */
+    uint64_t lsn;
+
+    memcpy(&address, &page[PAGE_ADDRESS_OFFSET], sizeof address);
+    memcpy(&bytes, &page[PAGE_REST_OFFSET], sizeof bytes);
+    if (address != page_lsn || bytes > next_page_lsn - first_lsn) {
+        return false; /* The pages behind a switch of the segment have no address. */
+    }
+    lsn = wal_record_end(first_lsn, bytes, shape);
+    while (lsn < next_page_lsn) {
+        memcpy(&bytes, &page[lsn - page_lsn], sizeof bytes);
+        if (wal_record_next(lsn, bytes, shape) > limit_lsn) {
+            break;
+        }
+        lsn = wal_record_next(lsn, bytes, shape);
+    }
+    *end_lsn = lsn == first_lsn ? page_lsn : lsn;
+    return true;
+}
+
+static void look_at_kind(struct wal_search *search, const uint8_t *page, uint64_t page_lsn)
+{
+    const uint64_t at = search->kind_lsn - page_lsn;
+
+    if (search->kind_lsn > page_lsn && at < search->shape.page_bytes &&
+        (page[at] & KIND_MASK) == KIND_FILE_COPY && page[at + 1] == MANAGER_DATABASE) {
+        search->has_file_copy = true;
+    }
+}
+
+bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t page_lsn)
+{
+    const struct wal_shape shape = search->shape;
+    uint64_t lsn = wal_record_begin(page_lsn, shape);
+    uint64_t address;
+    uint32_t bytes; /* At first those of a record that began on an earlier page. */
+
+    memcpy(&address, &page[PAGE_ADDRESS_OFFSET], sizeof address);
+    memcpy(&bytes, &page[PAGE_REST_OFFSET], sizeof bytes);
+    if (address != page_lsn) {
+        return false;
+    }
+    look_at_kind(search, page, page_lsn);
+    while (bytes < shape.page_bytes &&
+           (lsn = wal_record_end(lsn, bytes, shape)) < page_lsn + shape.page_bytes) {
+        memcpy(&bytes, &page[lsn - page_lsn], sizeof bytes);
+        if (bytes < WAL_RECORD_BYTES_MIN) {
+            break;
+        }
+        if (lsn >= search->from_lsn) {
+            search->kind_lsn =
+                wal_record_begin(wal_record_end(lsn, RECORD_KIND_OFFSET, shape), shape);
+            look_at_kind(search, page, page_lsn);
+        }
+    }
+    return true;
+}

@@ -1,0 +1,100 @@
+/*
+ * pgctl/format/wal.h - understands names of WAL segments, the ends of records, and the messages of
+ * `pg_waldump`. Pure.
+ *
+ * With these functions the daemon finds the end of valid WAL in the files of a server that is down.
+ * pg_waldump says where the last readable record begins. The first four bytes of the record are its
+ * length, which says where it ends.
+ */
+#ifndef PGBATON_PGCTL_WAL_H
+#define PGBATON_PGCTL_WAL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/attr.h"
+
+/* The sizes with which this WAL was made. Both are powers of two. */
+struct wal_shape {
+    uint32_t segment_bytes;
+    uint32_t page_bytes;
+};
+
+/* Turns a name like "000000010000000000000003" into the timeline and the first LSN. False if it
+ * is not such a name. */
+MUST_CHECK bool wal_segment_parse(
+    const char *name, struct wal_shape shape, uint32_t *timeline, uint64_t *lsn);
+
+/* The timeline alone. For this you need not know the size of a segment. It is never 0. */
+MUST_CHECK bool wal_segment_timeline(const char *name, uint32_t *timeline);
+
+/*
+ * The timeline to which the WAL at `lsn` belongs, by the history file of the timeline `newest`.
+ * Each line of it names an older timeline and the LSN at which that one was left.
+ */
+uint32_t wal_history_timeline(const char *history, uint64_t lsn, uint32_t newest);
+
+#define WAL_SEGMENT_NAME_SIZE 25
+
+/* Writes the name of the segment that contains `lsn`. */
+void wal_segment_print(
+    uint32_t timeline, uint64_t lsn, struct wal_shape shape, char name[WAL_SEGMENT_NAME_SIZE]);
+
+/* The same two for any file that replay needs. The LSN 0 stands for the history of the timeline.
+ * Behind the name there may be a suffix. */
+MUST_CHECK bool wal_file_parse(
+    const char *name, struct wal_shape shape, uint32_t *timeline, uint64_t *lsn);
+void wal_file_print(
+    uint32_t timeline, uint64_t lsn, struct wal_shape shape, char name[WAL_SEGMENT_NAME_SIZE]);
+
+/*
+ * The LSN after a record that begins at `lsn` and is `total_bytes` long. A record may cross pages,
+ * each page begins with a header, and the end is padded to 8 bytes.
+ */
+uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape);
+
+#define WAL_RECORD_BYTES_MIN 24         /* A record with only a header. */
+#define WAL_RECORD_BYTES_MAX 1073741824 /* PostgreSQL does not make longer records. */
+
+/*
+ * Where the next record begins. A record without content is special: it leaves the rest of its
+ * segment unused.
+ */
+uint64_t wal_record_next(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape);
+
+/* Where the record begins that follows one that ends at `end_lsn`: behind the header of a page. */
+uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape);
+
+/* How `pg_waldump` ended, after it was told to read to the end of the WAL. */
+enum wal_stop {
+    WAL_STOP_UNKNOWN,
+    WAL_STOP_AT_END,     /* `lsn` is the first position without a record. */
+    WAL_STOP_AFTER,      /* `lsn` is where the last valid record begins. */
+    WAL_STOP_NO_SEGMENT, /* The segment at `lsn` is missing, perhaps in the middle of a record. */
+};
+
+enum wal_stop wal_stop_parse(const char *messages, struct wal_shape shape, uint64_t *lsn);
+
+/*
+ * The segments of some valid WAL end at `limit_lsn`, perhaps in the middle of a record. This finds
+ * the end of the last whole record. Give it the pages from the last one backwards: it returns false
+ * for those in which no record begins or ends. The layout is that of XLogPageHeaderData.
+ */
+MUST_CHECK bool wal_page_find_end(
+    const uint8_t *page, uint64_t page_lsn, struct wal_shape shape, uint64_t limit_lsn,
+    uint64_t *end_lsn);
+
+/* A search for records that make replay copy the directory of a database. Set the first two
+ * fields, and leave the others zero. */
+struct wal_search {
+    struct wal_shape shape;
+    uint64_t from_lsn; /* Records that begin before it do not count. */
+    uint64_t kind_lsn; /* Where the last record tells its kind; perhaps on the next page. */
+    bool has_file_copy;
+};
+
+/* Give it the pages in their order. False if this one has no WAL of `page_lsn`: then the rest of
+ * its segment has none either. The layout is that of XLogRecord. */
+MUST_CHECK bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t page_lsn);
+
+#endif

@@ -1,0 +1,1033 @@
+/*
+ * A data directory made from another server's: emptied, then filled by the methods of the
+ * settings, one after the other until one succeeds.
+ *
+ * From the moment it is emptied until its record is written it is marked as partial, so that a
+ * daemon that comes back does not take half a copy for a database.
+ *
+ * Unless an operator has asked for the clone, the old files are kept until then, and come back if
+ * it fails (files_old_sys.c). If they cannot be kept, they go only if they are of no use, or if the
+ * cluster has copies to spare. The files of this node survive in any case (files_own_sys.c).
+ *
+ * If no server runs that could be copied, the action has no upstream. Then only methods that need
+ * none have a turn: they restore a backup. It is recovered as far as the archive goes, and stays a
+ * standby.
+ */
+#include "pgctl/local/action/clone_uv.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/file_sys.h"
+#include "base/log.h"
+#include "base/name.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "conf/method.h"
+#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/record.h"
+
+#define BASEBACKUP_TRIES 2
+#define RETRY_MS         1000
+#define ROOM_EVERY_MS    5000
+#define MEGABYTE         (UINT64_C(1) << 20)
+
+enum old_files {
+    OLD_IN_PLACE, /* No method has had its turn yet. */
+    OLD_KEPT,
+    OLD_GONE,
+};
+
+enum restoring {
+    RESTORING_NOTHING,
+    RESTORING_FILES,
+    RESTORING_LOOK, /* The facts do not tell of the old files yet. */
+};
+
+/* While a job runs, the loop touches only `has_to_restore`, `restoring` and `is_cancelled`. */
+struct clone {
+    /* Of the running action. */
+    enum old_files old;
+    bool may_discard; /* The old files may go if they cannot be kept. */
+    bool is_custom;   /* The method whose turn it is runs a command of the settings. */
+    bool is_reinit;
+    bool is_remote;
+    bool has_run_method;
+    bool has_to_restore; /* It may have moved files, and has not succeeded. */
+    enum restoring restoring;
+    atomic_bool is_cancelled;
+    struct files_room had; /* Before the copy began. */
+
+    /* Why the last one could not keep the old files; 0 bytes: room was not the cause. */
+    struct files_room needed;
+    uint64_t looked_ms; /* When clone_watch() last looked; TIME_NEVER: it looks now. */
+};
+
+static void next_method(struct local *local);
+
+static bool has_source(const struct local *local)
+{
+    const struct pg_upstream *upstream = &local->action.upstream;
+
+    return upstream->node != 0 || (upstream->remote && remote_has_server(local));
+}
+
+/* --- 4. The record, the files, the mark taken away. --- */
+
+static enum status work_look(struct job *job, struct err *err)
+{
+    (void)err;
+    files_look_at(&job->files, &job->look);
+    return STATUS_OK;
+}
+
+static void after_last_look(struct local *local, struct job *job)
+{
+    watch_look_done(local, &job->look);
+    if (job->look.data != PG_DATA_VALID) {
+        local_fail(local, "the new data directory is %s", pg_data_name(job->look.data));
+        return;
+    }
+    local->control_mtime_ns = job->look.control_mtime_ns;
+    local->measured = local_ok;
+    measure_start(local);
+}
+
+/* The files are others now. What the old ones said would end the daemon, for example the system
+ * identifier of a new cluster that was not finished. And a backup may come without WAL. */
+static void forget_files(struct local *local)
+{
+    if (local->went_back) {
+        check_forget(local); /* The files may have been why it did not start. */
+    }
+    local->control_known = false;
+    local->facts.system_identifier = 0;
+    local->facts.control_end = local->facts.wal_end = (struct pg_position){0};
+}
+
+/* The action's last step: what the directory is now goes into the facts before the result. */
+void action_end_with_look(struct local *local)
+{
+    forget_files(local);
+    job_submit_action(job_new(local, work_look, after_last_look));
+}
+
+/* What came from the archive is of the epochs whose WAL it has, up to the one that served last. */
+static void note_archive(struct job *job, const struct pg_record *archive)
+{
+    job->record.marker_epoch = record_epoch_at(&job->look.record, job->record_at);
+    job->record.follow_epoch = archive->follow_epoch;
+    job->record.follow_timeline = archive->follow_timeline;
+    job->record.follow_lsn = archive->follow_lsn;
+    job->record.marker_epoch = record_epoch_at(&job->record, job->record_at);
+}
+
+/* The cluster may have been begun anew since this backup, and have counted its epochs from 1 again.
+ * Then the backup knows more of them than there have been, or lacks the WAL of the newest one. */
+static bool is_of_another_life(const struct job *job, const struct pg_record *archive)
+{
+    const uint64_t epoch = job->look.record.marker_epoch;
+    const bool has_newest = job->record_at.timeline == archive->follow_timeline &&
+                            job->record_at.lsn >= archive->follow_lsn;
+
+    return !archive->restored && archive->follow_epoch != 0 &&
+           (epoch > archive->follow_epoch || (epoch == archive->follow_epoch && !has_newest));
+}
+
+static enum status work_finish(struct job *job, struct err *err)
+{
+    const struct pg_record archive = job->record;
+    enum status status = files_check_mount(&job->files, job->mount_id, err);
+
+    if (status == STATUS_OK) {
+        status = files_settle(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_sync(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        /* Lines of the settings come into the file anyway. */
+        status =
+            files_restore_backups(&job->files, job->settings.hba == NULL ? job->text : NULL, err);
+    }
+    /* The copy of the source's record says what its WAL contains; the directory is a new one. */
+    files_look_at(&job->files, &job->look);
+    job->record = job->look.record;
+    if (job->is_foreign || is_of_another_life(job, &archive)) {
+        job->record = (struct pg_record){.data_dir_id = 0}; /* Its epochs are of another cluster. */
+    } else if (archive.restored) {
+        note_archive(job, &archive);
+    }
+    job->record.restored = archive.restored && !job->is_foreign;
+    job->record.data_dir_id = clock_random_u64();
+    job->record.partial = false;
+    job->record.free_epoch = 0;
+    if (status == STATUS_OK) {
+        status = files_clean_copied(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_write_settings(&job->files, &job->settings, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_write_record(&job->files, &job->record, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_clear_partial(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_drop_old(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_return_own(&job->files, err);
+    }
+    return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
+}
+
+static void after_finish(struct local *local, struct job *job)
+{
+    local->clone->has_to_restore = false;
+    local->clone->needed.bytes = 0;
+    local->facts.no_rewind_epoch = 0;
+    log_info(
+        "data directory has a new identity, %016" PRIx64 ", with the WAL of epoch %" PRIu64,
+        job->record.data_dir_id, job->record.marker_epoch);
+    action_end_with_look(local);
+}
+
+static void finish_clone(struct local *local)
+{
+    struct err err;
+    struct job *job;
+
+    local->following = false;
+    local->cut = true;
+    job = local_conf_job(local, after_finish, &err);
+    job->work = work_finish;
+    job->text = strdup(local->conf->postgresql.replication.username);
+    ASSERT(job->text != NULL);
+    job->is_foreign = local->action.upstream.remote;
+    if (local->next_method != 0) { /* It was made by a method that may bring a backup. */
+        job->mount_id = 0;         /* It may have mounted a snapshot. */
+        job->record_at =
+            local->facts.wal_end.lsn != 0 ? local->facts.wal_end : local->facts.control_end;
+        job->record.restored = !has_source(local);
+        job->record.follow_epoch = local->action.upstream.epoch;
+        job->record.follow_timeline = local->action.upstream.timeline;
+        job->record.follow_lsn = local->action.upstream.marker_lsn;
+    }
+    job->settings.keep_signal = false;
+    job->settings.signal = FILES_SIGNAL_STANDBY;
+    step_files(local, job, &err);
+}
+
+/* --- 3b. What a method of the settings has brought. --- */
+
+static void try_next_method(struct local *local, const char *why);
+
+/* A wrong directory would end the daemon, and one that needs more WAL would wait for ever. */
+static void judge_backup(struct local *local)
+{
+    const uint64_t expected = local->action.system_identifier;
+    char why[PG_TEXT_SIZE - 40];
+
+    if (expected != 0 && local->control.system_identifier != expected) {
+        (void)snprintf(
+            why, sizeof why,
+            "the backup has system identifier %" PRIu64 ", and the cluster has %" PRIu64,
+            local->control.system_identifier, expected);
+        try_next_method(local, why);
+    } else if (!has_source(local) && local->control.backup_start_lsn != 0) {
+        try_next_method(local, "the backup needs WAL that the archive does not have");
+    } else {
+        finish_clone(local);
+    }
+}
+
+static enum status work_settle(struct job *job, struct err *err)
+{
+    const enum status status = files_settle(&job->files, err);
+
+    files_look_at(&job->files, &job->look);
+    return status;
+}
+
+static void look_at_backup(struct local *local, struct job *done)
+{
+    local_set_version(local, done->look.version);
+    forget_files(local);
+    if (has_source(local)) {
+        local->measured = judge_backup;
+        measure_start(local);
+    } else {
+        recover_all(local, done->look.restores_wal, judge_backup);
+    }
+}
+
+/* --- 3. The methods. --- */
+
+/* NULL: only basebackup. */
+static const struct node *methods(const struct local *local)
+{
+    const struct node *remote = local->dynamic.standby_cluster.create_replica_methods;
+
+    if (local->action.upstream.remote && remote != NULL) {
+        return remote;
+    }
+    return local->action.basebackup_only ? NULL : method_list(&local->pg);
+}
+
+static bool has_turn(const struct local *local, const char *name)
+{
+    return name != NULL && (has_source(local) || method_needs_no_primary(&local->pg, name));
+}
+
+/* The method whose turn it is; NULL after the last one. */
+static const char *method_at(const struct local *local, uint32_t attempt)
+{
+    const struct node *list = methods(local);
+    uint32_t at = 0;
+
+    if (list == NULL) {
+        return attempt < BASEBACKUP_TRIES && has_source(local) ? "basebackup" : NULL;
+    }
+    for (const struct node *node = list->first; node != NULL; node = node->next) {
+        const char *name = node_text(node);
+        const uint32_t tries =
+            name != NULL && text_equal(name, "basebackup") ? BASEBACKUP_TRIES : 1;
+
+        if (!has_turn(local, name)) {
+            continue;
+        }
+        if (attempt < at + tries) {
+            return name;
+        }
+        at += tries;
+    }
+    return NULL;
+}
+
+/*
+ * A backup may be too old to follow the primary, and then the node is cloned again. The same method
+ * would bring the same backup, so the next one has its turn.
+ */
+static uint32_t first_attempt(const struct local *local)
+{
+    const bool has_next = methods(local) != NULL && method_at(local, local->next_method) != NULL;
+
+    return has_next ? local->next_method : 0;
+}
+
+static void wipe_again(struct local *local);
+
+static void try_next_method(struct local *local, const char *why)
+{
+    local->attempt++;
+    if (method_at(local, local->attempt) == NULL) {
+        local_fail(local, "clone failed: %s", why);
+        return;
+    }
+    log_warning("clone failed, trying again: %s", why);
+    step_poll(local, RETRY_MS, wipe_again);
+}
+
+static void refuse(struct local *local)
+{
+    local_finish(
+        local, PG_RESULT_REFUSED, (struct pg_position){0}, "%s", local->facts.why_not_kept);
+}
+
+static void refuse_for_room(struct local *local)
+{
+    const struct files_room *needed = &local->clone->needed;
+
+    (void)snprintf(
+        local->facts.why_not_kept, sizeof local->facts.why_not_kept,
+        "no room for a clone beside the old data: run `" CTL_NAME " reinit`, or "
+        "have %" PRIu64 " MB free in %.56s",
+        needed->bytes / MEGABYTE + 1, needed->dir);
+    refuse(local);
+}
+
+/* The source is larger than the old files. The next try would fill the disk again. */
+static void note_full_disk(struct local *local)
+{
+    struct clone *clone = local->clone;
+
+    clone->needed = clone->had;
+    clone->needed.bytes += clone->had.bytes / 4 + MEGABYTE;
+    refuse_for_room(local);
+}
+
+static bool has_filled_disk(const struct local *local, const struct run_result *result)
+{
+    return local->clone->old == OLD_KEPT &&
+           (strstr(result->errors, "No space left on device") != NULL ||
+            strstr(result->errors, "Disk quota exceeded") != NULL);
+}
+
+static void after_method(struct local *local, const struct run_result *result)
+{
+    const char *method = method_at(local, local->attempt);
+    char why[PG_TEXT_SIZE - 40];
+
+    if (!run_succeeded(result) && has_filled_disk(local, result)) {
+        note_full_disk(local);
+    } else if (!run_succeeded(result)) {
+        run_explain(result, why, sizeof why);
+        try_next_method(local, why);
+    } else if (method == NULL || text_equal(method, "basebackup")) {
+        local->next_method = 0; /* What comes from a running server is never too old. */
+        finish_clone(local);
+    } else {
+        local->next_method = local->attempt + 1;
+        job_submit_action(job_new(local, work_settle, look_at_backup));
+    }
+}
+
+static bool is_forbidden(const char *option)
+{
+    static const char *const forbidden[] = {
+        "pgdata", "format",   "wal-method", "xlog-method", "gzip", "version",  "dbname",  "host",
+        "port",   "username", "password",   "no-clean",    "help", "progress", "no-sync",
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(forbidden); i++) {
+        if (text_equal(option, forbidden[i])) {
+            log_warning(
+                "option \"%s\" of basebackup is left out, because the daemon sets it", option);
+            return true;
+        }
+    }
+    return text_equal(option, "waldir"); /* It is in the plan. */
+}
+
+/* "{data-checksums: true}": what takes no value of its own is there, or it is not. */
+static bool is_flag(const struct node *option, bool *wanted)
+{
+    return option->kind == NODE_BOOL && node_bool(option, wanted);
+}
+
+static void add_option(
+    const struct node *option, bool (*skip)(const char *option), enum action_options kind,
+    struct run_spec *spec)
+{
+    const char *value = node_text(option);
+    bool wanted = true;
+
+    if (kind == ACTION_OPTIONS_PROGRAM && option->key != NULL && is_flag(option, &wanted)) {
+        value = NULL;
+        if (!wanted) {
+            return;
+        }
+    }
+    if (option->key == NULL) {
+        if (value != NULL && !skip(value)) {
+            run_spec_arg(spec, "--%s", value); /* A flag in a list. */
+        }
+    } else if (!skip(option->key)) {
+        if (value == NULL || value[0] == '\0') {
+            run_spec_arg(spec, "--%s", option->key);
+        } else {
+            run_spec_arg(spec, "--%s=%s", option->key, value);
+        }
+    }
+}
+
+void action_add_options(
+    const struct node *options, bool (*skip)(const char *option), enum action_options kind,
+    struct run_spec *spec)
+{
+    for (const struct node *at = options == NULL ? NULL : options->first; at != NULL;
+         at = at->next) {
+        if (at->kind != NODE_MAP) {
+            add_option(at, skip, kind, spec);
+            continue;
+        }
+        if (at->key != NULL) {
+            continue; /* No option has a map for its value. */
+        }
+        for (const struct node *inner = at->first; inner != NULL; inner = inner->next) {
+            add_option(inner, skip, kind, spec);
+        }
+    }
+}
+
+void action_leave_sync(struct run_spec *spec)
+{
+    if (files_syncfs_reports()) {
+        run_spec_arg(spec, "--no-sync");
+    }
+}
+
+/* In this option '=' stands between the two paths. */
+static void escape_path(const char *path, char escaped[FILES_PATH_SIZE])
+{
+    struct text text;
+
+    text_init(&text, escaped, FILES_PATH_SIZE);
+    for (; *path != '\0'; path++) {
+        text_addf(&text, *path == '=' ? "\\%c" : "%c", *path);
+    }
+}
+
+/* All of it goes to new directories, which files_settle() puts into their places. */
+static void add_places(const struct local *local, struct run_spec *spec)
+{
+    const struct files_plan *plan = &local->plan;
+
+    run_spec_arg(spec, "--pgdata=%s/" FILES_NEW_NAME, local->files.data_dir);
+    if (plan->wal_dir[0] != '\0') {
+        run_spec_arg(spec, "--waldir=%s/" FILES_NEW_NAME, plan->wal_dir);
+    }
+    for (uint32_t i = 0; i < plan->tablespace_count; i++) {
+        char source[FILES_PATH_SIZE];
+        char target[FILES_PATH_SIZE];
+
+        escape_path(plan->tablespaces[i].source, source);
+        escape_path(plan->tablespaces[i].target, target);
+        run_spec_arg(spec, "--tablespace-mapping=%s=%s/" FILES_NEW_NAME, source, target);
+    }
+}
+
+static void run_basebackup(struct local *local)
+{
+    const struct conf_user *user = &local->pg.replication;
+    const struct pg_upstream *upstream = &local->action.upstream;
+    struct run_spec spec;
+    char conninfo[1024];
+    struct text text;
+
+    text_init(&text, conninfo, sizeof conninfo);
+    local_conninfo_there(local, upstream, user, NULL, &text);
+    text_add(&text, " connect_timeout=10");
+    local_spec(local, &spec, 0);
+    local_spec_login(local, &spec, user);
+    local_program(local, local->pg.bin_name.pg_basebackup, "pg_basebackup", &spec);
+    add_places(local, &spec);
+    run_spec_arg(&spec, "--dbname=%s", conninfo);
+    run_spec_arg(&spec, "--wal-method=stream");
+    run_spec_arg(&spec, "--checkpoint=fast");
+    run_spec_arg(&spec, "--progress");
+    run_spec_arg(&spec, "--no-password");
+    action_leave_sync(&spec);
+    action_add_options(local->pg.basebackup, is_forbidden, ACTION_OPTIONS_PROGRAM, &spec);
+    step_run_line(local, &spec, after_method);
+}
+
+static bool is_own_key(const char *key)
+{
+    return text_equal(key, "command") || text_equal(key, "no_params");
+}
+
+/* Scripts written for Patroni may ask for these, unless they want no parameters. */
+static bool is_any_own_key(const char *key)
+{
+    return is_own_key(key) || text_equal(key, "no_leader") || text_equal(key, "no_master") ||
+           text_equal(key, "keep_data");
+}
+
+/* A command of the settings; what it needs is said in its arguments and environment. */
+static void run_custom(struct local *local, const char *name)
+{
+    const struct node *method = tree_child(local->pg.root, name);
+    const struct node *node = method == NULL ? NULL : tree_child(method, "command");
+    const char *command = node == NULL ? NULL : node_text(node);
+    const bool no_params = method_says(&local->pg, name, "no_params");
+    struct run_spec spec;
+    char conninfo[1024];
+    struct text text;
+
+    if (command == NULL) {
+        local_fail(local, "replica method \"%s\" has no command", name);
+        return;
+    }
+    text_init(&text, conninfo, sizeof conninfo);
+    if (has_source(local)) {
+        local_conninfo_there(
+            local, &local->action.upstream, &local->pg.replication, local_database(local), &text);
+    }
+    local_script_spec(local, &spec);
+    local_spec_login(local, &spec, &local->pg.replication);
+    run_spec_shell(&spec, command);
+    action_add_options(
+        method, no_params ? is_any_own_key : is_own_key, ACTION_OPTIONS_SCRIPT, &spec);
+    if (!no_params) {
+        run_spec_arg(&spec, "--scope=%s", local->conf->scope);
+        run_spec_arg(&spec, "--role=replica");
+        run_spec_arg(&spec, "--datadir=%s", local->files.data_dir);
+        run_spec_arg(&spec, "--connstring=%s", conninfo);
+    }
+    step_run_line(local, &spec, after_method);
+}
+
+static void next_method(struct local *local)
+{
+    const char *method = method_at(local, local->attempt);
+
+    if (method == NULL) {
+        local_fail(local, "there is no method to make a replica");
+    } else if (text_equal(method, "basebackup")) {
+        run_basebackup(local);
+    } else {
+        run_custom(local, method);
+    }
+}
+
+/* --- 2. An empty directory. --- */
+
+/* The method compares what is there with its backup. The record would speak of the old content. */
+static enum status keep_data(const struct files *files, struct err *err)
+{
+    const enum status status = files_set_partial(files, err);
+
+    return status == STATUS_OK ? files_remove_record(files, err) : status;
+}
+
+static bool has_database(const struct files_look *look)
+{
+    return look->data != PG_DATA_PARTIAL && look->data != PG_DATA_EMPTY;
+}
+
+/* People may still save rows from what a rewind has left half done. And a data directory that they
+ * have moved away needs its WAL and its tablespaces, which are still here. */
+static bool is_worth_keeping(const struct files *files, const struct files_look *look)
+{
+    if (look->data == PG_DATA_EMPTY) {
+        return file_exists(files->places_path);
+    }
+    return has_database(look) || (look->control_mtime_ns != 0 && !look->is_backup);
+}
+
+/* The status is FULL or REFUSED if they cannot be kept. Then they are still in their place. */
+static enum status try_to_keep(struct job *job, struct clone *clone, struct err *err)
+{
+    enum status status;
+
+    if (clone->needed.bytes != 0 && !files_has_room(&clone->needed)) {
+        return ERR(err, FULL, "\"%s\" has no room for a second copy", clone->needed.dir);
+    }
+    status = files_check_room(&job->files, job->plan, &clone->had, err);
+    clone->needed = clone->had;
+    clone->needed.bytes = status == STATUS_FULL ? clone->had.bytes : 0;
+    if (status == STATUS_OK && has_database(&job->look)) {
+        status = files_stash_own(&job->files, job->text, true, err);
+    }
+    return status == STATUS_OK ? files_keep_old(&job->files, job->plan, clone->is_custom, err)
+                               : status;
+}
+
+static enum status give_up_old(struct job *job, struct clone *clone, struct err *err)
+{
+    const enum status status = has_database(&job->look)
+                                   ? files_stash_own(&job->files, job->text, !clone->is_reinit, err)
+                                   : STATUS_OK;
+
+    clone->old = OLD_GONE;
+    return status == STATUS_OK ? files_drop_old(&job->files, err) : status;
+}
+
+/* Before the first method. `is_refused` becomes true if it must not run. */
+static enum status clear_way(struct job *job, struct clone *clone, struct err *err)
+{
+    const struct files_look *look = &job->look;
+    enum status status = clone->is_reinit ? STATUS_OK : files_put_back_old(&job->files, false, err);
+
+    files_look_at(&job->files, &job->look);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (clone->is_reinit || !is_worth_keeping(&job->files, look)) {
+        return give_up_old(job, clone, err);
+    }
+    status = look->data == PG_DATA_EMPTY ? files_make_dir(&job->files, err) : STATUS_OK;
+    status = status == STATUS_OK ? try_to_keep(job, clone, err) : status;
+    if (status == STATUS_OK) {
+        log_info("the old files are kept until the clone is whole");
+        clone->old = OLD_KEPT;
+        return job->keeps_data ? files_lend_old(&job->files, &clone->is_cancelled, err) : STATUS_OK;
+    }
+    if (status != STATUS_REFUSED && clone->needed.bytes == 0) {
+        return status;
+    }
+    job->is_refused = !clone->may_discard && has_database(look);
+    if (job->is_refused) {
+        return STATUS_OK;
+    }
+    log_warning(
+        "the old files go before the clone, because %s, and %s", err->text,
+        clone->may_discard ? "two other nodes run with whole data" : "they are not whole");
+    return give_up_old(job, clone, err);
+}
+
+static enum status work_prepare(struct job *job, struct err *err)
+{
+    struct clone *clone = job->local->clone;
+    enum status status = files_check_mount(&job->files, job->mount_id, err);
+
+    if (status == STATUS_OK && clone->old == OLD_IN_PLACE) {
+        status = clear_way(job, clone, err);
+    } else if (status == STATUS_OK && clone->old == OLD_KEPT && clone->is_custom) {
+        job->is_refused = files_old_is_inside(&job->files);
+    }
+    if (status != STATUS_OK || job->is_refused) {
+        return status;
+    }
+    status = files_make_dir(&job->files, err);
+    if (status == STATUS_OK) {
+        status =
+            job->keeps_data ? keep_data(&job->files, err) : files_wipe(&job->files, job->plan, err);
+    }
+    if (status == STATUS_OK && (job->keeps_data || !clone->is_custom)) {
+        status = files_lend_own(&job->files, err);
+    }
+    /* Only the password file, which a method of the user's may need. */
+    return status == STATUS_OK ? files_write_passfile(&job->files, job->settings.passfile, err)
+                               : status;
+}
+
+/* Its command needs empty folders, and the old files cannot leave a mount point. */
+static void skip_method(struct local *local)
+{
+    const char *method = method_at(local, local->attempt++);
+
+    log_warning(
+        "replica method \"%s\" is left out, because it would destroy the old files", method);
+    if (method_at(local, local->attempt) != NULL) {
+        wipe_again(local);
+    } else if (local->clone->has_run_method) {
+        local_fail(local, "clone failed, and method \"%s\" would destroy the old files", method);
+    } else {
+        (void)snprintf(
+            local->facts.why_not_kept, sizeof local->facts.why_not_kept,
+            "replica method \"%.24s\" cannot clone beside the old data: run `" CTL_NAME
+            " reinit` to give them up, or add the method basebackup",
+            method);
+        refuse(local);
+    }
+}
+
+static void after_prepare(struct local *local, struct job *job)
+{
+    if (job->status == STATUS_FULL && local->clone->old == OLD_KEPT) {
+        note_full_disk(local);
+    } else if (job->status != STATUS_OK) {
+        local_fail(local, "%s", job->err.text);
+    } else if (job->is_refused && local->clone->needed.bytes != 0) {
+        refuse_for_room(local);
+    } else if (job->is_refused) {
+        skip_method(local);
+    } else {
+        local->clone->has_run_method = true;
+        local->facts.data = PG_DATA_PARTIAL;
+        local->facts.record = (struct pg_record){.partial = true};
+        local_flush(local);
+        next_method(local);
+    }
+}
+
+static void wipe_again(struct local *local)
+{
+    const char *method = method_at(local, local->attempt);
+    struct clone *clone = local->clone;
+    struct err err;
+    struct job *job;
+
+    if (method == NULL) {
+        local_fail(local, "there is no method to make a replica");
+        return;
+    }
+    clone->is_custom = !text_equal(method, "basebackup");
+    clone->has_to_restore = clone->has_to_restore || local->facts.data != PG_DATA_EMPTY;
+    job = local_conf_job(local, after_prepare, &err);
+    job->work = work_prepare;
+    job->writes_conf = false;
+    job->may_fail = true;
+    job->plan = &local->plan;
+    job->text = clone_list_paths(local);
+    job->keeps_data = method_says(&local->pg, method, "keep_data");
+    step_files(local, job, &err);
+}
+
+/* --- 1. Whether it is the right source, and where it has its tablespaces. --- */
+
+static void take_wal_dir(struct files_plan *plan, const struct node *option)
+{
+    const char *path = node_text(option);
+
+    if (text_equal(option->key, "waldir") && path != NULL) {
+        text_copy_cut(plan->wal_dir, sizeof plan->wal_dir, path);
+        while (text_ends_with(plan->wal_dir, "/")) {
+            plan->wal_dir[strlen(plan->wal_dir) - 1] = '\0';
+        }
+    }
+}
+
+void action_plan(struct local *local, const struct node *options)
+{
+    local->plan = (struct files_plan){.tablespace_count = 0};
+    for (const struct node *at = options == NULL ? NULL : options->first; at != NULL;
+         at = at->next) {
+        const struct node *option = at->kind == NODE_MAP ? at->first : at;
+
+        for (; option != NULL; option = at->kind == NODE_MAP ? option->next : NULL) {
+            if (option->key != NULL) {
+                take_wal_dir(&local->plan, option);
+            }
+        }
+    }
+}
+
+/* Where the options of basebackup want a tablespace of the source; else the same path. */
+static void map_location(const struct local *local, struct files_tablespace *tablespace)
+{
+    const struct node *options = local->pg.basebackup;
+    const size_t length = strlen(tablespace->source);
+
+    text_copy_cut(tablespace->target, sizeof tablespace->target, tablespace->source);
+    for (const struct node *at = options == NULL ? NULL : options->first; at != NULL;
+         at = at->next) {
+        const struct node *option = at->kind == NODE_MAP ? at->first : at;
+        const char *value = option == NULL ? NULL : node_text(option);
+
+        if (value != NULL && option->key != NULL && text_equal(option->key, "tablespace-mapping") &&
+            text_starts_with(value, tablespace->source) && value[length] == '=') {
+            text_copy_cut(tablespace->target, sizeof tablespace->target, &value[length + 1]);
+        }
+    }
+}
+
+static void on_tablespaces(struct local *local, const struct sql_result *result)
+{
+    struct files_plan *plan = &local->plan;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_warning("the source does not say where its tablespaces are: %s", result->text);
+    }
+    for (uint32_t i = 0; i < result->row_count && i < FILES_TABLESPACES_MAX; i++) {
+        struct files_tablespace *tablespace = &plan->tablespaces[plan->tablespace_count];
+        const char *location = sql_cell(result, i, 1);
+
+        if (location != NULL && location[0] == '/') { /* Else it is in the data directory. */
+            text_copy_cut(plan->version_dir, sizeof plan->version_dir, sql_cell(result, i, 0));
+            text_copy_cut(tablespace->source, sizeof tablespace->source, location);
+            map_location(local, tablespace);
+            plan->tablespace_count++;
+        }
+    }
+    wipe_again(local);
+}
+
+static void ask_tablespaces(struct local *local)
+{
+    step_sql(
+        local, local->work,
+        "SELECT pg_catalog.concat('PG_',"
+        " pg_catalog.current_setting('server_version_num')::pg_catalog.int4 / 10000, '_',"
+        " (SELECT catalog_version_no FROM pg_catalog.pg_control_system())),"
+        " pg_catalog.pg_tablespace_location(name::pg_catalog.oid)"
+        " FROM pg_catalog.pg_ls_dir('pg_tblspc', true, false) AS t (name)",
+        LOCAL_QUERY_MS, on_tablespaces);
+}
+
+/* A user for replication can ask no such thing. */
+static void try_tablespaces(struct local *local)
+{
+    step_try_there(local, action_rewind_user(local), ask_tablespaces, wipe_again);
+}
+
+static void on_identity(struct local *local, const struct sql_result *result)
+{
+    char expected[24];
+
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
+        local_fail(local, "could not read the identity of the source: %s", result->text);
+        return;
+    }
+    (void)snprintf(expected, sizeof expected, "%" PRIu64, local->action.system_identifier);
+    if (!text_equal(sql_cell(result, 0, 0), expected)) {
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0},
+            "the source has the system identifier of another cluster");
+        return;
+    }
+    try_tablespaces(local);
+}
+
+/* A command of the replication protocol: its first column is the system identifier. */
+static void ask_identity(struct local *local)
+{
+    step_sql(local, local->work, "IDENTIFY_SYSTEM", LOCAL_QUERY_MS, on_identity);
+}
+
+/* Before anything is emptied: the source is there, and of this cluster. */
+static void begin(struct local *local)
+{
+    if (local->clone == NULL) {
+        local->clone = calloc(1, sizeof *local->clone);
+        ASSERT(local->clone != NULL);
+    }
+    local->clone->old = OLD_IN_PLACE;
+    local->clone->may_discard = local->action.has_spare_copies;
+    local->clone->is_reinit = local->action.is_reinit;
+    local->clone->is_remote = local->action.upstream.remote;
+    local->clone->has_run_method = false;
+    atomic_store(&local->clone->is_cancelled, false);
+    local->facts.why_not_kept[0] = '\0';
+    action_plan(local, local->pg.basebackup);
+    local->plan.gives_up_volumes = local->facts.lost == PG_LOST_DISK; /* Only reinit does this. */
+    local->attempt = first_attempt(local);
+    if (!has_source(local)) {
+        wipe_again(local);
+        return;
+    }
+    step_connect_there(
+        local, &local->pg.replication,
+        local->action.system_identifier != 0 ? ask_identity : try_tablespaces);
+}
+
+void action_clone(struct local *local)
+{
+    if (!watch_is_gone(local)) {
+        local_fail(local, "PostgreSQL is %s, cannot clone", pg_run_name(local->facts.run));
+        return;
+    }
+    if ((local->facts.data == PG_DATA_BROKEN && local->facts.lost == PG_LOST_NOTHING) ||
+        local->facts.data == PG_DATA_UNKNOWN) {
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0},
+            "the data directory is %s: it is left alone", pg_data_name(local->facts.data));
+        return;
+    }
+    lost_keep(local, begin);
+}
+
+/* --- Beside the action. --- */
+
+void clone_cancel(struct local *local)
+{
+    if (local->clone != NULL) {
+        atomic_store(&local->clone->is_cancelled, true);
+    }
+}
+
+static enum status work_restore(struct job *job, struct err *err)
+{
+    return files_put_back_old(&job->files, true, err);
+}
+
+static void after_restore(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text); /* Each look tries it again. */
+    }
+    local->clone->restoring = RESTORING_LOOK;
+    watch_look(local);
+}
+
+void clone_note_end(struct local *local)
+{
+    if (local->clone == NULL || !local->clone->has_to_restore) {
+        return;
+    }
+    local->clone->has_to_restore = false;
+    local->clone->restoring = RESTORING_FILES;
+    local->control_mtime_ns = 0;
+    forget_files(local);
+    job_submit(job_new(local, work_restore, after_restore));
+}
+
+bool clone_is_restoring(const struct local *local)
+{
+    return local->clone != NULL && local->clone->restoring != RESTORING_NOTHING;
+}
+
+void clone_note_look(struct local *local)
+{
+    if (local->clone != NULL && local->clone->restoring == RESTORING_LOOK) {
+        local->clone->restoring = RESTORING_NOTHING;
+        local_flush(local);
+    }
+    clone_watch(local);
+}
+
+static enum status work_find_room(struct job *job, struct err *err)
+{
+    (void)err;
+    job->lacks_room = !files_has_room(&job->local->clone->needed);
+    return STATUS_OK;
+}
+
+static void after_find_room(struct local *local, struct job *job)
+{
+    local->clone->looked_ms = clock_boot_ms();
+    if (!job->lacks_room) {
+        local->facts.why_not_kept[0] = '\0';
+        local_flush(local);
+    }
+}
+
+static bool has_basebackup(const struct local *local)
+{
+    const struct node *list = local->dynamic.standby_cluster.create_replica_methods;
+
+    list = local->clone->is_remote && list != NULL ? list : method_list(&local->pg);
+    for (const struct node *at = list == NULL ? NULL : list->first; at != NULL; at = at->next) {
+        if (node_text(at) != NULL && text_equal(node_text(at), "basebackup")) {
+            return true;
+        }
+    }
+    return list == NULL;
+}
+
+void clone_watch(struct local *local)
+{
+    struct pg_facts *facts = &local->facts;
+    struct clone *clone = local->clone;
+
+    if (facts->why_not_kept[0] == '\0' || local->busy || local->closing) {
+        return;
+    }
+    if (facts->writable || (clone->needed.bytes == 0 && has_basebackup(local))) {
+        facts->why_not_kept[0] = '\0';
+        local_flush(local);
+    } else if (
+        clone->needed.bytes != 0 &&
+        time_since(clock_boot_ms(), clone->looked_ms) >= ROOM_EVERY_MS) {
+        clone->looked_ms = TIME_NEVER;
+        job_submit(job_new(local, work_find_room, after_find_room));
+    }
+}
+
+char *clone_list_paths(const struct local *local)
+{
+    char *list = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&list, &size);
+    const struct node *root = local->conf->root;
+    const struct node *at = root;
+
+    ASSERT(out != NULL);
+    while (at != NULL) {
+        const char *path = at->text == NULL ? NULL : strstr(at->text, local->files.data_dir);
+
+        if (path != NULL) {
+            (void)fprintf(out, "%s\n", &path[strlen(local->files.data_dir)]); /* See fclose(). */
+        }
+        if (at->first != NULL) {
+            at = at->first;
+            continue;
+        }
+        while (at != root && at->next == NULL) {
+            at = at->parent;
+        }
+        at = at == root ? NULL : at->next;
+    }
+    if (fclose(out) != 0) {
+        UNREACHABLE(); /* There is no memory left. */
+    }
+    return list;
+}

@@ -1,0 +1,450 @@
+/*
+ * The first data directory of a cluster, and the roles in it.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "conf/hba.h"
+#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/os/programs_sys.h"
+#include "pgctl/version.h"
+
+#define SQL_BYTES ((size_t)64 * 1024)
+
+/* --- 5. The record. --- */
+
+static enum status work_finish(struct job *job, struct err *err)
+{
+    const enum status status = files_write_record(&job->files, &job->record, err);
+
+    return status == STATUS_OK ? files_clear_partial(&job->files, err) : status;
+}
+
+static void after_finish(struct local *local, struct job *job)
+{
+    (void)job;
+    action_end_with_look(local);
+}
+
+/* Until then it is the first directory of the cluster, and may be made again with other settings.
+ */
+static void finish_if_it_starts(struct local *local)
+{
+    struct job *job;
+
+    if (check_holds_up(local, finish_if_it_starts)) {
+        return;
+    }
+    if (local->check.stuck[0] != '\0') {
+        local_fail(local, "the new cluster would not start: %s", local->check.stuck);
+        return;
+    }
+    job = job_new(local, work_finish, after_finish);
+    job->record = (struct pg_record){.data_dir_id = clock_random_u64()};
+    job_submit_action(job);
+}
+
+/* --- 4. The files. --- */
+
+static enum status work_write(struct job *job, struct err *err)
+{
+    enum status status = files_sync(&job->files, err);
+
+    if (status == STATUS_OK && job->text != NULL) {
+        status = files_prepend_hba(&job->files, job->text, err);
+    }
+    return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
+}
+
+static void after_write(struct local *local, struct job *job)
+{
+    (void)job;
+    check_forget(local); /* The directory is a new one. */
+    finish_if_it_starts(local);
+}
+
+/* Whether a method of the settings has this flag. */
+static bool says(const struct node *custom, const char *flag)
+{
+    const struct node *node = tree_child(custom, flag);
+    bool value = false;
+
+    return node != NULL && node_bool(node, &value) && value;
+}
+
+/* Lines of bootstrap.pg_hba for the file that initdb made; NULL if there are none. */
+static char *print_first_lines(const struct local *local)
+{
+    const struct node *list = local->conf->bootstrap.pg_hba;
+    char *lines;
+    struct text text;
+
+    if (list == NULL) {
+        return NULL;
+    }
+    lines = malloc(SQL_BYTES);
+    ASSERT(lines != NULL);
+    text_init(&text, lines, SQL_BYTES);
+    for (const struct node *at = list->first; at != NULL; at = at->next) {
+        text_addf(&text, "%s\n", node_text(at) != NULL ? node_text(at) : "");
+    }
+    return lines;
+}
+
+/* When somebody asks why there are no replicas, this is the first thing to know. */
+static void warn_of_lines(const struct local *local)
+{
+    struct problems *problems = calloc(1, sizeof *problems);
+
+    ASSERT(problems != NULL);
+    problems_init(problems);
+    hba_check(local->conf, true, problems);
+    for (uint32_t i = 0; i < problems->count; i++) {
+        log_warning("%s", problems->items[i].text);
+    }
+    free(problems);
+}
+
+static void write_files(struct local *local)
+{
+    struct err err;
+    struct job *job;
+
+    /* What PostgreSQL refuses must not get into the files: there it would count as sound. */
+    if (check_holds_up(local, write_files)) {
+        return;
+    }
+    warn_of_lines(local);
+    job = local_conf_job(local, after_write, &err);
+    job->work = work_write;
+    job->text = print_first_lines(local);
+    job->settings.keep_signal = false;
+    job->settings.signal = FILES_SIGNAL_PRIMARY;
+    step_files(local, job, &err);
+}
+
+/* The directory is a new one. */
+static void begin_files(struct local *local)
+{
+    check_forget(local);
+    write_files(local);
+}
+
+/* --- 3. What no user of the new cluster may do. --- */
+
+static void after_revoke(struct local *local, const struct run_result *result)
+{
+    char why[PG_TEXT_SIZE - 80];
+
+    if (!run_succeeded(result)) {
+        run_explain(result, why, sizeof why);
+        local_fail(local, "could not take a right from PUBLIC in the new cluster: %s", why);
+        return;
+    }
+    begin_files(local);
+}
+
+/*
+ * Every user may write a message of 1 GB into the WAL. Older versions write it as a record that is
+ * too long to be read again: it ends all standbys, and the primary does not recover from a crash.
+ * Rights on functions belong to a database, and later ones are copies of these. Nobody can log in
+ * to template0, so this is done before the server starts.
+ */
+static void revoke_messages(struct local *local)
+{
+    static const char script[] =
+        "each() { for database in template0 template1 postgres; do"
+        " echo 'REVOKE EXECUTE ON FUNCTION"
+        " pg_catalog.pg_logical_emit_message(boolean, text, text),"
+        " pg_catalog.pg_logical_emit_message(boolean, text, bytea) FROM PUBLIC'"
+        " | \"$@\" $database || return; done; }; each";
+    struct run_spec spec;
+
+    local_spec(local, &spec, 0);
+    run_spec_shell(&spec, script);
+    local_program(local, local->pg.bin_name.postgres, "postgres", &spec);
+    run_spec_arg(&spec, "--single");
+    run_spec_arg(&spec, "-F"); /* All files are synced later. */
+    run_spec_arg(&spec, "--exit_on_error=on");
+    run_spec_arg(&spec, "-D");
+    run_spec_arg(&spec, "%s", local->files.data_dir);
+    step_run(local, &spec, after_revoke);
+}
+
+static void finish_initdb(struct local *local)
+{
+    local->following = false;
+    /* Another method may have restored a cluster, whose rights are its own. */
+    if (local->conf->bootstrap.custom == NULL && !pg_refuses_long_records(local->data_version)) {
+        revoke_messages(local);
+    } else {
+        begin_files(local);
+    }
+}
+
+/* A method of the settings may have restored a backup, which says itself to which target it is to
+ * be recovered, or the settings do. */
+static void recover(struct local *local, struct job *done)
+{
+    const struct node *custom = local->conf->bootstrap.custom;
+    const struct node *settings = tree_child(custom, "recovery_conf");
+    const bool keeps = says(custom, "keep_existing_recovery_conf");
+
+    local_set_version(local, done->look.version);
+    if (keeps ? done->look.wants_recovery : settings != NULL) {
+        recover_begin(local, keeps ? NULL : settings, finish_initdb);
+    } else {
+        finish_initdb(local);
+    }
+}
+
+/* --- 2. initdb. --- */
+
+static void password_path(const struct files *files, char path[FILES_PATH_SIZE])
+{
+    (void)snprintf(path, FILES_PATH_SIZE, "%.1000s.initdb", files->passfile_path);
+}
+
+static enum status work_forget_password(struct job *job, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+
+    password_path(&job->files, path);
+    return files_remove_private(&job->files, path, err);
+}
+
+static enum status work_after_initdb(struct job *job, struct err *err)
+{
+    enum status status = work_forget_password(job, err);
+
+    if (status == STATUS_OK) {
+        status = files_settle(&job->files, err);
+    }
+    files_look_at(&job->files, &job->look);
+    return status;
+}
+
+static void after_failure(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_warning("a file with the superuser's password is left: %s", job->err.text);
+    }
+    local_fail(
+        local, "making the data directory failed: %s%s", job->text,
+        strstr(job->text, "invalid locale name") != NULL
+            ? "; install it, or choose one of `locale -a`"
+            : "");
+}
+
+static void after_initdb(struct local *local, const struct run_result *result)
+{
+    if (!run_succeeded(result)) {
+        struct job *job = job_new(local, work_forget_password, after_failure);
+
+        job->may_fail = true;
+        job->text = malloc(PG_TEXT_SIZE);
+        ASSERT(job->text != NULL);
+        run_explain(result, job->text, PG_TEXT_SIZE - 40);
+        job_submit_action(job);
+        return;
+    }
+    job_submit_action(job_new(local, work_after_initdb, recover));
+}
+
+static bool is_forbidden(const char *option)
+{
+    static const char *const forbidden[] = {"pgdata",   "nosync",    "no-sync", "pwfile",
+                                            "username", "sync-only", "version", "help"};
+
+    if (text_equal(option, "waldir")) {
+        return true; /* It is in the plan. */
+    }
+
+    for (size_t i = 0; i < ARRAY_SIZE(forbidden); i++) {
+        if (text_equal(option, forbidden[i])) {
+            log_warning("option \"%s\" of initdb is left out, because the daemon sets it", option);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_own_key(const char *key)
+{
+    static const char *const own[] = {
+        "command", "no_params", "keep_existing_recovery_conf", "recovery_conf"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
+        if (text_equal(key, own[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* bootstrap.method: a command of the user's makes the data directory. */
+static void run_custom(struct local *local)
+{
+    const struct node *custom = local->conf->bootstrap.custom;
+    const struct node *command = tree_child(custom, "command");
+    struct run_spec spec;
+
+    if (command == NULL || node_text(command) == NULL) {
+        local_fail(local, "bootstrap method \"%s\" has no command", local->conf->bootstrap.method);
+        return;
+    }
+    local_script_spec(local, &spec);
+    run_spec_shell(&spec, node_text(command));
+    if (!says(custom, "no_params")) {
+        run_spec_arg(&spec, "--scope=%s", local->conf->scope);
+        run_spec_arg(&spec, "--datadir=%s", local->files.data_dir);
+    }
+    action_add_options(custom, is_own_key, ACTION_OPTIONS_SCRIPT, &spec);
+    step_run(local, &spec, after_initdb);
+}
+
+/* Whether initdb is given one of these by the settings, as a flag or with a value. */
+static bool has_option(const struct local *local, const char *name, const char *other_name)
+{
+    const struct node *list = local->conf->bootstrap.initdb;
+
+    for (const struct node *at = list == NULL ? NULL : list->first; at != NULL; at = at->next) {
+        const struct node *option = at->kind == NODE_MAP ? at->first : at;
+
+        for (; option != NULL; option = at->kind == NODE_MAP ? option->next : NULL) {
+            const char *key = option->key != NULL ? option->key : node_text(option);
+
+            if (key != NULL && (text_equal(key, name) || text_equal(key, other_name))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/*
+ * How the cluster sorts, and what it takes for a letter, is decided here for ever: by the locale of
+ * the daemon's environment, if the options of initdb name none.
+ */
+static void set_locale(const struct local *local, struct run_spec *spec)
+{
+    run_spec_env(spec, "LANGUAGE=en"); /* What it says may end up in our log. */
+    if (programs_have_locale()) {
+        return;
+    }
+    if (!has_option(local, "locale", "no-locale")) {
+        log_warning(
+            "the locale of the daemon's environment (LANG, LC_*) is not installed: without a "
+            "locale in bootstrap.initdb the new cluster has C, which sorts by bytes");
+    }
+    run_spec_env(spec, "LC_ALL=C");
+}
+
+/* Without these options initdb lets everybody on the machine be superuser. */
+static void add_auth(const struct local *local, struct run_spec *spec)
+{
+    if (!has_option(local, "auth", "auth-local")) {
+        run_spec_arg(spec, "--auth-local=peer");
+    }
+    if (!has_option(local, "auth", "auth-host")) {
+        run_spec_arg(spec, "--auth-host=%s", local_wants_md5(local) ? "md5" : "scram-sha-256");
+    }
+}
+
+/* Whether the daemon itself will be let in: better asked before there is a cluster without a way
+ * in. */
+static bool can_log_in(const struct local *local)
+{
+    const struct node *parameters = local->pg.parameters;
+    const struct node *node =
+        parameters == NULL ? NULL : tree_child_nocase(parameters, "unix_socket_directories");
+    const bool has_socket = node == NULL || node_text(node) == NULL || node_text(node)[0] != '\0';
+
+    return local->pg.superuser.password != NULL || has_option(local, "auth", "auth-local") ||
+           has_option(local, "auth-host", "auth-host") ||
+           (has_socket && text_equal(local_superuser(local), local->files.user.name));
+}
+
+static void run_initdb(struct local *local, struct job *job)
+{
+    char path[FILES_PATH_SIZE];
+    struct run_spec spec;
+
+    (void)job;
+    local->facts.data = PG_DATA_PARTIAL;
+    if (local->conf->bootstrap.custom != NULL) {
+        run_custom(local);
+        return;
+    }
+    local_script_spec(local, &spec);
+    set_locale(local, &spec);
+    local_program(local, local->pg.bin_name.initdb, "initdb", &spec);
+    run_spec_arg(&spec, "--pgdata=%s/" FILES_NEW_NAME, local->files.data_dir);
+    if (local->plan.wal_dir[0] != '\0') {
+        run_spec_arg(&spec, "--waldir=%s/" FILES_NEW_NAME, local->plan.wal_dir);
+    }
+    run_spec_arg(&spec, "--username=%s", local_superuser(local));
+    action_leave_sync(&spec);
+    if (local->pg.superuser.password != NULL) {
+        password_path(&local->files, path);
+        run_spec_arg(&spec, "--pwfile=%s", path);
+    }
+    add_auth(local, &spec);
+    action_add_options(local->conf->bootstrap.initdb, is_forbidden, ACTION_OPTIONS_PROGRAM, &spec);
+    step_run(local, &spec, after_initdb);
+}
+
+/* --- 1. An empty directory. --- */
+
+static enum status work_prepare(struct job *job, struct err *err)
+{
+    enum status status = files_check_mount(&job->files, job->mount_id, err);
+    char path[FILES_PATH_SIZE];
+
+    if (status == STATUS_OK) {
+        status = files_make_dir(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_wipe(&job->files, job->plan, err); /* Of a broken-off initdb. */
+    }
+    if (status == STATUS_OK && job->text != NULL) {
+        password_path(&job->files, path);
+        status = files_write_private(&job->files, path, job->text, err);
+    }
+    return status;
+}
+
+void action_initdb(struct local *local)
+{
+    const char *password = local->pg.superuser.password;
+    struct job *job;
+
+    if (!watch_is_gone(local) ||
+        (local->facts.data != PG_DATA_EMPTY && local->facts.data != PG_DATA_PARTIAL)) {
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0},
+            "the data directory is %s: it is left alone", pg_data_name(local->facts.data));
+        return;
+    }
+    if (local->conf->bootstrap.custom == NULL && !can_log_in(local)) {
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0},
+            "nobody could log in as \"%s\": set postgresql.authentication.superuser.password",
+            local_superuser(local));
+        return;
+    }
+    action_plan(local, local->conf->bootstrap.initdb);
+    job = job_new(local, work_prepare, run_initdb);
+    job->plan = &local->plan;
+    if (password != NULL) {
+        job->text = strdup(password);
+        ASSERT(job->text != NULL);
+    }
+    job_submit_action(job);
+}

@@ -1,0 +1,262 @@
+/*
+ * Before a data directory is rewound or cloned: the transactions that only it has are reported, and
+ * their WAL is copied.
+ *
+ * Nothing here keeps a node from coming back. What fails is said in the log, and the action goes
+ * on.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "pgctl/format/history.h"
+#include "pgctl/format/lost.h"
+#include "pgctl/local/local_impl_uv.h"
+
+/* pg_waldump reads some 500 MB/s. */
+#define DUMP_LIMIT_MS 60000
+
+static void go_on(struct local *local)
+{
+    local_step *next = local->lost_next;
+
+    ASSERT(next != NULL);
+    local->lost_next = NULL;
+    step_tell(local, "");
+    next(local);
+}
+
+static void give_up(struct local *local, const char *why)
+{
+    log_warning("transactions that only this node has are not reported: %s", why);
+    go_on(local);
+}
+
+static void after_list(struct local *local, struct job *job)
+{
+    local->lost_count = job->lost_count;
+    memcpy(local->lost, job->lost_reports, sizeof local->lost);
+}
+
+static enum status work_list(struct job *job, struct err *err)
+{
+    (void)err;
+    job->lost_count = files_list_lost(&job->files, job->lost_reports);
+    return STATUS_OK;
+}
+
+void lost_read(struct local *local)
+{
+    job_submit(job_new(local, work_list, after_list));
+}
+
+/* --- 3. The report. --- */
+
+static void copy_up_to(struct local *local, struct pg_position end);
+
+static enum status work_finish(struct job *job, struct err *err)
+{
+    return files_finish_lost(&job->files, &job->lost_wal, err);
+}
+
+static void after_finish(struct local *local, struct job *job)
+{
+    const struct pg_lost_wal *report = &job->lost_wal.report;
+
+    if (job->status != STATUS_OK) {
+        give_up(local, job->err.text);
+        return;
+    }
+    if (report->transactions > 0) {
+        log_warning(
+            "%" PRIu64 " transactions are only on this node and are lost, from %s to %s: see "
+            "`pgbatonctl lost` and \"%s\"",
+            report->transactions, report->first_commit, report->last_commit, job->lost_wal.dir);
+        lost_read(local);
+    }
+    if (job->lost_wal.first_lsn > report->from_lsn && report->timeline > 1) {
+        /* The segments before these are of an earlier timeline, which gets its own report. */
+        copy_up_to(
+            local,
+            (struct pg_position){.timeline = report->timeline - 1, .lsn = job->lost_wal.first_lsn});
+    } else {
+        go_on(local);
+    }
+}
+
+/* --- 2. Which transactions there are. --- */
+
+/* Lists the daemon's own messages, and then all ends of transactions. Before version 15 pg_waldump
+ * takes only one kind of record at a time. A message of a user may be very long. pg_waldump ends
+ * with the code 1 where WAL ends, and it does not notice if the disk is full. */
+static const char list_script[] =
+    "exec >\"$PGBATON_LIST\"; dump=$1; shift;"
+    " timeout 15 \"$dump\" --rmgr=LogicalMessage \"$@\" 2>/dev/null "
+    "| cut -c -300 | grep -F '" LOST_OWN_MESSAGE "';"
+    " list() { { \"$dump\" \"$@\"; [ $? -le 1 ] || kill $$; } | cat; };"
+    " list --rmgr=Transaction";
+
+static void dump(struct local *local);
+
+static void after_dump(struct local *local, const struct run_result *result)
+{
+    const bool has_failed = !run_succeeded(result);
+    const bool is_first = !local->lost_wal.is_unlisted;
+    struct job *job;
+
+    local->lost_wal.is_unlisted = has_failed;
+    if (has_failed && is_first && !result->timed_out) {
+        dump(local); /* The kernel may have killed it for want of memory. */
+        return;
+    }
+    if (has_failed) {
+        log_warning("pg_waldump did not list all transactions that only this node has");
+    }
+    job = job_new(local, work_finish, after_finish);
+    job->may_fail = true;
+    job->lost_wal = local->lost_wal;
+    job_submit_action(job);
+}
+
+static void dump(struct local *local)
+{
+    const struct files_lost *lost = &local->lost_wal;
+    const uint64_t begin_lsn =
+        lost->report.from_lsn > lost->first_lsn ? lost->report.from_lsn : lost->first_lsn;
+    char first[WAL_SEGMENT_NAME_SIZE];
+    char last[WAL_SEGMENT_NAME_SIZE];
+    char start[PG_LSN_TEXT_SIZE];
+    struct run_spec spec;
+
+    wal_segment_print(lost->report.timeline, begin_lsn, lost->shape, first);
+    wal_segment_print(lost->report.timeline, lost->report.to_lsn - 1, lost->shape, last);
+    pg_lsn_print(begin_lsn, start);
+    local_spec(local, &spec, DUMP_LIMIT_MS);
+    run_spec_env(&spec, "TZ=UTC");
+    run_spec_env(&spec, "PGBATON_LIST=%s", lost->list);
+    run_spec_shell(&spec, list_script);
+    local_program(local, NULL, "pg_waldump", &spec);
+    run_spec_arg(&spec, "--path=%s/pg_wal", local->files.data_dir);
+    run_spec_arg(&spec, "--start=%s", start);
+    run_spec_arg(&spec, "%s", first);
+    run_spec_arg(&spec, "%s", last);
+    step_run(local, &spec, after_dump);
+}
+
+/* --- 1. A copy of the WAL. --- */
+
+static enum status work_begin(struct job *job, struct err *err)
+{
+    return files_begin_lost(&job->files, &job->lost_wal, err);
+}
+
+static void after_begin(struct local *local, struct job *job)
+{
+    const struct pg_lost_wal *report = &job->lost_wal.report;
+
+    local->lost_wal = job->lost_wal;
+    if (job->status == STATUS_NOT_FOUND && report->timeline > 1) { /* Some numbers are skipped. */
+        copy_up_to(
+            local, (struct pg_position){.timeline = report->timeline - 1, .lsn = report->to_lsn});
+    } else if (job->status != STATUS_OK) {
+        give_up(local, job->err.text);
+    } else {
+        dump(local);
+    }
+}
+
+/* A rewind that failed is tried again, with the same WAL. */
+static bool is_reported(const struct local *local, uint32_t timeline, uint64_t from_lsn)
+{
+    for (uint32_t i = 0; i < local->lost_count; i++) {
+        if (local->lost[i].timeline == timeline && local->lost[i].from_lsn == from_lsn) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void copy_up_to(struct local *local, struct pg_position end)
+{
+    struct job *job;
+
+    if (local->action.shared_lsn == 0 || !local->control_known ||
+        end.lsn <= local->action.shared_lsn ||
+        is_reported(local, end.timeline, local->action.shared_lsn)) {
+        go_on(local);
+        return;
+    }
+    step_tell(local, "it copies WAL that only it has to <data_dir>.lost");
+    job = job_new(local, work_begin, after_begin);
+    job->may_fail = true;
+    job->lost_wal = (struct files_lost){
+        .shape =
+            {.segment_bytes = local->control.segment_bytes,
+                    .page_bytes = local->control.page_bytes},
+        .keep_bytes = (uint64_t)local->pg.lost_wal_keep_size,
+        .report =
+            {
+                    .wall_ms = clock_wall_ms(),
+                    .timeline = end.timeline,
+                    .from_lsn = local->action.shared_lsn,
+                    .to_lsn = end.lsn,
+                    },
+    };
+    job_submit_action(job);
+}
+
+/* --- 0. A timeline of which no grant tells. --- */
+
+static enum status work_history(struct job *job, struct err *err)
+{
+    return files_read_history(&job->files, job->timelines.own, &job->text, err);
+}
+
+static void after_history(struct local *local, struct job *job)
+{
+    const uint64_t lsn = job->status == STATUS_OK ? history_begin(job->text) : 0;
+    uint64_t *shared_lsn = &local->action.shared_lsn;
+
+    if (lsn == 0) {
+        log_warning("it is not known where the timeline of this node begins");
+    } else if (*shared_lsn == 0 || lsn < *shared_lsn) {
+        *shared_lsn = lsn;
+    }
+    copy_up_to(local, local->facts.wal_end);
+}
+
+/* Somebody has promoted this replica. Since then it may have been started as a standby again. */
+static bool was_promoted(const struct local *local)
+{
+    const bool wrote =
+        local->control_known && controldata_is_primarys(&local->control) && !local->is_backup;
+
+    return local->record.follow_epoch != 0 &&
+           local->facts.wal_end.timeline > local->record.follow_timeline &&
+           (wrote || (local->action.kind == PG_ACTION_REWIND && local->action.shared_lsn == 0));
+}
+
+void lost_keep(struct local *local, local_step *next)
+{
+    struct job *job;
+
+    ASSERT(local->busy && local->lost_next == NULL);
+    local->lost_next = next;
+    if (!was_promoted(local)) {
+        copy_up_to(local, local->facts.wal_end);
+        return;
+    }
+    job = job_new(local, work_history, after_history);
+    job->may_fail = true;
+    job->timelines.own = local->facts.wal_end.timeline;
+    job_submit_action(job);
+}
+
+const struct pg_lost_wal *local_lost(const struct local *local, uint32_t *count)
+{
+    *count = local->lost_count;
+    return local->lost;
+}

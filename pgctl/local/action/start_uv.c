@@ -1,0 +1,491 @@
+/*
+ * Starting: as a standby without upstream, or writable under an epoch.
+ *
+ * Control file known, files written, guard asked, then waiting for connections. A writable
+ * start ends with the marker, see promote_uv.c.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/format/ended.h"
+#include "pgctl/format/settings.h"
+#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/os/listen_sys.h"
+#include "pgctl/os/proc_sys.h"
+#include "pgctl/version.h"
+
+/*
+ * A standby that has not reached consistency may need WAL of its upstream for that, which it is
+ * given only after this action: so it does not wait longer than this for connections.
+ */
+#define STANDBY_WAIT_MS 1500
+#define STANDSTILL_MS   100 /* It waits for more WAL; or its disk is slow, and nothing is lost. */
+
+static bool is_writable_start(const struct local *local)
+{
+    return local->action.kind == PG_ACTION_START_PRIMARY;
+}
+
+void local_signal_reload(struct local *local)
+{
+    local->reloaded_ms = clock_boot_ms();
+    if (local->status.server_pid != 0) {
+        (void)proc_signal((pid_t)local->status.server_pid, SIGHUP);
+    }
+}
+
+/* --- 4. Waiting. --- */
+
+static bool has_waited_enough(const struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    const uint64_t now_ms = clock_boot_ms();
+    const bool stands_still = strstr(facts->progress, "recovering") != NULL &&
+                              time_since(now_ms, facts->progress_ms) >= STANDSTILL_MS;
+
+    return stands_still || time_since(now_ms, local->step_ms) >= STANDBY_WAIT_MS;
+}
+
+/*
+ * PostgreSQL reads standby.signal before the first WAL, and crash recovery can take an hour. So the
+ * file is put back as soon as recovery is seen: `pg_ctl restart` would use the command line of this
+ * start, which overrides the line that closes the directory.
+ */
+static void protect_recovery(struct local *local)
+{
+    if (is_writable_start(local) && !local->recovery_seen &&
+        strstr(local->facts.progress, "recovering") != NULL) {
+        local->recovery_seen = true;
+        watch_protect(local);
+    }
+}
+
+static void wait_until_up(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+
+    if (watch_is_gone(local) || facts->run == PG_RUN_DYING) {
+        start_failed(local);
+        return;
+    }
+    if (local->status.adopted) {
+        local_fail(local, "PostgreSQL ended while it was starting, and somebody else started it");
+        return;
+    }
+    if (facts->run == PG_RUN_UP && facts->sql_ok) {
+        if (!is_writable_start(local)) {
+            local_ok(local);
+        } else if (facts->in_recovery) {
+            local_fail(local, "PostgreSQL was started writable, and is in recovery");
+        } else {
+            action_write_marker(local);
+        }
+        return;
+    }
+    if (!is_writable_start(local) && has_waited_enough(local)) {
+        local_finish(
+            local, PG_RESULT_OK, (struct pg_position){0}, "accepts no connections yet: %s",
+            facts->progress);
+        return;
+    }
+    protect_recovery(local);
+    step_poll(local, LOCAL_POLL_MS, wait_until_up);
+}
+
+/* --- 3. The guard starts it. --- */
+
+static void on_started(struct local *local, const struct guard_refused *refused)
+{
+    if (refused != NULL) {
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0}, "the guard refused: %s",
+            refused->text);
+        return;
+    }
+    local->step_ms = clock_boot_ms();
+    local->recovery_seen = false;
+    local->comes_up = true;
+    wait_until_up(local);
+}
+
+/* Parameters that must not depend on the files, such as those a standby compares. */
+static bool add_params(struct local *local, struct guard_start *start)
+{
+    struct pgparams *pgparams = calloc(1, sizeof *pgparams);
+    const size_t used = local->tree.used;
+    bool fits = true;
+
+    ASSERT(pgparams != NULL);
+    local_conf_params(local, NULL, local_role(local), &local->refused, pgparams);
+    for (uint32_t i = 0; i < pgparams->count && fits; i++) {
+        char pair[512];
+        struct text text;
+
+        if (!pgparams->items[i].on_command_line) {
+            continue;
+        }
+        text_init(&text, pair, sizeof pair);
+        text_addf(&text, "--%s=", pgparams->items[i].name);
+        if (text_equal(pgparams->items[i].name, "listen_addresses")) {
+            listen_add_usable(pgparams->items[i].value, &text);
+        } else {
+            text_add(&text, pgparams->items[i].value);
+        }
+        fits = !text_overflowed(&text) && guard_start_add_arg(start, pair);
+    }
+    free(pgparams);
+    local->tree.used = used;
+    return fits;
+}
+
+static bool add_variable(struct guard_start *start, const char *name, const char *value)
+{
+    char pair[FILES_PATH_SIZE + 16];
+
+    (void)snprintf(pair, sizeof pair, "%s=%s", name, value);
+    return guard_start_add_env(start, pair);
+}
+
+/*
+ * What the client library of a WAL receiver looks for there. The connection string does not name
+ * the service: a server that somebody else has started would not find it.
+ */
+static bool add_environment(const struct local *local, struct guard_start *start)
+{
+    const char *service = local_service(local, &local->pg.replication);
+
+    /* With TLS it looks for a certificate there, and may not look into root's. */
+    if (local->files.change_user && !add_variable(start, "HOME", local->files.user.home)) {
+        return false;
+    }
+    return (local->pg.krbsrvname == NULL ||
+            add_variable(start, "PGKRBSRVNAME", local->pg.krbsrvname)) &&
+           (service == NULL || (add_variable(start, "PGSERVICE", service) &&
+                                add_variable(start, "PGSERVICEFILE", local->files.passfile_path)));
+}
+
+/* These come last, because of two arguments for one parameter the later one counts. */
+static bool add_observed(const struct local *local, struct guard_start *start)
+{
+    static const char *const args[] = {ENDED_LOG_ARGS};
+    bool fits = true;
+
+    for (size_t i = 0; i < ARRAY_SIZE(args) && local->action.observed && fits; i++) {
+        fits = guard_start_add_arg(start, args[i]);
+    }
+    return fits;
+}
+
+/*
+ * A standby with a trigger file or a recovery target promotes itself, past the guard, or stops.
+ * ALTER SYSTEM can set them at any time, and `pg_ctl restart` uses this command line again.
+ */
+static bool add_no_end(const struct local *local, struct guard_start *start)
+{
+    static const char *const args[] = {
+        "--recovery_target=",      "--recovery_target_lsn=", "--recovery_target_name=",
+        "--recovery_target_time=", "--recovery_target_xid=", "--recovery_target_timeline=latest"};
+    bool fits = !pg_has_promote_trigger_file(local->data_version) ||
+                guard_start_add_arg(start, "--promote_trigger_file=");
+
+    for (size_t i = 0; i < ARRAY_SIZE(args) && fits; i++) {
+        fits = guard_start_add_arg(start, args[i]);
+    }
+    return fits;
+}
+
+/* `program` is its path. */
+static bool fill_start(struct local *local, const char *program, struct guard_start *start)
+{
+    char log[FILES_PATH_SIZE] = "";
+    struct err err;
+    char conf[FILES_PATH_SIZE + 96];
+    char data[FILES_PATH_SIZE + 24];
+
+    /* Else a line in some file could lead PostgreSQL to a directory that nobody watches. */
+    (void)snprintf(data, sizeof data, "--data_directory=%s", local->files.data_dir);
+    (void)snprintf(
+        conf, sizeof conf, "--config_file=%s/%s.conf", local->files.config_dir,
+        local->files.base_name);
+    if (local->files.change_user) {
+        const struct proc_user *user = &local->files.user;
+
+        guard_start_set_user(
+            start, user->uid, user->gid, user->groups, user->group_count, local->guard_is_old);
+    }
+    if (local->action.observed && files_observed_path(&local->files, log, &err) != STATUS_OK) {
+        return false;
+    }
+    if (!guard_start_set(start, program, local->files.data_dir, log) ||
+        !guard_start_add_arg(start, program) || !guard_start_add_arg(start, "-D") ||
+        !guard_start_add_arg(start, local->files.data_dir) || !guard_start_add_arg(start, conf) ||
+        !guard_start_add_arg(start, data) || !add_params(local, start) ||
+        !add_no_end(local, start) || !add_observed(local, start)) {
+        return false;
+    }
+    return add_environment(local, start);
+}
+
+static void ask_guard(struct local *local, struct job *job)
+{
+    struct guard_start *start;
+    struct run_spec spec;
+    uint32_t request;
+
+    if (job->pid != 0) {
+        log_warning("somebody else had started PostgreSQL here, pid=%ld", (long)job->pid);
+    }
+    if (job->set_aside != 0) {
+        log_info(
+            "%" PRIu32 " WAL segments have nothing of their timeline; they are now named .partial",
+            job->set_aside);
+    }
+    if (job->status != STATUS_OK) {
+        local_fail(local, "%s", job->err.text);
+        return;
+    }
+    run_spec_init(&spec);
+    local_program(local, local->pg.bin_name.postgres, "postgres", &spec);
+    if (spec.overflow || spec.args[0][0] != '/') {
+        local_fail(local, "the program postgres was not found: set postgresql.bin_dir");
+        return;
+    }
+    start = calloc(1, sizeof *start);
+    ASSERT(start != NULL);
+    start->mode = is_writable_start(local) ? GUARD_START_WRITABLE : GUARD_START_STANDBY;
+    start->epoch = is_writable_start(local) ? local->action.epoch : 0;
+    if (is_writable_start(local)) {
+        start->deadline = (struct guard_deadline){
+            .fence_ms = local->action.fence_at_ms, .end_ms = local->action.deadline_ms};
+    }
+    if (!fill_start(local, spec.args[0], start)) {
+        local_fail(local, "the command line of PostgreSQL is too long");
+    } else {
+        request = guard_client_start(&local->guard, start);
+        step_guard(local, request, on_started);
+    }
+    free(start);
+}
+
+/* --- 2. Files. --- */
+
+/* PostgreSQL would wait for the name server, and end if it does not answer. */
+static void look_up_listen(const char *conf)
+{
+    char hosts[CONF_HOST_MAX];
+    struct text text;
+
+    text_init(&text, hosts, sizeof hosts);
+    if (settings_get(conf, "listen_addresses", &text)) {
+        listen_look_up(hosts);
+    }
+}
+
+/*
+ * Somebody else may have started a server since ours ended, and it would keep the next one from
+ * starting. First the directory is closed, so that nobody can start another; then that server is
+ * ended. What a server left behind would do the same. After that nobody uses the WAL.
+ */
+static enum status work_prepare(struct job *job, struct err *err)
+{
+    enum status status = job->text == NULL ? STATUS_OK : listen_check(job->text, err);
+
+    if (status == STATUS_OK) {
+        look_up_listen(job->settings.conf);
+        status = files_shut_dir(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_write_settings(&job->files, &job->settings, err);
+    }
+    if (status == STATUS_OK) {
+        files_make_socket_dirs(&job->files, job->settings.conf);
+        status = files_remove_observed(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_refill_history(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_forget_skipped(&job->files, job->timelines.own, err);
+    }
+    if (status != STATUS_OK ||
+        (files_running_postmaster(&job->files, &job->pid) && !job->protects)) {
+        return status;
+    }
+    status = files_clean_up(&job->files, err);
+    if (status == STATUS_OK) {
+        files_pad_wal(&job->files, job->shape);
+    }
+    for (uint32_t i = 0; i < job->copy_count && status == STATUS_OK; i++) {
+        status = files_copy_slot(&job->files, job->copies[i].name, &job->copies[i].state, err);
+    }
+    if (status == STATUS_OK && job->piece.size_bytes != 0) {
+        uint8_t no_length[sizeof(uint32_t)] = {0};
+
+        status = files_write_piece(&job->files, &job->piece, no_length, err);
+    }
+    if (status == STATUS_OK) {
+        status =
+            files_set_aside_wal(&job->files, job->shape, job->timelines.own, &job->set_aside, err);
+    }
+    return status == STATUS_OK ? files_forget_unreached(&job->files, job->timelines.own, err)
+                               : status;
+}
+
+/*
+ * The segments end in the middle of a record, and the node is to follow a later timeline. Its
+ * PostgreSQL would ask for the rest of this record, in a segment that the new primary may not have
+ * for days. So the record loses its length, and PostgreSQL asks for WAL from there on.
+ */
+static void plan_cut_record(const struct local *local, struct job *job)
+{
+    const struct pg_position end = local->facts.wal_end;
+
+    if (!is_writable_start(local) && end.lsn != 0 && end.lsn == local->measure.cut_off_lsn &&
+        local->record.follow_timeline > end.timeline) {
+        job->piece = (struct files_piece){
+            .at = {.timeline = end.timeline, .lsn = wal_record_begin(end.lsn, job->shape)},
+            .shape = job->shape,
+            .size_bytes = sizeof(uint32_t),
+        };
+    }
+}
+
+static void write_files(struct local *local)
+{
+    struct err err;
+    struct job *job;
+
+    if (!local->control_known) {
+        local_fail(local, "the control file could not be read");
+        return;
+    }
+    /* It would go on writing on a timeline that is another server's. */
+    if (is_writable_start(local) && !measure_was_primary(local)) {
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0},
+            "it was a standby: it must start as one and be promoted");
+        return;
+    }
+    local->following = false;
+    local->cut = true;
+    local->first_sync_id = local->sync.wanted.id;
+    if (is_writable_start(local)) {
+        (void)promote_hold_writes(local);
+    }
+    job = local_conf_job(local, ask_guard, &err);
+    job->work = work_prepare;
+    job->may_fail = true;
+    /* PostgreSQL starts if it gets any of its addresses. It would stream and seem healthy, and
+     * nobody could reach it. */
+    job->text = listen_find_needed(local->pg.listen.host, local->pg.connect_address.host);
+    job->protects = watch_is_managed(local);
+    job->timelines.own =
+        (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);
+    job->shape = (struct wal_shape){
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    plan_cut_record(local, job);
+    job->settings.keep_signal = false;
+    job->settings.signal = is_writable_start(local) ? FILES_SIGNAL_NONE : FILES_SIGNAL_STANDBY;
+    if (!is_writable_start(local)) {
+        logical_add_copies(local, job);
+    }
+    job->settings.closed = true; /* Opened again when the server is up, see keep_protected(). */
+    step_files(local, job, &err);
+}
+
+/* --- 1. What is known. --- */
+
+static void begin_start(struct local *local)
+{
+    if (local->facts.data != PG_DATA_VALID) {
+        local_fail(
+            local, "the data directory is %s: nothing to start", pg_data_name(local->facts.data));
+        return;
+    }
+    if (!watch_is_gone(local)) {
+        local_fail(local, "PostgreSQL is %s, cannot start it", pg_run_name(local->facts.run));
+        return;
+    }
+    if (local->action.recovers && local->wants_recovery) {
+        recover_begin(local, NULL, begin_start);
+        return;
+    }
+    if (check_holds_up(local, begin_start)) {
+        return; /* With a parameter that it refuses it would not start. */
+    }
+    if (local->control_known && is_writable_start(local) && measure_was_primary(local) &&
+        local->facts.wal_end.timeline > local->control.timeline) {
+        /* No search reads the timeline before, and crash recovery would end at a damage there. */
+        local_fail(
+            local, "it has had no checkpoint since its promotion, so it replays as a standby");
+    } else if (local->control_known) {
+        measure_confirm(local, write_files);
+    } else {
+        local->measured = write_files;
+        measure_start(local);
+    }
+}
+
+static void begin_standby(struct local *local)
+{
+    check_again(local);
+    /* Nobody waits for a standby as for a primary, and nothing of the old guard is needed here. */
+    if (!local_renew_guard(local, begin_start)) {
+        begin_start(local);
+    }
+}
+
+static void after_renewal(struct local *local, struct job *job)
+{
+    (void)job;
+    local->is_own_backup = true;
+    begin_standby(local);
+}
+
+void action_start_standby(struct local *local)
+{
+    if (local->facts.run == PG_RUN_UP && local->facts.sql_ok && local->facts.in_recovery) {
+        action_cut(local); /* Somebody else has just started it, with the upstream that it had. */
+        return;
+    }
+    if (local->action.renews_id) {
+        watch_renew_id(local, after_renewal);
+    } else {
+        begin_standby(local);
+    }
+}
+
+/* --- A server that was taken over and is writable already: only the guard must be armed. --- */
+
+static void on_armed(struct local *local, const struct guard_refused *refused)
+{
+    if (refused != NULL) {
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0}, "the guard refused: %s",
+            refused->text);
+        return;
+    }
+    action_write_marker(local);
+}
+
+void action_start_primary(struct local *local)
+{
+    const struct guard_deadline deadline = {
+        .fence_ms = local->action.fence_at_ms, .end_ms = local->action.deadline_ms};
+
+    if (local->facts.run == PG_RUN_UP && local->facts.sql_ok && !local->facts.in_recovery) {
+        step_guard(
+            local, guard_client_promoted(&local->guard, local->action.epoch, deadline), on_armed);
+        return;
+    }
+    begin_start(local);
+}

@@ -1,0 +1,531 @@
+/*
+ * Whether WAL is archived. PostgreSQL tries it again for ever, and keeps all WAL until it succeeds:
+ * there is no backup any more, and one day the disk is full. So people are told. Nothing else
+ * depends on it, because another primary would most likely have the same command.
+ *
+ * Two sites may know each other only by an archive. What that needs is here too, and so is the
+ * watch over restore_command. It is left out if it hangs, and limited on the way to a new timeline.
+ */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/format/history.h"
+#include "pgctl/format/quote.h"
+#include "pgctl/format/settings.h"
+#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/os/proc_sys.h"
+#include "pgctl/os/programs_sys.h"
+
+#define EVERY_MS   10000
+#define FOLLOWS_MS 2000 /* The same for a standby leader, whose site people may promote soon. */
+#define COMMAND_MS 30000
+#define HANG_MS    4000 /* Less than a cut may take. */
+#define STREAM_MS  2000 /* Then the upstream may not have this WAL any more. */
+#define NEWER_MAX  16   /* So many timelines after ours are looked at. */
+
+#define REFUSAL_SIZE 100 /* Of the words before restore_command, for one fork. */
+
+/*
+ * One row if this server archives: whether it fails, and the command. The archiver counts most
+ * failures. If the shell does not find a program it ends, and nothing is counted, but WAL waits.
+ *
+ * With archive_mode=on a standby archives nothing. There is a row, with a true at its end, only if
+ * WAL waits from when it was the primary. That is for its successor, see backlog_uv.c.
+ */
+static const char query[] =
+    "SELECT coalesce(last_failed_time OPERATOR(pg_catalog.>) archived, false)"
+    " OR archived OPERATOR(pg_catalog.<) minute_ago AND EXISTS ("
+    "SELECT FROM pg_catalog.pg_ls_archive_statusdir() WHERE modification OPERATOR(pg_catalog.<)"
+    " minute_ago AND name OPERATOR(pg_catalog.~) '[.]ready$'),"
+    " pg_catalog.current_setting('archive_command'),"
+    " pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.=) 'on'"
+    " AND pg_catalog.pg_is_in_recovery()"
+    " FROM pg_catalog.pg_stat_get_archiver(), LATERAL (SELECT"
+    " coalesce(last_archived_time, '-infinity') AS archived, pg_catalog.now()"
+    " OPERATOR(pg_catalog.-) '1 minute'::pg_catalog.interval AS minute_ago) AS times"
+    " WHERE pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.=) 'always'"
+    " OR pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.=) 'on'"
+    " AND (NOT pg_catalog.pg_is_in_recovery() OR EXISTS ("
+    "SELECT FROM pg_catalog.pg_ls_archive_statusdir()"
+    " WHERE name OPERATOR(pg_catalog.~) '^[0-9A-F]{24}[.]ready$'))";
+
+struct wal_shape archive_shape(const struct local *local)
+{
+    return (struct wal_shape){
+        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+}
+
+static void explain(bool fails, const char *command, char fault[PG_TEXT_SIZE])
+{
+    const char *path = getenv("PATH");
+    char program[60];
+
+    fault[0] = '\0';
+    if (programs_miss(command, path == NULL ? "" : path, program, sizeof program)) {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE,
+            "WAL is not archived and fills the disk: archive_command needs the program \"%s\", "
+            "which is not here",
+            program);
+    } else if (fails) {
+        text_copy_cut(
+            fault, PG_TEXT_SIZE,
+            "WAL is not archived and fills the disk: archive_command fails, and PostgreSQL's log "
+            "says why");
+    }
+}
+
+static void tell(struct local *local, const char *fault)
+{
+    if (!text_equal(fault, local->facts.archive_fault)) {
+        text_copy_cut(local->facts.archive_fault, sizeof local->facts.archive_fault, fault);
+        log_warning(
+            "%s", fault[0] != '\0' ? fault : "nothing waits in vain for the archive any more");
+        local_flush(local);
+    }
+}
+
+static enum status work_give_up(struct job *job, struct err *err)
+{
+    return files_give_up_archiving(&job->files, UINT32_MAX, err);
+}
+
+static void after_give_up(struct local *local, struct job *job)
+{
+    (void)local;
+    if (job->status != STATUS_OK) {
+        log_warning("%s", job->err.text);
+    }
+}
+
+static void on_archiver(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    const bool was_primary = result->failure == SQL_FAILURE_NONE && result->row_count > 0 &&
+                             text_equal(sql_cell(result, 0, 2), "t");
+    char fault[PG_TEXT_SIZE] = "";
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("it is not known whether WAL is archived: %s", result->text);
+        return;
+    }
+    if (was_primary && !local->following) {
+        text_copy_cut(
+            fault, sizeof fault,
+            "WAL from when it was the primary is not archived yet, and waits for the next primary");
+    } else if (was_primary && local->backlog.has_successor) {
+        /* As a primary it would offer these files again, and the archive might refuse them. */
+        job_submit(job_new(local, work_give_up, after_give_up));
+    } else if (was_primary) {
+        text_copy_cut(
+            fault, sizeof fault,
+            "WAL from when it was the primary was not archived: make a new backup, because older "
+            "ones cannot be recovered past this gap");
+    } else if (result->row_count > 0) {
+        explain(text_equal(sql_cell(result, 0, 0), "t"), sql_cell(result, 0, 1), fault);
+    }
+    if (fault[0] == '\0' && local->backlog.gap[0] != '\0') {
+        (void)snprintf(
+            fault, sizeof fault,
+            "the archive may lack WAL of an earlier primary up to %s: make a new backup, because "
+            "older ones cannot be recovered past a gap",
+            local->backlog.gap);
+    }
+    tell(local, fault);
+}
+
+static void ask_archiver(struct local *local)
+{
+    struct err err;
+
+    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_archiver, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
+/* --- The other site has gone on without the last WAL of this one. --- */
+
+/* PostgreSQL keeps the newest history that it has found in the archive, even if it is of no use. */
+static enum status work_compare(struct job *job, struct err *err)
+{
+    const struct pg_position end = job->record_at;
+    enum status status = files_read_history(&job->files, end.timeline, &job->text, err);
+
+    for (uint32_t i = 1; i <= NEWER_MAX && status == STATUS_OK; i++) {
+        char *newer = NULL;
+
+        status = files_read_history(&job->files, end.timeline + i, &newer, err);
+        if (status == STATUS_OK && history_begin(newer) != 0) {
+            job->timelines.next = end.timeline + i;
+            job->is_missing = history_begin(newer) > end.lsn + WAL_HEADER_BYTES_MAX;
+            job->is_refused =
+                !history_continues(newer, end.timeline + i, job->text, end, &job->record_at.lsn);
+        }
+        free(newer);
+    }
+    return status;
+}
+
+/* Each status query may find PostgreSQL in its restore_command, and never idle. */
+static bool gets_nothing(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+
+    if (facts->position.lsn != local->archive_lsn || facts->replay_paused ||
+        facts->replay_delayed) {
+        local->archive_lsn = facts->position.lsn;
+        local->archive_moved_ms = clock_boot_ms();
+        return false;
+    }
+    return facts->replay_idle || time_since(clock_boot_ms(), local->archive_moved_ms) >= EVERY_MS;
+}
+
+static void after_compare(struct local *local, struct job *job)
+{
+    const bool stands_still = gets_nothing(local);
+    char fault[PG_TEXT_SIZE];
+
+    local->facts.archive_diverged = job->is_refused;
+    if (job->status != STATUS_OK) {
+        log_warning("%s", job->err.text);
+    } else if (job->is_refused && !remote_has_server(local)) {
+        (void)snprintf(
+            fault, sizeof fault,
+            "its WAL diverged from timeline %u in the archive, so it gets nothing of that: set "
+            "standby_cluster.host for a rewind, or restore a new backup",
+            job->timelines.next);
+        tell(local, fault);
+    } else if (job->is_missing && stands_still && !remote_has_server(local)) {
+        /* A primary of the other site was lost before it had archived all. */
+        (void)snprintf(
+            fault, sizeof fault,
+            "the archive lacks WAL before timeline %u, so a promotion here loses commits; if this "
+            "lasts, set standby_cluster.host, or restore a new backup",
+            job->timelines.next);
+        tell(local, fault);
+    } else if (watch_is_up(local)) {
+        ask_archiver(local);
+    }
+}
+
+/* --- A restore_command that hangs. --- */
+
+static uint64_t restoring_ms(const struct local *local)
+{
+    return local->restore.pid == 0 ? 0 : time_since(clock_boot_ms(), local->restore.since_ms);
+}
+
+/* Then the cluster waits for replay, and the archive has nothing that it needs. */
+static bool is_done_with_archive(const struct local *local)
+{
+    if (promote_is_under_way(local)) {
+        return !promote_reads_rest(local);
+    }
+    return local->busy && local->action.kind == PG_ACTION_CUT && !local->upstream.remote;
+}
+
+/* Replay does nothing else meanwhile, and PostgreSQL would end if we killed the command. */
+static void end_hung_restore(struct local *local)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+    const bool may_run = is_done_with_archive(local) ||
+                         (local->facts.restores_wal && !local->facts.receiver_running);
+    const pid_t command = may_run ? proc_first_child(proc_find_child(server, "startup", NULL)) : 0;
+
+    if (command != local->restore.pid) {
+        local->restore = (struct told){.pid = command, .since_ms = clock_boot_ms()};
+    } else if (
+        is_done_with_archive(local) && restoring_ms(local) >= HANG_MS &&
+        !files_has_left_replay(&local->files)) {
+        log_warning("restore_command hangs, so PostgreSQL is started again without it");
+        local->restore_hangs = true;
+        (void)proc_signal(server, SIGQUIT); /* It may have ended already. */
+    }
+}
+
+/* --- The way to a new timeline. --- */
+
+bool archive_has_restore(const struct local *local)
+{
+    return tree_child(local->pg.recovery_conf, "restore_command") != NULL ||
+           tree_child_nocase(local->pg.parameters, "restore_command") != NULL;
+}
+
+char *archive_find_restore(struct local *local)
+{
+    struct pgparams *pgparams = calloc(1, sizeof *pgparams);
+    const size_t used = local->tree.used;
+    const char *found = NULL;
+    char *command;
+
+    ASSERT(pgparams != NULL);
+    local_conf_params(local, NULL, PGPARAMS_ROLE_REPLICA, &local->refused, pgparams);
+    for (uint32_t i = 0; i < pgparams->recovery_count; i++) {
+        if (text_equal_nocase(pgparams->recovery[i].name, "restore_command")) {
+            found = pgparams->recovery[i].value;
+        }
+    }
+    command = found != NULL ? strdup(found) : NULL;
+    ASSERT(found == NULL || command != NULL);
+    free(pgparams);
+    local->tree.used = used;
+    return command;
+}
+
+/* PostgreSQL asks the archive first. But commits may wait for this standby, and the archive may be
+ * slow, or lost with the old primary. */
+void archive_put_off(struct local *local)
+{
+    const struct pg_action *action = &local->action;
+    const bool streams = !action->upstream.remote && !local->conf->tags.nostream;
+    const bool is_behind = action->end.timeline < action->upstream.timeline;
+
+    local->put_off_ms = archive_has_restore(local) && streams && is_behind ? clock_boot_ms() : 0;
+    local->forks = archive_has_restore(local) ? action->forks : (struct pg_forks){.count = 0};
+}
+
+/*
+ * If the archive does not have the new timeline yet, PostgreSQL takes the segment of the old one,
+ * and replays what the old primary wrote behind the fork. It never needs that segment, because the
+ * first one of the new timeline begins with a copy of it.
+ */
+void archive_add_restore(const struct local *local, const char *command, struct text *out)
+{
+    const struct wal_shape shape = archive_shape(local);
+    const bool is_limited = local->following && command[0] != '\0' && shape.segment_bytes != 0;
+    const size_t size = (size_t)PG_FORKS_MAX * REFUSAL_SIZE + strlen(command) + 1;
+    char *line = malloc(size);
+    struct text text;
+
+    ASSERT(line != NULL);
+    text_init(&text, line, size);
+    for (uint32_t i = 0; is_limited && i < local->forks.count; i++) {
+        const struct pg_position fork = local->forks.items[i];
+        char segment[WAL_SEGMENT_NAME_SIZE];
+
+        wal_segment_print(fork.timeline, fork.lsn, shape, segment);
+        text_addf(
+            &text, "case %%f in %.8s0*) test %s \\> %%f || exit 1;; esac; ", segment, segment);
+    }
+    text_add(&text, command);
+    settings_add(out, "restore_command", line);
+    free(line);
+}
+
+static void after_files(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+        local->put_off_ms = clock_boot_ms(); /* So it is tried again. */
+        return;
+    }
+    edits_reload(local);
+}
+
+static void bring_back_restore(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    const uint64_t sum = facts->received_lsn + facts->replayed_lsn;
+    const bool has_arrived = facts->position.timeline >= local->upstream.timeline &&
+                             facts->position.lsn >= local->upstream.marker_lsn;
+    const bool is_put_off = local->put_off_ms != 0;
+
+    if (!local->following || local->busy || (!is_put_off && local->forks.count == 0)) {
+        return;
+    }
+    if (is_put_off && sum != local->put_off_sum) {
+        local->put_off_sum = sum;
+        local->put_off_ms = clock_boot_ms();
+    }
+    if (has_arrived ||
+        (is_put_off && time_since(clock_boot_ms(), local->put_off_ms) >= STREAM_MS)) {
+        local->forks.count = has_arrived ? 0 : local->forks.count;
+        local->put_off_ms = 0;
+        local_write_files(local, after_files);
+    }
+}
+
+/* --- When. --- */
+
+void archive_tick(struct local *local)
+{
+    end_hung_restore(local);
+    bring_back_restore(local);
+}
+
+void archive_watch(struct local *local)
+{
+    const struct pg_position end = local->facts.position;
+    const bool reads_archive =
+        local->following && local->upstream.remote && local->facts.restores_wal;
+    struct job *job;
+
+    if (time_since(clock_boot_ms(), local->archive_ms) < (reads_archive ? FOLLOWS_MS : EVERY_MS)) {
+        return;
+    }
+    local->archive_ms = clock_boot_ms();
+    if (restoring_ms(local) >= EVERY_MS) {
+        tell(
+            local, "its restore_command hangs, so it gets no WAL: repair the way to the archive, "
+                   "or remove the command and restart this node");
+        return;
+    }
+    if (!reads_archive) {
+        local->facts.archive_diverged = false;
+        ask_archiver(local);
+        return;
+    }
+    job = job_new(local, work_compare, after_compare);
+    job->record_at = end;
+    job_submit_aside(job);
+}
+
+/* --- The last WAL of a primary. --- */
+
+static void find_waiting(struct local *local);
+
+enum status archive_work_mark(struct job *job, struct err *err)
+{
+    return files_mark_archived(&job->files, job->segment, err);
+}
+
+static void after_mark(struct local *local, struct job *job)
+{
+    (void)job;
+    find_waiting(local);
+}
+
+/* People may correct the settings, and the next attempt takes the command from there. */
+static void after_command(struct local *local, const struct run_result *result)
+{
+    char why[PG_TEXT_SIZE];
+    struct job *job;
+
+    if (!run_succeeded(result)) {
+        run_explain(result, why, sizeof why);
+        local_fail(
+            local, "archive_command fails, so a promotion there would lose commits: %.90s", why);
+        return;
+    }
+    job = job_new(local, archive_work_mark, after_mark);
+    memcpy(job->segment, local->archived, sizeof job->segment);
+    job_submit_action(job);
+}
+
+void archive_make_spec(
+    struct local *local, const char *command, const char *name, const char *target,
+    struct run_spec *spec)
+{
+    char line[RUN_STRINGS_SIZE]; /* run_start() refuses one that was cut. */
+    struct text text;
+
+    text_init(&text, line, sizeof line);
+    quote_archive_command(&text, command, name, target);
+    local_script_spec(local, spec);
+    spec->limit_ms = COMMAND_MS;
+    run_spec_env(spec, "PGDATA=%s", local->files.data_dir);
+    run_spec_shell(spec, "cd \"$PGDATA\" && exec /bin/sh -c");
+    run_spec_arg(spec, "%s", line);
+}
+
+static void run_command(struct local *local)
+{
+    struct run_spec spec;
+
+    archive_make_spec(local, local->archive_command, local->archived, NULL, &spec);
+    step_run(local, &spec, after_command);
+}
+
+static enum status work_find(struct job *job, struct err *err)
+{
+    return files_find_unarchived(&job->files, job->segment, err);
+}
+
+static void after_find(struct local *local, struct job *job)
+{
+    memcpy(local->archived, job->segment, sizeof local->archived);
+    if (local->archived[0] != '\0') {
+        run_command(local);
+    } else {
+        local->remote_next(local);
+    }
+}
+
+static void find_waiting(struct local *local)
+{
+    const struct pg_position end = local->action.end;
+    struct job *job = job_new(local, work_find, after_find);
+
+    wal_segment_print(end.timeline, end.lsn - 1, archive_shape(local), job->segment);
+    job_submit_action(job);
+}
+
+/* `found` is the command of the server as it runs now. The settings may have another one for a
+ * primary. */
+static void take_command(struct local *local, const char *found)
+{
+    struct pgparams *pgparams = calloc(1, sizeof *pgparams);
+    const size_t used = local->tree.used;
+    const char *command;
+
+    ASSERT(pgparams != NULL);
+    local_conf_params(local, NULL, PGPARAMS_ROLE_PRIMARY, &local->refused, pgparams);
+    command = pgparams_find(pgparams, "archive_command");
+    free(local->archive_command);
+    local->archive_command = strdup(command != NULL ? command : found);
+    ASSERT(local->archive_command != NULL);
+    free(pgparams);
+    local->tree.used = used;
+}
+
+static void on_command(struct local *local, const struct sql_result *result)
+{
+    if (result->failure != SQL_FAILURE_NONE) {
+        local_fail(local, "it is not known whether the archive has all WAL: %s", result->text);
+        return;
+    }
+    if (result->row_count == 0) {
+        local->remote_next(local); /* This site archives nothing. */
+        return;
+    }
+    /* A replica takes all WAL that it receives for archived. */
+    if (local->action.demotion == PG_DEMOTION_TAKEN_OVER) {
+        local_fail(
+            local, "the primary was lost, and the archive may lack its last commits: run "
+                   "promote-cluster here, then demote-cluster again");
+        return;
+    }
+    take_command(local, sql_cell(result, 0, 0));
+    if (local->archive_command[0] == '\0') {
+        local->remote_next(local); /* Only PostgreSQL can call an archive_library. */
+    } else {
+        find_waiting(local);
+    }
+}
+
+/*
+ * PostgreSQL does not archive the segment in which it stops, nor those that still wait when it is
+ * killed. The other site would be promoted without their commits, and this one could never follow.
+ * Nobody writes into the last segment again, because only a promotion ends a standby cluster.
+ */
+void archive_last_wal(struct local *local, local_step *next)
+{
+    if (local->action.demotion == PG_DEMOTION_NONE || remote_has_server(local) ||
+        local->action.end.lsn == 0) {
+        next(local);
+        return;
+    }
+    local->remote_next = next;
+    step_sql(
+        local, local->watch,
+        "SELECT pg_catalog.current_setting('archive_command')"
+        " WHERE pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.<>) 'off'",
+        LOCAL_QUERY_MS, on_command);
+}

@@ -1,0 +1,333 @@
+/*
+ * What people change by hand in the configuration files of a server that runs.
+ *
+ * The daemon steers PostgreSQL by reloads, and an edit can take this from it in two ways:
+ *
+ * - A line that PostgreSQL cannot read makes it ignore every reload. People are told of such a line
+ *   at once. If the daemon needs a reload before they have corrected it, the line becomes a
+ *   comment. Otherwise one typing error on a standby would prevent every change of the primary.
+ * - A line sets a parameter of the daemon, such as synchronous_standby_names. When this has taken
+ *   effect, the files are written anew.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/datadir/hba_names_sys.h"
+#include "pgctl/format/settings.h"
+#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/sql/hostaddr_sys.h"
+
+#define EVERY_MS 5000
+
+/*
+ * One row. It names the last line that is in the way, if there is one: a line with an error, or one
+ * that sets a parameter of the daemon and is read after the generated file. A wrong value is not in
+ * the way, because PostgreSQL takes all other values then.
+ */
+static const char query[] =
+    "WITH line AS MATERIALIZED (SELECT * FROM pg_catalog.pg_show_all_file_settings())"
+    " SELECT pg_catalog.current_setting('synchronous_standby_names'),"
+    " pg_catalog.current_setting('primary_conninfo'), sourcefile, sourceline,"
+    " (pg_catalog.pg_stat_file(sourcefile, true)).size, why"
+    " FROM (SELECT) AS server LEFT JOIN (SELECT sourcefile, sourceline,"
+    " coalesce(error, pg_catalog.concat('only the daemon sets ', name)) AS why FROM line"
+    " WHERE error OPERATOR(pg_catalog.!~) 'could not be applied|without restarting'"
+    " OR pg_catalog.lower(name) OPERATOR(pg_catalog.=)"
+    " ANY ('{synchronous_standby_names,primary_conninfo,primary_slot_name,restore_command}')"
+    " AND sourcefile OPERATOR(pg_catalog.!~) 'postgresql[.]auto[.]conf$'"
+    " AND seqno OPERATOR(pg_catalog.>) (SELECT pg_catalog.max(seqno) FROM line"
+    " WHERE sourcefile OPERATOR(pg_catalog.=) pg_catalog.current_setting('config_file'))"
+    " ORDER BY seqno DESC LIMIT 1) AS wrong ON true";
+
+/* The server keeps its old rules, but would not start with this line. One that only can never
+ * match, such as `hostssl` without TLS, does no harm. */
+static const char access_query[] =
+    "SELECT pg_catalog.current_setting('hba_file'), line_number, error"
+    " FROM pg_catalog.pg_hba_file_rules() WHERE error OPERATOR(pg_catalog.!~) 'cannot match'"
+    " LIMIT 1";
+
+enum column {
+    COLUMN_NAMES,
+    COLUMN_CONNINFO,
+    COLUMN_FILE,
+    COLUMN_LINE,
+    COLUMN_FILE_BYTES,
+    COLUMN_WHY,
+};
+
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash == NULL ? path : &slash[1];
+}
+
+static void set_fault(struct local *local, const char *fault)
+{
+    if (!text_equal(fault, local->facts.edit_fault)) {
+        text_copy_cut(local->facts.edit_fault, sizeof local->facts.edit_fault, fault);
+        if (fault[0] != '\0') {
+            log_warning("%s", fault);
+            sync_check_again(local); /* Our session may have refused a reload that others took. */
+        }
+        local_flush(local);
+    }
+}
+
+/* --- A line that is in the way. --- */
+
+static enum status work_comment(struct job *job, struct err *err)
+{
+    return files_comment_out(&job->files, job->text, job->line, err);
+}
+
+static void after_comment(struct local *local, struct job *job)
+{
+    struct edits *edits = &local->edits;
+
+    edits->running = false;
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+        return;
+    }
+    (void)snprintf(
+        edits->mended, sizeof edits->mended,
+        "%.40s:%u: %.50s; the line is a comment now: correct it, then run reload",
+        base_name(job->text), job->line.number, job->why);
+    set_fault(local, edits->mended);
+    edits_reload(local); /* There may be another one. */
+}
+
+static void comment_out(struct local *local, const struct sql_result *result)
+{
+    struct job *job = job_new(local, work_comment, after_comment);
+
+    job->text = strdup(sql_cell(result, 0, COLUMN_FILE));
+    ASSERT(job->text != NULL);
+    job->line = (struct files_line){
+        .number = (uint32_t)strtoul(sql_cell(result, 0, COLUMN_LINE), NULL, 10),
+        .file_bytes = strtoull(sql_cell(result, 0, COLUMN_FILE_BYTES), NULL, 10),
+    };
+    text_copy_cut(job->why, sizeof job->why, sql_cell(result, 0, COLUMN_WHY));
+    local->edits.running = true;
+    job_submit(job);
+}
+
+static void tell_line(struct local *local, const struct sql_result *result)
+{
+    const char *file = sql_cell(result, 0, COLUMN_FILE);
+    const char *why = sql_cell(result, 0, COLUMN_WHY);
+    char fault[PG_TEXT_SIZE];
+
+    if (why == NULL) {
+        set_fault(
+            local,
+            local->edits.wrong_access[0] != '\0' ? local->edits.wrong_access : local->edits.mended);
+    } else if (file == NULL) {
+        set_fault(local, why); /* It names the file, which is missing. */
+    } else {
+        (void)snprintf(
+            fault, sizeof fault, "%.40s:%.8s: %.80s; correct this line", base_name(file),
+            sql_cell(result, 0, COLUMN_LINE), why);
+        set_fault(local, fault);
+    }
+}
+
+/* --- A parameter of the daemon. --- */
+
+static void after_files(struct local *local, struct job *job)
+{
+    local->edits.running = false;
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+        return;
+    }
+    edits_reload(local);
+}
+
+static bool writes_files(const struct local *local)
+{
+    for (const struct job *job = local->job_first; job != NULL; job = job->behind) {
+        if (job->writes_conf) {
+            return true;
+        }
+    }
+    return local->busy && local->action.kind != PG_ACTION_PREPARE_STOP;
+}
+
+/* While the daemon changes them itself, the values in effect may still be those of before. */
+static bool is_settled(const struct local *local)
+{
+    return !writes_files(local) && local->sync.wanted.id != 0 &&
+           local->facts.sync_id == local->sync.wanted.id &&
+           time_since(clock_boot_ms(), local->edits.written_ms) >= LOCAL_TICK_MS / 2;
+}
+
+static void take_back(struct local *local, const struct sql_result *result)
+{
+    sync_take_back(local, sql_cell(result, 0, COLUMN_NAMES));
+    /* Beside a line that is in the way, our own last change may not be in effect. */
+    if (local->facts.in_recovery && local->edits.has_written &&
+        sql_cell(result, 0, COLUMN_WHY) == NULL &&
+        !text_equal(sql_cell(result, 0, COLUMN_CONNINFO), local->edits.conninfo)) {
+        log_warning("somebody has changed primary_conninfo in a file, and it is set back");
+        local->edits.running = true;
+        local_write_files(local, after_files);
+    }
+}
+
+/* --- Host names. --- */
+
+static enum status work_hba_names(struct job *job, struct err *err)
+{
+    return hba_names_renew_file(&job->files, err);
+}
+
+/* A server counts as starting until the daemon has had a session. SIGHUP would end a postmaster
+ * that has not written its port into postmaster.pid yet. */
+static bool takes_reload(const struct local *local)
+{
+    struct files_socket socket = {.port = 0};
+
+    if (local->facts.run == PG_RUN_STARTING) {
+        (void)files_ask_server(&local->files, (pid_t)local->status.server_pid, &socket);
+    }
+    return local->facts.run == PG_RUN_UP || socket.port != 0;
+}
+
+static void after_hba_names(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s; run reload when this is mended", job->err.text);
+    } else if (takes_reload(local)) {
+        local_signal_reload(local);
+    }
+}
+
+bool local_renew_hba_names(struct local *local)
+{
+    if (!takes_reload(local)) {
+        return false;
+    }
+    job_submit(job_new(local, work_hba_names, after_hba_names));
+    return true;
+}
+
+/* primary_conninfo has the address of its host, so the WAL receiver does not notice a new one. A
+ * stream that runs is kept. */
+static bool has_old_address(const struct local *local)
+{
+    char conninfo[LOCAL_CONNINFO_SIZE];
+    struct text text;
+
+    if (!local->facts.in_recovery || !local->following || !local->edits.has_written ||
+        local->edits.conninfo[0] == '\0' || text_equal(local->facts.receiver_state, "streaming")) {
+        return false;
+    }
+    text_init(&text, conninfo, sizeof conninfo);
+    local_conninfo_there(local, &local->upstream, &local->pg.replication, NULL, &text);
+    return !hostaddr_is_same(conninfo, local->edits.conninfo);
+}
+
+/* --- The question. --- */
+
+static void on_access(void *owner, const struct sql_result *result)
+{
+    struct edits *edits = &((struct local *)owner)->edits;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("it is not known whether pg_hba.conf has errors: %s", result->text);
+    } else if (result->row_count == 0) {
+        edits->wrong_access[0] = '\0';
+    } else {
+        (void)snprintf(
+            edits->wrong_access, sizeof edits->wrong_access,
+            "%.20s:%.8s: %.70s; correct this line, or PostgreSQL will not start again",
+            base_name(sql_cell(result, 0, 0)), sql_cell(result, 0, 1), sql_cell(result, 0, 2));
+        text_flatten(edits->wrong_access);
+    }
+}
+
+static void on_answer(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    struct edits *edits = &local->edits;
+
+    edits->running = false;
+    watch_note_failure(local, result->failure);
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
+        log_debug("it is not known whether the configuration files have errors: %s", result->text);
+        return;
+    }
+    if (edits->mends && sql_cell(result, 0, COLUMN_FILE_BYTES) != NULL) {
+        comment_out(local, result);
+        return;
+    }
+    tell_line(local, result);
+    if (is_settled(local)) {
+        edits->conf_wall_ms = local->memory.conf_load_wall_ms;
+        take_back(local, result);
+    }
+}
+
+void edits_watch(struct local *local)
+{
+    struct edits *edits = &local->edits;
+    const bool is_due =
+        edits->needs_reload || time_since(clock_boot_ms(), edits->asked_ms) >= EVERY_MS ||
+        (edits->conf_wall_ms != local->memory.conf_load_wall_ms && is_settled(local));
+    struct err err;
+
+    if (edits->running || watch_is_recovered_by_hand(local)) {
+        return;
+    }
+    if (is_settled(local) && has_old_address(local)) {
+        log_info("primary_conninfo gets the new address of its host");
+        edits->running = true;
+        local_write_files(local, after_files);
+        return;
+    }
+    if (!is_due || local->is_locked) {
+        return;
+    }
+    if (!local->closely && !local->busy &&
+        sql_query(local->watch, access_query, LOCAL_QUERY_MS, on_access, local, &err) !=
+            STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_answer, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text); /* Asked again with the next status. */
+        return;
+    }
+    edits->running = true;
+    edits->asked_ms = clock_boot_ms();
+    edits->mends = edits->needs_reload;
+    edits->needs_reload = false;
+}
+
+void edits_reload(struct local *local)
+{
+    local_signal_reload(local);
+    local->edits.needs_reload = true;
+}
+
+void edits_note_written(struct local *local, const char *conf)
+{
+    struct edits *edits = &local->edits;
+    struct text conninfo;
+
+    text_init(&conninfo, edits->conninfo, sizeof edits->conninfo);
+    edits->has_written = settings_get(conf, "primary_conninfo", &conninfo);
+    edits->written_ms = clock_boot_ms();
+}
+
+void edits_forget_mended(struct local *local)
+{
+    local->edits.mended[0] = '\0';
+    local->edits.asked_ms = 0;
+}

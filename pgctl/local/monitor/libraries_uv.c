@@ -1,0 +1,373 @@
+/*
+ * Whether PostgreSQL finds the libraries that each session is to load.
+ *
+ * If it does not, nobody can log in any more, and in versions 13 and 14 no replica can connect. A
+ * reload is enough for that. Our own sessions load no libraries, and would not notice. So after
+ * each reload, and once in a while, we log in as clients do. What ALTER SYSTEM has set is then
+ * taken back, except in a pause, and of everything else people are told. So they are if our own
+ * role or database has been closed, or if the replicas have a stream and could not get another one.
+ * A replica tries that itself, because a dump from another cluster may have changed the passwords
+ * of the roles.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/os/proc_sys.h"
+
+#define EVERY_MS  60000
+#define LOCKED_MS 5000  /* A restart or a switchover waits for the end of it. */
+#define FAULTY_MS 15000 /* People wait for it, but each try is a line in the log. */
+#define AGAIN_MS  1000
+#define LET_IN_MS 3000
+#define TIMEOUTS  3 /* In a row. A busy machine may cause one. */
+
+#define NEW_STREAM "a new stream"
+#define NO_CLIENTS "clients cannot log in"
+
+static void hang_up(struct local *local)
+{
+    struct sql *sql = local->libraries.sql;
+
+    local->libraries.sql = NULL;
+    sql_close(sql);
+}
+
+/* False if nothing has changed. */
+static bool keep_fault(struct local *local, const char *fault)
+{
+    if (text_equal(fault, local->facts.login_fault)) {
+        return false;
+    }
+    local->facts.stream_refused = text_starts_with(fault, NEW_STREAM);
+    text_copy_cut(local->facts.login_fault, sizeof local->facts.login_fault, fault);
+    local_flush(local);
+    return true;
+}
+
+static void set_fault(struct local *local, const char *fault)
+{
+    if (keep_fault(local, fault)) {
+        log_warning("%s", fault[0] != '\0' ? fault : "log-ins succeed again");
+    }
+}
+
+/* --- Nobody can log in. --- */
+
+static enum status work_take(struct job *job, struct err *err)
+{
+    return files_take_libraries(&job->files, &job->took_back, err);
+}
+
+static enum status work_take_nothing(struct job *job, struct err *err)
+{
+    (void)err;
+    job->took_back = false;
+    return STATUS_OK;
+}
+
+static void after_take(struct local *local, struct job *job)
+{
+    char fault[PG_TEXT_SIZE];
+
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+    }
+    if (!job->took_back) {
+        /* "could not write init file" has no SQLSTATE of its own, and is never translated. */
+        (void)snprintf(
+            fault, sizeof fault, NO_CLIENTS ": %.60s; %s", job->why,
+            strstr(job->why, "init file") != NULL
+                ? "its disk may be full"
+                : "correct session_preload_libraries or local_preload_libraries");
+        set_fault(local, fault);
+        return;
+    }
+    log_warning(
+        "nobody could log in, so the libraries that ALTER SYSTEM has set are taken back, and "
+        "postgresql.auto.conf.refused keeps them: %s",
+        job->why);
+    (void)snprintf(
+        local->facts.auto_refused, sizeof local->facts.auto_refused,
+        "the libraries that ALTER SYSTEM has set, because nobody could log in: %.70s", job->why);
+    local->libraries.took_back = true;
+    local_signal_reload(local);
+    local_flush(local);
+}
+
+/* The status query has a session, so it is not the server, and not our password. */
+static bool is_about_libraries(enum sql_failure failure)
+{
+    return failure == SQL_FAILURE_DAMAGE || failure == SQL_FAILURE_DATABASE ||
+           failure == SQL_FAILURE_OTHER;
+}
+
+/* Our session lasts until PostgreSQL stops. Without another one, nobody could be the primary then.
+ */
+static void tell_lockout(struct local *local, const char *why, const char *setting)
+{
+    char fault[PG_TEXT_SIZE];
+
+    (void)snprintf(
+        fault, sizeof fault, "the daemon could not log in again: %.60s; see %s",
+        watch_words_of_server(why), setting);
+    local->libraries.locked_out = true;
+    set_fault(local, fault);
+}
+
+void libraries_tell_no_superuser(struct local *local)
+{
+    char fault[PG_TEXT_SIZE];
+
+    (void)snprintf(
+        fault, sizeof fault,
+        "\"%.40s\" is no superuser, and the daemon needs one; see authentication.superuser",
+        local_superuser(local));
+    local->libraries.locked_out = true;
+    set_fault(local, fault);
+}
+
+/* A first line in pg_hba.conf may be all that is missing, and was just written. */
+static bool waits_for_line(const struct local *local)
+{
+    return local->let_in_ms != 0 && time_since(clock_boot_ms(), local->let_in_ms) < LET_IN_MS;
+}
+
+static const char *explain_timeouts(const struct local *local)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+
+    if (proc_is_stopped(server) || proc_waits_for_disk(server)) {
+        return NO_CLIENTS ", because its postmaster hangs: look at its disk, or restart it";
+    }
+    return NO_CLIENTS " in time; they may wait for a lock on the catalogue: end the oldest "
+                      "transactions on the primary";
+}
+
+static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
+{
+    struct local *local = owner;
+    const bool is_locked_out = failure == SQL_FAILURE_AUTH;
+    const bool is_database_gone = strstr(err->text, "  3D000:") != NULL;
+    bool tries_again = false;
+    struct job *job;
+
+    if (local->libraries.sql == NULL) {
+        return; /* It was let in, and the question has failed. */
+    }
+    if (is_locked_out || failure == SQL_FAILURE_DATABASE) {
+        tries_again = connect_other_way(local, local->libraries.sql, failure, err->text);
+    }
+    hang_up(local);
+    local->libraries.timeouts = failure == SQL_FAILURE_TIMEOUT ? local->libraries.timeouts + 1 : 0;
+    /* Replay keeps a lock until its transaction ends, even if the primary has released it. */
+    if (local->libraries.timeouts >= TIMEOUTS && local->facts.in_recovery && local->following) {
+        set_fault(local, explain_timeouts(local));
+        return;
+    }
+    if (tries_again || !watch_is_up(local) || (is_locked_out && waits_for_line(local)) ||
+        (!is_locked_out && !is_about_libraries(failure))) {
+        local->libraries.conf_wall_ms = 0; /* Nothing is known: it is tried again. */
+        return;
+    }
+    if (is_locked_out || is_database_gone) {
+        tell_lockout(
+            local, err->text, is_locked_out ? "authentication.superuser" : "postgresql.database");
+        return;
+    }
+    if (strstr(err->text, KEEP_OUT_LIBRARY) != NULL) {
+        if (!local->busy) {
+            keep_out_take_over(local);
+        }
+        if (local->facts.keeps_clients_out) {
+            set_fault(
+                local, NO_CLIENTS " until it has caught up, because one held up its replay; "
+                                  "its log names the pid");
+        }
+        return;
+    }
+    if (strstr(err->text, "could not fork") != NULL) {
+        set_fault(
+            local, NO_CLIENTS ": PostgreSQL may start no more processes; raise TasksMax of the "
+                              "service, or end sessions");
+        return;
+    }
+    job = job_new(local, local->dynamic.pause ? work_take_nothing : work_take, after_take);
+    text_copy_cut(job->why, sizeof job->why, watch_words_of_server(err->text));
+    job_submit(job);
+}
+
+/* --- Clients can log in. --- */
+
+static void on_role(void *owner, const struct sql_result *result)
+{
+    const char *why = result->failure == SQL_FAILURE_NONE ? sql_cell(result, 0, 0) : NULL;
+    char fault[PG_TEXT_SIZE] = "";
+
+    if (why != NULL) {
+        (void)snprintf(
+            fault, sizeof fault, "a replica that connects again will be refused: %.110s", why);
+    }
+    hang_up(owner);
+    set_fault(owner, fault);
+}
+
+/* A stream lasts until its end. So nobody notices before the next change of primary. False if it
+ * cannot be asked. */
+static bool ask_role(struct local *local)
+{
+    const struct conf_user *user = &local->pg.replication;
+    char data[1024];
+    struct text query;
+    struct err err;
+
+    text_init(&query, data, sizeof data);
+    text_add(
+        &query, "SELECT CASE WHEN r.rolname IS NULL THEN pg_catalog.format('no role \"%s\"', name)"
+                " WHEN NOT rolcanlogin THEN pg_catalog.format('\"%s\" has no LOGIN', name)"
+                " WHEN NOT rolreplication AND NOT rolsuper"
+                " THEN pg_catalog.format('\"%s\" has no REPLICATION', name)"
+                " WHEN rolvaliduntil OPERATOR(pg_catalog.<) pg_catalog.now()");
+    text_add(&query, user->password == NULL ? " AND false" : "");
+    text_add(
+        &query, " THEN pg_catalog.format('the password of \"%s\" has expired, see VALID UNTIL',"
+                " name) END FROM (SELECT ");
+    sql_add_literal(&query, user->username != NULL ? user->username : local_superuser(local));
+    text_add(
+        &query, "::pg_catalog.text) AS own (name) LEFT JOIN pg_catalog.pg_authid r"
+                " ON rolname OPERATOR(pg_catalog.=) name");
+    ASSERT(!text_overflowed(&query));
+    return sql_query(local->libraries.sql, data, LOCAL_QUERY_MS, on_role, local, &err) == STATUS_OK;
+}
+
+/* --- A replica logs in at the primary. --- */
+
+static void on_closed(void *owner)
+{
+    local_unhold(owner);
+}
+
+static void try_upstream(struct local *local, const struct conf_user *user);
+
+static void on_let_in(void *owner)
+{
+    struct local *local = owner;
+    const struct conf_user *rewinds = action_rewind_user(local);
+    const bool is_last = local->libraries.user == rewinds || !local->pg.use_pg_rewind;
+
+    hang_up(local);
+    if (is_last) {
+        set_fault(local, "");
+    } else {
+        try_upstream(local, rewinds);
+    }
+}
+
+static void on_kept_out(void *owner, enum sql_failure failure, const struct err *err)
+{
+    struct local *local = owner;
+    const bool replicates = local->libraries.user == &local->pg.replication;
+    const char *rewinder = local->pg.rewind_user.username != NULL ? "rewind" : "superuser";
+    char fault[PG_TEXT_SIZE];
+
+    hang_up(local);
+    if (failure == SQL_FAILURE_AUTH) {
+        (void)snprintf(
+            fault, sizeof fault, "%s would fail: %.75s; see authentication.%s",
+            replicates ? NEW_STREAM : "pg_rewind", watch_words_of_server(err->text),
+            replicates ? "replication" : rewinder);
+        set_fault(local, fault);
+    }
+}
+
+static void try_upstream(struct local *local, const struct conf_user *user)
+{
+    static const struct sql_events events = {
+        .connected = on_let_in, .failed = on_kept_out, .closed = on_closed};
+    struct err err;
+
+    local->libraries.user = user;
+    if (connect_there(local, &local->upstream, user, &events, &local->libraries.sql, &err) !=
+        STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
+/* --- The log-in here. --- */
+
+static bool streams_here(const struct local *local)
+{
+    return local->facts.in_recovery && local->following && !local->upstream.remote &&
+           text_equal(local->facts.receiver_state, "streaming");
+}
+
+static void on_connected(void *owner)
+{
+    struct local *local = owner;
+    struct libraries *libraries = &local->libraries;
+    const bool failed_here =
+        libraries->locked_out || text_starts_with(local->facts.login_fault, NO_CLIENTS);
+
+    libraries->locked_out = false;
+    libraries->timeouts = 0;
+    if (streams_here(local)) {
+        hang_up(local);
+        try_upstream(local, &local->pg.replication);
+    } else if (!local->facts.writable || local->facts.replica_count == 0 || !ask_role(local)) {
+        hang_up(local);
+        /* Without a stream the replica tells why it has none. Its log-in was not tried now. */
+        if (keep_fault(local, "") && failed_here) {
+            log_warning("log-ins succeed again");
+        }
+    }
+    if (libraries->took_back) {
+        libraries->took_back = false;
+        libraries->told_wall_ms = libraries->conf_wall_ms;
+    } else if (libraries->told_wall_ms != 0 && libraries->told_wall_ms != libraries->conf_wall_ms) {
+        /* Somebody has changed settings since then. */
+        libraries->told_wall_ms = 0;
+        local->facts.auto_refused[0] = '\0';
+        local_flush(local);
+    }
+}
+
+static const struct sql_events events = {
+    .connected = on_connected,
+    .failed = on_failed,
+    .closed = on_closed,
+};
+
+void libraries_watch(struct local *local)
+{
+    const struct connect_limits limits = {.connect_ms = LOCAL_QUERY_MS, .loads_libraries = true};
+    struct libraries *libraries = &local->libraries;
+    const uint64_t passed_ms = time_since(clock_boot_ms(), libraries->asked_ms);
+    const uint64_t every_ms = libraries->locked_out || local->facts.stream_refused ? LOCKED_MS
+                              : local->facts.login_fault[0] != '\0'                ? FAULTY_MS
+                                                                                   : EVERY_MS;
+    struct err err;
+
+    if (libraries->sql != NULL || local->busy || passed_ms < AGAIN_MS ||
+        (libraries->conf_wall_ms == local->memory.conf_load_wall_ms && passed_ms < every_ms)) {
+        return;
+    }
+    libraries->asked_ms = clock_boot_ms();
+    libraries->conf_wall_ms = local->memory.conf_load_wall_ms;
+    if (connect_here(local, limits, &events, &libraries->sql, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+    }
+}
+
+void libraries_forget(struct local *local)
+{
+    if (local->libraries.sql != NULL) {
+        hang_up(local);
+    }
+    local->libraries = (struct libraries){.sql = NULL};
+    local->facts.login_fault[0] = '\0';
+    local->facts.stream_refused = false;
+}

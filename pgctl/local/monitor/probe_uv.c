@@ -1,0 +1,431 @@
+/*
+ * Whether clients are served by a server that lives.
+ *
+ * The session of the status query tells little about it: it goes on when the data directory is gone
+ * and when nobody else can log in. But to try it out costs something, and to commit writes. So we
+ * look for signs that are free, and log in once in a while. Only after a sign we also commit.
+ *
+ * One log-in at a time, and it has all the time that it needs: a server that is slow under load is
+ * seen to answer in the end, and one that hangs does not collect our sessions. For how long the
+ * cluster bears a server that is not fit to serve, ha/member/unfit.c decides.
+ *
+ * A server whose log-ins wait for a lock is fit. It does what a session has asked of it, and to
+ * replace it would end that session's work and everybody else's.
+ */
+#include <signal.h>
+#include <stdio.h>
+
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/local/sessions_uv.h"
+#include "pgctl/os/proc_sys.h"
+
+#define LOGIN_EVERY_MS 30000  /* Without a sign. */
+#define AGAIN_MS       5000   /* With one. */
+#define SILENT_MS      3000   /* An answer that takes longer is a sign of trouble. */
+#define PATIENCE_MS    600000 /* Then the log-in was lost on its way. */
+#define CATCH_UP_MS    10000  /* After its disk has stood still. */
+
+#define ROOM_SEGMENTS 3 /* A promotion copies one, and the next one is needed soon. */
+
+/* --- The verdict. --- */
+
+static bool is_silent(const struct probe *probe)
+{
+    return (probe->sql != NULL && time_since(clock_boot_ms(), probe->began_ms) >= SILENT_MS) ||
+           probe->last == SQL_FAILURE_TIMEOUT;
+}
+
+/* The session that has the lock may itself wait for a disk that hangs. That is no excuse. */
+static bool is_blocked(const struct local *local)
+{
+    const struct probe *probe = &local->probe;
+
+    if (probe->last == SQL_FAILURE_FULL && !is_silent(probe)) {
+        return local->facts.blockers[0] != '\0';
+    }
+    if (!is_silent(probe) || local->facts.waits_for_disk ||
+        proc_is_stopped((pid_t)local->status.server_pid)) {
+        return false;
+    }
+    /* PostgreSQL ends a log-in after authentication_timeout. The next one shows whether it lasts.
+     */
+    if (probe->sql == NULL || time_since(clock_boot_ms(), probe->began_ms) < SILENT_MS) {
+        return probe->is_blocked;
+    }
+    return (local->held.has_blocker && local->facts.sql_ok) || sessions_wait_for_lock(local);
+}
+
+static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
+{
+    const struct probe *probe = &local->probe;
+
+    why[0] = '\0';
+    if (probe->shuts_down) {
+        text_copy_cut(why, PG_TEXT_SIZE, "somebody is shutting it down, and nobody can log in");
+        return PG_UNFIT_SHUTTING;
+    }
+    if (probe->lost[0] != '\0') {
+        (void)snprintf(
+            why, PG_TEXT_SIZE,
+            probe->lost[0] == '/' ? "the files of a tablespace are gone from \"%s\""
+                                  : "\"%s\" is gone from its data directory",
+            probe->lost);
+        return PG_UNFIT_BROKEN;
+    }
+    if (probe->why_failed[0] != '\0') {
+        text_copy_cut(why, PG_TEXT_SIZE, probe->why_failed);
+        return PG_UNFIT_BROKEN;
+    }
+    if (is_silent(probe) && !probe->is_blocked) {
+        text_copy_cut(
+            why, PG_TEXT_SIZE,
+            probe->writes ? "a log-in and a commit do not come back"
+                          : "a log-in does not come back");
+        return PG_UNFIT_SILENT;
+    }
+    /* The clients that wait for the disk may have all connections, so that ours is refused. */
+    if (local->facts.sql_ok && local->facts.wal_stood_ms >= SILENT_MS) {
+        text_copy_cut(why, PG_TEXT_SIZE, "no WAL gets to its disk");
+        return PG_UNFIT_SILENT;
+    }
+    if (probe->last == SQL_FAILURE_DAMAGE ||
+        (probe->last == SQL_FAILURE_FULL && !probe->is_blocked)) {
+        text_copy_cut(why, PG_TEXT_SIZE, probe->why);
+        return PG_UNFIT_BROKEN;
+    }
+    return PG_FIT;
+}
+
+static void tell(struct local *local)
+{
+    struct pg_facts *facts = &local->facts;
+    char why[PG_TEXT_SIZE];
+    struct probe *probe = &local->probe;
+    enum pg_unfit unfit;
+
+    probe->is_blocked = is_blocked(local);
+    probe->blocked_ms = probe->is_blocked ? clock_boot_ms() : probe->blocked_ms;
+    unfit = judge(local, why);
+    if (unfit == facts->unfit && text_equal(why, facts->why_unfit)) {
+        return;
+    }
+    if (unfit == PG_FIT) {
+        facts->unfit_since_ms = 0;
+        if (!local->stop_asked) { /* A stop ends our log-in, too. */
+            log_info("PostgreSQL serves again");
+        }
+    } else {
+        if (facts->unfit == PG_FIT) {
+            facts->unfit_since_ms = unfit == PG_UNFIT_SILENT && probe->sql != NULL
+                                        ? u64_max(probe->began_ms, probe->blocked_ms)
+                                        : clock_boot_ms();
+        }
+        log_warning("PostgreSQL lives, but cannot serve: %s", why);
+    }
+    facts->unfit = unfit;
+    text_copy_cut(facts->why_unfit, sizeof facts->why_unfit, why);
+    local_flush(local);
+}
+
+/* --- The log-in, and the commit. --- */
+
+static void end(struct local *local, enum sql_failure failure, const char *why)
+{
+    struct probe *probe = &local->probe;
+    struct sql *sql = probe->sql;
+
+    probe->sql = NULL;
+    probe->last = failure;
+    text_copy_cut(probe->why, sizeof probe->why, why);
+    probe->ended_ms = clock_boot_ms();
+    if (sql != NULL) {
+        sql_close(sql);
+    }
+    if (failure == SQL_FAILURE_FULL) {
+        held_make_room(local);
+    }
+    tell(local);
+}
+
+static void on_committed(void *owner, const struct sql_result *result)
+{
+    end(owner, result->failure, result->text);
+}
+
+static void on_connected(void *owner)
+{
+    struct local *local = owner;
+    struct err err;
+
+    connect_note_success(local);
+    if (!local->probe.writes) {
+        end(local, SQL_FAILURE_NONE, "");
+    } else if (
+        sql_query(
+            local->probe.sql, "SELECT pg_catalog.pg_logical_emit_message(true, 'pgbaton', 'probe')",
+            0, on_committed, local, &err) != STATUS_OK) {
+        end(local, SQL_FAILURE_OTHER, err.text);
+    }
+}
+
+static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
+{
+    struct local *local = owner;
+
+    if (local->probe.sql != NULL) { /* Else its commit has failed, which said so. */
+        /* The next log-in goes the other way, if there is one. */
+        if (!connect_other_way(local, local->probe.sql, failure, err->text) &&
+            failure == SQL_FAILURE_AUTH) {
+            local->libraries.asked_ms = 0; /* That log-in tells people. */
+        }
+        end(local, failure, err->text);
+    }
+}
+
+static void on_closed(void *owner)
+{
+    local_unhold(owner);
+}
+
+static const struct sql_events probe_events = {
+    .connected = on_connected,
+    .failed = on_failed,
+    .closed = on_closed,
+};
+
+static void begin(struct local *local, bool writes)
+{
+    const struct connect_limits limits = {.connect_ms = PATIENCE_MS};
+    struct probe *probe = &local->probe;
+    struct err err;
+
+    probe->writes = writes;
+    probe->began_ms = clock_boot_ms();
+    if (connect_here(local, limits, &probe_events, &probe->sql, &err) != STATUS_OK) {
+        end(local, SQL_FAILURE_OTHER, err.text);
+    }
+}
+
+/* --- Signs. --- */
+
+static void note_wait(uint64_t *since_ms, bool waits, bool has_moved, uint64_t now_ms)
+{
+    if (!waits) {
+        *since_ms = 0;
+    } else if (*since_ms == 0 || has_moved) {
+        *since_ms = now_ms;
+    }
+}
+
+/* The WAL of an open transaction may stay unflushed for 15 s, because nobody needs it on the disk.
+ * That is a reason to try a commit, but it says nothing about the disk. */
+void probe_note_status(struct local *local)
+{
+    struct probe *probe = &local->probe;
+    const struct facts_pq *memory = &local->memory;
+    const bool has_moved = probe->flushed_lsn != local->facts.position.lsn;
+    const uint64_t now_ms = clock_boot_ms();
+
+    note_wait(&probe->stalled_ms, memory->wal_waits, has_moved, now_ms);
+    note_wait(&probe->stuck_ms, memory->wal_waits && memory->flush_waits, has_moved, now_ms);
+    probe->flushed_lsn = local->facts.position.lsn;
+    local->facts.wal_stood_ms = probe->stuck_ms == 0 ? 0 : time_since(now_ms, probe->stuck_ms);
+}
+
+static bool has_sign(const struct local *local)
+{
+    const struct probe *probe = &local->probe;
+    const uint64_t now_ms = clock_boot_ms();
+
+    return probe->last != SQL_FAILURE_NONE || time_since(now_ms, local->query_ms) >= SILENT_MS ||
+           (probe->stalled_ms != 0 && time_since(now_ms, probe->stalled_ms) >= SILENT_MS) ||
+           (local->held.asked_ms != 0 && time_since(now_ms, local->held.asked_ms) >= SILENT_MS) ||
+           (probe->look_running && time_since(now_ms, probe->look_ms) >= SILENT_MS) ||
+           proc_is_stopped((pid_t)local->status.server_pid);
+}
+
+/* Somebody has made room in pg_wal. The receiver would go on confirming commits that are in no
+ * file, and a promotion would fail. The next receiver gets the segment anew. */
+static void renew_deleted_wal(const struct job *job)
+{
+    if (job->receiver_pid != 0 && files_open_wal_is_deleted(&job->files, job->receiver_pid) &&
+        proc_find_child(job->pid, "walreceiver", NULL) == job->receiver_pid &&
+        proc_signal(job->receiver_pid, SIGTERM)) {
+        log_warning(
+            "somebody has deleted the WAL segment that this replica receives; it is fetched "
+            "again. Never delete files in pg_wal");
+    }
+}
+
+static enum status work_look(struct job *job, struct err *err)
+{
+    struct files_socket socket;
+
+    job->is_covered = files_are_covered(&job->files, job->pid);
+    if (job->is_covered) {
+        return STATUS_OK;
+    }
+    renew_deleted_wal(job);
+    job->lacks_room =
+        files_wal_lacks_room(&job->files, (uint64_t)job->shape.segment_bytes * ROOM_SEGMENTS);
+    job->server = files_ask_server(&job->files, job->pid, &socket);
+    files_find_lost(&job->files, job->pid, job->lost);
+    return files_keep_places(&job->files, err); /* Somebody may have made a tablespace. */
+}
+
+static void note_room(struct local *local, bool lacks_room)
+{
+    if (lacks_room != local->facts.wal_lacks_room) {
+        if (lacks_room) {
+            log_warning("hardly any space is left on the volume of pg_wal");
+        }
+        local->facts.wal_lacks_room = lacks_room;
+        local_flush(local);
+    }
+}
+
+static void after_look(struct local *local, struct job *job)
+{
+    struct probe *probe = &local->probe;
+
+    probe->look_running = false;
+    if (job->is_covered && job->pid == (pid_t)local->status.server_pid) {
+        watch_end_covered(local);
+        return;
+    }
+    watch_note_places(local, job);
+    note_room(local, job->lacks_room);
+    if (local->facts.run == PG_RUN_UP && job->pid == (pid_t)local->status.server_pid) {
+        probe->shuts_down = job->server == FILES_SERVER_ENDING;
+        text_copy_cut(probe->lost, sizeof probe->lost, job->lost);
+        tell(local);
+    }
+}
+
+static void look(struct local *local)
+{
+    struct job *job = job_new(local, work_look, after_look);
+
+    local->probe.look_running = true;
+    local->probe.look_ms = clock_boot_ms();
+    job->pid = (pid_t)local->status.server_pid;
+    job->receiver_pid = local->dynamic.pause ? 0 : local->memory.receiver_pid;
+    job->shape.segment_bytes = local->control.segment_bytes;
+    job_submit(job);
+}
+
+static enum status work_sync(struct job *job, struct err *err)
+{
+    files_find_unreadable(&job->files, job->lost);
+    return files_try_tablespaces(&job->files, err);
+}
+
+static void after_sync(struct local *local, struct job *job)
+{
+    struct probe *probe = &local->probe;
+    const bool is_same = local->facts.writable && job->pid == (pid_t)local->status.server_pid;
+
+    probe->sync_running = false;
+    if (!text_equal(local->facts.unreadable, job->lost)) {
+        text_copy_cut(local->facts.unreadable, sizeof local->facts.unreadable, job->lost);
+        local_flush(local);
+    }
+    text_copy_cut(
+        probe->why_failed, sizeof probe->why_failed,
+        is_same && job->status == STATUS_CORRUPT ? job->err.text : "");
+}
+
+/* Neither a log-in nor a commit of ours touches them. */
+static void try_tablespaces(struct local *local)
+{
+    struct job *job = job_new(local, work_sync, after_sync);
+
+    local->probe.sync_running = true;
+    local->probe.sync_ms = clock_boot_ms();
+    job->pid = (pid_t)local->status.server_pid;
+    job_submit_aside(job);
+}
+
+/* A disk that comes back has work waiting, and our commit comes after it. The time in which the
+ * server may be silent must not end before that. */
+static void grant_time_to_catch_up(struct local *local)
+{
+    const uint64_t timeout_ms = (uint64_t)local->dynamic.primary_probe_timeout_ms;
+    const uint64_t used_ms = timeout_ms - u64_min(timeout_ms, CATCH_UP_MS);
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (time_since(now_ms, local->facts.unfit_since_ms) > used_ms) {
+        local->facts.unfit_since_ms = now_ms - used_ms;
+    }
+}
+
+/* This looks at all processes, so it does so only while something has not come back. */
+static void watch_disk(struct local *local)
+{
+    struct probe *probe = &local->probe;
+    struct pg_facts *facts = &local->facts;
+    const bool has_cause = probe->sql != NULL || facts->unfit == PG_UNFIT_SILENT ||
+                           facts->wal_stood_ms > 0 || !facts->sql_ok;
+    const bool waits =
+        has_cause && proc_disk_stands_still(
+                         (pid_t)local->status.server_pid, &probe->disk_pid, &probe->disk_switches);
+
+    if (waits != facts->waits_for_disk) {
+        if (!waits && facts->unfit == PG_UNFIT_SILENT) {
+            grant_time_to_catch_up(local);
+        }
+        facts->waits_for_disk = waits;
+        local_flush(local);
+    }
+}
+
+void probe_tick(struct local *local)
+{
+    struct probe *probe = &local->probe;
+    const uint64_t now_ms = clock_boot_ms();
+    const bool changes = local->busy && local->action.kind != PG_ACTION_PREPARE_STOP;
+
+    if (local->facts.run != PG_RUN_UP || changes) {
+        return;
+    }
+    watch_disk(local);
+    if (!probe->look_running && time_since(now_ms, probe->look_ms) >= LOCAL_TICK_MS) {
+        look(local);
+    }
+    if (local->facts.writable && !probe->sync_running &&
+        time_since(now_ms, probe->sync_ms) >= AGAIN_MS) {
+        try_tablespaces(local);
+    }
+    if (local->facts.writable && probe->sql == NULL) {
+        const bool is_suspect = has_sign(local);
+
+        if (time_since(now_ms, probe->ended_ms) >= (is_suspect ? AGAIN_MS : LOGIN_EVERY_MS)) {
+            begin(local, is_suspect);
+        }
+    }
+    tell(local);
+}
+
+void probe_forget(struct local *local)
+{
+    struct probe *probe = &local->probe;
+
+    if (probe->sql != NULL) {
+        sql_close(probe->sql);
+    }
+    *probe = (struct probe){
+        .look_running = probe->look_running,
+        .look_ms = probe->look_ms,
+        .sync_running = probe->sync_running,
+        .ended_ms = clock_boot_ms(),
+    };
+    local->facts.unfit = PG_FIT;
+    local->facts.unfit_since_ms = 0;
+    local->facts.why_unfit[0] = '\0';
+    local->facts.wal_stood_ms = 0;
+    local->facts.waits_for_disk = false;
+}

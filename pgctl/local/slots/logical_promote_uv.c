@@ -1,0 +1,185 @@
+/*
+ * Copies of logical slots, when a standby starts and when it becomes the primary; see logical_uv.c.
+ */
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "pgctl/local/slots/logical_uv.h"
+
+#define POLL_MS 10
+
+/* --- A start of a standby. --- */
+
+void logical_add_copies(struct local *local, struct job *job)
+{
+    struct logical *logical = &local->logical;
+
+    job->copies = calloc(logical->count + 1, sizeof *job->copies);
+    ASSERT(job->copies != NULL);
+    for (uint32_t i = 0; i < logical->count; i++) {
+        struct logical_slot *slot = &logical->slots[i];
+        struct slot_copy *copy = &job->copies[job->copy_count];
+
+        /* Another primary may not have the WAL to which it refers. */
+        if (slot->copy.size != 0 && slot->copy_epoch == local->action.epoch) {
+            text_copy_cut(copy->name, sizeof copy->name, slot->name);
+            copy->state = slot->copy;
+            job->copy_count++;
+        }
+        slot->copy.size = 0;
+        slot->mark = LOGICAL_MARK_UNKNOWN;
+    }
+}
+
+/* --- A promotion. --- */
+
+static enum status work_look(struct job *job, struct err *err)
+{
+    (void)err;
+    for (uint32_t i = 0; i < job->copy_count; i++) {
+        job->copies[i].is_ready = !files_is_slot_unready(&job->files, job->copies[i].name);
+    }
+    return STATUS_OK;
+}
+
+static void settle_next(struct local *local);
+
+static void on_blocked(struct local *local, const struct sql_result *result)
+{
+    struct logical_slot *slot = &local->logical.slots[local->logical.at++];
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_error("could not block the logical slot \"%s\": %s", slot->name, result->text);
+    }
+    slot->must_block = result->failure != SQL_FAILURE_NONE;
+    settle_next(local);
+}
+
+/* One statement for each slot, so that one failure leaves no other slot open. */
+static void settle_next(struct local *local)
+{
+    struct logical *logical = &local->logical;
+    local_step *next = logical->settled;
+    char statement[LOGICAL_PLACE_BYTES];
+    struct text sql;
+
+    while (logical->at < logical->count && !logical->slots[logical->at].must_block) {
+        logical->at++;
+    }
+    if (logical->at == logical->count || !watch_is_up(local)) {
+        logical->settled = NULL;
+        next(local);
+        return;
+    }
+    text_init(&sql, statement, sizeof statement);
+    logical_add_place(logical->slots[logical->at].name, false, &sql);
+    step_sql(local, local->watch, statement, LOCAL_QUERY_MS, on_blocked);
+}
+
+static bool has_row(const struct sql_result *result, const char *name, const char *type)
+{
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        if (text_equal(sql_cell(result, row, 0), name)) {
+            return text_equal(sql_cell(result, row, 1), type);
+        }
+    }
+    return false;
+}
+
+/* A slot that the last primary did not have is not lost. It is made here, as it would have been
+ * there. But a physical slot of its name may be all that tells of an earlier loss. */
+static bool is_lost(
+    const struct local *local, const struct sql_result *result, const struct logical_slot *slot)
+{
+    if (has_row(result, slot->name, "logical")) {
+        return slot->mark == LOGICAL_MARK_UNREADY;
+    }
+    return has_row(result, slot->name, "physical") ||
+           !logical_was_unmade(&local->logical, &local->action.unmade_slots, slot);
+}
+
+static void on_found(struct local *local, const struct sql_result *result)
+{
+    struct logical *logical = &local->logical;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        /* The promotion goes on. The first round of the primary blocks the copies that are not
+         * ready, but it takes a missing slot for a new one. */
+        log_error("could not look after the logical slots: %s", result->text);
+        logical->at = logical->count;
+        settle_next(local);
+        return;
+    }
+    for (uint32_t i = 0; i < logical->count; i++) {
+        struct logical_slot *slot = &logical->slots[i];
+
+        slot->must_block = is_lost(local, result, slot);
+        if (slot->must_block) {
+            log_error(
+                "there is no ready copy of the logical slot \"%s\" here, or this server lacks too "
+                "much WAL; if a subscriber has used the slot, it lacks changes, so a physical slot "
+                "blocks the name",
+                slot->name);
+        }
+    }
+    logical->at = 0;
+    settle_next(local);
+}
+
+static void settle(struct local *local, struct job *job)
+{
+    const bool lacks_much = promote_count_skipped(local) > PROMOTE_SKIPPED_MAX;
+
+    for (uint32_t i = 0; i < job->copy_count; i++) {
+        struct logical_slot *slot = logical_find(&local->logical, job->copies[i].name);
+
+        if (slot != NULL) {
+            slot->mark =
+                job->copies[i].is_ready && !lacks_much ? LOGICAL_MARK_READY : LOGICAL_MARK_UNREADY;
+        }
+    }
+    step_sql(
+        local, local->watch,
+        "SELECT slot_name, slot_type FROM pg_catalog.pg_get_replication_slots()", LOCAL_QUERY_MS,
+        on_found);
+}
+
+static void begin_settle(struct local *local)
+{
+    struct logical *logical = &local->logical;
+    struct job *job;
+
+    if (logical->running && logical->sql == NULL) {
+        step_poll(local, POLL_MS, begin_settle); /* Its statement on the watch is a short one. */
+        return;
+    }
+    logical_hang_up(local);
+    logical->running = false;
+    logical_take_settings(local);
+    if (logical->count == 0) {
+        logical->settled(local);
+        return;
+    }
+    job = job_new(local, work_look, settle);
+    job->copies = calloc(logical->count, sizeof *job->copies);
+    ASSERT(job->copies != NULL);
+    for (uint32_t i = 0; i < logical->count; i++) {
+        text_copy_cut(job->copies[i].name, sizeof job->copies[i].name, logical->slots[i].name);
+    }
+    job->copy_count = logical->count;
+    job_submit_action(job);
+}
+
+void logical_settle(struct local *local, local_step *next)
+{
+    /* The data of a cluster that has just come to pgbaton has all slots that there are. */
+    if (local->record.marker_epoch == 0) {
+        next(local);
+        return;
+    }
+    local->logical.settled = next;
+    begin_settle(local);
+}

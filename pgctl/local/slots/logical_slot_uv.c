@@ -1,0 +1,384 @@
+/*
+ * One logical slot of a round, on the primary or on a standby; see logical_uv.c.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/slots/slots_uv.h"
+
+static const char waits_for_restart[] = "it waits for a restart of this replica";
+static const char waits_for_reader[] =
+    "this replica lacks old WAL for it, until its subscriber reads on";
+static const char waits_for_upstream[] = "the replica from which it streams has no copy yet";
+static const char waits_for_feedback[] =
+    "the primary does not know of it yet; look at hot_standby_feedback";
+
+static const char lacks_room[] =
+    "all replication slots are in use: raise max_replication_slots and restart";
+
+static struct logical_slot *current(struct local *local)
+{
+    return &local->logical.slots[local->logical.at];
+}
+
+static void note_failure(struct local *local, const char *why)
+{
+    struct logical_slot *slot = current(local);
+
+    why = watch_words_of_server(why);
+    if (!text_equal(slot->why, why)) {
+        text_copy_cut(slot->why, sizeof slot->why, why);
+        log_warning("logical slot \"%s\": %s", slot->name, slot->why);
+    }
+}
+
+static void note_refusal(struct local *local, const struct sql_result *result)
+{
+    note_failure(local, text_equal(result->sqlstate, "53400") ? lacks_room : result->text);
+}
+
+/* PostgreSQL would log an error for each slot in each round. */
+static bool has_room(struct local *local)
+{
+    if (current(local)->here.kind == LOGICAL_KIND_NONE && slots_lack_room(local)) {
+        note_failure(local, lacks_room);
+        return false;
+    }
+    return true;
+}
+
+static enum status work_mark(struct job *job, struct err *err)
+{
+    return files_mark_slot(&job->files, job->copies->name, job->copies->is_ready, err);
+}
+
+static void after_mark(struct local *local, struct job *job)
+{
+    struct logical_slot *slot = logical_find(&local->logical, job->copies->name);
+
+    if (job->status != STATUS_OK) {
+        log_warning("%s", job->err.text);
+    } else if (slot != NULL && slot->mark != LOGICAL_MARK_UNKNOWN) {
+        log_info(
+            "the copy of the logical slot \"%s\" is %sready for a failover", slot->name,
+            job->copies->is_ready ? "" : "not ");
+    }
+}
+
+static void keep_mark(struct local *local, struct logical_slot *slot)
+{
+    const enum logical_mark mark = slot->is_ready ? LOGICAL_MARK_READY : LOGICAL_MARK_UNREADY;
+    struct job *job;
+
+    if (slot->mark == mark) {
+        return;
+    }
+    slot->mark = mark;
+    job = job_new(local, work_mark, after_mark);
+    job->copies = calloc(1, sizeof *job->copies);
+    ASSERT(job->copies != NULL);
+    job->copy_count = 1;
+    text_copy_cut(job->copies->name, sizeof job->copies->name, slot->name);
+    job->copies->is_ready = slot->is_ready;
+    job_submit(job);
+}
+
+/* The copy has moved. Where is its catalogue now? */
+static void judge(struct local *local, struct logical_slot *slot, const char *xmin)
+{
+    slot->here.catalog_xmin = xmin == NULL ? 0 : (uint32_t)strtoul(xmin, NULL, 10);
+    if (slot->barrier == 0) {
+        slot->is_ready = false; /* It is not known yet, and what was noted still counts. */
+        text_copy_cut(slot->why, sizeof slot->why, waits_for_feedback);
+        return;
+    }
+    slot->is_ready = slot_xid_reaches(slot->here.catalog_xmin, slot->barrier);
+    text_copy_cut(slot->why, sizeof slot->why, slot->is_ready ? "" : waits_for_reader);
+    keep_mark(local, slot);
+}
+
+/* PostgreSQL no longer has what this copy needs, so it is made anew. */
+static void begin_anew(struct logical_slot *slot)
+{
+    slot->here.is_lost = true;
+    slot->is_ready = false;
+}
+
+static void on_statement(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    struct logical_slot *slot = current(local);
+
+    if (result->failure == SQL_FAILURE_AUTH) {
+        (void)connect_other_way(local, local->logical.sql, result->failure, result->text);
+    }
+    local->logical.making_ms = 0;
+    if (result->failure != SQL_FAILURE_NONE) {
+        logical_hang_up(local);
+    }
+    if (logical_is_over(local)) {
+        return;
+    }
+    if (result->failure != SQL_FAILURE_NONE) {
+        note_refusal(local, result);
+        if (local->facts.in_recovery &&
+            (text_equal(result->sqlstate, "58P01") || text_equal(result->sqlstate, "55000"))) {
+            begin_anew(slot);
+        }
+    } else if (!local->facts.in_recovery) {
+        slot->why[0] = '\0';
+        slot->here.kind = LOGICAL_KIND_LOGICAL;
+        logical_set_unmade(local, slot, false);
+        log_info(
+            "logical replication slot made: %s; a subscriber of an older slot of this name lacks "
+            "changes",
+            slot->name);
+    } else if (result->row_count == 1) {
+        judge(local, slot, sql_cell(result, 0, 0));
+    }
+    local->logical.at++;
+    logical_next_slot(local);
+}
+
+/* PostgreSQL works on a logical slot only in the database of the slot. The next slot may use the
+ * same connection. False if the statement could not be sent. */
+static bool ask_database(struct local *local, const char *statement)
+{
+    struct logical *logical = &local->logical;
+    const struct logical_slot *slot = current(local);
+    const bool exists = slot->here.database[0] != '\0';
+    const struct connect_limits limits = {
+        .connect_ms = LOCAL_QUERY_MS, .database = exists ? slot->here.database : slot->database};
+    enum status status = STATUS_OK;
+    struct err err;
+
+    if (logical->sql == NULL || !text_equal(logical->database, limits.database)) {
+        logical_hang_up(local);
+        text_copy_cut(logical->database, sizeof logical->database, limits.database);
+        status = connect_here(local, limits, &logical_events, &logical->sql, &err);
+    }
+    if (status != STATUS_OK ||
+        sql_query(logical->sql, statement, 0, on_statement, local, &err) != STATUS_OK) {
+        note_failure(local, err.text);
+        logical_hang_up(local);
+        return false;
+    }
+    return true;
+}
+
+static void on_placed(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    if (logical_is_over(local)) {
+        return;
+    }
+    if (result->failure != SQL_FAILURE_NONE) {
+        note_refusal(local, result);
+    } else {
+        local->logical.has_placed = true;
+    }
+    local->logical.at++;
+    logical_next_slot(local);
+}
+
+void logical_add_place(const char *name, bool keeps_wal, struct text *sql)
+{
+    text_addf(
+        sql,
+        "SELECT pg_catalog.pg_drop_replication_slot(slot_name)"
+        " FROM pg_catalog.pg_get_replication_slots() WHERE slot_name::pg_catalog.text"
+        " OPERATOR(pg_catalog.=) '%s'; SELECT pg_catalog.pg_create_physical_replication_slot("
+        "'%s', %s)",
+        name, name, keeps_wal ? "true" : "false");
+    ASSERT(!text_overflowed(sql));
+}
+
+/* False if no statement was sent. In a pause a standby drops no slot that keeps WAL. */
+static bool place(struct local *local, bool keeps_wal)
+{
+    const struct logical_slot *slot = current(local);
+    const bool loses_wal =
+        slot->here.kind == LOGICAL_KIND_LOGICAL || logical_keeps_wal(&slot->here);
+    char statement[LOGICAL_PLACE_BYTES];
+    struct text sql;
+    struct err err;
+
+    if ((local->dynamic.pause && local->facts.in_recovery && loses_wal) || !has_room(local)) {
+        return false;
+    }
+    logical_hang_up(
+        local); /* A promotion takes a round with a connection for one that it can end. */
+    text_init(&sql, statement, sizeof statement);
+    logical_add_place(slot->name, keeps_wal, &sql);
+    if (sql_query(local->watch, statement, LOCAL_QUERY_MS, on_placed, local, &err) != STATUS_OK) {
+        note_failure(local, err.text);
+        return false;
+    }
+    if (slot->here.kind == LOGICAL_KIND_LOGICAL) {
+        log_warning(
+            "the copy of the logical slot \"%s\" is dropped, because %s", slot->name,
+            local->facts.in_recovery ? "it has lost its WAL, or the primary has another slot now"
+                                     : "it was not ready when this server was promoted");
+    }
+    return true;
+}
+
+static bool make(struct local *local, const struct logical_slot *slot)
+{
+    char statement[512];
+    struct text text;
+
+    text_init(&text, statement, sizeof statement);
+    text_add(&text, "SELECT pg_catalog.pg_create_logical_replication_slot(");
+    sql_add_literal(&text, slot->name);
+    text_add(&text, ", ");
+    sql_add_literal(&text, slot->plugin);
+    text_add(&text, ")");
+    if (!has_room(local) || !ask_database(local, statement)) {
+        return false;
+    }
+    local->logical.making_ms = clock_boot_ms();
+    return true;
+}
+
+/* Never past what the subscriber has confirmed, and never past what is replayed here. PostgreSQL
+ * would log some lines each time. */
+static bool move(struct local *local, const struct logical_slot *slot)
+{
+    const uint64_t target = u64_max(
+        slot->here.confirmed_lsn, u64_min(slot->there.confirmed_lsn, local->facts.replayed_lsn));
+    char advance[160];
+    char statement[640];
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    pg_lsn_print(target, lsn);
+    (void)snprintf(
+        advance, sizeof advance, "SELECT pg_catalog.pg_replication_slot_advance('%s', '%s');",
+        slot->name, lsn);
+    /* The first time may bring its catalogue only a part of the way. */
+    (void)snprintf(
+        statement, sizeof statement,
+        "SET log_min_messages = fatal; %s%s"
+        " SELECT catalog_xmin FROM pg_catalog.pg_get_replication_slots()"
+        " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) '%s'",
+        advance, slot->is_ready ? "" : advance, slot->name);
+    return ask_database(local, statement);
+}
+
+static bool is_moved(const struct local *local, const struct logical_slot *slot)
+{
+    return slot->here.confirmed_lsn > local->facts.replayed_lsn ||
+           (logical_is_ready(slot) && slot->here.confirmed_lsn >= slot->there.confirmed_lsn);
+}
+
+/* The physical slot has kept all WAL that the copy needs, and this replica has come to where the
+ * subscriber is. */
+static void look_at_copy(const struct local *local, struct logical_slot *slot)
+{
+    if (slot->copy.size != 0 && slot->copy.restart_lsn >= slot->here.restart_lsn &&
+        slot->there.confirmed_lsn <= local->facts.replayed_lsn) {
+        slot->copy_epoch = local->upstream.epoch;
+        text_copy_cut(slot->why, sizeof slot->why, waits_for_restart);
+        return;
+    }
+    slot->copy.size = 0;
+    text_copy_cut(slot->why, sizeof slot->why, waits_for_reader);
+}
+
+bool logical_is_alive(const struct logical_side *side)
+{
+    return side->kind == LOGICAL_KIND_LOGICAL && !side->is_lost;
+}
+
+bool logical_keeps_wal(const struct logical_side *side)
+{
+    return side->kind == LOGICAL_KIND_PHYSICAL && side->restart_lsn != 0 && !side->is_lost;
+}
+
+bool logical_is_awaited(const struct local *local, const struct logical_slot *slot)
+{
+    return local->upstream.is_standby && logical_keeps_wal(&slot->there);
+}
+
+/* A physical slot keeps WAL only while a copy is to be made. */
+static bool release_wal(struct local *local, struct logical_slot *slot)
+{
+    slot->copy.size = 0;
+    return logical_keeps_wal(&slot->here) && place(local, false);
+}
+
+/* True if a statement was sent for this slot. */
+static bool tend_copy(struct local *local, struct logical_slot *slot)
+{
+    const bool is_same = text_equal(slot->here.identity, slot->there.identity);
+
+    slot->was_passed = slot->must_block =
+        false; /* The next primary cannot know when it is mended. */
+    if (slot->here.is_synced) {
+        slot->is_ready = true; /* PostgreSQL does all of this by itself. */
+        return false;
+    }
+    /* A copy that is there already costs no restart, and the tag may be taken away again. */
+    if (local->slots.needs_no_copies && slot->here.kind != LOGICAL_KIND_LOGICAL) {
+        return release_wal(local, slot);
+    }
+    if (logical_is_awaited(local, slot) && slot->here.kind != LOGICAL_KIND_LOGICAL) {
+        text_copy_cut(slot->why, sizeof slot->why, waits_for_upstream);
+        return !logical_keeps_wal(&slot->here) && place(local, true);
+    }
+    /* A copy may outlive the slot. With it the subscriber goes on after a failover. */
+    if (slot->there.kind != LOGICAL_KIND_LOGICAL ||
+        (slot->there.is_lost && !logical_is_alive(&slot->here))) {
+        return release_wal(local, slot);
+    }
+    if (logical_keeps_wal(&slot->here)) {
+        look_at_copy(local, slot);
+        return false;
+    }
+    if (slot->here.kind != LOGICAL_KIND_LOGICAL || slot->here.is_lost || !is_same) {
+        slot->is_ready = false;
+        slot->mark = LOGICAL_MARK_UNKNOWN;
+        return place(local, true);
+    }
+    return !is_moved(local, slot) && move(local, slot);
+}
+
+/* This also blocks the names that the promotion could not block. */
+static bool tend_own(struct local *local, struct logical_slot *slot)
+{
+    slot->copy.size = 0;
+    slot->is_ready = false;
+    slot->mark = LOGICAL_MARK_UNKNOWN;
+    if (slot->here.kind == LOGICAL_KIND_NONE) {
+        slot->was_passed = false;
+        return slot->must_block ? place(local, false) : make(local, slot);
+    }
+    slot->why[0] = '\0';
+    if (slot->here.kind == LOGICAL_KIND_PHYSICAL) {
+        slot->must_block = false;
+        return false;
+    }
+    return (slot->here.is_unready || slot->must_block) && place(local, false);
+}
+
+void logical_next_slot(struct local *local)
+{
+    struct logical *logical = &local->logical;
+
+    while (logical->at < logical->count) {
+        struct logical_slot *slot = current(local);
+
+        if (local->facts.in_recovery ? tend_copy(local, slot) : tend_own(local, slot)) {
+            return;
+        }
+        logical->at++;
+    }
+    logical_end_round(local);
+}

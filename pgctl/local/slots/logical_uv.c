@@ -1,0 +1,683 @@
+/*
+ * Logical slots that survive a failover.
+ *
+ * The primary makes the logical slots of the settings. Each standby has a copy, which it moves to
+ * where the subscriber is. PostgreSQL has no statement for this, so a copy is made in four steps:
+ *
+ * 1. The standby makes a physical slot of the same name. It keeps the WAL for the copy.
+ * 2. As soon as the slot of the primary needs no older WAL than that, its file is read there.
+ * 3. At its next start PostgreSQL finds this file in place of the physical slot; see start_uv.c.
+ *    ha/ chooses the moment.
+ * 4. The copy is ready when it has passed all rows of the catalogue that the primary may have
+ *    removed before it knew of the copy. After that, hot_standby_feedback keeps them.
+ *
+ * Everything that must be remembered is in the directory of the slot. So the daemon may die between
+ * any two steps, and a drop, a clone or a rewind begins anew with the first one.
+ *
+ * A copy that is not ready must not be used, because its subscriber would lose changes and nobody
+ * would notice. So a promotion replaces it by a physical slot, which refuses all subscribers. It
+ * does the same for a slot that is missing, since an empty new one would lose changes too. But a
+ * slot that the last primary did not have either is simply made.
+ *
+ * This file holds a round, which begins every few seconds: it asks this server, then the one that
+ * is followed, for their slots. logical_slot_uv.c then does what each slot needs next, and
+ * logical_promote_uv.c what a start and a promotion need.
+ */
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/name.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/version.h"
+
+#define EVERY_MS   5000
+#define HURRY_MS   1000  /* While a copy is not ready, or subscribers come to a new primary. */
+#define RETURN_MS  60000 /* Subscribers have found a new primary by then. */
+#define PATIENT_MS 30000 /* A copy that is not ready for this long is worth a word. */
+
+/* --- The slots of the settings. --- */
+
+/* A demotion may be refused, and then the cluster goes on with its primary. */
+static bool is_in_standby_cluster(const struct local *local)
+{
+    return local->dynamic.standby_cluster.active &&
+           (local->following ? local->upstream.unproven : !local->facts.writable_start);
+}
+
+bool logical_is_kept(const struct local *local, const struct conf_slot *slot)
+{
+    const bool elsewhere =
+        slot->cluster_type != NULL && !text_equal_nocase(slot->cluster_type, "primary");
+
+    return slot->type == CONF_SLOT_LOGICAL && !elsewhere && local->pg.use_slots &&
+           !is_in_standby_cluster(local);
+}
+
+struct logical_slot *logical_find(struct logical *logical, const char *name)
+{
+    for (uint32_t i = 0; i < logical->count; i++) {
+        if (text_equal(logical->slots[i].name, name)) {
+            return &logical->slots[i];
+        }
+    }
+    return NULL;
+}
+
+/* 0 if the settings name no logical slot. */
+static uint32_t hash_settings(const struct local *local, uint32_t *count)
+{
+    uint32_t crc = 0;
+
+    *count = 0;
+    for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
+        const struct conf_slot *slot = &local->dynamic.permanent.items[i];
+
+        if (logical_is_kept(local, slot)) {
+            crc = crc32c(crc, slot->name, strlen(slot->name) + 1);
+            (*count)++;
+        }
+    }
+    return crc;
+}
+
+void logical_take_settings(struct local *local)
+{
+    struct logical *logical = &local->logical;
+    uint32_t count;
+    const uint32_t names_crc = hash_settings(local, &count);
+    struct logical_slot *slots = calloc(count + 1, sizeof *slots);
+    struct logical_slot *slot = slots;
+
+    ASSERT(slots != NULL);
+    for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
+        const struct conf_slot *wanted = &local->dynamic.permanent.items[i];
+        const struct logical_slot *known = logical_find(logical, wanted->name);
+
+        if (!logical_is_kept(local, wanted)) {
+            continue;
+        }
+        if (known != NULL) {
+            *slot = *known;
+        }
+        text_copy_cut(slot->name, sizeof slot->name, wanted->name);
+        text_copy_cut(slot->database, sizeof slot->database, wanted->database);
+        text_copy_cut(slot->plugin, sizeof slot->plugin, wanted->plugin);
+        slot++;
+    }
+    free(logical->slots);
+    logical->slots = slots;
+    logical->count = count;
+    logical->names_crc = names_crc;
+}
+
+static_assert(
+    CONF_SLOTS_MAX <= 8 * sizeof((struct pg_unmade_slots *)NULL)->bits, "a bit for each slot");
+
+void logical_set_unmade(struct local *local, const struct logical_slot *slot, bool is_unmade)
+{
+    struct pg_unmade_slots *unmade = &local->facts.unmade_slots;
+    const size_t at = (size_t)(slot - local->logical.slots);
+    const uint64_t bit = UINT64_C(1) << at % 64;
+
+    if (unmade->names_crc != local->logical.names_crc) {
+        *unmade = (struct pg_unmade_slots){.names_crc = local->logical.names_crc};
+    }
+    unmade->bits[at / 64] = is_unmade ? unmade->bits[at / 64] | bit : unmade->bits[at / 64] & ~bit;
+    local_flush(local);
+}
+
+bool logical_was_unmade(
+    const struct logical *logical, const struct pg_unmade_slots *unmade,
+    const struct logical_slot *slot)
+{
+    const size_t at = (size_t)(slot - logical->slots);
+
+    return unmade->names_crc == logical->names_crc && (unmade->bits[at / 64] >> at % 64 & 1) != 0;
+}
+
+/* Adds an SQL array with the names of the slots for which `is_listed` is true, or of all if it is
+ * NULL, and with the name `more` if that is not NULL. */
+static void add_names(
+    const struct logical *logical, bool (*is_listed)(const struct logical_slot *slot),
+    const char *more, struct text *sql)
+{
+    const char *comma = "";
+
+    text_add(sql, "ARRAY[");
+    for (uint32_t i = 0; i < logical->count; i++) {
+        if (is_listed == NULL || is_listed(&logical->slots[i])) {
+            text_add(sql, comma);
+            sql_add_literal(sql, logical->slots[i].name);
+            comma = ", ";
+        }
+    }
+    if (more != NULL) {
+        text_add(sql, comma);
+        sql_add_literal(sql, more);
+    }
+    text_add(sql, "]::pg_catalog.text[]");
+}
+
+/* --- The connection of a round. --- */
+
+static void on_connected(void *owner)
+{
+    connect_note_success(owner); /* The statement waits in its queue. */
+}
+
+static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
+{
+    (void)owner; /* Its statement has failed with it, which has gone on from there. */
+    (void)failure;
+    (void)err;
+}
+
+static void on_closed(void *owner)
+{
+    local_unhold(owner);
+}
+
+const struct sql_events logical_events = {
+    .connected = on_connected, .failed = on_failed, .closed = on_closed};
+
+void logical_hang_up(struct local *local)
+{
+    struct sql *sql = local->logical.sql;
+
+    local->logical.sql = NULL;
+    local->logical.making_ms = 0;
+    local->logical.database[0] = '\0';
+    if (sql != NULL) {
+        sql_close(sql);
+    }
+}
+
+/* --- The end of a round. --- */
+
+bool logical_is_ready(const struct logical_slot *slot)
+{
+    return slot->here.kind == LOGICAL_KIND_LOGICAL && slot->is_ready;
+}
+
+/* Somebody has made the slot by hand, or changed the settings after it was made. */
+static bool is_as_set(const struct logical_slot *slot)
+{
+    const size_t length = strlen(slot->plugin);
+
+    return slot->here.database[0] == '\0' || (text_equal(slot->here.database, slot->database) &&
+                                              text_starts_with(slot->here.identity, slot->plugin) &&
+                                              slot->here.identity[length] == ' ');
+}
+
+static void explain_primary(const struct logical_slot *slot, char fault[PG_TEXT_SIZE])
+{
+    if (slot->why[0] != '\0') {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE, "no logical slot \"%.40s\": %.90s", slot->name, slot->why);
+    } else if (slot->here.kind == LOGICAL_KIND_PHYSICAL) {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE,
+            "no logical slot \"%.36s\" came through a failover: if a subscriber used it, it lacks "
+            "changes; see \"A logical slot is lost\"",
+            slot->name);
+    } else if (slot->here.is_lost) {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE,
+            "the logical slot \"%.40s\" has lost its WAL: see \"A logical slot is lost\"",
+            slot->name);
+    } else if (slot->was_passed) {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE,
+            "the subscriber of the logical slot \"%.36s\" was too far ahead at a failover, and "
+            "lacks changes: see \"A logical slot is lost\"",
+            slot->name);
+    } else if (!is_as_set(slot)) {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE,
+            "the logical slot \"%.28s\" has another plugin or database than `slots` names: change "
+            "the settings, or drop the slot",
+            slot->name);
+    }
+}
+
+static bool is_lacking(const struct local *local, const struct logical_slot *slot)
+{
+    return !local->slots.needs_no_copies &&
+           (logical_is_alive(&slot->there) || logical_is_awaited(local, slot)) &&
+           !logical_is_ready(slot);
+}
+
+static void explain_standby(
+    const struct local *local, struct logical_slot *slot, char fault[PG_TEXT_SIZE])
+{
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (!is_lacking(local, slot)) {
+        slot->unready_ms = 0;
+        return;
+    }
+    slot->unready_ms = slot->unready_ms == 0 ? now_ms : slot->unready_ms;
+    if (time_since(now_ms, slot->unready_ms) >= PATIENT_MS) {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE, "a failover to it would lose the logical slot \"%.28s\": %.80s",
+            slot->name, slot->why);
+    }
+}
+
+/* As long as it is not known which slots there are, none can be relied on. */
+static bool explain_trouble(const struct local *local, char fault[PG_TEXT_SIZE])
+{
+    const struct logical *logical = &local->logical;
+
+    if (logical->trouble_ms == 0) {
+        return false;
+    }
+    if (time_since(clock_boot_ms(), logical->trouble_ms) >= PATIENT_MS) {
+        (void)snprintf(
+            fault, PG_TEXT_SIZE, "\"%.30s\" does not tell its logical slots: %.90s",
+            local->upstream.name, watch_words_of_server(logical->trouble));
+    }
+    return true;
+}
+
+static void set_fault(struct local *local, const char *fault)
+{
+    if (!text_equal(fault, local->facts.slots_fault)) {
+        text_copy_cut(local->facts.slots_fault, sizeof local->facts.slots_fault, fault);
+        log_warning("%s", fault[0] != '\0' ? fault : "the logical slots are in order again");
+    }
+    local_flush(local);
+}
+
+/* The round stands still meanwhile, for as long as the oldest transaction lasts. */
+static void explain_making(struct local *local)
+{
+    const struct logical *logical = &local->logical;
+    char fault[PG_TEXT_SIZE];
+
+    if (logical->making_ms != 0 && time_since(clock_boot_ms(), logical->making_ms) >= EVERY_MS) {
+        (void)snprintf(
+            fault, sizeof fault,
+            "no logical slot \"%.36s\" yet: it waits for the end of open transactions; see "
+            "pg_stat_activity and pg_prepared_xacts",
+            logical->slots[logical->at].name);
+        set_fault(local, fault);
+    }
+}
+
+static void tell(struct local *local)
+{
+    struct logical *logical = &local->logical;
+    struct pg_facts *facts = &local->facts;
+    char fault[PG_TEXT_SIZE] = "";
+
+    facts->slots_wait = false;
+    facts->slots_unready =
+        facts->in_recovery && !local->slots.needs_no_copies && explain_trouble(local, fault);
+    facts->slots_ready = facts->in_recovery && logical->count > 0;
+    for (uint32_t i = logical->count; i > 0; i--) {
+        struct logical_slot *slot = &logical->slots[i - 1];
+
+        if (facts->in_recovery) {
+            explain_standby(local, slot, fault);
+            facts->slots_wait = facts->slots_wait || slot->copy.size != 0;
+            facts->slots_unready = facts->slots_unready || is_lacking(local, slot);
+        } else {
+            explain_primary(slot, fault);
+        }
+    }
+    /* One restart should bring all copies, and more of them may be a round behind. */
+    facts->slots_wait = facts->slots_wait && !logical->has_placed;
+    facts->slots_ready = facts->slots_ready && !facts->slots_unready;
+    set_fault(local, fault);
+}
+
+void logical_end_round(struct local *local)
+{
+    logical_hang_up(local);
+    local->logical.running = false;
+    local->logical.ended_ms = clock_boot_ms();
+    if (watch_is_up(local) && !local->busy) {
+        tell(local);
+    }
+}
+
+/* An action changes the server, and perhaps what it follows. */
+bool logical_is_over(struct local *local)
+{
+    if (local->busy || !watch_is_up(local)) {
+        logical_end_round(local);
+        return true;
+    }
+    return false;
+}
+
+/* --- The slots of the server that is followed. --- */
+
+static uint64_t read_lsn(const struct sql_result *result, uint32_t row, uint32_t column)
+{
+    const char *cell = sql_cell(result, row, column);
+    uint64_t lsn = 0;
+
+    return cell != NULL && pg_lsn_parse(cell, &lsn) ? lsn : 0;
+}
+
+static void read_side(const struct sql_result *result, uint32_t row, struct logical_side *side)
+{
+    const char *identity = sql_cell(result, row, 2);
+    const char *xmin = sql_cell(result, row, 3);
+    const char *database = sql_cell(result, row, 9);
+
+    side->kind = text_equal(sql_cell(result, row, 1), "logical") ? LOGICAL_KIND_LOGICAL
+                                                                 : LOGICAL_KIND_PHYSICAL;
+    text_copy_cut(side->identity, sizeof side->identity, identity);
+    side->catalog_xmin = xmin == NULL ? 0 : (uint32_t)strtoul(xmin, NULL, 10);
+    side->restart_lsn = read_lsn(result, row, 4);
+    side->confirmed_lsn = read_lsn(result, row, 5);
+    side->is_lost = text_equal(sql_cell(result, row, 6), "t");
+    side->is_unready = text_equal(sql_cell(result, row, 7), "t");
+    side->is_synced = text_equal(sql_cell(result, row, 8), "t");
+    text_copy_cut(side->database, sizeof side->database, database != NULL ? database : "");
+}
+
+static bool wants_copy(const struct logical_slot *slot)
+{
+    return logical_keeps_wal(&slot->here);
+}
+
+/* A row for each of these slots that exists. `own` is the slot of this node there. */
+static void add_question(const struct local *local, const char *own, struct text *sql)
+{
+    const char *path = "pg_catalog.concat('pg_replslot/', slot_name, '/";
+
+    text_addf(
+        sql,
+        "SELECT slot_name, slot_type, pg_catalog.concat(plugin, ' ', datoid), catalog_xmin,"
+        " restart_lsn, confirmed_flush_lsn,"
+        " coalesce(wal_status OPERATOR(pg_catalog.=) 'lost', false),"
+        " (pg_catalog.pg_stat_file(%s" FILES_UNREADY_NAME "'), true)).size IS NOT NULL, %s,"
+        " (SELECT datname FROM pg_catalog.pg_database WHERE oid OPERATOR(pg_catalog.=) datoid)",
+        path, pg_has_synced_slots(local->data_version) ? "synced" : "false");
+    if (own != NULL) {
+        text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
+        add_names(&local->logical, wants_copy, NULL, sql);
+        text_addf(
+            sql,
+            ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(%sstate'), 0, %d, true),"
+            " 'hex') END, CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (",
+            path, SLOT_STATE_SIZE);
+        add_names(&local->logical, wants_copy, NULL, sql);
+        text_addf(
+            sql,
+            ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(" SLOT_SNAPSHOT_PATH_SQL
+            ", 0, %d, true), 'hex') END",
+            SLOT_SNAPSHOT_SIZE + 1);
+    } else {
+        /* The slots are read before the position, which only grows. */
+        text_add(
+            sql, ", CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN confirmed_flush_lsn"
+                 " OPERATOR(pg_catalog.>) pg_catalog.pg_current_wal_insert_lsn() END");
+    }
+    text_add(
+        sql, " FROM pg_catalog.pg_get_replication_slots()"
+             " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
+    add_names(&local->logical, NULL, own, sql);
+    text_add(sql, ")");
+}
+
+static enum status ask(
+    struct local *local, struct sql *connection, const char *own, sql_callback *callback,
+    struct err *err)
+{
+    /* The question has the names of all slots three times, each in quotes and with a comma. */
+    const size_t size = 4096 + (size_t)local->logical.count * 3 * (PG_NAME_SIZE + 4);
+    char *data = malloc(size);
+    enum status status;
+    struct text sql;
+
+    ASSERT(data != NULL);
+    text_init(&sql, data, size);
+    add_question(local, own, &sql);
+    ASSERT(!text_overflowed(&sql));
+    status = sql_query(connection, data, LOCAL_QUERY_MS, callback, local, err);
+    free(data);
+    return status;
+}
+
+/*
+ * The server that is followed keeps all rows that our own slot there names. So from now on nothing
+ * is removed that a copy needs which has come to where the original is now.
+ */
+static void set_barrier(struct logical_slot *slot, uint32_t kept_xmin)
+{
+    const bool is_kept = kept_xmin != 0 && slot->here.kind == LOGICAL_KIND_LOGICAL &&
+                         slot->there.kind == LOGICAL_KIND_LOGICAL && !slot->there.is_unready &&
+                         slot_xid_reaches(slot->here.catalog_xmin, kept_xmin);
+
+    if (kept_xmin == 0) {
+        slot->barrier = 0; /* It has lost our slot, or does not hear from it. */
+        slot->is_ready = false;
+    } else if (slot->barrier == 0 && is_kept) {
+        slot->barrier = slot->there.catalog_xmin;
+    }
+}
+
+static void forget_barriers(struct logical *logical)
+{
+    for (uint32_t i = 0; i < logical->count; i++) {
+        logical->slots[i].barrier = 0;
+        logical->slots[i].is_ready = false;
+    }
+}
+
+static void own_name(const struct local *local, char name[PG_NAME_SIZE])
+{
+    text_copy_cut(name, PG_NAME_SIZE, local->upstream.slot);
+    if (name[0] == '\0') {
+        pg_slot_name(local->conf->name, name, PG_NAME_SIZE);
+    }
+}
+
+static void on_there(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    struct logical *logical = &local->logical;
+    uint32_t kept_xmin = 0;
+    char own[PG_NAME_SIZE];
+
+    logical_hang_up(local);
+    if (logical_is_over(local)) {
+        return;
+    }
+    if (result->failure != SQL_FAILURE_NONE) {
+        if (!text_equal(logical->trouble, result->text)) {
+            text_copy_cut(logical->trouble, sizeof logical->trouble, result->text);
+            log_warning(
+                "could not ask \"%s\" for its logical slots: %s", local->upstream.name,
+                result->text);
+        }
+        logical->trouble_ms = logical->trouble_ms == 0 ? clock_boot_ms() : logical->trouble_ms;
+        forget_barriers(logical);
+        logical_end_round(local);
+        return;
+    }
+    logical->trouble[0] = '\0';
+    logical->trouble_ms = 0;
+    own_name(local, own);
+    for (uint32_t i = 0; i < logical->count; i++) {
+        logical->slots[i].there = (struct logical_side){.kind = LOGICAL_KIND_NONE};
+        logical->slots[i].copy.size = 0;
+    }
+    for (uint32_t i = 0; i < result->row_count; i++) {
+        const char *name = sql_cell(result, i, 0);
+        const char *state = sql_cell(result, i, 10);
+        struct logical_slot *slot = logical_find(logical, name);
+
+        if (text_equal(name, own)) {
+            struct logical_side side;
+
+            read_side(result, i, &side);
+            kept_xmin = side.catalog_xmin;
+        } else if (slot != NULL) {
+            read_side(result, i, &slot->there);
+            if (state != NULL && slot->there.kind == LOGICAL_KIND_LOGICAL &&
+                !slot_state_read(state, name, &slot->copy)) {
+                log_warning("the file of the logical slot \"%s\" is not understood", name);
+            }
+            /* It may have moved on between the two, and is asked for again soon. */
+            if (slot->copy.restart_lsn != slot->there.restart_lsn ||
+                !slot_state_add_snapshot(sql_cell(result, i, 11), &slot->copy)) {
+                slot->copy.size = 0;
+            }
+        }
+    }
+    for (uint32_t i = 0; i < logical->count; i++) {
+        set_barrier(&logical->slots[i], kept_xmin);
+    }
+    logical_next_slot(local);
+}
+
+static void ask_there(struct local *local)
+{
+    struct logical *logical = &local->logical;
+    char own[PG_NAME_SIZE];
+    struct err err;
+
+    if (logical->epoch != local->upstream.epoch || logical->node != local->upstream.node) {
+        logical->epoch = local->upstream.epoch;
+        logical->node = local->upstream.node;
+        forget_barriers(logical);
+    }
+    own_name(local, own);
+    if (connect_there(
+            local, &local->upstream, action_rewind_user(local), &logical_events, &logical->sql,
+            &err) != STATUS_OK ||
+        ask(local, logical->sql, own, on_there, &err) != STATUS_OK) {
+        log_warning("%s", err.text);
+        logical_end_round(local);
+    }
+}
+
+/* --- The slots of this server. --- */
+
+/* The skip after a promotion was too short: the old primary had sent more than anybody knew. The
+ * subscriber asks only for what comes after that. It is said until the slot is dropped. */
+static void note_passed(struct logical_slot *slot, const char *is_ahead)
+{
+    slot->was_passed = slot->was_passed || (is_ahead != NULL && text_equal(is_ahead, "t"));
+}
+
+static void on_here(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    struct logical *logical = &local->logical;
+
+    if (logical_is_over(local)) {
+        return;
+    }
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_warning("could not read the logical slots: %s", result->text);
+        logical_end_round(local);
+        return;
+    }
+    for (uint32_t i = 0; i < logical->count; i++) {
+        logical->slots[i].here = (struct logical_side){.kind = LOGICAL_KIND_NONE};
+    }
+    for (uint32_t i = 0; i < result->row_count; i++) {
+        struct logical_slot *slot = logical_find(logical, sql_cell(result, i, 0));
+
+        if (slot != NULL) {
+            read_side(result, i, &slot->here);
+            note_passed(slot, sql_cell(result, i, 10));
+        }
+    }
+    logical->at = 0;
+    logical->has_placed = false;
+    if (local->facts.in_recovery) {
+        ask_there(local);
+        return;
+    }
+    for (uint32_t i = 0; i < logical->count; i++) {
+        const struct logical_slot *slot = &logical->slots[i];
+
+        logical_set_unmade(local, slot, slot->here.kind == LOGICAL_KIND_NONE && !slot->must_block);
+    }
+    logical_next_slot(local);
+}
+
+/* --- When. --- */
+
+static bool is_due(const struct local *local)
+{
+    const bool is_new = local->logical.promoted_ms != 0 &&
+                        time_since(clock_boot_ms(), local->logical.promoted_ms) < RETURN_MS;
+    const uint64_t every_ms = local->facts.slots_unready || is_new ? HURRY_MS : EVERY_MS;
+    uint32_t count;
+
+    return local->logical.ended_ms == 0 ||
+           hash_settings(local, &count) != local->logical.names_crc ||
+           time_since(clock_boot_ms(), local->logical.ended_ms) >= every_ms;
+}
+
+void logical_tend(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    const bool has_role = facts->in_recovery
+                              ? local->following && text_equal(facts->receiver_state, "streaming")
+                              : facts->writable;
+    struct err err;
+
+    explain_making(local);
+    if (facts->in_recovery && local->following) {
+        local->facts.unmade_slots = (struct pg_unmade_slots){.names_crc = 0};
+    }
+    if (local->logical.running || local->busy || !watch_is_up(local) || !has_role ||
+        !is_due(local)) {
+        return;
+    }
+    logical_take_settings(local);
+    if (local->logical.count == 0) {
+        logical_end_round(local);
+    } else if (ask(local, local->watch, NULL, on_here, &err) == STATUS_OK) {
+        local->logical.running = true;
+    }
+}
+
+void logical_look_again(struct local *local)
+{
+    local->logical.ended_ms = 0;
+    local->facts.slots_unready = local->facts.in_recovery && local->logical.count > 0;
+    local_flush(local);
+}
+
+/* The connections are closed, so nothing comes back any more. What was read of the primary is for
+ * the next start. */
+void logical_forget(struct local *local)
+{
+    logical_hang_up(local);
+    local->logical.running = false;
+    local->logical.ended_ms = 0;
+    local->logical.trouble_ms = 0;
+    forget_barriers(&local->logical);
+    local->facts.slots_wait = local->facts.slots_ready = false;
+    local->facts.slots_unready = local->logical.count > 0; /* As long as nobody has looked. */
+    local->facts.slots_fault[0] = '\0';
+}
+
+void logical_free(struct local *local)
+{
+    slots_free(local);
+    free(local->logical.slots);
+    local->logical.slots = NULL;
+    local->logical.count = 0;
+}

@@ -1,0 +1,509 @@
+/*
+ * The normal way: PAUSE, which PgBouncer answers when the last transaction has ended. Then the file
+ * with the new primary, RELOAD, and RESUME.
+ *
+ * A command that fails is sent again after a second, on a new connection. Only the PAUSE of
+ * somebody else and a RESUME without any PAUSE are no failures.
+ *
+ * PAUSE breaks off the logins of PgBouncer at the server, and takes them for failed ones. So the
+ * first clients after RESUME would get the error "server login has been failing". Therefore we look
+ * at its connections first, and wait until none logs in.
+ */
+#include "pgctl/sql/pgbouncer_uv.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/attr.h"
+#include "base/clock_sys.h"
+#include "base/file_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/sql/login.h"
+#include "pgctl/sql/sql_uv.h"
+
+#define AGAIN_MS   1000
+#define CONNECT_MS 1000
+#define ANSWER_MS  2000
+#define LOGINS_MS  3000 /* We wait this long until no login is under way ... */
+#define LOOK_MS    10   /* ... and look so often. */
+#define TEXT_SIZE  (CONF_DATABASES_MAX * (CONF_DATABASE_SIZE + CONF_HOST_MAX + 32))
+
+enum state {
+    STATE_UNKNOWN, /* What it was told last may have arrived or not. */
+    STATE_OPEN,    /* Clients go through. */
+    STATE_HELD,    /* They wait. */
+};
+
+/* One process of PgBouncer. */
+struct console {
+    struct pgbouncer *pgbouncer;
+    char host[CONF_HOST_MAX];
+    struct proc_user user;
+    struct sql *sql;     /* NULL: there is nothing to do, or it has failed. */
+    const char *command; /* What it does now; NULL: nothing. */
+    enum state state;
+    uint64_t read_number; /* Of the file that it was last told to read; 0: none. */
+    bool fails;           /* The log says so. */
+    bool rests;           /* It has failed, and is tried again when the timer is over. */
+    bool logs_in;         /* It logs in at a server. We look again when the timer is over. */
+    bool may_pause;       /* It does not, or we have waited long enough. */
+};
+
+struct pgbouncer {
+    uv_loop_t *loop;
+    const struct conf_pgbouncer *conf; /* A reload may move its texts. */
+    uv_timer_t again;                  /* What has failed, or takes too long. */
+    bool holds;
+    uint64_t held_ms; /* Since when. */
+    bool is_closing;
+    bool is_closed;      /* The timer. */
+    uint32_t open_count; /* Connections, until libuv has closed them. */
+
+    /* The file. A worker thread has `text` while it writes. */
+    char host[CONF_HOST_MAX];
+    uint16_t port;
+    uint64_t wanted_number; /* Grows with each new address; 0: none is known yet. */
+    uint64_t written_number;
+    uint64_t failed_number; /* This could not be written, and nobody waits for it now. */
+    struct write {
+        uv_work_t work;
+        bool is_running;
+        uint64_t since_ms;
+        uint64_t number;
+        char path[4096];
+        char text[TEXT_SIZE];
+        size_t size;
+        enum status status;
+        struct err err;
+    } write;
+
+    uint32_t count;
+    struct console consoles[CONF_POOLERS_MAX];
+};
+
+static void advance(struct pgbouncer *pgbouncer);
+
+static void finish_closing(struct pgbouncer *pgbouncer)
+{
+    if (pgbouncer->is_closed && pgbouncer->open_count == 0 && !pgbouncer->write.is_running) {
+        free(pgbouncer);
+    }
+}
+
+/* --- The file with the databases --- */
+
+static void add_database(
+    struct text *text, const char *name, const char *options, const struct pgbouncer *pgbouncer)
+{
+    text_addf(
+        text, "%s = host=%s port=%u %s\n", name, pgbouncer->host, (unsigned)pgbouncer->port,
+        options);
+}
+
+static void print_databases(const struct pgbouncer *pgbouncer, struct text *text)
+{
+    const struct node *databases = pgbouncer->conf->databases;
+
+    text_add(text, "; pgbaton writes this file anew when the primary changes.\n[databases]\n");
+    if (databases == NULL) {
+        add_database(text, "*", "", pgbouncer);
+    }
+    for (const struct node *at = databases == NULL ? NULL : databases->first; at != NULL;
+         at = at->next) {
+        add_database(text, at->key, node_text(at) == NULL ? "" : node_text(at), pgbouncer);
+    }
+}
+
+static void write_file(uv_work_t *work)
+{
+    struct write *write = container_of(work, struct write, work);
+
+    write->status =
+        file_replace_if_changed(write->path, write->text, write->size, 0644, NULL, &write->err);
+}
+
+static void on_again(uv_timer_t *timer);
+
+/* At the latest after this time. */
+static void try_again_later(struct pgbouncer *pgbouncer, uint64_t span_ms)
+{
+    uv_timer_t *timer = &pgbouncer->again;
+    int rc;
+
+    if (!uv_is_closing((const uv_handle_t *)timer) &&
+        !(uv_is_active((const uv_handle_t *)timer) && uv_timer_get_due_in(timer) <= span_ms)) {
+        rc = uv_timer_start(timer, on_again, span_ms, 0);
+        ASSERT(rc == 0);
+    }
+}
+
+static void on_again(uv_timer_t *timer)
+{
+    struct pgbouncer *pgbouncer = container_of(timer, struct pgbouncer, again);
+    const struct write *write = &pgbouncer->write;
+
+    if (!write->is_running) {
+        pgbouncer->failed_number = 0;
+    } else if (time_since(clock_boot_ms(), write->since_ms) >= AGAIN_MS) {
+        pgbouncer->failed_number = pgbouncer->wanted_number; /* Its disk hangs. Clients go on. */
+    } else {
+        try_again_later(pgbouncer, AGAIN_MS);
+    }
+    for (uint32_t i = 0; i < pgbouncer->count; i++) {
+        pgbouncer->consoles[i].rests = false;
+        pgbouncer->consoles[i].logs_in = false;
+    }
+    advance(pgbouncer);
+}
+
+static void on_written(uv_work_t *work, int status)
+{
+    struct write *write = container_of(work, struct write, work);
+    struct pgbouncer *pgbouncer = container_of(write, struct pgbouncer, write);
+
+    ASSERT(status == 0); /* It is never cancelled. */
+    write->is_running = false;
+    if (write->status == STATUS_OK) {
+        pgbouncer->written_number = write->number;
+    } else {
+        log_error("PgBouncer does not learn where the primary is: %s", write->err.text);
+        pgbouncer->failed_number = write->number;
+        try_again_later(pgbouncer, AGAIN_MS);
+    }
+    advance(pgbouncer);
+    finish_closing(pgbouncer);
+}
+
+/* True if the file is as it should be, or nobody should wait for it. */
+static bool keep_file(struct pgbouncer *pgbouncer)
+{
+    struct write *write = &pgbouncer->write;
+    struct text text;
+    int rc;
+
+    if (pgbouncer->written_number == pgbouncer->wanted_number ||
+        pgbouncer->failed_number == pgbouncer->wanted_number) {
+        return true;
+    }
+    if (!write->is_running) {
+        text_init(&text, write->text, sizeof write->text);
+        print_databases(pgbouncer, &text);
+        ASSERT(!text_overflowed(&text)); /* The settings have been checked. */
+        text_copy_cut(write->path, sizeof write->path, pgbouncer->conf->databases_file);
+        write->size = strlen(write->text);
+        write->number = pgbouncer->wanted_number;
+        write->is_running = true;
+        write->since_ms = clock_boot_ms();
+        rc = uv_queue_work(pgbouncer->loop, &write->work, write_file, on_written);
+        ASSERT(rc == 0); /* It refuses only a missing work function. */
+        try_again_later(pgbouncer, AGAIN_MS);
+    }
+    return false;
+}
+
+/* --- One console --- */
+
+static void hang_up(struct console *console)
+{
+    struct sql *sql = console->sql;
+
+    console->sql = NULL;
+    console->command = NULL;
+    if (sql != NULL) {
+        sql_close(sql);
+    }
+}
+
+static void fail(struct console *console, const char *why)
+{
+    if (!console->fails) {
+        log_warning(
+            "PgBouncer at %s port %d does not answer: %s; until it does, its clients see errors "
+            "when the primary changes",
+            console->host, (int)console->pgbouncer->conf->port, why);
+    }
+    console->fails = true;
+    console->rests = true;
+    console->state = STATE_UNKNOWN;
+    console->read_number = 0;
+    hang_up(console);
+    try_again_later(console->pgbouncer, AGAIN_MS);
+}
+
+/* What PgBouncer should be told now; NULL: it does all that it should. */
+static const char *next_command(const struct console *console)
+{
+    const struct pgbouncer *pgbouncer = console->pgbouncer;
+
+    if (pgbouncer->holds && console->state == STATE_HELD) {
+        return NULL;
+    }
+    if (pgbouncer->holds) {
+        return console->may_pause ? "PAUSE" : "SHOW SERVERS";
+    }
+    if (console->read_number != pgbouncer->written_number) {
+        return "RELOAD";
+    }
+    return console->state == STATE_OPEN ? NULL : "RESUME";
+}
+
+/* The place of the column "state" depends on the version. */
+static bool shows_login(const struct sql_result *result)
+{
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        for (uint32_t column = 3; column < 5 && column < result->column_count; column++) {
+            const char *cell = sql_cell(result, row, column);
+
+            if (cell != NULL && text_equal(cell, "new")) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void note_logins(struct console *console, bool logs_in)
+{
+    struct pgbouncer *pgbouncer = console->pgbouncer;
+
+    console->may_pause = !logs_in || time_since(clock_boot_ms(), pgbouncer->held_ms) >= LOGINS_MS;
+    if (!console->may_pause) {
+        console->logs_in = true;
+        try_again_later(pgbouncer, LOOK_MS);
+    }
+}
+
+static void note_success(struct console *console, const char *command)
+{
+    const struct pgbouncer *pgbouncer = console->pgbouncer;
+
+    console->fails = false;
+    if (text_equal(command, "RELOAD")) {
+        log_info(
+            "PgBouncer at %s: clients are led to %s:%u", console->host, pgbouncer->host,
+            (unsigned)pgbouncer->port);
+    } else if (text_equal(command, "PAUSE")) {
+        console->state = STATE_HELD;
+        log_info("PgBouncer at %s: clients wait", console->host);
+    } else {
+        console->state = STATE_OPEN;
+        log_info("PgBouncer at %s: clients go on", console->host);
+    }
+}
+
+static void on_result(void *owner, const struct sql_result *result)
+{
+    struct console *console = owner;
+    const char *command = console->command;
+    /* "already suspended/paused", "pooler is not paused/suspended". There is no code for it. */
+    const bool is_so = strstr(result->text, "paused") != NULL;
+
+    if (result->failure == SQL_FAILURE_NONE || is_so) {
+        console->command = NULL;
+        if (text_equal(command, "SHOW SERVERS")) {
+            note_logins(console, shows_login(result));
+        } else {
+            note_success(console, command);
+        }
+    } else if (text_equal(command, "RELOAD") && result->sqlstate[0] != '\0') {
+        /* Something in its settings is wrong. Clients must go on all the same. */
+        log_warning("PgBouncer at %s does not reload: %s", console->host, result->text);
+        console->command = NULL;
+    } else {
+        fail(console, result->text);
+    }
+    advance(console->pgbouncer);
+}
+
+static void on_connected(void *owner)
+{
+    (void)owner; /* The command waits in the queue. */
+}
+
+static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
+{
+    struct console *console = owner;
+
+    (void)failure;
+    if (console->sql != NULL) { /* No command was under way. */
+        fail(console, err->text);
+        advance(console->pgbouncer);
+    }
+}
+
+static void on_closed(void *owner)
+{
+    struct console *console = owner;
+
+    console->pgbouncer->open_count--;
+    finish_closing(console->pgbouncer);
+}
+
+static const struct sql_events events = {
+    .connected = on_connected,
+    .failed = on_failed,
+    .closed = on_closed,
+};
+
+static enum status dial(struct console *console, struct err *err)
+{
+    const struct conf_pgbouncer *conf = console->pgbouncer->conf;
+    struct sql_setting settings[SQL_SETTINGS_MAX];
+    struct sql_settings target = {.settings = settings, .connect_timeout_ms = CONNECT_MS};
+    char port[12];
+    enum status status;
+
+    (void)snprintf(port, sizeof port, "%d", (int)conf->port);
+    target.setting_count = login_pgbouncer(conf, console->host, port, settings);
+    if (sql_pq_has_require_auth()) { /* Anybody may listen at a port while PgBouncer is down. */
+        target.setting_count =
+            login_add(settings, target.setting_count, "require_auth", LOGIN_NOT_CLEAR);
+    }
+    if (proc_find_socket_owner(console->host, (unsigned)conf->port, &console->user)) {
+        target.user = &console->user;
+    }
+    status = sql_open(&console->sql, console->pgbouncer->loop, &target, &events, console, err);
+    if (status == STATUS_OK) {
+        console->pgbouncer->open_count++;
+    } else {
+        console->sql = NULL;
+    }
+    return status;
+}
+
+static void tell(struct console *console, const char *command)
+{
+    const uint32_t patience_ms = text_equal(command, "PAUSE") ? 0 : ANSWER_MS;
+    struct err err;
+    enum status status = console->sql == NULL ? dial(console, &err) : STATUS_OK;
+
+    if (status == STATUS_OK) {
+        console->command = command;
+        if (text_equal(command, "RELOAD")) {
+            console->read_number = console->pgbouncer->written_number;
+        }
+        status = sql_query(console->sql, command, patience_ms, on_result, console, &err);
+    }
+    if (status != STATUS_OK) {
+        fail(console, err.text);
+    }
+}
+
+/* True if nothing is left to do for it. */
+static bool advance_console(struct console *console)
+{
+    const struct pgbouncer *pgbouncer = console->pgbouncer;
+    const char *command;
+
+    if (console->command != NULL) {
+        if (pgbouncer->holds || !text_equal(console->command, "PAUSE")) {
+            return false;
+        }
+        hang_up(console); /* It would wait for transactions that nobody waits for any more. */
+        console->state = STATE_UNKNOWN;
+    }
+    command = next_command(console);
+    if (command == NULL) {
+        hang_up(console);
+        return true;
+    }
+    if (console->rests) {
+        return true;
+    }
+    if (pgbouncer->holds && console->logs_in) {
+        return false;
+    }
+    tell(console, command);
+    return false;
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    struct pgbouncer *pgbouncer = container_of((uv_timer_t *)handle, struct pgbouncer, again);
+
+    pgbouncer->is_closed = true;
+    finish_closing(pgbouncer);
+}
+
+static void advance(struct pgbouncer *pgbouncer)
+{
+    bool is_done = keep_file(pgbouncer) || pgbouncer->holds;
+
+    if (is_done) {
+        for (uint32_t i = 0; i < pgbouncer->count; i++) {
+            is_done = advance_console(&pgbouncer->consoles[i]) && is_done;
+        }
+    }
+    if (is_done && pgbouncer->is_closing && !uv_is_closing((uv_handle_t *)&pgbouncer->again)) {
+        uv_close((uv_handle_t *)&pgbouncer->again, on_timer_closed);
+    }
+}
+
+/* --- What the caller wants --- */
+
+struct pgbouncer *pgbouncer_open(uv_loop_t *loop, const struct conf_pgbouncer *conf)
+{
+    struct pgbouncer *pgbouncer = calloc(1, sizeof *pgbouncer);
+    int rc;
+
+    ASSERT(pgbouncer != NULL);
+    pgbouncer->loop = loop;
+    pgbouncer->conf = conf;
+    for (const struct node *at = conf->hosts->first; at != NULL; at = at->next) {
+        struct console *console = &pgbouncer->consoles[pgbouncer->count++];
+
+        ASSERT(pgbouncer->count <= CONF_POOLERS_MAX); /* The settings have been checked. */
+        console->pgbouncer = pgbouncer;
+        text_copy_cut(console->host, sizeof console->host, node_text(at));
+    }
+    rc = uv_timer_init(loop, &pgbouncer->again);
+    ASSERT(rc == 0);
+    advance(pgbouncer);
+    return pgbouncer;
+}
+
+void pgbouncer_hold(struct pgbouncer *pgbouncer, bool holds)
+{
+    if (pgbouncer->holds != holds) {
+        pgbouncer->holds = holds;
+        pgbouncer->held_ms = clock_boot_ms();
+        for (uint32_t i = 0; i < pgbouncer->count; i++) {
+            pgbouncer->consoles[i].rests = false;
+            pgbouncer->consoles[i].logs_in = false;
+            pgbouncer->consoles[i].may_pause = false;
+        }
+        advance(pgbouncer);
+    }
+}
+
+void pgbouncer_lead_to(struct pgbouncer *pgbouncer, const char *host, uint16_t port)
+{
+    if (pgbouncer->conf->databases_file != NULL &&
+        (!text_equal(pgbouncer->host, host) || pgbouncer->port != port)) {
+        text_copy_cut(pgbouncer->host, sizeof pgbouncer->host, host);
+        pgbouncer->port = port;
+        pgbouncer->wanted_number++;
+        advance(pgbouncer);
+    }
+}
+
+bool pgbouncer_is_held(const struct pgbouncer *pgbouncer)
+{
+    for (uint32_t i = 0; i < pgbouncer->count; i++) {
+        if (pgbouncer->consoles[i].state != STATE_HELD && !pgbouncer->consoles[i].rests) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void pgbouncer_close(struct pgbouncer *pgbouncer)
+{
+    pgbouncer->is_closing = true;
+    pgbouncer_hold(pgbouncer, false);
+    advance(pgbouncer);
+}

@@ -1,0 +1,35 @@
+/*
+ * pgctl/sql/pgbouncer_uv.h - the PgBouncer on this machine, by its admin console.
+ *
+ * The caller says how things should be, as often as it likes. This code brings PgBouncer there, and
+ * tries again for as long as PgBouncer does not answer. When it begins it knows nothing, so it
+ * first lets the clients through that an earlier daemon may have held back.
+ */
+#ifndef PGBATON_PGCTL_PGBOUNCER_UV_H
+#define PGBATON_PGCTL_PGBOUNCER_UV_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <uv.h>
+
+#include "conf/conf.h"
+
+struct pgbouncer;
+
+/* `conf` has at least one host, and is borrowed until pgbouncer_close(). */
+struct pgbouncer *pgbouncer_open(uv_loop_t *loop, const struct conf_pgbouncer *conf);
+
+/* Clients wait as soon as their transactions have ended, or they go on. */
+void pgbouncer_hold(struct pgbouncer *pgbouncer, bool holds);
+
+/* Clients are led to this server, if the settings leave that to us. */
+void pgbouncer_lead_to(struct pgbouncer *pgbouncer, const char *host, uint16_t port);
+
+/* True if all clients wait. A PgBouncer that does not answer does not count. */
+bool pgbouncer_is_held(const struct pgbouncer *pgbouncer);
+
+/* Clients go on. When that is done, or has failed, `pgbouncer` does not exist any more. Nothing
+ * keeps the loop alive then. */
+void pgbouncer_close(struct pgbouncer *pgbouncer);
+
+#endif

@@ -1,0 +1,44 @@
+/*
+ * pgctl/sql/session.h - the parameters that our own sessions set when they connect. Pure.
+ *
+ * The owner of a database may set parameters for everybody who connects to it. Examples are a
+ * search_path that leads our queries to functions of that owner, a library that does not exist, or
+ * a time limit of 1 ms. The parameters that a connection sets for itself win over these, and they
+ * are in effect before anything else runs.
+ *
+ * The text is for the option `options` of libpq, or for the environment variable PGOPTIONS.
+ */
+#ifndef PGBATON_PGCTL_SESSION_H
+#define PGBATON_PGCTL_SESSION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/text.h"
+
+/* The size of a buffer for the options. */
+#define SESSION_OPTIONS_SIZE 2048
+
+struct session {
+    uint32_t
+        server_major;  /* As in version.h. A server refuses a parameter that it does not know. */
+    bool is_superuser; /* Some parameters only a superuser may set; others are refused then. */
+    uint32_t statement_timeout_ms; /* 0: none */
+    /* It loads the libraries that every session is to load, because that is what it is for. */
+    bool loads_libraries;
+};
+
+/*
+ * Adds the options for our own queries. search_path is empty, so the queries must name the schema
+ * of everything that they use.
+ */
+void session_add_options(const struct session *session, struct text *text);
+
+/*
+ * Adds the options for a command of the settings, which may run any SQL. search_path and similar
+ * parameters stay as the author of the command knows them. There is no time limit, and the command
+ * may write.
+ */
+void session_add_script_options(const struct session *session, struct text *text);
+
+#endif

@@ -1,0 +1,60 @@
+#include "cli/setup/proxies.h"
+
+#include <string.h>
+
+#include "base/file_sys.h"
+#include "tests/lib/test.h"
+
+/* People read the example, and `setup` writes the same for their own nodes. */
+static void test_the_example_of_haproxy_is_what_setup_writes(void **state)
+{
+    const struct plan plan = {
+        .nodes =
+            {{.name = "n1", .address = "10.0.0.1"},
+                    {.name = "n2", .address = "10.0.0.2"},
+                    {.name = "w", .address = "10.0.0.9", .witness = true},
+                    {.name = "n3", .address = "10.0.0.3"}},
+        .node_count = 4,
+    };
+    static char want[PROXIES_BYTES];
+    static char have[PROXIES_BYTES];
+    struct text text;
+    struct err err;
+
+    (void)state;
+    text_init(&text, want, sizeof want);
+    proxies_add_haproxy(&plan, &text);
+    test_ok(file_read("conf/haproxy.cfg", have, sizeof have, NULL, &err), &err);
+    assert_string_equal(want, have);
+}
+
+static void test_pgbouncer_leads_to_the_vip_or_to_haproxy(void **state)
+{
+    struct plan plan = {.vip = "10.0.0.100/24"};
+    static char bytes[PROXIES_BYTES];
+    struct text text;
+
+    (void)state;
+    text_init(&text, bytes, sizeof bytes);
+    proxies_add_pgbouncer(&plan, &text);
+    assert_non_null(strstr(bytes, "\n* = host=10.0.0.100 port=5432\n"));
+    plan.vip = NULL;
+    text_init(&text, bytes, sizeof bytes);
+    proxies_add_pgbouncer(&plan, &text);
+    assert_non_null(strstr(bytes, "\n* = host=127.0.0.1 port=5000\n"));
+    plan.has_pgbouncers = true;
+    text_init(&text, bytes, sizeof bytes);
+    proxies_add_pgbouncer(&plan, &text);
+    assert_non_null(strstr(bytes, "\n%include " PLAN_DATABASES_FILE "\n"));
+    assert_null(strstr(bytes, "\n[databases]"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_example_of_haproxy_is_what_setup_writes),
+        cmocka_unit_test(test_pgbouncer_leads_to_the_vip_or_to_haproxy),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,97 @@
+/*
+ * Which entries of a data directory belong to its node.
+ */
+#include "pgctl/format/owned.h"
+
+#include "tests/lib/test.h"
+
+static void test_the_database_is_never_the_nodes_even_if_a_setting_names_it(void **state)
+{
+    const char *const conf = "archive_cleanup_command = 'clean pg_wal/ base'\n";
+
+    (void)state;
+    assert_int_equal(owned_judge("pg_wal", true, conf), OWNED_BY_DATABASE);
+    assert_int_equal(owned_judge("pg_wal", false, conf), OWNED_BY_DATABASE);
+    assert_int_equal(owned_judge("base", true, conf), OWNED_BY_DATABASE);
+    assert_int_equal(owned_judge("backup_label.old", false, conf), OWNED_BY_DATABASE);
+    assert_int_equal(owned_judge("standby.signal", false, conf), OWNED_BY_DATABASE);
+    assert_int_equal(owned_judge("pgbaton.record", false, conf), OWNED_BY_DATABASE);
+}
+
+static void test_other_files_and_the_usual_log_are_the_nodes(void **state)
+{
+    (void)state;
+    assert_int_equal(owned_judge("server.crt", false, ""), OWNED_BY_NODE);
+    assert_int_equal(owned_judge("pg_hba.conf", false, ""), OWNED_BY_NODE);
+    assert_int_equal(owned_judge("postgresql.auto.conf", false, ""), OWNED_BY_NODE);
+    assert_int_equal(owned_judge("pgbaton.yaml", false, ""), OWNED_BY_USER);
+    assert_int_equal(owned_judge("push", false, "archive_command = './push %p'"), OWNED_BY_NODE);
+    assert_int_equal(owned_judge("log", true, ""), OWNED_BY_NODE);
+}
+
+static void test_another_directory_is_the_nodes_only_if_its_configuration_names_it(void **state)
+{
+    static const char *const naming[] = {
+        "ssl_cert_file = 'tls/server.crt'", "log_directory=tls",
+        "include_dir 'tls' # Ours.",        "ssl_key_file = '/data/#1/tls/key'",
+        "host all @tls/admins all md5",
+    };
+    static const char *const others[] = {
+        "# ssl_cert_file = 'tls/server.crt'",
+        "port = 1 # see tls/",
+        "a = 'tls2/x'",
+        "a = 'mtls'",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(naming); i++) {
+        assert_int_equal(owned_judge("tls", true, naming[i]), OWNED_BY_NODE);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        assert_int_equal(owned_judge("tls", true, others[i]), OWNED_BY_UNKNOWN);
+    }
+}
+
+static const char *expect_include(const char *text, const char *expected, bool expects_dir)
+{
+    char path[64];
+    struct text out;
+    bool is_dir;
+
+    text_init(&out, path, sizeof path);
+    text = owned_next_include(text, &out, &is_dir);
+    assert_non_null(text);
+    assert_string_equal(path, expected);
+    assert_int_equal(is_dir, expects_dir);
+    return text;
+}
+
+static void test_includes_are_found_in_each_spelling(void **state)
+{
+    const char *text =
+        "#include 'no'\ninclude 'it''s.conf'\nincludes = 1\n  INCLUDE_DIR = 'a b'\n"
+        "include_if_exists=/etc/x # Why.\ninclude \"hba\"\ninclude_if_exists_not 'x'";
+    char path[8];
+    struct text out;
+    bool is_dir;
+
+    (void)state;
+    text = expect_include(text, "it's.conf", false);
+    text = expect_include(text, "a b", true);
+    text = expect_include(text, "/etc/x", false);
+    text = expect_include(text, "hba", false);
+    text_init(&out, path, sizeof path);
+    assert_null(owned_next_include(text, &out, &is_dir));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_database_is_never_the_nodes_even_if_a_setting_names_it),
+        cmocka_unit_test(test_other_files_and_the_usual_log_are_the_nodes),
+        cmocka_unit_test(test_another_directory_is_the_nodes_only_if_its_configuration_names_it),
+        cmocka_unit_test(test_includes_are_found_in_each_spelling),
+    };
+
+    return cmocka_run_group_tests_name("pgctl/owned", tests, NULL, NULL);
+}

@@ -1,0 +1,108 @@
+#include "pgctl/format/slot_state.h"
+
+#include <string.h>
+
+#include "tests/lib/test.h"
+
+/* Slot "x" of PostgreSQL 15, with plugin pgoutput. */
+#define ZEROS_16 "00000000000000000000000000000000"
+#define HEAD     "a11c05016d67a06b02000000b8000000"
+#define NAME     "78000000000000000000000000000000" ZEROS_16 ZEROS_16 ZEROS_16
+#define REST                                                           \
+    "004000000000000000000000d6020000f8129201000000000000000000000000" \
+    "3013920100000000000000000000000000"                               \
+    "70676f7574707574"                                                 \
+    "000000000000000000000000000000" ZEROS_16 ZEROS_16 ZEROS_16
+
+static void test_the_file_of_a_slot_is_read(void **state)
+{
+    struct slot_state slot;
+
+    (void)state;
+    assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
+    assert_int_equal(slot.size, 200);
+    assert_int_equal(slot.restart_lsn, 0x19212F8);
+    assert_int_equal(slot.bytes[0], 0xa1);
+}
+
+static void test_what_postgresql_would_not_start_with_is_refused(void **state)
+{
+    char text[] = HEAD NAME REST;
+    char long_text[SLOT_STATE_SIZE * 2 + 3];
+    struct slot_state slot;
+
+    (void)state;
+    assert_false(slot_state_read(text, "y", &slot));
+    assert_int_equal(slot.size, 0);
+    assert_false(slot_state_read("", "x", &slot));
+    assert_false(slot_state_read("a", "x", &slot));
+    for (size_t i = 0; i < sizeof text - 1; i++) {
+        const char was = text[i];
+
+        text[i] = was == '0' ? '1' : '0';
+        assert_false(slot_state_read(text, "x", &slot));
+        text[i] = '\0'; /* The rest is missing. */
+        assert_false(slot_state_read(text, "x", &slot));
+        text[i] = was;
+    }
+    memset(long_text, '0', sizeof long_text);
+    long_text[sizeof long_text - 1] = '\0';
+    assert_false(slot_state_read(long_text, "x", &slot));
+}
+
+static void test_the_snapshot_may_be_missing_but_not_cut_off(void **state)
+{
+    static char long_text[SLOT_SNAPSHOT_SIZE * 2 + 3];
+    struct slot_state slot;
+
+    (void)state;
+    assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
+    assert_true(slot_state_add_snapshot(NULL, &slot));
+    assert_int_equal(slot.snapshot_size, 0);
+    assert_true(slot_state_add_snapshot("a1ff", &slot));
+    assert_int_equal(slot.snapshot_size, 2);
+    assert_int_equal(slot.snapshot[1], 0xff);
+    memset(long_text, '0', sizeof long_text - 1);
+    assert_false(slot_state_add_snapshot(long_text, &slot));
+}
+
+static void test_the_file_of_any_slot_is_summarized(void **state)
+{
+    struct slot_summary summary;
+    struct slot_state slot;
+
+    (void)state;
+    assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
+    assert_true(slot_state_summarize(slot.bytes, slot.size, &summary));
+    assert_true(summary.is_logical && summary.is_persistent);
+    assert_int_equal(summary.restart_lsn, 0x19212F8);
+    slot.bytes[81] = 0; /* It has no database ... */
+    slot.bytes[84] = 2; /* ... and is temporary. */
+    assert_true(slot_state_summarize(slot.bytes, slot.size, &summary));
+    assert_false(summary.is_logical || summary.is_persistent);
+    assert_false(slot_state_summarize(slot.bytes, 100, &summary));
+    assert_false(slot_state_summarize(&slot.bytes[1], slot.size - 1, &summary));
+}
+
+static void test_transactions_are_compared_across_their_last_number(void **state)
+{
+    (void)state;
+    assert_true(slot_xid_reaches(731, 731));
+    assert_true(slot_xid_reaches(732, 731));
+    assert_false(slot_xid_reaches(731, 732));
+    assert_true(slot_xid_reaches(5, UINT32_MAX - 5));
+    assert_false(slot_xid_reaches(UINT32_MAX - 5, 5));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_file_of_a_slot_is_read),
+        cmocka_unit_test(test_what_postgresql_would_not_start_with_is_refused),
+        cmocka_unit_test(test_the_snapshot_may_be_missing_but_not_cut_off),
+        cmocka_unit_test(test_the_file_of_any_slot_is_summarized),
+        cmocka_unit_test(test_transactions_are_compared_across_their_last_number),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
