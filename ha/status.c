@@ -1,8 +1,6 @@
 /*
  * What this node tells the others about itself, and what it remembers of them.
  */
-#include <string.h>
-
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/name.h"
@@ -10,6 +8,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/state/status_fields.h"
 
 #define STATUS_EVERY_MS 1000
 #define STATUS_GAP_MS   5 /* Two changes within it travel in one status. */
@@ -383,101 +382,6 @@ void status_receive(struct ha *ha, const struct ha_message *message)
     peer->status.member.id = message->from;
 }
 
-/*
- * What is told at once when it changes. Left out is what moves all the time, and goes along each
- * second.
- */
-static bool has_other_settings(const struct ha_status *a, const struct ha_status *b)
-{
-    return a->start_id != b->start_id || a->member.id != b->member.id ||
-           a->member.data_dir_id != b->member.data_dir_id ||
-           a->member.witness != b->member.witness || a->member.pg_port != b->member.pg_port ||
-           a->member.level != b->member.level || !text_equal(a->member.name, b->member.name) ||
-           !text_equal(a->member.pg_host, b->member.pg_host) ||
-           !text_equal(a->member.api_url, b->member.api_url) || a->novote != b->novote ||
-           a->nofailover != b->nofailover || a->failover_priority != b->failover_priority ||
-           a->noloadbalance != b->noloadbalance || a->clonefrom != b->clonefrom ||
-           a->nostream != b->nostream || !text_equal(a->replicatefrom, b->replicatefrom) ||
-           a->nosync != b->nosync || a->sync_priority != b->sync_priority ||
-           a->can_bootstrap != b->can_bootstrap || a->has_first_config != b->has_first_config ||
-           a->has_pooler != b->has_pooler || !text_equal(a->tags, b->tags) ||
-           !text_equal(a->version, b->version);
-}
-
-static bool has_other_postgres(const struct ha_status *a, const struct ha_status *b)
-{
-    return a->data != b->data || a->run != b->run || a->system_identifier != b->system_identifier ||
-           a->writable != b->writable || a->writable_epoch != b->writable_epoch ||
-           a->in_recovery != b->in_recovery || a->position.timeline != b->position.timeline ||
-           a->receiver_running != b->receiver_running || a->streaming != b->streaming ||
-           a->replay_paused != b->replay_paused || a->restores_wal != b->restores_wal ||
-           a->commits_alone != b->commits_alone || a->marker_epoch != b->marker_epoch ||
-           a->old_copy_wall_ms != b->old_copy_wall_ms || a->bypassed_lsn != b->bypassed_lsn ||
-           a->may_have_more != b->may_have_more || a->follows_epoch != b->follows_epoch ||
-           a->upstream != b->upstream || a->shut_out != b->shut_out || a->restored != b->restored ||
-           a->watchdog_failed != b->watchdog_failed || a->guard_rings != b->guard_rings ||
-           a->server_version != b->server_version || a->state != b->state || a->role != b->role ||
-           a->pending_restart != b->pending_restart ||
-           !text_equal(a->pending_restart_reason, b->pending_restart_reason) ||
-           !text_equal(a->settings_refused, b->settings_refused) ||
-           !text_equal(a->trouble, b->trouble);
-}
-
-static bool has_other_epochs(const struct ha_status *a, const struct ha_status *b)
-{
-    return a->log_epoch != b->log_epoch || a->position_checked != b->position_checked ||
-           a->suspects_epoch != b->suspects_epoch || a->pledged_epoch != b->pledged_epoch ||
-           a->lost_wal != b->lost_wal || a->was_reset != b->was_reset ||
-           a->wants_new_pause != b->wants_new_pause ||
-           a->pledged_position.timeline != b->pledged_position.timeline ||
-           a->pledged_position.lsn != b->pledged_position.lsn || a->ready_epoch != b->ready_epoch ||
-           a->ready_at.timeline != b->ready_at.timeline || a->ready_at.lsn != b->ready_at.lsn ||
-           a->refused_epoch != b->refused_epoch || a->failed_epoch != b->failed_epoch ||
-           !text_equal(a->why_failed, b->why_failed) || a->stopped.epoch != b->stopped.epoch ||
-           a->stopped.planned != b->stopped.planned || a->stopped.restart != b->stopped.restart ||
-           a->stopped.end.timeline != b->stopped.end.timeline ||
-           a->stopped.end.lsn != b->stopped.end.lsn ||
-           a->stopped.end_final != b->stopped.end_final ||
-           a->stopped.redo_bytes != b->stopped.redo_bytes || a->stopped.stay != b->stopped.stay ||
-           a->guarded_epoch != b->guarded_epoch || a->guarded_pause != b->guarded_pause ||
-           a->unfit_epoch != b->unfit_epoch || !text_equal(a->why_unfit, b->why_unfit) ||
-           !text_equal(a->no_grant_reason, b->no_grant_reason);
-}
-
-/* A slot that was just made must not pass for one that never existed. */
-static bool has_other_slots(const struct pg_unmade_slots *a, const struct pg_unmade_slots *b)
-{
-    return a->names_crc != b->names_crc || memcmp(a->bits, b->bits, sizeof a->bits) != 0;
-}
-
-static bool has_other_plans(const struct ha_status *a, const struct ha_status *b)
-{
-    return a->left_alone != b->left_alone || a->wants_clone != b->wants_clone ||
-           a->leaving != b->leaving || a->stopping != b->stopping ||
-           a->restart.at_wall_ms != b->restart.at_wall_ms || a->hold != b->hold ||
-           a->held != b->held || a->may_fetch != b->may_fetch;
-}
-
-/* While a change of primary is under way, it depends on what each node receives. */
-static bool has_other_wal(const struct ha_status *a, const struct ha_status *b)
-{
-    return a->position.lsn != b->position.lsn || a->received_lsn != b->received_lsn ||
-           a->replayed_lsn != b->replayed_lsn || a->replayed_wall_ms != b->replayed_wall_ms;
-}
-
-static bool is_news(const struct ha *ha, const struct ha_status *status)
-{
-    const struct ha_status *sent = &ha->status_sent;
-    const bool urgent = ha_is_moving(ha) || ha->stopping_epoch == ha->cluster.epoch;
-
-    return has_other_settings(status, sent) || has_other_postgres(status, sent) ||
-           has_other_epochs(status, sent) || has_other_plans(status, sent) ||
-           has_other_slots(&status->unmade_slots, &sent->unmade_slots) ||
-           (status->wait_left_ms == 0) != (sent->wait_left_ms == 0) || /* That it is over. */
-           (status->rest_ms == 0) != (sent->rest_ms == 0) ||
-           (urgent && has_other_wal(status, sent));
-}
-
 void status_tell(struct ha *ha, uint64_t node)
 {
     struct ha_message *message = ha_message_new(ha, HA_MESSAGE_STATUS, node);
@@ -498,7 +402,9 @@ void status_tick(struct ha *ha)
     remember_position(own, &status);
     ha->status_wake_ms = TIME_NEVER;
     if (ha->status_sent_ms != 0 && age_ms < u64_min(STATUS_EVERY_MS, u64_max(ha_ttl(ha) / 5, 1))) {
-        if (!is_news(ha, &status)) {
+        if (!status_is_news(
+                &ha->status_sent, &status,
+                ha_is_moving(ha) || ha->stopping_epoch == ha->cluster.epoch)) {
             return;
         }
         if (age_ms < STATUS_GAP_MS) {

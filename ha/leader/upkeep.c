@@ -15,14 +15,6 @@
 #define POSITION_EVERY_MS   2000
 #define FIRST_CONFIG_MS     10000 /* A silent member may bring the first one until then. */
 
-static bool same_member(const struct cluster_member *a, const struct cluster_member *b)
-{
-    return a->data_dir_id == b->data_dir_id && a->witness == b->witness &&
-           a->pg_port == b->pg_port && a->level == b->level &&
-           a->absent_wall_ms == b->absent_wall_ms && text_equal(a->name, b->name) &&
-           text_equal(a->pg_host, b->pg_host) && text_equal(a->api_url, b->api_url);
-}
-
 /* An older version does not say in its HELLO what it claims, so its name is looked at here. The
  * addresses of a member may change: two members may trade them. */
 static bool name_is_taken(struct ha *ha, uint64_t node, const struct cluster_member *member)
@@ -87,7 +79,7 @@ static bool find_news(const struct ha *ha, uint64_t node, struct cluster_member 
         if (known != NULL && ha->cluster.pause_index != 0) {
             memcpy(member->name, known->name, sizeof member->name);
         }
-        return known == NULL || !same_member(known, member);
+        return known == NULL || !cluster_same_member(known, member);
     }
     if (known == NULL || known->absent_wall_ms != 0 || !ha_is_absent(ha, node) ||
         time_since(ha->now_ms, ha->led_since_ms) < HA_ABSENT_MS ||

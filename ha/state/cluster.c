@@ -397,6 +397,14 @@ bool cluster_goes_on(const struct cluster *cluster)
     return before != NULL && before->node == last->node && is_over_before(cluster, before);
 }
 
+bool cluster_same_member(const struct cluster_member *a, const struct cluster_member *b)
+{
+    return a->data_dir_id == b->data_dir_id && a->witness == b->witness &&
+           a->pg_port == b->pg_port && a->level == b->level &&
+           a->absent_wall_ms == b->absent_wall_ms && text_equal(a->name, b->name) &&
+           text_equal(a->pg_host, b->pg_host) && text_equal(a->api_url, b->api_url);
+}
+
 uint64_t cluster_ttl_max(const struct cluster *cluster)
 {
     return cluster->ttl_ms > cluster->ttl_other_ms ? cluster->ttl_ms : cluster->ttl_other_ms;

@@ -336,6 +336,9 @@ bool cluster_older_is_over(const struct cluster *cluster);
  * than that epoch can still run. */
 bool cluster_goes_on(const struct cluster *cluster);
 
+/* True if both say the same of a member. Its id is not compared. */
+bool cluster_same_member(const struct cluster_member *a, const struct cluster_member *b);
+
 /* The longest ttl that this state names. A wait must cover it. */
 uint64_t cluster_ttl_max(const struct cluster *cluster);
 

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "ha/state/fields_msgpack.h"
+#include "ha/state/status_fields.h"
 
 /* 7 is a state that others know and we never have. */
 
@@ -22,123 +23,16 @@ static const struct field message_fields[] = {
 };
 static const struct field_table message_table = FIELD_TABLE("message", message_fields);
 
+#define FIELD_POSITION FIELDS_POSITION
+#define FIELD_MEMBER   FIELDS_MEMBER
+
 static const struct field status_fields[] = {
-    FIELD_UINT("start", struct ha_status, start_id),
-    FIELD_UINT("started", struct ha_status, start_wall_ms),
-    FIELD_UINT("number", struct ha_status, number),
-    FIELDS_MEMBER("member.", struct ha_status, member),
-
-    FIELD_UINT("log.epoch", struct ha_status, log_epoch),
-    FIELD_UINT("applied", struct ha_status, applied_index),
-    FIELD_BOOL("checked", struct ha_status, position_checked),
-
-    FIELD_UINT("suspects", struct ha_status, suspects_epoch),
-    FIELD_UINT("wait", struct ha_status, wait_left_ms),
-
-    FIELD_ENUM("data", struct ha_status, data, FIELD_UP_TO(PG_DATA_BROKEN), PG_DATA_UNKNOWN),
-    FIELD_ENUM("run", struct ha_status, run, FIELD_UP_TO(PG_RUN_DYING), PG_RUN_UNKNOWN),
-    FIELD_UINT("system", struct ha_status, system_identifier),
-    FIELD_BOOL("writable", struct ha_status, writable),
-    FIELD_UINT("writable.epoch", struct ha_status, writable_epoch),
-    FIELD_BOOL("recovery", struct ha_status, in_recovery),
-    FIELD_BOOL("left_alone", struct ha_status, left_alone),
-    FIELDS_POSITION("", struct ha_status, position),
-    FIELD_UINT("received", struct ha_status, received_lsn),
-    FIELD_UINT("replayed", struct ha_status, replayed_lsn),
-    FIELD_INT("replayed.wall", struct ha_status, replayed_wall_ms),
-    FIELD_BOOL("receiver", struct ha_status, receiver_running),
-    FIELD_BOOL("streaming", struct ha_status, streaming),
-    FIELD_BOOL("paused", struct ha_status, replay_paused),
-    FIELD_BOOL("restores", struct ha_status, restores_wal),
-    FIELD_BOOL("alone", struct ha_status, commits_alone),
-    FIELD_UINT("bypassed", struct ha_status, bypassed_lsn),
-    FIELD_UINT("old_copy", struct ha_status, old_copy_wall_ms),
-    FIELD_BOOL("primary", struct ha_status, was_primary),
-    FIELD_BOOL("clone.wanted", struct ha_status, wants_clone),
-    FIELD_UINT("marker", struct ha_status, marker_epoch),
-    FIELD_UINT("follows", struct ha_status, follows_epoch),
-    FIELD_TEXT("progress", struct ha_status, progress),
-    FIELD_UINT("progressed", struct ha_status, progressed_ago_ms),
-
-    FIELD_UINT("pledged", struct ha_status, pledged_epoch),
-    FIELDS_POSITION("pledged.", struct ha_status, pledged_position),
-    FIELD_BOOL("lost_wal", struct ha_status, lost_wal),
-    FIELD_BOOL("reset", struct ha_status, was_reset),
-    FIELD_BOOL("torn", struct ha_status, torn),
-    FIELD_BOOL("more", struct ha_status, may_have_more),
-    FIELD_BOOL("replay_stands", struct ha_status, replay_stands),
-    FIELD_BOOL("new_pause", struct ha_status, wants_new_pause),
-    FIELD_BOOL("no_pause", struct ha_status, guard_refuses_pause),
-
-    FIELD_UINT("ready", struct ha_status, ready_epoch),
-    FIELDS_POSITION("ready.", struct ha_status, ready_at),
-    FIELD_UINT("refused", struct ha_status, refused_epoch),
-    FIELD_UINT("stopped", struct ha_status, stopped.epoch),
-    FIELD_BOOL("stopped.planned", struct ha_status, stopped.planned),
-    FIELD_BOOL("stopped.restart", struct ha_status, stopped.restart),
-    FIELD_ENUM(
-        "stopped.stay", struct ha_status, stopped.stay, FIELD_UP_TO(HA_STAY_UNKNOWN),
-        HA_STAY_UNKNOWN),
-    FIELDS_POSITION("stopped.", struct ha_status, stopped.end),
-    FIELD_BOOL("stopped.final", struct ha_status, stopped.end_final),
-    FIELD_UINT("stopped.redo", struct ha_status, stopped.redo_bytes),
-    FIELD_UINT("guarded", struct ha_status, guarded_epoch),
-    FIELD_UINT("guarded.pause", struct ha_status, guarded_pause),
-    FIELD_UINT("unfit", struct ha_status, unfit_epoch),
-    FIELD_TEXT("unfit.why", struct ha_status, why_unfit),
-
-    FIELD_BOOL("novote", struct ha_status, novote),
-    FIELD_BOOL("nofailover", struct ha_status, nofailover),
-    FIELD_INT("priority", struct ha_status, failover_priority),
-    FIELD_BOOL("noloadbalance", struct ha_status, noloadbalance),
-    FIELD_BOOL("clonefrom", struct ha_status, clonefrom),
-    FIELD_BOOL("nostream", struct ha_status, nostream),
-    FIELD_BOOL("fetches", struct ha_status, may_fetch),
-    FIELD_TEXT("replicatefrom", struct ha_status, replicatefrom),
-    FIELD_UINT("upstream", struct ha_status, upstream),
-    FIELD_BOOL("nosync", struct ha_status, nosync),
-    FIELD_INT("sync.priority", struct ha_status, sync_priority),
-    FIELD_BOOL("bootstrap", struct ha_status, can_bootstrap),
-    FIELD_BOOL("config", struct ha_status, has_first_config),
-    FIELD_BOOL("shut_out", struct ha_status, shut_out),
-    FIELD_BOOL("restored", struct ha_status, restored),
-    FIELD_BOOL("watchdog.failed", struct ha_status, watchdog_failed),
-    FIELD_UINT("rings", struct ha_status, guard_rings),
-    FIELD_UINT("server", struct ha_status, server_version),
-    FIELD_ENUM("state", struct ha_status, state, FIELD_UP_TO(HA_STATE_CRASHED), HA_STATE_UNKNOWN),
-    FIELD_ENUM(
-        "role", struct ha_status, role, FIELD_UP_TO(HA_ROLE_STANDBY_LEADER), HA_ROLE_UNKNOWN),
-    FIELD_BOOL("pending", struct ha_status, pending_restart),
-    FIELD_BOOL("leaving", struct ha_status, leaving),
-    FIELD_BOOL("stopping", struct ha_status, stopping),
-    FIELD_UINT("restart.at", struct ha_status, restart.at_wall_ms),
-    FIELD_BOOL("restart.pending", struct ha_status, restart.pending_only),
-    FIELD_TEXT("restart.role", struct ha_status, restart.role),
-    FIELD_UINT("restart.below", struct ha_status, restart.below_version),
-    FIELD_UINT("restart.timeout", struct ha_status, restart.timeout_ms),
-    FIELD_UINT("hold", struct ha_status, hold),
-    FIELD_BOOL("pooler", struct ha_status, has_pooler),
-    FIELD_UINT("held", struct ha_status, held),
-    FIELD_UINT("failed", struct ha_status, failed_epoch),
-    FIELD_UINT("rest", struct ha_status, rest_ms),
-    FIELD_TEXT("failed.why", struct ha_status, why_failed),
-    FIELD_TEXT("nobody.why", struct ha_status, no_grant_reason),
-    FIELD_TEXT("pending.reason", struct ha_status, pending_restart_reason),
-    FIELD_TEXT("settings.refused", struct ha_status, settings_refused),
-    FIELD_TEXT("slots", struct ha_status, permanent_slots),
-    FIELD_UINT("slots.count", struct ha_status, permanent_slot_count),
-    FIELD_UINT("unmade", struct ha_status, unmade_slots.names_crc),
-    FIELD_UINT("unmade.0", struct ha_status, unmade_slots.bits[0]),
-    FIELD_UINT("unmade.1", struct ha_status, unmade_slots.bits[1]),
-    FIELD_UINT("unmade.2", struct ha_status, unmade_slots.bits[2]),
-    FIELD_UINT("unmade.3", struct ha_status, unmade_slots.bits[3]),
-    FIELDS_POSITION("unarchived.", struct ha_status, unarchived),
-    FIELD_BOOL("slots.wait", struct ha_status, slots_wait),
-    FIELD_BOOL("slots.unready", struct ha_status, slots_unready),
-    FIELD_BOOL("stream_refused", struct ha_status, stream_refused),
-    FIELD_TEXT("trouble", struct ha_status, trouble),
-    FIELD_TEXT("tags", struct ha_status, tags),
-    FIELD_TEXT("version", struct ha_status, version),
+#define X(when, kind, key, member) FIELD_##kind(key, struct ha_status, member),
+#define E(when, key, member, last, unknown) \
+    FIELD_ENUM(key, struct ha_status, member, FIELD_UP_TO(last), unknown),
+    STATUS_FIELDS(X, E)
+#undef E
+#undef X
 };
 static const struct field_table status_table = FIELD_TABLE("status", status_fields);
 

@@ -1,0 +1,135 @@
+/*
+ * ha/state/status_fields.h - the one list of the fields of struct ha_status. It says under which
+ * key a field travels, and whether its change is sent at once.
+ */
+#ifndef PGBATON_HA_STATE_STATUS_FIELDS_H
+#define PGBATON_HA_STATE_STATUS_FIELDS_H
+
+#include <stdbool.h>
+
+#include "ha/state/message.h"
+
+/*
+ * X(when, kind, key, member), and for an enum E(when, key, member, its last value, the value that
+ * stands for an unknown one). A key is never used for another purpose. A change is sent
+ *
+ *   AT_ONCE
+ *   IN_CHANGE  at once while the primary changes, because that depends on what each node has
+ *   WHEN_OVER  at once when a countdown begins or ends
+ *   LATER      with the next status, which leaves within a second
+ */
+#define STATUS_FIELDS(X, E)                                                    \
+    X(AT_ONCE, UINT, "start", start_id)                                        \
+    X(LATER, UINT, "started", start_wall_ms)                                   \
+    X(LATER, UINT, "number", number)                                           \
+    X(AT_ONCE, MEMBER, "member.", member)                                      \
+    X(AT_ONCE, UINT, "log.epoch", log_epoch)                                   \
+    X(LATER, UINT, "applied", applied_index)                                   \
+    X(AT_ONCE, BOOL, "checked", position_checked)                              \
+    X(AT_ONCE, UINT, "suspects", suspects_epoch)                               \
+    X(WHEN_OVER, UINT, "wait", wait_left_ms)                                   \
+    E(AT_ONCE, "data", data, PG_DATA_BROKEN, PG_DATA_UNKNOWN)                  \
+    E(AT_ONCE, "run", run, PG_RUN_DYING, PG_RUN_UNKNOWN)                       \
+    X(AT_ONCE, UINT, "system", system_identifier)                              \
+    X(AT_ONCE, BOOL, "writable", writable)                                     \
+    X(AT_ONCE, UINT, "writable.epoch", writable_epoch)                         \
+    X(AT_ONCE, BOOL, "recovery", in_recovery)                                  \
+    X(AT_ONCE, BOOL, "left_alone", left_alone)                                 \
+    X(AT_ONCE, UINT, "timeline", position.timeline)                            \
+    X(IN_CHANGE, UINT, "lsn", position.lsn)                                    \
+    X(IN_CHANGE, UINT, "received", received_lsn)                               \
+    X(IN_CHANGE, UINT, "replayed", replayed_lsn)                               \
+    X(IN_CHANGE, INT, "replayed.wall", replayed_wall_ms)                       \
+    X(AT_ONCE, BOOL, "receiver", receiver_running)                             \
+    X(AT_ONCE, BOOL, "streaming", streaming)                                   \
+    X(AT_ONCE, BOOL, "paused", replay_paused)                                  \
+    X(AT_ONCE, BOOL, "restores", restores_wal)                                 \
+    X(AT_ONCE, BOOL, "alone", commits_alone)                                   \
+    X(AT_ONCE, UINT, "bypassed", bypassed_lsn)                                 \
+    X(AT_ONCE, UINT, "old_copy", old_copy_wall_ms)                             \
+    X(LATER, BOOL, "primary", was_primary)                                     \
+    X(AT_ONCE, BOOL, "clone.wanted", wants_clone)                              \
+    X(AT_ONCE, UINT, "marker", marker_epoch)                                   \
+    X(AT_ONCE, UINT, "follows", follows_epoch)                                 \
+    X(LATER, TEXT, "progress", progress)                                       \
+    X(LATER, UINT, "progressed", progressed_ago_ms)                            \
+    X(AT_ONCE, UINT, "pledged", pledged_epoch)                                 \
+    X(AT_ONCE, POSITION, "pledged.", pledged_position)                         \
+    X(AT_ONCE, BOOL, "lost_wal", lost_wal)                                     \
+    X(AT_ONCE, BOOL, "reset", was_reset)                                       \
+    X(LATER, BOOL, "torn", torn)                                               \
+    X(AT_ONCE, BOOL, "more", may_have_more)                                    \
+    X(LATER, BOOL, "replay_stands", replay_stands)                             \
+    X(AT_ONCE, BOOL, "new_pause", wants_new_pause)                             \
+    X(LATER, BOOL, "no_pause", guard_refuses_pause)                            \
+    X(AT_ONCE, UINT, "ready", ready_epoch)                                     \
+    X(AT_ONCE, POSITION, "ready.", ready_at)                                   \
+    X(AT_ONCE, UINT, "refused", refused_epoch)                                 \
+    X(AT_ONCE, UINT, "stopped", stopped.epoch)                                 \
+    X(AT_ONCE, BOOL, "stopped.planned", stopped.planned)                       \
+    X(AT_ONCE, BOOL, "stopped.restart", stopped.restart)                       \
+    E(AT_ONCE, "stopped.stay", stopped.stay, HA_STAY_UNKNOWN, HA_STAY_UNKNOWN) \
+    X(AT_ONCE, POSITION, "stopped.", stopped.end)                              \
+    X(AT_ONCE, BOOL, "stopped.final", stopped.end_final)                       \
+    X(AT_ONCE, UINT, "stopped.redo", stopped.redo_bytes)                       \
+    X(AT_ONCE, UINT, "guarded", guarded_epoch)                                 \
+    X(AT_ONCE, UINT, "guarded.pause", guarded_pause)                           \
+    X(AT_ONCE, UINT, "unfit", unfit_epoch)                                     \
+    X(AT_ONCE, TEXT, "unfit.why", why_unfit)                                   \
+    X(AT_ONCE, BOOL, "novote", novote)                                         \
+    X(AT_ONCE, BOOL, "nofailover", nofailover)                                 \
+    X(AT_ONCE, INT, "priority", failover_priority)                             \
+    X(AT_ONCE, BOOL, "noloadbalance", noloadbalance)                           \
+    X(AT_ONCE, BOOL, "clonefrom", clonefrom)                                   \
+    X(AT_ONCE, BOOL, "nostream", nostream)                                     \
+    X(AT_ONCE, BOOL, "fetches", may_fetch)                                     \
+    X(AT_ONCE, TEXT, "replicatefrom", replicatefrom)                           \
+    X(AT_ONCE, UINT, "upstream", upstream)                                     \
+    X(AT_ONCE, BOOL, "nosync", nosync)                                         \
+    X(AT_ONCE, INT, "sync.priority", sync_priority)                            \
+    X(AT_ONCE, BOOL, "bootstrap", can_bootstrap)                               \
+    X(AT_ONCE, BOOL, "config", has_first_config)                               \
+    X(AT_ONCE, BOOL, "shut_out", shut_out)                                     \
+    X(AT_ONCE, BOOL, "restored", restored)                                     \
+    X(AT_ONCE, BOOL, "watchdog.failed", watchdog_failed)                       \
+    X(AT_ONCE, UINT, "rings", guard_rings)                                     \
+    X(AT_ONCE, UINT, "server", server_version)                                 \
+    E(AT_ONCE, "state", state, HA_STATE_CRASHED, HA_STATE_UNKNOWN)             \
+    E(AT_ONCE, "role", role, HA_ROLE_STANDBY_LEADER, HA_ROLE_UNKNOWN)          \
+    X(AT_ONCE, BOOL, "pending", pending_restart)                               \
+    X(AT_ONCE, BOOL, "leaving", leaving)                                       \
+    X(AT_ONCE, BOOL, "stopping", stopping)                                     \
+    X(AT_ONCE, UINT, "restart.at", restart.at_wall_ms)                         \
+    X(LATER, BOOL, "restart.pending", restart.pending_only)                    \
+    X(LATER, TEXT, "restart.role", restart.role)                               \
+    X(LATER, UINT, "restart.below", restart.below_version)                     \
+    X(LATER, UINT, "restart.timeout", restart.timeout_ms)                      \
+    X(AT_ONCE, UINT, "hold", hold)                                             \
+    X(AT_ONCE, BOOL, "pooler", has_pooler)                                     \
+    X(AT_ONCE, UINT, "held", held)                                             \
+    X(AT_ONCE, UINT, "failed", failed_epoch)                                   \
+    X(WHEN_OVER, UINT, "rest", rest_ms)                                        \
+    X(AT_ONCE, TEXT, "failed.why", why_failed)                                 \
+    X(AT_ONCE, TEXT, "nobody.why", no_grant_reason)                            \
+    X(AT_ONCE, TEXT, "pending.reason", pending_restart_reason)                 \
+    X(AT_ONCE, TEXT, "settings.refused", settings_refused)                     \
+    X(LATER, TEXT, "slots", permanent_slots)                                   \
+    X(LATER, UINT, "slots.count", permanent_slot_count)                        \
+    X(AT_ONCE, UINT, "unmade", unmade_slots.names_crc)                         \
+    X(AT_ONCE, UINT, "unmade.0", unmade_slots.bits[0])                         \
+    X(AT_ONCE, UINT, "unmade.1", unmade_slots.bits[1])                         \
+    X(AT_ONCE, UINT, "unmade.2", unmade_slots.bits[2])                         \
+    X(AT_ONCE, UINT, "unmade.3", unmade_slots.bits[3])                         \
+    X(LATER, POSITION, "unarchived.", unarchived)                              \
+    X(LATER, BOOL, "slots.wait", slots_wait)                                   \
+    X(LATER, BOOL, "slots.unready", slots_unready)                             \
+    X(LATER, BOOL, "stream_refused", stream_refused)                           \
+    X(AT_ONCE, TEXT, "trouble", trouble)                                       \
+    X(AT_ONCE, TEXT, "tags", tags)                                             \
+    X(AT_ONCE, TEXT, "version", version)
+
+/* True if `now` differs so from `sent` that it has to leave at once. */
+bool status_is_news(
+    const struct ha_status *sent, const struct ha_status *now, bool primary_changes);
+
+#endif
