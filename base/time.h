@@ -7,6 +7,7 @@
 #ifndef PGBATON_BASE_TIME_H
 #define PGBATON_BASE_TIME_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define TIME_NEVER UINT64_MAX
@@ -21,6 +22,20 @@ static inline uint64_t time_add(uint64_t a_ms, uint64_t span_ms)
 static inline uint64_t time_since(uint64_t a_ms, uint64_t b_ms)
 {
     return a_ms > b_ms ? a_ms - b_ms : 0;
+}
+
+/* Keeps in `since_ms` since when a condition holds; 0: it does not. */
+static inline void time_watch(uint64_t *since_ms, bool holds, uint64_t now_ms)
+{
+    if (!holds || *since_ms == 0) {
+        *since_ms = holds ? now_ms : 0;
+    }
+}
+
+/* True if the condition that time_watch() was told has held for `span_ms`. */
+static inline bool time_has_lasted(uint64_t since_ms, uint64_t span_ms, uint64_t now_ms)
+{
+    return since_ms != 0 && time_since(now_ms, since_ms) >= span_ms;
 }
 
 /* How long to wait after the `count`-th failure in a row: `first_ms` after the first one, and then

@@ -9,6 +9,7 @@
 #include "ha/report/view.h"
 #include "ha/rules/choose.h"
 #include "ha/rules/lease.h"
+#include "ha/rules/turn.h"
 
 #define HA_TAIL_MAX 1024 /* As many entries as Raft's log may hold. */
 #define HA_ASKS_MAX 4
@@ -76,21 +77,12 @@ struct ha_ask {
 struct ha_supply {
     uint64_t lsn;         /* Where its WAL ended at the last look. */
     uint64_t hungry_ms;   /* Since when it lacks WAL and gets none; 0: it gets all. */
-    uint64_t wish_ms;     /* Since when it wants to be cloned; 0: it does not. */
+    struct turn turn;     /* Of such clones. */
     uint64_t clone_epoch; /* In this epoch it is being cloned for this reason; 0: it is not. */
     bool is_copied;       /* The copy is there. It still has to start. */
-    uint64_t cloned_ms;   /* When the last such clone began or ended ... */
-    uint32_t clone_count; /* ... and how many there were. */
     uint32_t copy_count;  /* Clones for whatever reason since it last streamed, ... */
     uint64_t copied_ms;   /* ... when the last one ended, and whose primary was copied. */
     uint64_t copied_epoch;
-};
-
-/* Restarts for copies of logical slots; see copies.c. */
-struct ha_copies {
-    uint64_t wish_ms;       /* Since when a copy waits for one; 0: none does. */
-    uint64_t restarted_ms;  /* When the last one began ... */
-    uint32_t restart_count; /* ... and how many there were since all copies were ready. */
 };
 
 /* A replica that follows another one; see cascade.c. */
@@ -231,7 +223,7 @@ struct ha {
     struct ha_stall log_stall;
     struct ha_stall grantee_stall;
     uint64_t appended_index; /* Of the last entry that entered the log since this daemon started. */
-    struct ha_copies copies;
+    struct turn slot_restart; /* For copies of logical slots; see copies.c. */
     struct ha_cascade cascade;
     struct ha_hold hold;
     uint64_t foreign_ms;   /* Since when a standby runs that somebody else started; 0: none. */
@@ -619,8 +611,9 @@ bool supply_wishes(const struct ha *ha);
 bool supply_is_being_cloned(const struct ha *ha);
 /* True if the copy is not made yet. */
 bool supply_needs_copy(const struct ha *ha);
-/* Begins such a clone. False if it is not the turn of this node. */
-MUST_CHECK bool supply_begin_clone(struct ha *ha);
+/* True if it is the turn of this node for such a clone. */
+bool supply_has_turn(const struct ha *ha);
+void supply_begin_clone(struct ha *ha);
 void supply_clone_ended(struct ha *ha, bool succeeded);
 /* Notes that a copy was made. If this one does not stream either, the next one has to wait, and
  * longer each time. */

@@ -396,12 +396,12 @@ uint64_t rounds_wake(const struct ha *ha)
 void rounds_look(struct ha *ha, const struct pg_facts *facts)
 {
     const bool gets_more = facts->received_lsn > ha->facts.received_lsn;
-    const bool streamed = text_equal(ha->facts.receiver_state, "streaming");
+    const bool streamed = pg_is_streaming(&ha->facts);
 
     if (ha->looked_seen_ms != ha->seen_ms) {
         ha->upstream_ended = false;
     }
-    if (streamed && !text_equal(facts->receiver_state, "streaming")) {
+    if (streamed && !pg_is_streaming(facts)) {
         ha->upstream_ended = true;
     }
     /* What came before the first look may have come before the silence. */

@@ -18,11 +18,6 @@ static void watch(struct ha_stall *stall, uint64_t done, bool has_work, uint64_t
     }
 }
 
-static bool has_lasted(const struct ha *ha, const struct ha_stall *stall, uint64_t span_ms)
-{
-    return stall->since_ms != 0 && time_since(ha->now_ms, stall->since_ms) >= span_ms;
-}
-
 static void watch_grantee(struct ha *ha)
 {
     const struct ha_status *grantee = ha_fresh_status(ha, ha->cluster.last.node);
@@ -48,17 +43,17 @@ void stall_tick(struct ha *ha)
 
 bool stall_holds_grantee(const struct ha *ha)
 {
-    return has_lasted(ha, &ha->grantee_stall, GRANTEE_MS);
+    return time_has_lasted(ha->grantee_stall.since_ms, GRANTEE_MS, ha->now_ms);
 }
 
 bool stall_holds_replay(const struct ha *ha)
 {
-    return has_lasted(ha, &ha->replay_stall, REPLAY_MS);
+    return time_has_lasted(ha->replay_stall.since_ms, REPLAY_MS, ha->now_ms);
 }
 
 const char *stall_explain_log(const struct ha *ha)
 {
-    return has_lasted(ha, &ha->log_stall, LOG_MS)
+    return time_has_lasted(ha->log_stall.since_ms, LOG_MS, ha->now_ms)
                ? "the disk of its raft.data_dir hangs or is full, so this node helps to decide "
                  "nothing: repair it"
                : "";
@@ -66,8 +61,8 @@ const char *stall_explain_log(const struct ha *ha)
 
 const char *stall_explain_replay(const struct ha *ha)
 {
-    return has_lasted(ha, &ha->replay_stall, REPLAY_TOLD_MS) && !ha->facts.replay_delayed &&
-                   !ha->facts.replay_paused
+    return time_has_lasted(ha->replay_stall.since_ms, REPLAY_TOLD_MS, ha->now_ms) &&
+                   !ha->facts.replay_delayed && !ha->facts.replay_paused
                ? "its replay stands still, so it could not take over soon: look at its disks, and "
                  "for queries that hold it up"
                : "";

@@ -129,7 +129,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->replayed_lsn = facts->replayed_lsn;
     status->replayed_wall_ms = facts->replayed_wall_ms;
     status->receiver_running = facts->receiver_running;
-    status->streaming = text_equal(facts->receiver_state, "streaming");
+    status->streaming = pg_is_streaming(facts);
     /* If it is blocked, the server is about to be started again, and nobody should resume it. */
     status->replay_paused = facts->replay_paused && !facts->replay_blocked;
     status->restores_wal = facts->restores_wal;

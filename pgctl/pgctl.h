@@ -274,6 +274,19 @@ struct pg_facts {
     bool watchdog_failed;  /* The watchdog is required and does not work. */
 };
 
+static inline bool pg_is_streaming(const struct pg_facts *facts)
+{
+    return text_equal(facts->receiver_state, "streaming");
+}
+
+/* True if a running standby has told where its WAL ends. What was received is known to the byte.
+ * Without a receiver since the start, the end is known when replay has come to it. */
+static inline bool pg_has_told_end(const struct pg_facts *facts)
+{
+    return facts->replay_idle ||
+           (facts->received_lsn != 0 && facts->received_lsn >= facts->replayed_lsn);
+}
+
 /* The timeline on which the WAL ends; 0: it is not known. */
 static inline uint32_t pg_facts_timeline(const struct pg_facts *facts)
 {

@@ -74,9 +74,7 @@ void cascade_explain(const struct ha *ha, struct text *out)
             out,
             "it streams from the primary: its tag replicatefrom leads by \"%.40s\" back to itself",
             name);
-    } else if (
-        ha->settings.nostream && !ha->facts.restores_wal &&
-        text_equal(ha->facts.receiver_state, "streaming")) {
+    } else if (ha->settings.nostream && !ha->facts.restores_wal && pg_is_streaming(&ha->facts)) {
         text_add(out, "it streams in spite of its tag nostream: there is no restore_command");
     } else if (waits_for_archive(ha)) {
         text_add(
@@ -113,22 +111,16 @@ static bool cascades(const struct ha *ha)
 void cascade_tick(struct ha *ha)
 {
     struct ha_cascade *cascade = &ha->cascade;
-    const bool streams = text_equal(ha->facts.receiver_state, "streaming");
+    const bool streams = pg_is_streaming(&ha->facts);
 
-    if (!cascades(ha) || cascade_is_source(ha, ha->followed.node)) {
-        cascade->lost_ms = 0;
-    } else if (cascade->lost_ms == 0) {
-        cascade->lost_ms = ha->now_ms;
-    }
-    if (!cascades(ha) || (streams && !ha->facts.wal_missing)) {
-        cascade->starved_ms = 0;
-    } else if (cascade->starved_ms == 0) {
-        cascade->starved_ms = ha->now_ms;
-    }
+    time_watch(
+        &cascade->lost_ms, cascades(ha) && !cascade_is_source(ha, ha->followed.node), ha->now_ms);
+    time_watch(
+        &cascade->starved_ms, cascades(ha) && (!streams || ha->facts.wal_missing), ha->now_ms);
     if (ha->facts.wal_missing && cascades(ha)) {
         cascade->left_ms = ha->now_ms;
     }
-    if (cascade->starved_ms != 0 && time_since(ha->now_ms, cascade->starved_ms) >= STARVED_MS) {
+    if (time_has_lasted(cascade->starved_ms, STARVED_MS, ha->now_ms)) {
         cascade->left_ms = ha->now_ms;
     }
 }

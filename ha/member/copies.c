@@ -10,9 +10,6 @@
 #include "base/time.h"
 #include "ha/ha_impl.h"
 
-/* After this time each node knows which other nodes want to restart. */
-#define WISH_MS 2000
-
 /* A replica that does not come back is not waited for any longer. */
 #define AWAY_MS 60000
 
@@ -21,17 +18,14 @@
 
 void copies_tick(struct ha *ha)
 {
-    struct ha_copies *copies = &ha->copies;
-    const bool streams = text_equal(ha->facts.receiver_state, "streaming");
+    const bool streams = pg_is_streaming(&ha->facts);
     const bool is_paused = ha->dynamic.pause || pause_stands(ha);
 
-    if (!ha->facts.slots_wait || !streams || is_paused || ha->slots.needs_no_copies) {
-        copies->wish_ms = 0;
-    } else if (copies->wish_ms == 0) {
-        copies->wish_ms = ha->now_ms;
-    }
+    time_watch(
+        &ha->slot_restart.wish_ms,
+        ha->facts.slots_wait && streams && !is_paused && !ha->slots.needs_no_copies, ha->now_ms);
     if (streams && ha->facts.slots_ready) {
-        copies->restart_count = 0;
+        ha->slot_restart.count = 0;
     }
 }
 
@@ -51,7 +45,7 @@ static bool is_missed(const struct ha *ha, const struct ha_status *other)
 
 static bool is_another_first(const struct ha *ha)
 {
-    const bool is_patient = time_since(ha->now_ms, ha->copies.wish_ms) < AWAY_MS;
+    const bool is_patient = time_since(ha->now_ms, ha->slot_restart.wish_ms) < AWAY_MS;
 
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const uint64_t id = ha->cluster.members[i].id;
@@ -69,17 +63,14 @@ static bool is_another_first(const struct ha *ha)
 
 bool copies_begin_restart(struct ha *ha)
 {
-    struct ha_copies *copies = &ha->copies;
+    struct turn *turn = &ha->slot_restart;
 
-    if (copies->wish_ms == 0 || ha_is_moving(ha) ||
-        time_since(ha->now_ms, copies->wish_ms) < WISH_MS ||
-        time_since(ha->now_ms, copies->restarted_ms) <
-            time_pause(PAUSE_FIRST_MS, copies->restart_count, PAUSE_MOST_MS) ||
+    if (!turn_is_announced(turn, ha->now_ms) || ha_is_moving(ha) ||
+        turn_backoff_ms(turn, PAUSE_FIRST_MS, PAUSE_MOST_MS, ha->now_ms) > 0 ||
         is_another_first(ha)) {
         return false;
     }
-    copies->restart_count++;
-    copies->restarted_ms = ha->now_ms;
-    copies->wish_ms = 0;
+    turn_begin(turn, ha->now_ms);
+    turn->wish_ms = 0;
     return true;
 }

@@ -28,8 +28,7 @@
 static bool keeps_up(const struct pg_facts *facts)
 {
     return facts->run == PG_RUN_UP && facts->sql_ok && facts->in_recovery &&
-           text_equal(facts->receiver_state, "streaming") &&
-           facts->replayed_lsn + HOLDS_BEHIND_LSN >= facts->received_lsn;
+           pg_is_streaming(facts) && facts->replayed_lsn + HOLDS_BEHIND_LSN >= facts->received_lsn;
 }
 
 /* What was copied since does not end for the reasons of the files before it. */
@@ -41,7 +40,7 @@ static bool has_died(const struct ha *ha)
 
 bool damage_holds(const struct ha *ha)
 {
-    return ha->damage.steady_ms != 0 && time_since(ha->now_ms, ha->damage.steady_ms) >= HOLDS_MS;
+    return time_has_lasted(ha->damage.steady_ms, HOLDS_MS, ha->now_ms);
 }
 
 bool damage_is_found(const struct ha *ha)
@@ -74,11 +73,7 @@ void damage_tick(struct ha *ha)
 {
     struct ha_damage *damage = &ha->damage;
 
-    if (!keeps_up(&ha->facts)) {
-        damage->steady_ms = 0;
-    } else if (damage->steady_ms == 0) {
-        damage->steady_ms = ha->now_ms;
-    }
+    time_watch(&damage->steady_ms, keeps_up(&ha->facts), ha->now_ms);
     if (damage_holds(ha)) {
         damage->deaths = 0;
     }

@@ -185,7 +185,7 @@ static void forgive_failures(struct ha *ha)
     /* A fork may stream as if all were well. */
     if (ha->failures == 0 && ha->failed_in_a_row == 0 && ha->facts.run == PG_RUN_UP &&
         !ha->facts.record.forked && (ha->diverged_epoch == 0 || ha->diverged_epoch != epoch) &&
-        (ha->facts.writable || text_equal(ha->facts.receiver_state, "streaming"))) {
+        (ha->facts.writable || pg_is_streaming(&ha->facts))) {
         ha->why_failed[0] = '\0';
     }
 }

@@ -113,14 +113,6 @@ static bool may_cut(const struct ha *ha)
     return old != NULL && old->stopped.epoch == last->epoch;
 }
 
-static bool replay_is_told(const struct pg_facts *facts)
-{
-    /* What was received is known to the byte; without a receiver since the start, the end is
-     * known when replay has come to it. */
-    return facts->replay_idle ||
-           (facts->received_lsn != 0 && facts->received_lsn >= facts->replayed_lsn);
-}
-
 bool standby_may_have_more(const struct ha *ha, uint64_t lsn)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -129,7 +121,7 @@ bool standby_may_have_more(const struct ha *ha, uint64_t lsn)
     if (ha->action.kind == PG_ACTION_REWIND || ha->action.kind == PG_ACTION_CLONE) {
         return true; /* pg_rewind even copies WAL that its source has not synced. */
     }
-    return facts->run != PG_RUN_STOPPED && !writes && !replay_is_told(facts) &&
+    return facts->run != PG_RUN_STOPPED && !writes && !pg_has_told_end(facts) &&
            !(ha->started_end_is_exact && lsn >= ha->started_end.lsn);
 }
 
@@ -137,7 +129,7 @@ bool standby_may_have_more(const struct ha *ha, uint64_t lsn)
  * resumes it. */
 static bool replay_keeps_end(const struct pg_facts *facts)
 {
-    return facts->replay_paused && !facts->replay_blocked && !replay_is_told(facts);
+    return facts->replay_paused && !facts->replay_blocked && !pg_has_told_end(facts);
 }
 
 static void pledge_with(struct ha *ha, struct pg_position position)
@@ -221,7 +213,7 @@ static void pledge(struct ha *ha)
         }
         return;
     }
-    if (facts->run == PG_RUN_UP && facts->sql_ok && replay_is_told(facts)) {
+    if (facts->run == PG_RUN_UP && facts->sql_ok && pg_has_told_end(facts)) {
         pledge_with(ha, postgres_position(ha));
     } else if (
         facts->replay_delayed && !ha->settings.nofailover &&
@@ -653,7 +645,8 @@ static void follow_stopped(struct ha *ha, const struct pg_upstream *upstream)
     }
     if (rejoin != REJOIN_FOLLOW) {
         mend(ha, rejoin, upstream);
-    } else if (supply_begin_clone(ha)) {
+    } else if (supply_has_turn(ha)) {
+        supply_begin_clone(ha);
         rebuild(ha, PG_ACTION_CLONE, upstream, is_damaged);
     } else if (!supply_wishes(ha)) {
         start_standby(ha, "to follow the primary"); /* If its end is past the line, we shall see. */
@@ -695,7 +688,8 @@ static bool is_end_open(const struct ha *ha, const struct pg_upstream *upstream)
     if (end.timeline < upstream->timeline && end.lsn > upstream->marker_lsn) {
         return true;
     }
-    return !replay_is_told(&ha->facts) && !(ha->started_end.lsn != 0 && ha->started_end_is_exact) &&
+    return !pg_has_told_end(&ha->facts) &&
+           !(ha->started_end.lsn != 0 && ha->started_end_is_exact) &&
            end.timeline != upstream->timeline;
 }
 
@@ -763,7 +757,7 @@ bool standby_has_nothing_of_its_own(const struct ha *ha)
 /* A stream that runs is kept: the server may take its new address only when it is restarted. */
 static bool has_moved(const struct ha *ha, const struct pg_upstream *upstream)
 {
-    return !text_equal(ha->facts.receiver_state, "streaming") &&
+    return !pg_is_streaming(&ha->facts) &&
            (ha->followed.port != upstream->port || !text_equal(ha->followed.host, upstream->host));
 }
 
@@ -800,7 +794,7 @@ static bool seeks_lost_timeline(const struct ha *ha, const struct pg_upstream *u
 static bool may_seek_lost_timeline(const struct ha *ha, const struct pg_upstream *upstream)
 {
     return ha->sought_epoch != upstream->epoch && !upstream->unproven &&
-           postgres_position(ha).timeline < upstream->timeline && replay_is_told(&ha->facts) &&
+           postgres_position(ha).timeline < upstream->timeline && pg_has_told_end(&ha->facts) &&
            time_since(ha->now_ms, ha->followed_ms) >= NO_STREAM_MS &&
            cluster_has_branch_after(&ha->cluster, ha->facts.record.marker_epoch);
 }
@@ -813,7 +807,7 @@ static bool may_hide_namesake(const struct ha *ha, const struct pg_upstream *ups
         cluster_grant_of(&ha->cluster, ha->facts.record.marker_epoch);
 
     return upstream->unproven && writer != NULL && !writer->standby &&
-           !replay_is_told(&ha->facts) && !(ha->started_end.lsn != 0 && ha->started_end_is_exact);
+           !pg_has_told_end(&ha->facts) && !(ha->started_end.lsn != 0 && ha->started_end_is_exact);
 }
 
 static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
@@ -821,13 +815,13 @@ static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
     const struct pg_facts *facts = &ha->facts;
     const struct pg_upstream source = find_source(ha, upstream);
     const bool follows = follows_already(ha, &source);
-    const bool streams = text_equal(facts->receiver_state, "streaming");
+    const bool streams = pg_is_streaming(facts);
     enum rejoin rejoin = REJOIN_FOLLOW;
 
     if (follows && streams && !facts->record.forked) {
         return;
     }
-    if (replay_is_told(facts)) {
+    if (pg_has_told_end(facts)) {
         ha->replayed_start_id = facts->start_id;
         ha->replayed_end_lsn = postgres_position(ha).lsn;
     }
@@ -837,7 +831,7 @@ static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
     /* Also of one that follows and gets nothing: what the upstream before still sent while this was
      * decided may lie past the line. It may even have a receiver, which asks for more for ever. */
     if (!is_on_line_anyway(ha, upstream)) {
-        if (!replay_is_told(facts)) {
+        if (!pg_has_told_end(facts)) {
             return; /* Where its own WAL ends is known when it has replayed it. */
         }
         rejoin =
@@ -854,7 +848,8 @@ static void follow_running(struct ha *ha, const struct pg_upstream *upstream)
         action_stop_server(ha, PG_STOP_FAST, "only a restart ends its search for a lost timeline");
     } else if (!follows) { /* NOLINT(bugprone-branch-clone): the order of the cases matters. */
         follow_now(ha, &source);
-    } else if (!facts->receiver_running && supply_begin_clone(ha)) {
+    } else if (!facts->receiver_running && supply_has_turn(ha)) {
+        supply_begin_clone(ha);
         rebuild(ha, PG_ACTION_CLONE, upstream, wal_is_removed);
     } else if (
         upstream->unproven && (!facts->restores_wal || facts->archive_diverged) &&
@@ -891,7 +886,8 @@ static void follow_starting(struct ha *ha, const struct pg_upstream *upstream)
     if (rejoin != REJOIN_FOLLOW) {
         mend(ha, rejoin, upstream);
     } else if (follows_already(ha, &source)) {
-        if (supply_begin_clone(ha)) {
+        if (supply_has_turn(ha)) {
+            supply_begin_clone(ha);
             rebuild(ha, PG_ACTION_CLONE, upstream, wal_is_removed);
         }
     } else if (upstream->unproven && end_to_follow_from(ha).lsn == 0) {
@@ -967,9 +963,7 @@ static bool awaits_grant(const struct ha *ha, bool lacks_grant, uint64_t *since_
     const bool is_strangers =
         origin->timeline == pg_facts_timeline(&ha->facts) && origin->cluster != ha->raft.cluster;
 
-    if (!lacks_grant || *since_ms == 0) {
-        *since_ms = lacks_grant ? ha->now_ms : 0;
-    }
+    time_watch(since_ms, lacks_grant, ha->now_ms);
     return lacks_grant && !is_strangers && time_since(ha->now_ms, *since_ms) < LATE_GRANT_MS;
 }
 
@@ -1007,7 +1001,8 @@ static void follow(struct ha *ha)
         rebuild(ha, PG_ACTION_CLONE, &upstream, why_clone(ha));
         return;
     }
-    if (facts->lost == PG_LOST_FILES && supply_begin_clone(ha)) {
+    if (facts->lost == PG_LOST_FILES && supply_has_turn(ha)) {
+        supply_begin_clone(ha);
         rebuild(ha, PG_ACTION_CLONE, &upstream, is_damaged);
         return;
     }
@@ -1128,8 +1123,7 @@ static void remember_if_disowned(struct ha *ha)
     const struct ha_status *leader = leader_of_our_epoch(ha);
     const bool has_no_upstream = ha->cluster.phase == CLUSTER_REVOKED &&
                                  (facts->run == PG_RUN_STOPPED || !facts->conninfo_set);
-    const bool has_only_archive =
-        facts->restores_wal && !text_equal(facts->receiver_state, "streaming");
+    const bool has_only_archive = facts->restores_wal && !pg_is_streaming(facts);
     const bool is_disowned = (has_no_upstream || has_only_archive) && postgres_is_disowned(ha) &&
                              leader != NULL && leader->applied_index <= ha->applied_index;
 

@@ -21,9 +21,6 @@
 
 #define STARVED_MS 10000 /* Statuses and facts are a second old, and a receiver may reconnect. */
 
-/* After this time each node knows which other nodes want to be cloned. */
-#define WISH_MS 2000
-
 /* A new copy has to be up before the next node is cloned. One that does not start is not waited for
  * any longer. */
 #define START_MS 60000
@@ -68,9 +65,7 @@ static bool lacks_wal_for_ever(const struct ha *ha)
 
 static uint64_t pause_left_ms(const struct ha *ha)
 {
-    const uint64_t pause_ms = time_pause(PAUSE_FIRST_MS, ha->supply.clone_count, PAUSE_MOST_MS);
-
-    return time_since(pause_ms, time_since(ha->now_ms, ha->supply.cloned_ms));
+    return turn_backoff_ms(&ha->supply.turn, PAUSE_FIRST_MS, PAUSE_MOST_MS, ha->now_ms);
 }
 
 /* A replica that streams is on the line of the primary, and lacks no WAL for ever. */
@@ -168,7 +163,7 @@ static bool is_clone_over(const struct ha *ha)
     /* The next primary may still have what the last one has removed. */
     return supply->clone_epoch != ha->cluster.epoch ||
            (supply->is_copied && ((ha->facts.run == PG_RUN_UP && ha->facts.sql_ok) ||
-                                  time_since(ha->now_ms, supply->cloned_ms) >= START_MS));
+                                  time_since(ha->now_ms, supply->turn.last_ms) >= START_MS));
 }
 
 void supply_tick(struct ha *ha)
@@ -185,11 +180,7 @@ void supply_tick(struct ha *ha)
         supply->copy_count = 0;
     }
     explain(ha);
-    if (!wants_clone(ha)) {
-        supply->wish_ms = 0;
-    } else if (supply->wish_ms == 0) {
-        supply->wish_ms = ha->now_ms;
-    }
+    time_watch(&supply->turn.wish_ms, wants_clone(ha), ha->now_ms);
     if (is_clone_over(ha)) {
         supply->clone_epoch = 0;
     }
@@ -197,12 +188,12 @@ void supply_tick(struct ha *ha)
 
 bool supply_is_cut_off(const struct ha *ha, uint64_t now_ms)
 {
-    return ha->supply.hungry_ms != 0 && time_since(now_ms, ha->supply.hungry_ms) >= STARVED_MS;
+    return time_has_lasted(ha->supply.hungry_ms, STARVED_MS, now_ms);
 }
 
 bool supply_wishes(const struct ha *ha)
 {
-    return ha->supply.wish_ms != 0;
+    return ha->supply.turn.wish_ms != 0;
 }
 
 bool supply_is_being_cloned(const struct ha *ha)
@@ -231,33 +222,34 @@ static bool is_another_first(const struct ha *ha)
     return false;
 }
 
-bool supply_begin_clone(struct ha *ha)
+bool supply_has_turn(const struct ha *ha)
+{
+    return turn_is_announced(&ha->supply.turn, ha->now_ms) && !is_another_first(ha);
+}
+
+void supply_begin_clone(struct ha *ha)
 {
     struct ha_supply *supply = &ha->supply;
 
-    if (supply->wish_ms == 0 || time_since(ha->now_ms, supply->wish_ms) < WISH_MS ||
-        is_another_first(ha)) {
-        return false;
-    }
     ASSERT(supply->clone_epoch == 0);
-    supply->clone_count =
-        time_since(ha->now_ms, supply->cloned_ms) >= FORGET_MS ? 1 : supply->clone_count + 1;
-    supply->cloned_ms = ha->now_ms;
+    if (time_since(ha->now_ms, supply->turn.last_ms) >= FORGET_MS) {
+        supply->turn.count = 0;
+    }
+    turn_begin(&supply->turn, ha->now_ms);
     supply->clone_epoch = ha->cluster.epoch;
     supply->is_copied = false;
-    return true;
 }
 
 void supply_clone_ended(struct ha *ha, bool succeeded)
 {
     ASSERT(supply_needs_copy(ha));
-    ha->supply.cloned_ms = ha->now_ms;
+    ha->supply.turn.last_ms = ha->now_ms;
     ha->supply.is_copied = succeeded;
     if (!succeeded) {
         ha->supply.clone_epoch = 0; /* It is the turn of the others. */
     }
     if (!succeeded && ha->facts.why_not_kept[0] != '\0') {
-        ha->supply.clone_count = 0; /* It waits for room or for spare copies, and for no time. */
+        ha->supply.turn.count = 0; /* It waits for room or for spare copies, and for no time. */
     }
 }
 

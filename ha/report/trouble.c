@@ -65,7 +65,7 @@ static void tell_faults(const struct ha *ha, struct text *out)
     }
     offer(out, ha->settings.fault);
     offer(out, stall_explain_replay(ha));
-    if (supply_is_cut_off(ha, ha->now_ms) && text_equal(facts->receiver_state, "streaming")) {
+    if (supply_is_cut_off(ha, ha->now_ms) && pg_is_streaming(facts)) {
         offer(
             out, "it is connected, but gets no WAL although the primary writes: look at the "
                  "network, its disk, and its WAL sender");

@@ -87,8 +87,7 @@ const char *ha_replication_state(bool streaming, bool restores_wal)
 static const char *replication_state(const struct pg_facts *facts)
 {
     return facts->run == PG_RUN_UP && facts->in_recovery
-               ? ha_replication_state(
-                     text_equal(facts->receiver_state, "streaming"), facts->restores_wal)
+               ? ha_replication_state(pg_is_streaming(facts), facts->restores_wal)
                : "";
 }
 
@@ -130,7 +129,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .running = facts->run == PG_RUN_UP && !facts->mute && ha->action.kind != PG_ACTION_STOP,
         .replica = fit && facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
                    !facts->keeps_clients_out && ha->action.kind != PG_ACTION_PROMOTE,
-        .streaming = text_equal(facts->receiver_state, "streaming"),
+        .streaming = pg_is_streaming(facts),
         .sync_standby = is_waited_for && !sync_is_quorum(ha),
         .quorum_standby = is_waited_for && sync_is_quorum(ha),
         .cut_off = supply_is_cut_off(ha, now_ms),

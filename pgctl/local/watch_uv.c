@@ -302,7 +302,7 @@ static void ask_settings(struct local *local)
 /* A receiver says so before the upstream has refused it. The next one has another pid. */
 static void note_stream(struct local *local)
 {
-    const bool streams = text_equal(local->facts.receiver_state, "streaming");
+    const bool streams = pg_is_streaming(&local->facts);
     const int32_t pid = streams ? local->memory.receiver_pid : 0;
 
     if (pid != local->streaming_pid) {
@@ -371,7 +371,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     /* It was promoted, by us or by somebody else, and PostgreSQL has removed standby.signal. */
     local->unprotected =
         local->unprotected || (!local->is_free && !facts->in_recovery && !facts->writable);
-    if (facts->in_recovery && !local->busy && text_equal(facts->receiver_state, "streaming") &&
+    if (facts->in_recovery && !local->busy && pg_is_streaming(facts) &&
         local->memory.receiver_pid != local->stale_receiver) {
         watch_note_epoch(
             local,

@@ -226,7 +226,7 @@ static bool has_old_address(const struct local *local)
     struct text text;
 
     if (!local->facts.in_recovery || !local->following || !local->edits.has_written ||
-        local->edits.conninfo[0] == '\0' || text_equal(local->facts.receiver_state, "streaming")) {
+        local->edits.conninfo[0] == '\0' || pg_is_streaming(&local->facts)) {
         return false;
     }
     text_init(&text, conninfo, sizeof conninfo);

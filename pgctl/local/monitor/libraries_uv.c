@@ -302,7 +302,7 @@ static void try_upstream(struct local *local, const struct conf_user *user)
 static bool streams_here(const struct local *local)
 {
     return local->facts.in_recovery && local->following && !local->upstream.remote &&
-           text_equal(local->facts.receiver_state, "streaming");
+           pg_is_streaming(&local->facts);
 }
 
 static void on_connected(void *owner)

@@ -330,8 +330,7 @@ static bool gets_wal(struct local *local)
     const struct pg_facts *facts = &local->facts;
     struct missing *missing = &local->missing;
     /* It begins anew with the segment, and is soon where it was: else the other one has no more. */
-    const bool streams = text_equal(facts->receiver_state, "streaming") &&
-                         facts->received_lsn >= facts->replayed_lsn;
+    const bool streams = pg_is_streaming(facts) && facts->received_lsn >= facts->replayed_lsn;
     const bool has_streamed = missing->streamed;
     const bool has_moved = facts->position.lsn != missing->lsn;
     const bool is_useless =

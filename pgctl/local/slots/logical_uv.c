@@ -632,9 +632,8 @@ static bool is_due(const struct local *local)
 void logical_tend(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
-    const bool has_role = facts->in_recovery
-                              ? local->following && text_equal(facts->receiver_state, "streaming")
-                              : facts->writable;
+    const bool has_role =
+        facts->in_recovery ? local->following && pg_is_streaming(facts) : facts->writable;
     struct err err;
 
     explain_making(local);
