@@ -8,6 +8,7 @@
 #include "ha/ha.h"
 #include "ha/report/view.h"
 #include "ha/rules/choose.h"
+#include "ha/rules/flaws.h"
 #include "ha/rules/lease.h"
 #include "ha/rules/turn.h"
 
@@ -413,8 +414,6 @@ const char *standstill_why_stop(const struct ha *ha);
 
 /* status.c */
 enum ha_member_role member_role_now(const struct ha *ha);
-/* True if its data have WAL that no other node has, and so are good only for pg_rewind. */
-bool status_has_useless_fork(const struct ha *ha);
 void status_fill(const struct ha *ha, struct ha_status *status);
 void status_receive(struct ha *ha, const struct ha_message *message);
 void status_tick(struct ha *ha);
@@ -434,26 +433,7 @@ uint64_t postgres_marker(const struct ha *ha);
 bool postgres_needs_bootstrap(const struct ha *ha);
 /* True if this grant was for the files that are here, not for those of which they are a copy. */
 bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *grant);
-/* True if somebody started a PostgreSQL with these files as a primary, without a promotion. What it
- * wrote has the timeline of the real primary, but other content. Only a rewind or a new copy
- * repairs that. */
-bool postgres_is_forked(const struct ha *ha);
-/* Rule 36: its WAL is on a timeline that no primary of this cluster has begun. An archive brings
- * one, if a copy of the cluster was promoted and writes there too. */
-bool postgres_is_disowned(const struct ha *ha);
-/* It is disowned, or has WAL that was written for other tables than its own (rule 35). */
-bool postgres_has_alien_wal(const struct ha *ha);
 
-/* Rule 33: somebody has run pg_resetwal on these files. Their WAL has none of the last commits, and
- * its end says nothing about them. */
-bool postgres_was_reset(const struct ha *ha);
-
-/* This daemon has made these files for a new cluster, but a node with data came in time. */
-bool postgres_was_made_in_vain(const struct ha *ha);
-
-/* Somebody has restored a backup, and synchronous rules may name its id: a backup has that of the
- * files from which it was made. It lacks what those have confirmed since (rule 33). */
-bool postgres_is_old_backup(const struct ha *ha);
 /* True if the high-water mark of this data directory lies beyond `end_lsn` (rule 33). */
 bool postgres_has_had_more(const struct ha *ha, uint64_t end_lsn);
 /* This node could not become writable under its grant, so the leader has to choose another node. */
@@ -471,6 +451,16 @@ void action_start(struct ha *ha, struct pg_action action, const char *why);
 bool action_may_start(const struct ha *ha);
 /* Stops the server, in place of any other action. It does nothing if a stop is already running. */
 void action_stop_server(struct ha *ha, enum pg_stop how, const char *why);
+
+/* datadir.c: what is wrong with the data directory. `asked` is a mask of enum flaw. */
+/* Those of these flaws that it has. */
+uint32_t datadir_judge(const struct ha *ha, uint32_t asked);
+/* True if it has any of them. */
+bool datadir_has(const struct ha *ha, uint32_t asked);
+/* The sentence of the first one that it has; NULL: it has none of them. */
+const char *datadir_explain(const struct ha *ha, uint32_t asked);
+/* True if the last that wrote WAL into these files was their own server. */
+bool datadir_wrote_last(const struct ha *ha);
 
 /* unguarded.c: a writable server that no guard would end. */
 bool unguarded_runs(const struct ha *ha);
@@ -621,7 +611,9 @@ void supply_note_copy(struct ha *ha);
 bool supply_may_copy(const struct ha *ha);
 /* True if two other nodes of this cluster run with whole data. */
 bool supply_has_spare_copies(const struct ha *ha);
-/* True if a rewind or clone that nobody has asked for has to wait. Then `why_failed` says why. */
+/* Why a rewind or clone that nobody has asked for has to wait; NULL: it may begin. */
+const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind);
+/* True if it has to wait. Then `why_failed` says why. */
 bool supply_holds_back(struct ha *ha, enum pg_action_kind kind);
 
 /* --- tail.c --- */
@@ -683,8 +675,6 @@ struct pg_action grantee_action(const struct ha *ha, enum pg_action_kind kind);
 /* How long a planned stop may take before it becomes an immediate one. */
 uint64_t grantee_stop_patience(const struct ha *ha);
 void standby_plan(struct ha *ha);
-/* Fills in which member the upstream is, and where its PostgreSQL is reached. */
-void standby_set_server(struct pg_upstream *upstream, const struct cluster_member *member);
 /* What the standby leader does: it follows the primary outside of this cluster. */
 void standby_lead(struct ha *ha);
 #define HA_REMOTE_NAME "the primary of standby_cluster"
@@ -692,8 +682,29 @@ void standby_lead(struct ha *ha);
 bool standby_has_nothing_of_its_own(const struct ha *ha);
 /* True if its server runs, tells this position, and may have WAL behind it that nobody has read. */
 bool standby_may_have_more(const struct ha *ha, uint64_t lsn);
-/* True if its own server wrote last into these files, and their WAL has to reach a mark. */
-bool standby_may_be_torn(const struct ha *ha);
+
+void standby_start(struct ha *ha, const char *why);
+
+/* slots.c, callbacks.c */
+void slots_tick(struct ha *ha);
+void callbacks_tick(struct ha *ha);
+
+/* pledge.c: what a node does while the grant is revoked. */
+void pledge_plan(struct ha *ha);
+
+/* upstream.c: the server that a standby follows or copies. */
+/* Finds the grantee, or for a standby leader the primary outside. False if it cannot be followed
+ * yet. */
+bool upstream_find(const struct ha *ha, struct pg_upstream *upstream);
+void upstream_find_remote(const struct ha *ha, struct pg_upstream *upstream);
+/* Fills in which member the upstream is, and where its PostgreSQL is reached. */
+void upstream_set_server(struct pg_upstream *upstream, const struct cluster_member *member);
+void upstream_choose_clone_source(const struct ha *ha, struct pg_upstream *upstream);
+/* From where this standby would follow; lsn 0: nobody knows. */
+struct pg_position upstream_own_end(const struct ha *ha);
+/* Tells the standby to follow this primary, perhaps through the member that its tag names. */
+void upstream_follow(struct ha *ha, const struct pg_upstream *primary);
+bool upstream_is_followed(const struct ha *ha, const struct pg_upstream *primary);
 
 /* leader.c: how the Raft leader changes the primary, and what the three phases of this share. */
 void leader_tick(struct ha *ha);

@@ -97,23 +97,11 @@ enum ha_member_role member_role_now(const struct ha *ha)
     return HA_ROLE_REPLICA;
 }
 
-/* A fork is good for nothing but pg_rewind: nobody shall choose or copy it. But no new cluster is
- * made where there are data. */
-bool status_has_useless_fork(const struct ha *ha)
-{
-    const struct pg_facts *facts = &ha->facts;
-    const bool is_stopped = facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED;
-
-    return ha->cluster.phase != CLUSTER_NONE &&
-           ((is_stopped ? postgres_is_forked(ha) : facts->record.forked) ||
-            postgres_has_alien_wal(ha));
-}
-
 static void fill_postgres(const struct ha *ha, struct ha_status *status)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    status->data = status_has_useless_fork(ha) ? PG_DATA_PARTIAL : facts->data;
+    status->data = datadir_has(ha, FLAW_REWIND_ONLY) ? PG_DATA_PARTIAL : facts->data;
     status->run = facts->run;
     status->system_identifier = facts->system_identifier;
     status->writable =
@@ -137,7 +125,8 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->commits_alone = facts->commits_alone;
     status->bypassed_lsn = facts->bypassed_lsn;
     status->old_copy_wall_ms = facts->old_copy_wall_ms;
-    status->was_primary = ha->was_primary && ha->cluster.last.epoch == 0 && !postgres_was_reset(ha);
+    status->was_primary =
+        ha->was_primary && ha->cluster.last.epoch == 0 && !datadir_has(ha, FLAW_RESET);
     status->marker_epoch = postgres_marker(ha);
     status->follows_epoch = facts->conninfo_set ? facts->record.follow_epoch : 0;
     status->upstream = facts->conninfo_set && ha->followed_epoch != 0 ? ha->followed.node : 0;
@@ -173,18 +162,6 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     trouble_tell(ha, status->trouble, sizeof status->trouble);
 }
 
-/* Rule 33: the end that this node tells is before its high-water mark. */
-static bool has_lost_wal(const struct ha *ha)
-{
-    const bool is_pledged =
-        ha->cluster.phase == CLUSTER_REVOKED && ha->pledged_epoch == ha->cluster.epoch;
-    const bool has_ended = ha->stopped.end_final && ha->stopped.epoch == ha->cluster.last.epoch;
-    const uint64_t end_lsn = is_pledged ? ha->pledged_position.lsn : ha->stopped.end.lsn;
-
-    return (is_pledged || has_ended) &&
-           (postgres_has_had_more(ha, end_lsn) || postgres_is_old_backup(ha));
-}
-
 /* A new port counts when the server has it. Until the daemon has seen its server, nothing changes.
  */
 static uint16_t port_in_effect(const struct ha *ha)
@@ -201,6 +178,7 @@ static uint16_t port_in_effect(const struct ha *ha)
 void status_fill(const struct ha *ha, struct ha_status *status)
 {
     const struct ha_settings *settings = &ha->settings;
+    const uint32_t flaws = datadir_judge(ha, FLAWS_NO_END);
 
     *status = (struct ha_status){
         .start_id = settings->start_id,
@@ -212,9 +190,9 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .wait_left_ms = rounds_wait_left(ha),
         .pledged_epoch = ha->pledged_epoch,
         .pledged_position = ha->pledged_position,
-        .lost_wal = has_lost_wal(ha) || postgres_was_reset(ha),
-        .was_reset = postgres_was_reset(ha),
-        .torn = has_lost_wal(ha) && standby_may_be_torn(ha),
+        .lost_wal = (flaws & FLAWS_NO_END) != 0,
+        .was_reset = (flaws & FLAW_RESET) != 0,
+        .torn = (flaws & FLAW_LOST_WAL) != 0 && datadir_has(ha, FLAW_TEARABLE),
         .ready_epoch = ha->ready_epoch,
         .ready_at = ha->ready_at,
         .refused_epoch = ha->refused_epoch,

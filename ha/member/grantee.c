@@ -73,27 +73,20 @@ static const char *why_refused(const struct ha *ha)
     const struct cluster_grant *grant = &ha->cluster.last;
     const struct pg_facts *facts = &ha->facts;
     const struct pg_position *end = &facts->position;
+    const uint32_t not_ours = FLAW_FORKED | FLAWS_FOREIGN_WAL;
+    const uint32_t outdated = FLAW_OLD_BACKUP | (is_named(ha) ? 0 : FLAW_RESET);
 
     if (facts->data != PG_DATA_VALID) {
         return "there is no usable data directory";
     }
-    if (postgres_is_forked(ha)) {
-        return "its data directory was made writable by somebody else, and has to be copied anew";
-    }
-    if (postgres_is_disowned(ha)) {
-        return "it has replayed a timeline that no primary of this cluster has begun";
-    }
-    if (postgres_has_alien_wal(ha)) {
-        return "it has replayed the WAL of a primary that has other tables";
+    if (datadir_has(ha, not_ours)) {
+        return datadir_explain(ha, not_ours);
     }
     if (grant->data_dir_id != 0 && facts->record.data_dir_id != grant->data_dir_id) {
         return "this is not the data directory that was granted";
     }
-    if (postgres_is_old_backup(ha)) {
-        return "somebody has restored a backup here";
-    }
-    if (postgres_was_reset(ha) && !is_named(ha)) {
-        return "somebody has run pg_resetwal here";
+    if (datadir_has(ha, outdated)) {
+        return datadir_explain(ha, outdated);
     }
     if (postgres_marker(ha) < grant->parent) {
         return "its WAL lacks the first commit of the epoch that the grant continues";
@@ -366,7 +359,7 @@ static struct pg_upstream find_next_upstream(const struct ha *ha)
     input.named = request->to;
     next = cluster_find(&ha->cluster, choose_primary(&input));
     if (next != NULL) {
-        standby_set_server(&upstream, next);
+        upstream_set_server(&upstream, next);
     }
     return upstream;
 }

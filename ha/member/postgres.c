@@ -3,7 +3,6 @@
  * the reports to the leader. What should be done next is decided in grantee.c and standby.c.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/number.h"
@@ -16,7 +15,6 @@
 #define RETRY_FIRST_MS      500
 #define RETRY_MOST_MS       10000
 #define MEASURE_PATIENCE_MS 2000
-#define SLOTS_EVERY_MS      5000
 #define FOREIGN_SILENT_MS   3000
 
 /* A node that failed a grant rests before it is tried again. It rests longer each time, but not
@@ -424,7 +422,7 @@ uint64_t postgres_marker(const struct ha *ha)
     struct pg_position end = facts->run == PG_RUN_STOPPED ? facts->wal_end : postgres_position(ha);
 
     /* Its WAL has no marker any more, so no other node is on its line. */
-    if (postgres_was_reset(ha)) {
+    if (datadir_has(ha, FLAW_RESET)) {
         return 0;
     }
     if (end.lsn == 0 && is_pledged) {
@@ -443,120 +441,12 @@ bool postgres_has_had_more(const struct ha *ha, uint64_t end_lsn)
            end_lsn + WAL_HEADER_BYTES_MAX < mark->lsn;
 }
 
-bool postgres_is_old_backup(const struct ha *ha)
-{
-    /* In a pause people go back to a backup on purpose. */
-    return ha->facts.is_backup && ha->cluster.sync_count > 0 && !ha->dynamic.pause;
-}
-
-static bool has_replicas(const struct ha *ha)
-{
-    for (uint32_t i = 0; i < ha->peer_count; i++) {
-        const struct ha_peer *peer = &ha->peers[i];
-
-        if (peer->id != ha->self && peer->status.data == PG_DATA_VALID &&
-            peer->status.system_identifier == ha->facts.system_identifier) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* What was done to a single server before it came to pgbaton is its owner's business. */
-bool postgres_was_reset(const struct ha *ha)
-{
-    return ha->facts.run == PG_RUN_STOPPED && ha->facts.was_reset &&
-           (cluster_last_served(&ha->cluster) != NULL || has_replicas(ha));
-}
-
 bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *grant)
 {
     /* A base backup has the record, and so the id, of the files from which it was made. A node that
      * has moved to another address has the files of a member that is gone. */
     return grant->data_dir_id == ha->facts.record.data_dir_id &&
            (grant->node == ha->self || cluster_find(&ha->cluster, grant->node) == NULL);
-}
-
-/* While its daemon was away, a standby followed the next primary, and its record does not say so.
- */
-static bool is_timeline_of_another(const struct ha *ha, uint32_t timeline)
-{
-    for (uint32_t i = 0; i < ha->cluster.history_count; i++) {
-        const struct cluster_grant *grant = &ha->cluster.history[i];
-
-        if (grant->served && grant->served_at.timeline == timeline &&
-            !postgres_was_granted_here(ha, grant)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* In a pause people may recover the primary to a point in time. But the files of a grantee that has
- * not begun are a replica's, and may have the same foreign timeline as ours. */
-static bool may_vouch(const struct ha *ha, const struct ha_status *primary)
-{
-    const struct cluster_grant *last = &ha->cluster.last;
-
-    return primary != NULL && primary->data == PG_DATA_VALID &&
-           (last->served || pause_is_set(ha) ||
-            u64_max(primary->writable_epoch, primary->marker_epoch) >= last->epoch);
-}
-
-bool postgres_is_disowned(const struct ha *ha)
-{
-    const struct pg_facts *facts = &ha->facts;
-    const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);
-    const uint32_t timeline = pg_facts_timeline(facts);
-    /* Only a pledge ends its restore_command. So a grantee may get WAL after it was chosen. */
-    const bool is_unpromoted =
-        ha->followed_epoch != 0 && facts->in_recovery && !facts->writable_start;
-    const bool primary_has_it = may_vouch(ha, primary) && primary->position.timeline == timeline &&
-                                !(is_unpromoted && ha->cluster.last.node == ha->self);
-
-    /* Only an operator can choose a restored backup anyway. */
-    return facts->data == PG_DATA_VALID && !facts->record.restored && !primary_has_it &&
-           cluster_disowns_timeline(
-               &ha->cluster, &facts->record, timeline, is_unpromoted ? ha->self : 0) &&
-           ha_settled(ha);
-}
-
-/* Rule 35. While its daemon was away, it got the WAL of a primary that has other tables. */
-static bool has_crossed_tear(const struct ha *ha)
-{
-    const struct pg_record *record = &ha->facts.record;
-    const uint64_t known = u64_max(record->marker_epoch, record->follow_epoch);
-
-    return record->follow_epoch != 0 && known < ha->cluster.last.epoch &&
-           postgres_marker(ha) > known &&
-           cluster_has_tear_between(&ha->cluster, known, postgres_marker(ha));
-}
-
-bool postgres_has_alien_wal(const struct ha *ha)
-{
-    return postgres_is_disowned(ha) || has_crossed_tear(ha);
-}
-
-bool postgres_is_forked(const struct ha *ha)
-{
-    const struct pg_facts *facts = &ha->facts;
-    const struct pg_record *record = &facts->record;
-    const struct cluster_grant *writer = cluster_grant_of(&ha->cluster, record->marker_epoch);
-    const bool is_stopped = facts->run == PG_RUN_STOPPED && facts->was_primary;
-    const uint32_t timeline = is_stopped ? facts->control_end.timeline : facts->position.timeline;
-
-    if (record->forked) {
-        return true;
-    }
-    if (!is_stopped && !unguarded_runs(ha)) {
-        return false;
-    }
-    /* Where the cluster promotes, the timeline is a new one. */
-    if (record->follow_epoch != 0) {
-        return timeline <= record->follow_timeline || is_timeline_of_another(ha, timeline);
-    }
-    return writer != NULL && writer->data_dir_id != 0 && !postgres_was_granted_here(ha, writer) &&
-           timeline == writer->served_at.timeline;
 }
 
 static void report_stopped(struct ha *ha)
@@ -609,7 +499,7 @@ static void report_stopped(struct ha *ha)
             (void)unfit_note_death(ha);
         }
     }
-    if (stopped->end_final || postgres_was_reset(ha)) {
+    if (stopped->end_final || datadir_has(ha, FLAW_RESET)) {
         return;
     }
     if (facts->run == PG_RUN_STOPPED && facts->wal_end.lsn != 0) {
@@ -655,233 +545,19 @@ void postgres_applied(struct ha *ha)
     }
 }
 
-bool postgres_was_made_in_vain(const struct ha *ha)
-{
-    return ha->made_system_id != 0 && ha->made_system_id == ha->facts.system_identifier &&
-           ha->cluster.system_identifier != 0 &&
-           ha->cluster.system_identifier != ha->facts.system_identifier;
-}
-
 static void check_system(struct ha *ha)
 {
     const uint64_t ours = ha->cluster.system_identifier;
     const uint64_t theirs = ha->facts.system_identifier;
 
     if (!ha->fatal && ours != 0 && theirs != 0 && ha->facts.data == PG_DATA_VALID &&
-        ours != theirs && ha->action.kind != PG_ACTION_INITDB && !postgres_was_made_in_vain(ha)) {
+        ours != theirs && ha->action.kind != PG_ACTION_INITDB &&
+        !datadir_has(ha, FLAW_UNUSED_INITDB)) {
         ha_note(
             ha, HA_NOTE_WRONG_SYSTEM, 0, ha->self,
             "data directory has system identifier %llu, the cluster has %llu; nothing was touched",
             (unsigned long long)theirs, (unsigned long long)ours);
         ha->fatal = true;
-    }
-}
-
-/*
- * A server that crashed is started again where it is, and its start is told; but whoever holds an
- * address must let it go when the grant goes to another node meanwhile.
- */
-static bool is_stop_to_tell(const struct ha *ha)
-{
-    const bool stays =
-        ha->facts.crashed && (ha_is_mine(ha) || ha->callback_role != HA_ROLE_PRIMARY);
-
-    return ha->facts.run == PG_RUN_STOPPED && ha->callback_start_id != 0 && !stays;
-}
-
-static void tell_callbacks(struct ha *ha)
-{
-    const enum ha_member_role role = member_role_now(ha);
-    const bool up = ha->facts.run == PG_RUN_UP && ha->facts.sql_ok;
-    /* A primary that is taken over: by its role it is none before it is granted, and whoever
-     * moves an address must not hear of a replica meanwhile. */
-    const bool undecided =
-        up && !ha->facts.in_recovery &&
-        (!ha->facts.writable_start || (role == HA_ROLE_PROMOTED && ha->callback_start_id == 0));
-
-    if (ha->update->callback != PG_CALLBACK_NONE || ha->restart_wanted || undecided) {
-        return;
-    }
-    if (is_stop_to_tell(ha)) {
-        const bool is_demoted = ha->facts.crashed && ha->callback_role == HA_ROLE_PRIMARY;
-
-        /* Nobody stopped a primary that crashed: what a script has to hear is that it is none. */
-        ha->callback_start_id = 0;
-        ha->update->callback = is_demoted ? PG_CALLBACK_ROLE_CHANGE : PG_CALLBACK_STOP;
-        ha->update->callback_role = ha_role_name(is_demoted ? HA_ROLE_DEMOTED : ha->callback_role);
-        return;
-    }
-    if (up && ha->callback_start_id != ha->facts.start_id) {
-        const bool changed = ha->callback_role != HA_ROLE_UNINITIALIZED &&
-                             ha->callback_role != role && ha->callback_role != HA_ROLE_DEMOTED;
-
-        ha->callback_start_id = ha->facts.start_id;
-        ha->update->callback = changed ? PG_CALLBACK_ROLE_CHANGE : PG_CALLBACK_START;
-    } else if (
-        up && ha->callback_role != role &&
-        (role == HA_ROLE_PRIMARY || role == HA_ROLE_REPLICA || role == HA_ROLE_STANDBY_LEADER)) {
-        ha->update->callback = PG_CALLBACK_ROLE_CHANGE;
-    } else {
-        return;
-    }
-    ha->callback_role = role;
-    ha->update->callback_role = ha_role_name(role);
-}
-
-/* A node that never becomes primary needs slots only for replicas that stream from it. */
-static bool wants_slot(const struct ha *ha, const struct ha_status *status)
-{
-    if (status != NULL && status->nostream) {
-        return false;
-    }
-    return cluster_grantee(&ha->cluster) == ha->self || !ha->settings.nofailover ||
-           (status != NULL && text_equal(status->replicatefrom, ha->settings.member.name));
-}
-
-/* Where this member streams from. As long as it has not said so, it is the primary. */
-static uint64_t find_upstream(const struct ha *ha, const struct ha_status *status)
-{
-    return status != NULL && status->upstream != 0 ? status->upstream
-                                                   : cluster_grantee(&ha->cluster);
-}
-
-/* As the cluster has counted it. A node that hears the member knows better. */
-static uint64_t absent_ms(const struct ha *ha, const struct cluster_member *member)
-{
-    const uint64_t since_ms = member->absent_wall_ms;
-
-    if (since_ms == 0 || !ha_is_absent(ha, member->id)) {
-        return 0;
-    }
-    return since_ms < ha->wall_ms ? ha->wall_ms - since_ms : 1; /* A clock was set back. */
-}
-
-static void list_slots(const struct ha *ha, struct pg_slots *slots)
-{
-    slots->count = 0;
-    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
-        const struct cluster_member *member = &ha->cluster.members[i];
-        const struct ha_status *status = member->id == 0 ? NULL : ha_known_status(ha, member->id);
-        struct pg_slot *slot;
-
-        if (member->id == 0 || member->id == ha->self || member->witness ||
-            slots->count == PG_SLOTS_MAX || !wants_slot(ha, status)) {
-            continue;
-        }
-        slot = &slots->items[slots->count++];
-        cluster_slot_name(&ha->cluster, member, slot->name);
-        slot->elsewhere = find_upstream(ha, status) != ha->self;
-        slot->is_idle = status != NULL && !status->streaming && !status->shut_out &&
-                        (status->run == PG_RUN_UP || status->run == PG_RUN_STOPPED) &&
-                        ha_fresh_status(ha, member->id) != NULL;
-        slot->absent_ms = absent_ms(ha, member);
-        slot->lsn = status == NULL ? 0 : status->position.lsn;
-    }
-}
-
-/* True if this member streams from this node, or from one that does, as far as their tags say. */
-static bool is_below(const struct ha *ha, const struct ha_status *status)
-{
-    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX && status != NULL; i++) {
-        const struct cluster_member *above =
-            status->replicatefrom[0] == '\0'
-                ? NULL
-                : cluster_find_name(&ha->cluster, status->replicatefrom);
-
-        if (above != NULL && above->id == ha->self) {
-            return true;
-        }
-        status = above == NULL ? NULL : ha_known_status(ha, above->id);
-    }
-    return false;
-}
-
-/* A replica gets its copies of logical slots from the server that it streams from. */
-static bool may_failover_need_copies(const struct ha *ha)
-{
-    if (!ha->settings.nofailover) {
-        return true;
-    }
-    for (uint32_t i = 0; i < ha->peer_count; i++) {
-        const struct ha_peer *peer = &ha->peers[i];
-
-        if (!peer->status.nofailover && peer->id != cluster_grantee(&ha->cluster) &&
-            is_below(ha, &peer->status)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* "name lsn,name lsn", as far as the status has room. Only an older primary tells no more than
- * that; see pgctl/slot_places.h. */
-static void list_permanent(const char *places, struct pg_slots *slots)
-{
-    while (*places != '\0' && slots->count < PG_SLOTS_MAX) {
-        struct pg_slot *slot = &slots->items[slots->count];
-        const size_t length = strcspn(places, ",");
-        char place[PG_NAME_SIZE + PG_LSN_TEXT_SIZE];
-        char *lsn;
-
-        if (length < sizeof place) {
-            memcpy(place, places, length);
-            place[length] = '\0';
-            lsn = strchr(place, ' ');
-            *slot = (struct pg_slot){.elsewhere = true};
-            if (lsn != NULL && pg_lsn_parse(lsn + 1, &slot->lsn)) {
-                *lsn = '\0';
-                slots->count += text_copy(slot->name, sizeof slot->name, place) ? 1 : 0;
-            }
-        }
-        places += length;
-        places += *places == ',' ? 1 : 0;
-    }
-}
-
-static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
-{
-    bool same = a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
-                a->unarchived.lsn == b->unarchived.lsn && a->primary == b->primary &&
-                a->needs_no_copies == b->needs_no_copies;
-
-    for (uint32_t i = 0; i < a->count && same; i++) {
-        same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
-               a->items[i].elsewhere == b->items[i].elsewhere &&
-               a->items[i].is_idle == b->items[i].is_idle &&
-               text_equal(a->items[i].name, b->items[i].name);
-    }
-    return same;
-}
-
-/* Slots for the other members that run PostgreSQL, wherever one may follow from next. */
-static void keep_slots(struct ha *ha)
-{
-    struct pg_slots slots;
-    const struct ha_status *primary;
-    const uint64_t grantee = cluster_grantee(&ha->cluster);
-
-    if (grantee == 0 || (grantee == ha->self && ha->ready_epoch != ha->cluster.epoch)) {
-        return; /* Between two epochs the slots stay: the same node may go on. */
-    }
-    /* After a start it may have older settings yet, which do not name every slot that has to stay.
-     */
-    if (ha->slots_told_ms == 0 && (ha->tail_count > 0 || !ha_settled(ha))) {
-        return;
-    }
-    list_slots(ha, &slots);
-    primary = grantee == ha->self ? NULL : ha_known_status(ha, grantee);
-    slots.primary = grantee == ha->self ? 0 : grantee;
-    slots.needs_no_copies = !may_failover_need_copies(ha);
-    slots.unarchived = primary != NULL ? primary->unarchived : (struct pg_position){0};
-    if (primary != NULL && !ha->settings.nofailover) {
-        list_permanent(primary->permanent_slots, &slots);
-    }
-    if (!same_slots(&slots, &ha->slots) ||
-        time_since(ha->now_ms, ha->slots_told_ms) >= SLOTS_EVERY_MS) {
-        ha->slots = slots;
-        ha->slots_told_ms = ha->now_ms;
-        ha->update->slots_changed = true;
-        ha->update->slots = slots;
     }
 }
 
@@ -986,6 +662,6 @@ void postgres_tick(struct ha *ha)
         local_plan_leave(ha);
     }
     local_plan_reload(ha);
-    keep_slots(ha);
-    tell_callbacks(ha);
+    slots_tick(ha);
+    callbacks_tick(ha);
 }

@@ -92,8 +92,7 @@ bool supply_has_spare_copies(const struct ha *ha)
     return count >= SPARE_COPIES;
 }
 
-/* NULL: it may begin. */
-static const char *why_held_back(const struct ha *ha, enum pg_action_kind kind)
+const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
 {
     const struct pg_facts *facts = &ha->facts;
 
@@ -112,7 +111,7 @@ static const char *why_held_back(const struct ha *ha, enum pg_action_kind kind)
 
 bool supply_holds_back(struct ha *ha, enum pg_action_kind kind)
 {
-    const char *why = why_held_back(ha, kind);
+    const char *why = supply_why_held_back(ha, kind);
 
     if (why != NULL) {
         text_copy_cut(ha->why_failed, sizeof ha->why_failed, why);
@@ -127,7 +126,8 @@ static bool needs_clone(const struct ha *ha)
 
 static bool wants_clone(const struct ha *ha)
 {
-    return needs_clone(ha) && pause_left_ms(ha) == 0 && why_held_back(ha, PG_ACTION_CLONE) == NULL;
+    return needs_clone(ha) && pause_left_ms(ha) == 0 &&
+           supply_why_held_back(ha, PG_ACTION_CLONE) == NULL;
 }
 
 /* People read it as long as the replica does not stream. */
@@ -157,7 +157,7 @@ static bool is_clone_over(const struct ha *ha)
     const struct ha_supply *supply = &ha->supply;
 
     if (!supply->is_copied && ha->action.kind != PG_ACTION_CLONE &&
-        why_held_back(ha, PG_ACTION_CLONE) != NULL) {
+        supply_why_held_back(ha, PG_ACTION_CLONE) != NULL) {
         return true; /* Things have changed while its server stopped. */
     }
     /* The next primary may still have what the last one has removed. */

@@ -72,7 +72,7 @@ const char *ha_why_not_alone(const struct ha *ha)
     if (!ha->facts_known || data == PG_DATA_UNKNOWN) {
         return "the daemon has not looked at its data directory yet; try it again";
     }
-    if (data == PG_DATA_VALID && postgres_is_forked(ha)) {
+    if (data == PG_DATA_VALID && datadir_has(ha, FLAW_FORKED)) {
         return "its data directory has WAL that no other node has: if the others are lost, delete "
                "pgbaton.record in it, restart the daemon and run this again";
     }

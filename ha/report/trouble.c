@@ -55,7 +55,7 @@ static void tell_faults(const struct ha *ha, struct text *out)
             out,
             "its guard does not answer, so its PostgreSQL cannot be started: its log says why");
     }
-    if (ha->cluster.phase == CLUSTER_REVOKED && status_has_useless_fork(ha)) {
+    if (ha->cluster.phase == CLUSTER_REVOKED && datadir_has(ha, FLAW_REWIND_ONLY)) {
         offer(
             out, "it has WAL that no other node has, so it cannot take over; if all others are "
                  "lost, delete its pgbaton.record");

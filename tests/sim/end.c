@@ -111,7 +111,7 @@ static uint64_t lost_in_pause(const struct sim_node *node)
 static bool is_forked(const struct sim_node *node)
 {
     return node->pg.record.forked ||
-           (sim_is_awake(node) && !node->ended && status_has_useless_fork(node->ha));
+           (sim_is_awake(node) && !node->ended && datadir_has(node->ha, FLAW_REWIND_ONLY));
 }
 
 /* The last data may have WAL of their own, because a rewind was broken off, say. The daemon leaves

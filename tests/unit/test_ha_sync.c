@@ -2177,9 +2177,10 @@ static void test_a_grantee_that_never_began_vouches_for_no_timeline(void **state
         status->position.timeline = 7;
         status->writable_epoch = status->marker_epoch = 0;
     }
-    assert_false(postgres_is_disowned(ha)); /* People may have recovered the primary. */
+    assert_false(
+        datadir_has(ha, FLAW_FOREIGN_TIMELINE)); /* People may have recovered the primary. */
     ha->cluster.last.served = false;
-    assert_true(postgres_is_disowned(ha));
+    assert_true(datadir_has(ha, FLAW_FOREIGN_TIMELINE));
 }
 
 /* The replica judges its own timeline only while it has applied all of its log. */

@@ -1,0 +1,55 @@
+/*
+ * When the scripts of the user hear of a start, a stop or another role.
+ */
+#include "ha/ha_impl.h"
+
+/*
+ * A server that crashed is started again where it is, and its start is told; but whoever holds an
+ * address must let it go when the grant goes to another node meanwhile.
+ */
+static bool is_stop_to_tell(const struct ha *ha)
+{
+    const bool stays =
+        ha->facts.crashed && (ha_is_mine(ha) || ha->callback_role != HA_ROLE_PRIMARY);
+
+    return ha->facts.run == PG_RUN_STOPPED && ha->callback_start_id != 0 && !stays;
+}
+
+void callbacks_tick(struct ha *ha)
+{
+    const enum ha_member_role role = member_role_now(ha);
+    const bool up = ha->facts.run == PG_RUN_UP && ha->facts.sql_ok;
+    /* A primary that is taken over: by its role it is none before it is granted, and whoever
+     * moves an address must not hear of a replica meanwhile. */
+    const bool undecided =
+        up && !ha->facts.in_recovery &&
+        (!ha->facts.writable_start || (role == HA_ROLE_PROMOTED && ha->callback_start_id == 0));
+
+    if (ha->update->callback != PG_CALLBACK_NONE || ha->restart_wanted || undecided) {
+        return;
+    }
+    if (is_stop_to_tell(ha)) {
+        const bool is_demoted = ha->facts.crashed && ha->callback_role == HA_ROLE_PRIMARY;
+
+        /* Nobody stopped a primary that crashed: what a script has to hear is that it is none. */
+        ha->callback_start_id = 0;
+        ha->update->callback = is_demoted ? PG_CALLBACK_ROLE_CHANGE : PG_CALLBACK_STOP;
+        ha->update->callback_role = ha_role_name(is_demoted ? HA_ROLE_DEMOTED : ha->callback_role);
+        return;
+    }
+    if (up && ha->callback_start_id != ha->facts.start_id) {
+        const bool changed = ha->callback_role != HA_ROLE_UNINITIALIZED &&
+                             ha->callback_role != role && ha->callback_role != HA_ROLE_DEMOTED;
+
+        ha->callback_start_id = ha->facts.start_id;
+        ha->update->callback = changed ? PG_CALLBACK_ROLE_CHANGE : PG_CALLBACK_START;
+    } else if (
+        up && ha->callback_role != role &&
+        (role == HA_ROLE_PRIMARY || role == HA_ROLE_REPLICA || role == HA_ROLE_STANDBY_LEADER)) {
+        ha->update->callback = PG_CALLBACK_ROLE_CHANGE;
+    } else {
+        return;
+    }
+    ha->callback_role = role;
+    ha->update->callback_role = ha_role_name(role);
+}
