@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
 
 #define ASK_EVERY_MS    250
 #define ASK_PATIENCE_MS 20000

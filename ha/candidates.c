@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
 #include "pgctl/standby_name.h"
 
 /* A primary that stops as planned still sends this much in a moment. So nothing is lost, whatever
@@ -105,7 +106,7 @@ void candidates_begin(const struct ha *ha, enum choose_moment moment, struct cho
         /* What a standby leader lacks, it gets from outside. */
         input->covered = ha->dynamic.standby_cluster || sync_covers_all(ha);
         input->prefers_old =
-            cluster->last.standby != ha->dynamic.standby_cluster || stay_why(ha, 0) != NULL;
+            cluster->last.standby != ha->dynamic.standby_cluster || leader_why_stay(ha, 0) != NULL;
     } else {
         ask_primary(ha, input);
     }
@@ -295,6 +296,28 @@ bool candidates_outrun(const struct ha *ha, uint64_t primary, struct pg_position
             status->position.timeline == end.timeline &&
             (status->in_recovery ? status->replayed_lsn : status->position.lsn) >
                 end.lsn + WAL_HEADER_BYTES_MAX) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A standby need not stream any more: a server that hangs may send nothing. And no subscriber gets
+ * anything here either. */
+bool candidates_have_replacement(const struct ha *ha)
+{
+    struct choose_input input;
+
+    candidates_find(ha, CHOOSE_SERVING, &input);
+    for (uint32_t i = 0; i < input.count; i++) {
+        const enum choose_why_not why_not = choose_judge(&input, &input.candidates[i]);
+        /* It has not even got the marker of a new primary. */
+        const bool is_before_marker = why_not == CHOOSE_OTHER_LINE &&
+                                      input.candidates[i].marker_epoch == ha->cluster.last.parent;
+
+        if ((why_not == CHOOSE_ELIGIBLE || why_not == CHOOSE_NOT_STREAMING ||
+             why_not == CHOOSE_NO_FOLLOWER || why_not == CHOOSE_NO_SLOTS || is_before_marker) &&
+            choose_lag(&input, &input.candidates[i]) <= ha->dynamic.maximum_lag_bytes) {
             return true;
         }
     }

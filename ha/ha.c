@@ -14,6 +14,8 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
+#include "ha/member/member.h"
 
 /* Before any entry names one. The same on every node, whatever its settings say: the state is
  * a function of the log alone. */
@@ -305,6 +307,17 @@ bool ha_settled(const struct ha *ha)
         }
     }
     return true;
+}
+
+/* After a start the log is applied again. So an entry of the log counts before it is applied. */
+bool ha_some_epoch_served(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->tail_count; i++) {
+        if (ha->tail[i].kind == COMMAND_SERVING) {
+            return true;
+        }
+    }
+    return cluster_last_served(&ha->cluster) != NULL;
 }
 
 bool ha_is_granted(const struct ha *ha)

@@ -340,6 +340,8 @@ uint64_t ha_ttl(const struct ha *ha);
 /* True if every entry of the log about epochs and the membership is applied, and the membership
  * names this node with its present store (rule 19). */
 bool ha_settled(const struct ha *ha);
+/* True if the log says that an epoch has served, even if that is not applied yet. */
+bool ha_some_epoch_served(const struct ha *ha);
 /* The newest status of a node, or NULL if it was not heard within ttl / 2. It works for this node
  * too. */
 const struct ha_status *ha_fresh_status(const struct ha *ha, uint64_t node);
@@ -376,6 +378,7 @@ bool ha_is_mine(const struct ha *ha);
 /* True if the newest grant is for a standby cluster and the settings are not, or the other way
  * round. In a pause this waits. */
 bool ha_is_changing_kind(const struct ha *ha);
+
 /* invariants.c: asserts what holds at the end of each step. */
 void invariants_check(struct ha *ha);
 
@@ -404,14 +407,6 @@ uint64_t rounds_kill_budget(const struct ha *ha);
  * 25). */
 bool rounds_lease_stands(const struct ha *ha);
 
-/* standstill.c: a machine that was paused and does not know it. */
-void standstill_watch_clocks(struct ha *ha);
-/* True if the lease runs only by our own clock, because no round was completed since the wall clock
- * jumped. */
-bool standstill_is_in_doubt(const struct ha *ha);
-/* Why a writable PostgreSQL here has to end at once; NULL: it does not. */
-const char *standstill_why_stop(const struct ha *ha);
-
 /* status.c */
 enum ha_member_role member_role_now(const struct ha *ha);
 void status_fill(const struct ha *ha, struct ha_status *status);
@@ -419,57 +414,6 @@ void status_receive(struct ha *ha, const struct ha_message *message);
 void status_tick(struct ha *ha);
 void status_peer_down(struct ha *ha, uint64_t node);
 void status_tell(struct ha *ha, uint64_t node); /* Now, and only to that node. */
-
-/* postgres.c: what this node's PostgreSQL should do. */
-void postgres_facts(struct ha *ha, const struct pg_facts *facts);
-void postgres_done(struct ha *ha, const struct pg_action_done *done);
-void postgres_tick(struct ha *ha);
-bool postgres_is_measured(const struct ha *ha);
-/* Where the WAL of the running server ends. The timeline is at least the one that its marker
- * proves. */
-struct pg_position postgres_position(const struct ha *ha);
-/* The newest epoch whose first commit is in its WAL. */
-uint64_t postgres_marker(const struct ha *ha);
-bool postgres_needs_bootstrap(const struct ha *ha);
-/* True if this grant was for the files that are here, not for those of which they are a copy. */
-bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *grant);
-
-/* True if the high-water mark of this data directory lies beyond `end_lsn` (rule 33). */
-bool postgres_has_had_more(const struct ha *ha, uint64_t end_lsn);
-/* This node could not become writable under its grant, so the leader has to choose another node. */
-void postgres_give_up_grant(struct ha *ha, uint64_t epoch, const char *why);
-/* This node must not even try to carry out its grant, for this reason. */
-void postgres_refuse_grant(struct ha *ha, uint64_t epoch, const char *why);
-/* How long this node must not be granted again after its failures. */
-uint64_t postgres_rest_left(const struct ha *ha);
-
-/* True if an initdb failed here. Then the other nodes may try theirs before this node tries it
- * again. */
-bool postgres_initdb_failed(const struct ha *ha);
-void postgres_applied(struct ha *ha);
-void action_start(struct ha *ha, struct pg_action action, const char *why);
-bool action_may_start(const struct ha *ha);
-/* Stops the server, in place of any other action. It does nothing if a stop is already running. */
-void action_stop_server(struct ha *ha, enum pg_stop how, const char *why);
-
-/* datadir.c: what is wrong with the data directory. `asked` is a mask of enum flaw. */
-/* Those of these flaws that it has. */
-uint32_t datadir_judge(const struct ha *ha, uint32_t asked);
-/* True if it has any of them. */
-bool datadir_has(const struct ha *ha, uint32_t asked);
-/* The sentence of the first one that it has; NULL: it has none of them. */
-const char *datadir_explain(const struct ha *ha, uint32_t asked);
-/* True if the last that wrote WAL into these files was their own server. */
-bool datadir_wrote_last(const struct ha *ha);
-
-/* unguarded.c: a writable server that no guard would end. */
-bool unguarded_runs(const struct ha *ha);
-/* True if this server is the last primary and has all that it wrote. Then it can be granted again
- * while it runs. */
-bool unguarded_may_go_on(const struct ha *ha);
-void unguarded_tick(struct ha *ha);
-/* For the leader: a member other than `except` on which such a server may still run; 0: none. */
-uint64_t unguarded_find(const struct ha *ha, uint64_t except);
 
 /* pause.c: a paused cluster. */
 /* True if the newest entry about it in the log of this node is a PAUSE. */
@@ -495,34 +439,6 @@ void pause_keep(struct ha *ha);
 /* For the leader: true if an operator takes the grant of a primary that is lost. */
 bool pause_is_overruled(const struct ha *ha);
 
-/* stay.c: a primary that has ended, and what a change of primary would lose. */
-void stay_watch(struct ha *ha);
-/* True if somebody else has stopped the last primary that served, which ran on this node. */
-bool stay_is_by_hand(const struct ha *ha);
-/* Why the primary that has ended on this node should start here again. */
-enum ha_stay stay_find(const struct ha *ha);
-/* For the leader: why the last primary goes before other nodes; NULL: it does not. `successor` has
- * all its WAL; 0: no node has. */
-const char *stay_why(const struct ha *ha, uint64_t successor);
-
-/* unfit.c: a primary that lives and cannot serve. */
-enum unfit_remedy {
-    UNFIT_BEAR, /* Leave it as it is. It is fit, or a stop would not help. */
-    UNFIT_STOP, /* Stop it in fast mode, so that its standbys get all of its WAL. */
-    UNFIT_KILL,
-};
-/* What the grantee should do with the server that it runs. */
-enum unfit_remedy unfit_choose_remedy(struct ha *ha);
-/* True if the server has been unfit to serve for too long. */
-bool unfit_is_known(const struct ha *ha, uint64_t now_ms);
-/* Notes that the primary of this node has died. True if it has died too often and must give way. */
-bool unfit_note_death(struct ha *ha);
-void unfit_tick(struct ha *ha);
-/* True if the primary is to give way and no signal would end it. Then it sends no rounds. */
-bool unfit_lets_lease_end(const struct ha *ha);
-/* Another node may take over, and lacks no more than maximum_lag_on_failover. */
-bool unfit_has_replacement(const struct ha *ha);
-
 /* stall.c: a disk or a replay that stands still. */
 void stall_tick(struct ha *ha);
 /* On the leader: SERVING is decided, and the log of the grantee has long stood still before it. */
@@ -532,23 +448,6 @@ bool stall_holds_replay(const struct ha *ha);
 /* A sentence for people; "" if it has not stood still for long. */
 const char *stall_explain_log(const struct ha *ha);
 const char *stall_explain_replay(const struct ha *ha);
-
-/* damage.c: a standby that ends again and again. */
-void damage_tick(struct ha *ha);
-/* True if its files are the reason, and nothing is lost if they are replaced. */
-bool damage_is_found(const struct ha *ha);
-/* True if it has rested long enough since it ended. */
-bool damage_may_start(const struct ha *ha);
-/* A standby is about to start. True if it is to be observed. */
-MUST_CHECK bool damage_note_start(struct ha *ha);
-/* Notes that a clone or rewind has replaced its files. */
-void damage_note_copy(struct ha *ha);
-/* True if it has streamed and kept up for some time. One whose WAL the upstream does not continue
- * says for a moment that it streams. */
-bool damage_holds(const struct ha *ha);
-/* True if it has to stop, so that its next start has the usual log again. */
-bool damage_ends_observation(const struct ha *ha);
-void damage_note_unobserved(struct ha *ha); /* It is stopped for that. */
 
 /* sync.c: synchronous commits. */
 /* Keeps the rule up to date, on a leader that is also the primary. */
@@ -590,162 +489,6 @@ void sync_tell(struct ha *ha);
 /* True if PostgreSQL follows what it was told. */
 bool sync_is_in_effect(const struct ha *ha);
 
-/* supply.c: whether this replica gets WAL. */
-void supply_tick(struct ha *ha);
-/* True if the primary writes, but this replica has received nothing from it for a while. */
-bool supply_is_cut_off(const struct ha *ha, uint64_t now_ms);
-/* True if this replica wants to be cloned, because it needs WAL that the
- * primary has removed, or its files are damaged. */
-bool supply_wishes(const struct ha *ha);
-/* True from the beginning of this clone until the copy runs. */
-bool supply_is_being_cloned(const struct ha *ha);
-/* True if the copy is not made yet. */
-bool supply_needs_copy(const struct ha *ha);
-/* True if it is the turn of this node for such a clone. */
-bool supply_has_turn(const struct ha *ha);
-void supply_begin_clone(struct ha *ha);
-void supply_clone_ended(struct ha *ha, bool succeeded);
-/* Notes that a copy was made. If this one does not stream either, the next one has to wait, and
- * longer each time. */
-void supply_note_copy(struct ha *ha);
-bool supply_may_copy(const struct ha *ha);
-/* True if two other nodes of this cluster run with whole data. */
-bool supply_has_spare_copies(const struct ha *ha);
-/* Why a rewind or clone that nobody has asked for has to wait; NULL: it may begin. */
-const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind);
-/* True if it has to wait. Then `why_failed` says why. */
-bool supply_holds_back(struct ha *ha, enum pg_action_kind kind);
-
-/* --- tail.c --- */
-
-/* True if this standby fetches what it lacks of the primary's WAL, now or when PostgreSQL dies
- * there. */
-bool tail_may_fetch(const struct ha *ha);
-/* Begins with this if it is time, and returns true then. An action must be possible. */
-bool tail_fetch(struct ha *ha);
-
-/* --- cascade.c --- */
-
-void cascade_tick(struct ha *ha);
-/* The node from which this replica is to stream: the primary, or the one that its tag names. */
-uint64_t cascade_choose(const struct ha *ha);
-/* True if other replicas may be copied from this one, or stream from it. */
-bool cascade_is_source(const struct ha *ha, uint64_t node);
-void cascade_explain(const struct ha *ha, struct text *out);
-
-/* --- copies.c --- */
-
-void copies_tick(struct ha *ha);
-/* True if this replica has to restart now, for copies of logical slots. */
-MUST_CHECK bool copies_begin_restart(struct ha *ha);
-
-/* --- hold.c --- */
-
-/* The primary asks all nodes to hold their clients back. Call it in each step until it returns
- * true: clients wait, or the time for this is over. */
-MUST_CHECK bool hold_ask(struct ha *ha);
-bool hold_is_asked(const struct ha *ha);
-void hold_withdraw(struct ha *ha); /* The primary does not stop after all. */
-void hold_done(struct ha *ha); /* PgBouncer of this node holds its clients back, or is silent. */
-void hold_tick(struct ha *ha);
-
-/* local.c: requests that concern only this node. */
-void local_ask(struct ha *ha, const struct ha_local *local);
-void local_tick(struct ha *ha);
-void local_restart_failed(struct ha *ha, const char *why);
-/* Takes the result of PREPARE_STOP on a standby. */
-void local_trial_done(struct ha *ha, const struct pg_action_done *done);
-/* Stops PostgreSQL before the daemon ends. A primary has handed over before, see grantee.c. */
-void local_plan_leave(struct ha *ha);
-/* Gives PostgreSQL its new settings, if no other action is needed. */
-void local_plan_reload(struct ha *ha);
-
-/* grantee.c, standby.c: the two halves of postgres.c. */
-void grantee_plan(struct ha *ha);
-/* Why the primary should stop, as planned; NULL: nobody wants that. */
-const char *grantee_why_stop(const struct ha *ha);
-/* Begins a planned stop of the primary, after which the next epoch may go to any node. */
-void grantee_stop(struct ha *ha, const char *why);
-/* Turns that stop into an immediate one when it has taken too long. */
-void grantee_press_stop(struct ha *ha);
-/* True if the lease is long enough to begin something under it. */
-bool grantee_has_lease(const struct ha *ha);
-/* An action that gives the guard the deadline of the lease. */
-struct pg_action grantee_action(const struct ha *ha, enum pg_action_kind kind);
-/* How long a planned stop may take before it becomes an immediate one. */
-uint64_t grantee_stop_patience(const struct ha *ha);
-void standby_plan(struct ha *ha);
-/* What the standby leader does: it follows the primary outside of this cluster. */
-void standby_lead(struct ha *ha);
-#define HA_REMOTE_NAME "the primary of standby_cluster"
-/* True if another node has all that is in the files of this standby. */
-bool standby_has_nothing_of_its_own(const struct ha *ha);
-/* True if its server runs, tells this position, and may have WAL behind it that nobody has read. */
-bool standby_may_have_more(const struct ha *ha, uint64_t lsn);
-
-void standby_start(struct ha *ha, const char *why);
-
-/* slots.c, callbacks.c */
-void slots_tick(struct ha *ha);
-void callbacks_tick(struct ha *ha);
-
-/* pledge.c: what a node does while the grant is revoked. */
-void pledge_plan(struct ha *ha);
-
-/* upstream.c: the server that a standby follows or copies. */
-/* Finds the grantee, or for a standby leader the primary outside. False if it cannot be followed
- * yet. */
-bool upstream_find(const struct ha *ha, struct pg_upstream *upstream);
-void upstream_find_remote(const struct ha *ha, struct pg_upstream *upstream);
-/* Fills in which member the upstream is, and where its PostgreSQL is reached. */
-void upstream_set_server(struct pg_upstream *upstream, const struct cluster_member *member);
-void upstream_choose_clone_source(const struct ha *ha, struct pg_upstream *upstream);
-/* From where this standby would follow; lsn 0: nobody knows. */
-struct pg_position upstream_own_end(const struct ha *ha);
-/* Tells the standby to follow this primary, perhaps through the member that its tag names. */
-void upstream_follow(struct ha *ha, const struct pg_upstream *primary);
-bool upstream_is_followed(const struct ha *ha, const struct pg_upstream *primary);
-
-/* leader.c: how the Raft leader changes the primary, and what the three phases of this share. */
-void leader_tick(struct ha *ha);
-/* Proposes the command, unless the same proposal is already on its way or a member does not know
- * this kind of command. */
-bool leader_propose(struct ha *ha, const struct command *command);
-/* Every member has said that it knows this kind of command. */
-bool leader_all_know(const struct ha *ha, enum command_kind kind);
-/* The same for the grants of a standby cluster. */
-bool leader_all_know_standby(const struct ha *ha);
-void leader_revoke(struct ha *ha, const char *reason);
-/* Says for people why no node is granted. "" means that one is, or will be at once. */
-void leader_say_no_grant(struct ha *ha, const char *reason);
-/* True if the grantee has stopped because somebody asked for it. It waits for the next grant, which
- * may go to itself. */
-bool leader_stopped_as_planned(const struct ha *ha);
-/* True if another grant may build upon the end of the newest grantee: that one served, or was
- * fenced (rule 11). */
-bool leader_may_hand_over(const struct ha *ha);
-/* How long the old primary may take to start again. */
-uint64_t leader_time_to_start(const struct ha *ha);
-/* True if the settings allow this primary to start again on its node, and its recovery fits into
- * that time. */
-bool leader_may_start_in_place(const struct ha *ha, const struct ha_stopped *stopped);
-/* Why the primary of the newest grant could not serve; NULL if it gave no such reason. */
-const char *leader_why_unfit(const struct ha *ha);
-/* True if the old primary should not be started again where it is, and another node lacks no more
- * than may be lost. Either it could not serve, or its recovery would take longer than allowed: we
- * know beforehand how much WAL it must replay. */
-bool leader_hopeless_in_place(const struct ha *ha, const struct ha_stopped *stopped);
-
-/* The three phases: before the first epoch, while the grant is revoked, and while a node has it. */
-void first_epoch_tick(struct ha *ha);
-/* For the first grant: the member that was primary before this cluster; 0: it is none of those that
- * have pledged. */
-uint64_t first_epoch_find_primary(const struct ha *ha);
-/* True if a node that was not heard yet may have been the primary. `reason` says what helps. */
-bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size);
-void next_primary_tick(struct ha *ha);
-void watch_primary_tick(struct ha *ha);
-
 /* trouble.c: the sentences in the status of this node. "": all is well. */
 void trouble_with_settings(const struct ha *ha, char *sentence, size_t size);
 void trouble_tell(const struct ha *ha, char *sentence, size_t size);
@@ -768,6 +511,8 @@ void candidates_add(const struct ha *ha, struct choose_input *input, uint64_t no
 /* Says why the last primary may not be granted again where it is, or CHOOSE_ELIGIBLE. `status` is
  * its report; NULL: it was not heard lately. */
 enum choose_why_not candidates_judge_again(const struct ha *ha, const struct ha_status *status);
+/* Another node may take over, and lacks no more than maximum_lag_on_failover. */
+bool candidates_have_replacement(const struct ha *ha);
 /* The newest position that is known of the last epoch that served; 0: none is known. */
 uint64_t candidates_last_lsn(const struct ha *ha);
 /* True if another node has more of the WAL that `primary` wrote than its own files, where it ends
@@ -797,22 +542,6 @@ bool request_met_primary(const struct ha *ha);
  * reason against it, and writes all reasons into `why` for people. */
 enum choose_why_not request_judge(
     const struct ha *ha, const struct cluster_request *request, char *why, size_t size);
-
-/* upkeep.c: the members, the first configuration, ttl, and which node should lead Raft. */
-void upkeep_tick(struct ha *ha);
-
-/* Rules 15 and 25: true if this node is the serving primary, and the newest membership has given
- * its lease. */
-bool upkeep_serves(const struct ha *ha);
-
-/* admission.c */
-/* For the leader: true if another member has the name or an address of this node. Then it tells the
- * node. */
-MUST_CHECK bool admission_refuses(
-    struct ha *ha, uint64_t node, const uint64_t claims[CLUSTER_CLAIMS]);
-/* The same if it has no vote, and this level is too low for what the cluster uses. */
-MUST_CHECK bool admission_is_too_old(struct ha *ha, uint64_t node, uint32_t level);
-void admission_refused(struct ha *ha, const struct ha_message *message);
 
 /* asks.c */
 void asks_add(struct ha *ha, const struct command *command);

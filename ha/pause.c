@@ -14,6 +14,8 @@
 #include "base/assert.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
+#include "ha/member/member.h"
 
 /* After a start the log is applied again. So an entry of the log counts before it is applied. */
 bool pause_is_set(const struct ha *ha)

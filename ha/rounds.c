@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* For an immediate stop to get through, and for a hand-over: then the rounds end, and the others
  * may suspect. */

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/member/member.h"
 #include "ha/state/status_fields.h"
 
 #define STATUS_EVERY_MS 1000

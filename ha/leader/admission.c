@@ -11,7 +11,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
 
 #define TELL_EVERY_MS  5000
 #define AGAIN_AFTER_MS 60000 /* The same line in the log of the refused node. */

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
 
 #define BOOTSTRAP_WAIT_MS 3000 /* For the members that are not there yet. */
 #define FAILED_INIT_MS    60000

@@ -3,11 +3,11 @@
  * state and the members' newest reports alone, so that any later leader goes on where this
  * one stopped; a step proposed twice is void the second time.
  */
+#include "ha/leader/leader.h"
 #include "base/assert.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
 
 #define REPLAY_BYTES_PER_MS 20000 /* Of crash recovery on a slow disk: 20 MB/s. */
 #define START_LEAST_MS      2000  /* Even if nothing is started in place. */
@@ -132,17 +132,47 @@ static bool takes_too_long(const struct ha *ha, const struct ha_stopped *stopped
            stopped->redo_bytes / REPLAY_BYTES_PER_MS > leader_time_to_start(ha);
 }
 
-bool leader_may_start_in_place(const struct ha *ha, const struct ha_stopped *stopped)
+/* True if the settings allow a start on the same node, and its recovery fits into that time. */
+static bool may_start_in_place(const struct ha *ha, const struct ha_stopped *stopped)
 {
     return ha->dynamic.keeps_primary ||
            (ha->dynamic.primary_start_timeout_ms > 0 && !takes_too_long(ha, stopped));
+}
+
+static const char *describe_stay(enum ha_stay stay)
+{
+    static const char *const texts[] = {
+#define X(code, text) [HA_STAY_##code] = (text),
+        HA_STAY_MAP(X)
+#undef X
+    };
+
+    ASSERT(stay <= HA_STAY_UNKNOWN);
+    return stay == HA_STAY_NO_REASON ? NULL : texts[stay];
+}
+
+const char *leader_why_stay(const struct ha *ha, uint64_t successor)
+{
+    const struct cluster_grant *last = &ha->cluster.last;
+    const struct ha_status *old = ha_known_status(ha, last->node);
+
+    /* Whoever has asked for another primary has chosen what that costs. */
+    if (old == NULL || old->stopped.epoch != last->epoch || request_is_due(ha) ||
+        !may_start_in_place(ha, &old->stopped)) {
+        return NULL;
+    }
+    if (old->stopped.stay == HA_STAY_NO_REASON && successor != 0 &&
+        ha_known_status(ha, successor)->slots_unready && leader_why_unfit(ha) == NULL) {
+        return describe_stay(HA_STAY_SLOT);
+    }
+    return describe_stay(old->stopped.stay);
 }
 
 bool leader_hopeless_in_place(const struct ha *ha, const struct ha_stopped *stopped)
 {
     struct choose_input input;
 
-    if (ha->cluster.last.epoch == 0 || stay_why(ha, 0) != NULL ||
+    if (ha->cluster.last.epoch == 0 || leader_why_stay(ha, 0) != NULL ||
         (leader_why_unfit(ha) == NULL && !takes_too_long(ha, stopped))) {
         return false;
     }

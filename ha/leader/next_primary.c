@@ -7,10 +7,11 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
 
 #define PLEDGE_GRACE_MS      100 /* For the rest, when a majority has pledged. */
 #define OLD_PRIMARY_AGAIN_MS 60000
+#define KILL_MS              1000 /* To kill a server takes no longer. */
 
 /* Why a grant does no harm to the lease before it. */
 enum basis {
@@ -297,6 +298,30 @@ static bool worth_waiting(const struct ha *ha, const struct choose_input *input)
     return false;
 }
 
+static bool has_been_ended(const struct ha *ha, uint64_t node)
+{
+    return ha_silent_ms(ha, node) > time_lengthen(2 * cluster_ttl_max(&ha->cluster)) + KILL_MS;
+}
+
+/* A member other than `except` on which a writable server without a guard may still run; 0: none.
+ * See ha/member/unguarded.c. */
+static uint64_t find_unguarded(const struct ha *ha, uint64_t except)
+{
+    const bool has_served = ha_some_epoch_served(ha);
+
+    ASSERT(ha->raft.leader);
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const uint64_t node = ha->raft.members[i].id;
+        const struct ha_status *status = ha_known_status(ha, node);
+
+        if (node != except && status != NULL && status->writable && status->writable_epoch == 0 &&
+            !(has_served && has_been_ended(ha, node))) {
+            return node;
+        }
+    }
+    return 0;
+}
+
 /* Under its lease: most often the others could not hear it for a moment. */
 static bool serves_still(const struct ha *ha, const struct ha_status *old)
 {
@@ -317,7 +342,7 @@ static bool grant_old_again(struct ha *ha)
                                 old->pledged_epoch == ha->cluster.epoch;
 
     if (old == NULL || candidates_judge_again(ha, old) != CHOOSE_ELIGIBLE ||
-        unguarded_find(ha, last->node) != 0 || old->log_epoch < ha->cluster.epoch ||
+        find_unguarded(ha, last->node) != 0 || old->log_epoch < ha->cluster.epoch ||
         old->stopped.epoch == last->epoch || old->failed_epoch == last->epoch ||
         !(runs_unguarded || serves_still(ha, old))) {
         return false;
@@ -405,7 +430,7 @@ static uint64_t find_silent_writable(const struct ha *ha)
  * others are measured against it. */
 static uint64_t find_from_before(const struct ha *ha, struct choose_input *input)
 {
-    const uint64_t running = cluster_last_served(&ha->cluster) == NULL ? unguarded_find(ha, 0) : 0;
+    const uint64_t running = cluster_last_served(&ha->cluster) == NULL ? find_unguarded(ha, 0) : 0;
     const uint64_t primary =
         running == 0 && ha->cluster.last.epoch == 0 ? first_epoch_find_primary(ha) : 0;
 
@@ -483,7 +508,7 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
         nobody_can(ha, fenced); /* It may have to become a member first. */
         return;
     }
-    unguarded = unguarded_find(ha, node);
+    unguarded = find_unguarded(ha, node);
     if (unguarded != 0) {
         (void)snprintf(
             reason, sizeof reason,

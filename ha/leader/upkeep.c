@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
 
 #define TRANSFER_EVERY_MS   2000
 #define TRANSFER_LEAVING_MS 300

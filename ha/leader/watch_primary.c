@@ -8,7 +8,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
 
 #define CATCH_UP_MS       150  /* A standby that has not yet all of a dead primary's WAL ... */
 #define CATCH_UP_LEAST_MS 60   /* ... and its word that nothing comes in any more. */
@@ -205,8 +205,8 @@ static void after_planned_stop(
                                     : "restart");
         return;
     }
-    if (may_stay && stay_why(ha, 0) != NULL) {
-        start_in_place(ha, stopped, stay_why(ha, 0));
+    if (may_stay && leader_why_stay(ha, 0) != NULL) {
+        start_in_place(ha, stopped, leader_why_stay(ha, 0));
         return;
     }
     complete = find_complete(ha, stopped, asked_for);
@@ -350,7 +350,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     /* If rule 34 forbids a start in place, a hand-over is better than a revocation. */
     const bool may_be_newest = has_kept_watch(ha) || files == FILES_NEWEST ||
                                (files == FILES_UNKNOWN && since_ms < END_PATIENCE_MS);
-    const char *why_stay = in_place && may_be_newest ? stay_why(ha, successor) : NULL;
+    const char *why_stay = in_place && may_be_newest ? leader_why_stay(ha, successor) : NULL;
     /* Only this node can bring its last WAL into the archive of a cluster that is demoted. */
     const bool stays = why_stay != NULL || (in_place && ha_is_changing_kind(ha));
     const uint64_t complete = named != 0 || stays ? named : successor;
@@ -452,7 +452,7 @@ static bool runs_unguarded(const struct ha *ha)
  * there, so it stays if no other node could follow it. */
 static bool never_begins_to_serve(const struct ha *ha)
 {
-    return stall_holds_grantee(ha) && unfit_has_replacement(ha) && !sync_waits_for_nobody(ha);
+    return stall_holds_grantee(ha) && candidates_have_replacement(ha) && !sync_waits_for_nobody(ha);
 }
 
 /* Nothing runs writable under its grant. So nobody has to wait, and every change of it is a new

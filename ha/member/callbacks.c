@@ -1,7 +1,7 @@
 /*
  * When the scripts of the user hear of a start, a stop or another role.
  */
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /*
  * A server that crashed is started again where it is, and its start is told; but whoever holds an

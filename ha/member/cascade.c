@@ -10,7 +10,7 @@
  */
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* The member in between may restart or connect again in this time. */
 #define PATIENCE_MS 3000

@@ -8,7 +8,7 @@
  */
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* A replica that does not come back is not waited for any longer. */
 #define AWAY_MS 60000

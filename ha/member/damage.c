@@ -13,7 +13,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 #define DEATHS_BEFORE_OBSERVED 2
 

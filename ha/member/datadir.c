@@ -2,7 +2,7 @@
  * The one verdict on the data directory of this node: a test for each flaw of ha/rules/flaws.h.
  */
 #include "base/number.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 static bool has_replicas(const struct ha *ha)
 {

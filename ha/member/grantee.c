@@ -7,7 +7,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* The limit of a fast stop. A standby that still fetches WAL then does not get the rest of it. */
 #define STOP_PATIENCE_MS 30000

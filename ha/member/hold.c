@@ -7,7 +7,7 @@
  * restarted in the middle knows at once what to do.
  */
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* PgBouncer itself lets a client wait for 120 s by default. */
 #define HOLD_MOST_MS 60000

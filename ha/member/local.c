@@ -8,7 +8,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* A time that is over for longer is not made up for: the machine slept, or its clock was set. */
 #define SCHEDULE_LATE_MS 15000

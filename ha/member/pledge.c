@@ -4,7 +4,7 @@
  */
 #include "base/assert.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* A change of primary takes seconds. Only if nobody takes over, a backup is what is left. */
 #define NO_PRIMARY_MS 10000

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 #include "pgctl/position.h"
 
 #define SLOTS_EVERY_MS 5000

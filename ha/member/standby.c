@@ -12,7 +12,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 #include "ha/rules/rejoin.h"
 #include "ha/rules/rejoin_plan.h"
 

@@ -13,7 +13,7 @@
  */
 #include "base/number.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 #define JUMP_LEAST_MS \
     100 /* Less is jitter between the readings of two clocks, or costs no lease. */

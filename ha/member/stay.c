@@ -5,10 +5,9 @@
  * A standby with all WAL serves sooner than a crash recovery ends. But WAL is not all that a
  * primary has: slots that are not copied, and segments that the archive lacks, are only there. So
  * the node of the primary says what it has, and the leader weighs that against the time for a
- * recovery.
+ * recovery (leader_why_stay()).
  */
-#include "base/assert.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 bool stay_is_by_hand(const struct ha *ha)
 {
@@ -54,33 +53,4 @@ enum ha_stay stay_find(const struct ha *ha)
         return HA_STAY_SLOT;
     }
     return facts->wal_waits ? HA_STAY_ARCHIVE : HA_STAY_NO_REASON;
-}
-
-static const char *describe(enum ha_stay stay)
-{
-    static const char *const texts[] = {
-#define X(code, text) [HA_STAY_##code] = (text),
-        HA_STAY_MAP(X)
-#undef X
-    };
-
-    ASSERT(stay <= HA_STAY_UNKNOWN);
-    return stay == HA_STAY_NO_REASON ? NULL : texts[stay];
-}
-
-const char *stay_why(const struct ha *ha, uint64_t successor)
-{
-    const struct cluster_grant *last = &ha->cluster.last;
-    const struct ha_status *old = ha_known_status(ha, last->node);
-
-    /* Whoever has asked for another primary has chosen what that costs. */
-    if (old == NULL || old->stopped.epoch != last->epoch || request_is_due(ha) ||
-        !leader_may_start_in_place(ha, &old->stopped)) {
-        return NULL;
-    }
-    if (old->stopped.stay == HA_STAY_NO_REASON && successor != 0 &&
-        ha_known_status(ha, successor)->slots_unready && leader_why_unfit(ha) == NULL) {
-        return describe(HA_STAY_SLOT);
-    }
-    return describe(old->stopped.stay);
 }

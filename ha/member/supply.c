@@ -17,7 +17,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 #define STARVED_MS 10000 /* Statuses and facts are a second old, and a receiver may reconnect. */
 

@@ -14,7 +14,7 @@
  */
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* Replay of more than this takes about as long as a start on the same node. */
 #define TAIL_BYTES_MAX (UINT64_C(16) << 20)

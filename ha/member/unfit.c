@@ -15,7 +15,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* Even if nothing is to be started in place: a disk may stand still for some seconds. */
 #define SILENT_LEAST_MS 10000
@@ -37,28 +37,6 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
         return timeout_ms != 0; /* Files that are gone do not come back. */
     }
     return timeout_ms != 0 && time_since(now_ms, facts->unfit_since_ms) >= timeout_ms;
-}
-
-/* A standby need not stream any more: a server that hangs may send nothing. And no subscriber gets
- * anything here either. */
-bool unfit_has_replacement(const struct ha *ha)
-{
-    struct choose_input input;
-
-    candidates_find(ha, CHOOSE_SERVING, &input);
-    for (uint32_t i = 0; i < input.count; i++) {
-        const enum choose_why_not why_not = choose_judge(&input, &input.candidates[i]);
-        /* It has not even got the marker of a new primary. */
-        const bool is_before_marker = why_not == CHOOSE_OTHER_LINE &&
-                                      input.candidates[i].marker_epoch == ha->cluster.last.parent;
-
-        if ((why_not == CHOOSE_ELIGIBLE || why_not == CHOOSE_NOT_STREAMING ||
-             why_not == CHOOSE_NO_FOLLOWER || why_not == CHOOSE_NO_SLOTS || is_before_marker) &&
-            choose_lag(&input, &input.candidates[i]) <= ha->dynamic.maximum_lag_bytes) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void give_way(struct ha *ha, const char *why)
@@ -85,7 +63,7 @@ static bool is_unkillable(const struct ha *ha)
 bool unfit_lets_lease_end(const struct ha *ha)
 {
     return is_unkillable(ha) && !ha->dynamic.pause && !pause_is_set(ha) &&
-           unfit_is_known(ha, ha->now_ms) && unfit_has_replacement(ha);
+           unfit_is_known(ha, ha->now_ms) && candidates_have_replacement(ha);
 }
 
 enum unfit_remedy unfit_choose_remedy(struct ha *ha)
@@ -105,7 +83,7 @@ enum unfit_remedy unfit_choose_remedy(struct ha *ha)
     if (is_unkillable(ha) || ha->dynamic.pause) {
         return UNFIT_BEAR;
     }
-    if (unfit_is_known(ha, ha->now_ms) && unfit_has_replacement(ha)) {
+    if (unfit_is_known(ha, ha->now_ms) && candidates_have_replacement(ha)) {
         give_way(ha, facts->why_unfit);
         return facts->unfit == PG_UNFIT_SILENT ? UNFIT_KILL : UNFIT_STOP;
     }
@@ -141,7 +119,8 @@ void unfit_tick(struct ha *ha)
             text_copy_cut(ha->why_unfit, sizeof ha->why_unfit, facts->why_unfit);
             ha_note(
                 ha, HA_NOTE_UNFIT, facts->start_epoch, ha->self, "%s%s", facts->why_unfit,
-                facts->in_recovery || facts->unfit == PG_UNFIT_SHUTTING || unfit_has_replacement(ha)
+                facts->in_recovery || facts->unfit == PG_UNFIT_SHUTTING ||
+                        candidates_have_replacement(ha)
                     ? ""
                     : "; it stays primary, because no other node may take over");
         }

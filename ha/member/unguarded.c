@@ -11,22 +11,8 @@
  * A cluster can begin with a primary that ran before. So such a server is never ended while no
  * epoch has served.
  */
-#include "base/assert.h"
 #include "base/time.h"
-#include "ha/ha_impl.h"
-
-#define END_MS 1000 /* To kill it takes no longer. */
-
-/* After a start the log is applied again. So an entry of the log counts before it is applied. */
-static bool some_epoch_served(const struct ha *ha)
-{
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].kind == COMMAND_SERVING) {
-            return true;
-        }
-    }
-    return cluster_last_served(&ha->cluster) != NULL;
-}
+#include "ha/member/member.h"
 
 bool unguarded_runs(const struct ha *ha)
 {
@@ -47,7 +33,7 @@ bool unguarded_may_go_on(const struct ha *ha)
     struct ha_status status;
     enum choose_why_not why_not;
 
-    if (!some_epoch_served(ha)) {
+    if (!ha_some_epoch_served(ha)) {
         return true;
     }
     if (last->node != ha->self || last->standby) {
@@ -98,30 +84,8 @@ void unguarded_tick(struct ha *ha)
             ha->pledged_epoch = 0; /* It wrote on after it had pledged. */
         }
     } else if (
-        some_epoch_served(ha) &&
+        ha_some_epoch_served(ha) &&
         ((ha_settled(ha) && !unguarded_may_go_on(ha)) || has_waited_too_long(ha))) {
         action_stop_server(ha, PG_STOP_KILL, "it is writable, and no guard has a deadline for it");
     }
-}
-
-static bool has_been_ended(const struct ha *ha, uint64_t node)
-{
-    return ha_silent_ms(ha, node) > time_lengthen(2 * cluster_ttl_max(&ha->cluster)) + END_MS;
-}
-
-uint64_t unguarded_find(const struct ha *ha, uint64_t except)
-{
-    const bool has_served = some_epoch_served(ha);
-
-    ASSERT(ha->raft.leader);
-    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        const uint64_t node = ha->raft.members[i].id;
-        const struct ha_status *status = ha_known_status(ha, node);
-
-        if (node != except && status != NULL && status->writable && status->writable_epoch == 0 &&
-            !(has_served && has_been_ended(ha, node))) {
-            return node;
-        }
-    }
-    return 0;
 }

@@ -3,7 +3,7 @@
  */
 #include "base/number.h"
 #include "base/text.h"
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 #include "ha/rules/rejoin.h"
 
 void upstream_set_server(struct pg_upstream *upstream, const struct cluster_member *member)

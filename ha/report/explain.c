@@ -10,6 +10,8 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/leader/leader.h"
+#include "ha/member/member.h"
 
 #define STREAM_MS 5000
 #define STEP_MS   10000

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 #define GUARD_MS 3000 /* A guard that was started answers by then. */
 

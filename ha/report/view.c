@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* People see a member as it last said it was for one ttl, within these limits. A status comes at
  * least once a second. */

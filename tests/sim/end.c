@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/time.h"
+#include "ha/member/member.h"
 #include "ha/report/view.h"
 #include "tests/lib/chance.h"
 #include "tests/sim/world.h"

@@ -6,6 +6,7 @@
 #include "ha/ha.h"
 
 #include "ha/ha_impl.h"
+#include "ha/member/member.h"
 #include "tests/lib/ha_lab.h"
 
 #define TTL_MS      2000

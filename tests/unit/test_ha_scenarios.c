@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 #define TTL_MS 2000
 

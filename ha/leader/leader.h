@@ -1,0 +1,65 @@
+/*
+ * ha/leader/leader.h - what the Raft leader proposes. Only ha/ and its tests use it.
+ */
+#ifndef PGBATON_HA_LEADER_LEADER_H
+#define PGBATON_HA_LEADER_LEADER_H
+
+#include "ha/ha_impl.h"
+
+/* leader.c: how the Raft leader changes the primary, and what the three phases of this share. */
+void leader_tick(struct ha *ha);
+/* Proposes the command, unless the same proposal is already on its way or a member does not know
+ * this kind of command. */
+bool leader_propose(struct ha *ha, const struct command *command);
+/* Every member has said that it knows this kind of command. */
+bool leader_all_know(const struct ha *ha, enum command_kind kind);
+/* The same for the grants of a standby cluster. */
+bool leader_all_know_standby(const struct ha *ha);
+void leader_revoke(struct ha *ha, const char *reason);
+/* Says for people why no node is granted. "" means that one is, or will be at once. */
+void leader_say_no_grant(struct ha *ha, const char *reason);
+/* True if the grantee has stopped because somebody asked for it. It waits for the next grant, which
+ * may go to itself. */
+bool leader_stopped_as_planned(const struct ha *ha);
+/* True if another grant may build upon the end of the newest grantee: that one served, or was
+ * fenced (rule 11). */
+bool leader_may_hand_over(const struct ha *ha);
+/* How long the old primary may take to start again. */
+uint64_t leader_time_to_start(const struct ha *ha);
+/* Why the last primary goes before other nodes; NULL: it does not. `successor` has
+ * all its WAL; 0: no node has. */
+const char *leader_why_stay(const struct ha *ha, uint64_t successor);
+/* Why the primary of the newest grant could not serve; NULL if it gave no such reason. */
+const char *leader_why_unfit(const struct ha *ha);
+/* True if the old primary should not be started again where it is, and another node lacks no more
+ * than may be lost. Either it could not serve, or its recovery would take longer than allowed: we
+ * know beforehand how much WAL it must replay. */
+bool leader_hopeless_in_place(const struct ha *ha, const struct ha_stopped *stopped);
+
+/* The three phases: before the first epoch, while the grant is revoked, and while a node has it. */
+void first_epoch_tick(struct ha *ha);
+/* For the first grant: the member that was primary before this cluster; 0: it is none of those that
+ * have pledged. */
+uint64_t first_epoch_find_primary(const struct ha *ha);
+/* True if a node that was not heard yet may have been the primary. `reason` says what helps. */
+bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size);
+void next_primary_tick(struct ha *ha);
+void watch_primary_tick(struct ha *ha);
+
+/* upkeep.c: the members, the first configuration, ttl, and which node should lead Raft. */
+void upkeep_tick(struct ha *ha);
+
+/* Rules 15 and 25: true if this node is the serving primary, and the newest membership has given
+ * its lease. */
+bool upkeep_serves(const struct ha *ha);
+
+/* admission.c */
+/* For the leader: true if another member has the name or an address of this node. Then it tells the
+ * node. */
+MUST_CHECK bool admission_refuses(
+    struct ha *ha, uint64_t node, const uint64_t claims[CLUSTER_CLAIMS]);
+/* The same if it has no vote, and this level is too low for what the cluster uses. */
+MUST_CHECK bool admission_is_too_old(struct ha *ha, uint64_t node, uint32_t level);
+void admission_refused(struct ha *ha, const struct ha_message *message);
+
+#endif
