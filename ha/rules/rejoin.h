@@ -1,14 +1,15 @@
 /*
- * ha/rules/rejoin.h - decides whether a node follows the primary, is rewound, or is cloned. Pure.
+ * ha/rules/rejoin.h - whether the WAL of a node is on the line of the primary, as far as the grants
+ * tell. rejoin_plan.h decides what is done then. Pure.
  *
  * The grants describe the line of an epoch, because each grant continued the WAL of its parent
  * epoch from `start` on. Take a node whose WAL has the marker of epoch m and ends at L. It is on
  * the line of epoch e if m is e or an ancestor of e, and if L is not past the point where the next
  * grant of this line left epoch m.
  *
- * Timelines are not compared (rule 9), with one exception. A promotion may end before its first
- * commit, and no grant describes it. A node that streamed from it, or was granted after it, has a
- * timeline that is not the timeline of its marker.
+ * Markers decide, not timelines (rule 9). But WAL may be on a later timeline than its marker: a
+ * promotion ended before its first commit, or the node has got WAL of later epochs that its record
+ * does not name yet. Then the timeline has to show whose WAL it is.
  */
 #ifndef PGBATON_HA_REJOIN_H
 #define PGBATON_HA_REJOIN_H
