@@ -118,6 +118,21 @@ static bool others_can_decide(const struct raft_config *config, const struct raf
     return old->kind != RAFT_MEMBER_VOTER || voters - 1 >= quorum_size(voters);
 }
 
+/* With its store the node gives up the list of the members. Then it knows only its partners. */
+static bool lists_another_member(const struct daemon *daemon, const struct raft_member *old)
+{
+    const struct raft_config *config = raft_config(engine_raft(daemon->engine));
+
+    for (uint32_t i = 0; i < daemon->partner_count; i++) {
+        const struct raft_member *member = raft_config_find(config, raft_id(daemon->partners[i]));
+
+        if (member != NULL && member != old) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void begin_asking(struct daemon *daemon, const struct raft_member *old, bool is_copy)
 {
     const struct raft *raft = engine_raft(daemon->engine);
@@ -170,6 +185,15 @@ enum status move_open(struct daemon *daemon, struct err *err)
             "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\", and has no "
             "majority without it; " KEEP_OLD_ADDRESS,
             daemon->self_address, old->address);
+    }
+    if (!lists_another_member(daemon, old)) {
+        const struct raft_member *members = raft_config(raft)->members;
+
+        return ERR(
+            err, INVALID,
+            "this node has a new address and has to join again, but raft.partner_addrs names no "
+            "member of its cluster; list the present ones there, such as \"%s\"",
+            members[old == &members[0] ? 1 : 0].address);
     }
     begin_asking(daemon, old, file_exists(path));
     return STATUS_OK;

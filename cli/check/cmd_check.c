@@ -141,6 +141,22 @@ static void look_at_proxy(struct look *look, const struct node *cluster)
     }
 }
 
+/* An older version has taken them, and the daemons bear them. A new cluster would refuse them. */
+static void tell_stored_mistakes(struct look *look, const struct node *config)
+{
+    struct conf_dynamic dynamic;
+    struct problems problems;
+
+    problems_init(&problems);
+    conf_dynamic_read(&dynamic, &look->ctl->tree, config, &problems);
+    for (uint32_t i = 0; i < problems.count; i++) {
+        if (problems.items[i].is_error || problems.items[i].is_mistake) {
+            check_add(&look->check, CHECK_WARNING, "settings", "", "%s", problems.items[i].text);
+            check_help(&look->check, "correct it with `" CTL_NAME " edit-config`");
+        }
+    }
+}
+
 /* `node_count` is how many nodes the settings name; 0: they do not say. */
 static void look_at_cluster(struct look *look, const char *name, uint32_t node_count, bool is_new)
 {
@@ -156,6 +172,7 @@ static void look_at_cluster(struct look *look, const char *name, uint32_t node_c
         check_cluster(&look->check, view, look->members, look->member_count, node_count);
         if (ctl_get(look->ctl, "/config", &config, NULL, &err) == STATUS_OK) {
             check_synchronous(&look->check, view, config, look->members, look->member_count);
+            tell_stored_mistakes(look, config);
         }
         look_at_proxy(look, view);
     } else if (is_new && cluster == NULL) {

@@ -185,6 +185,30 @@ static enum status ensure_base(
     return write_in(files->config_dir, names->base, "", err);
 }
 
+/* Afterwards the log is the only place that has the user's value. The line that closes the
+ * directory is our own, and those for an upstream come from pg_basebackup and may have a password.
+ */
+static void tell_removed(const char *text, const char *stripped)
+{
+    while (*text != '\0') {
+        const size_t length = strcspn(text, "\n");
+        const size_t whole = length + (text[length] == '\n' ? 1 : 0);
+
+        if (strncmp(text, stripped, whole) == 0) {
+            stripped += whole;
+        } else if (
+            !text_starts_with(text, SETTINGS_CLOSED_LINE) &&
+            strncasecmp(text + strspn(text, " \t"), "primary_", strlen("primary_")) != 0) {
+            log_warning(
+                "this line is removed from " AUTO_CONF
+                ", because only the settings of the daemon may "
+                "set that parameter: %.*s",
+                (int)length, text);
+        }
+        text += whole;
+    }
+}
+
 /*
  * ALTER SYSTEM, pg_basebackup -R and pg_rewind -R write a file that overrides ours. Every server
  * reads it, even if it is started with another configuration file. So this is the place to close
@@ -203,6 +227,7 @@ static enum status put_auto_conf(
     }
     text_init(&out, made, size);
     settings_strip_auto(text, &out);
+    tell_removed(text, made);
     if (closed) {
         text_add(&out, out.length == 0 || text_ends_with(made, "\n") ? "" : "\n");
         text_add(&out, CLOSED_TEXT);
@@ -432,6 +457,7 @@ static enum status clean_auto(
     /* The line that closes the directory is ours, and is taken away elsewhere. */
     if (status == STATUS_OK && !settings_is_closed(text) && !text_equal(text, stripped)) {
         *cleaned = true;
+        tell_removed(text, stripped);
         status = write_in(files->data_dir, AUTO_CONF, stripped, err);
     }
     files_act_end(files);

@@ -210,6 +210,11 @@ def test_check_asks_every_node_and_ends_as_monitoring_wants_it(cluster):
     assert {"State": "ok", "Check": "HAProxy",
             "Text": "would send writes to n1, and reads to n2, n3"} in rows
 
+    cluster.answer_all("GET /config", 200, {"tll": 5, "owner": "team-db", "loop_wait": 10})
+    result = cluster.ctl("check", "--quiet")
+    assert result.stdout.startswith("1 warning, ") and "tll: " in result.stdout
+    cluster.answer_all("GET /config", 200, {})
+
     cluster["n3"].answers["GET /state"] = (200, {"name": "n3", "node": "2", "version": "0.9"})
     result = cluster.ctl("check", "--quiet")
     assert result.returncode == 1

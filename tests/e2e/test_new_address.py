@@ -3,7 +3,7 @@
 import shutil
 
 import net
-from lab import POSTGRES_PORT, RAFT_PORT, REST_PORT
+from lab import PATIENCE, POSTGRES_PORT, RAFT_PORT, REST_PORT
 
 OUTSIDERS = ("twin",)
 DCS = {"postgresql": {"use_pg_rewind": True}}
@@ -54,6 +54,12 @@ def test_a_primary_that_comes_back_with_a_new_address_joins_with_its_data(lab):
         inode = table.stat().st_ino
         lab.kill_node(name)
         give_address(lab, name, f"{net.SUBNET}50")
+        settings = node.settings_file.read_text()
+        node.change_settings({"raft": {"partner_addrs": [f"{net.SUBNET}60:{RAFT_PORT}"]}})
+        lab.start(name)
+        assert node.daemon.wait(PATIENCE) == 1
+        assert "raft.partner_addrs names no member" in node.log.read_text()
+        node.settings_file.write_text(settings)
         lab.recover()
         assert table.stat().st_ino == inode
     lab.wait_for(lambda: lab.voters() == set(lab.nodes), "its vote")
