@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
+#include "base/name.h"
 #include "cli/check/check_cluster.h"
 #include "cli/check/check_machine.h"
 #include "cli/check/here_postgres_sys.h"
@@ -144,13 +145,14 @@ static void look_at_proxy(struct look *look, const struct node *cluster)
 /* An older version has taken them, and the daemons bear them. A new cluster would refuse them. */
 static void tell_stored_mistakes(struct look *look, const struct node *config)
 {
-    struct conf_dynamic dynamic;
     struct problems problems;
 
     problems_init(&problems);
-    conf_dynamic_read(&dynamic, &look->ctl->tree, config, &problems);
+    if (conf_dynamic_validate(&look->ctl->tree, config, NULL, &problems)) {
+        return;
+    }
     for (uint32_t i = 0; i < problems.count; i++) {
-        if (problems.items[i].is_error || problems.items[i].is_mistake) {
+        if (problems.items[i].is_error) {
             check_add(&look->check, CHECK_WARNING, "settings", "", "%s", problems.items[i].text);
             check_help(&look->check, "correct it with `" CTL_NAME " edit-config`");
         }

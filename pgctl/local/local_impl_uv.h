@@ -310,6 +310,14 @@ struct unconfirmed {
     uint64_t warned_ms;
 };
 
+/* See drain_uv.c. */
+struct drain {
+    local_step *next;
+    uint64_t action_id; /* This action waits for the archiver; 0: none does. */
+    uint64_t least;     /* The fewest segments that have waited, ... */
+    uint64_t fallen_ms; /* ... and since when. */
+};
+
 /* WAL that an earlier primary has not archived; see backlog_uv.c. */
 struct backlog {
     uint64_t data_dir_id;       /* facts.unarchived is about this one. */
@@ -561,6 +569,7 @@ struct local {
     uint64_t reloaded_ms; /* When we last asked for a reload. */
     struct unconfirmed unconfirmed;
     struct backlog backlog;
+    struct drain drain;
     uint64_t archive_ms;                  /* When we last looked whether WAL is archived. */
     uint64_t archive_lsn;                 /* The WAL of a standby leader ends here ... */
     uint64_t archive_moved_ms;            /* ... since then. */
@@ -1140,6 +1149,10 @@ void backlog_watch(struct local *local);
 void backlog_take(struct local *local, struct pg_position oldest);
 /* The action of a primary goes on with `next` when the backlog is archived, or it fails. */
 void backlog_await(struct local *local, local_step *next);
+
+/* drain_uv.c: goes on with `next` when the archiver has caught up, or fails the action. */
+void drain_begin(struct local *local, local_step *next);
+bool drain_waits(const struct local *local);
 void backlog_close(struct local *local);
 
 /* --- libraries_uv.c, archive_uv.c --- */

@@ -97,6 +97,8 @@ static void note_waits(struct local *local)
     if (local->run != NULL && local->busy &&
         (local->action.kind == PG_ACTION_PREPARE_STOP || local->action.kind == PG_ACTION_STOP)) {
         why = "it waits for its before_stop command: if that hangs, end it";
+    } else if (drain_waits(local)) {
+        why = "its planned stop waits until the archiver has caught up; clients can write";
     }
     set_progress(&local->facts, why[0] != '\0' ? why : local->missing.why);
 }

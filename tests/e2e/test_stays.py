@@ -13,12 +13,14 @@ from test_backup import archive_command, make_dir
 
 @pytest.fixture(scope="module")
 def lab():
-    with Lab(dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
+    parameters = {"wal_level": "logical", "wal_keep_size": "48MB"}
+    with Lab(dcs={"postgresql": {"parameters": parameters}}) as lab:
         archive = make_dir(lab.dir / "archive")
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"parameters": {
                 "archive_mode": "on",
-                "archive_command": f"test ! -f {lab.dir}/down && {archive_command(archive)}",
+                "archive_command": f"test ! -f {lab.dir}/down && {archive_command(archive)}"
+                                   f" && (test ! -f {lab.dir}/slow || sleep 0.5)",
             }}})
         lab.start()
         lab.wait_until_healthy()
@@ -84,3 +86,24 @@ def test_without_such_a_loss_only_the_setting_keeps_it(lab):
     lab.wait_for(lambda: not list(status.glob("*.ready")), "an idle archiver")
     lab.wait_until_replicated()
     assert next_primary(lab, Lab.kill_postmaster) != primary
+
+
+def test_a_switchover_waits_for_the_archiver_and_makes_no_gap(lab):
+    lab.wait_until_healthy()
+    old = lab.primary()
+    (lab.dir / "down").touch()
+    segments = [switch_wal(lab) for _ in range(6)]
+    lab.wait_until_replicated()
+    refused = lab.ctl("switchover", "--force", check=False)
+    assert "the archive would lose WAL" in refused.stdout + refused.stderr
+    assert lab.primary() == old
+
+    (lab.dir / "slow").touch()
+    (lab.dir / "down").unlink()
+    segments.append(switch_wal(lab))  # The archiver wakes up.
+    archived = "SELECT last_archived_time > last_failed_time FROM pg_stat_archiver"
+    lab.wait_for(lambda: lab.sql(old, archived) == [(True,)], "an archiver that works")
+    lab.ctl("switchover", "--force")
+    (lab.dir / "slow").unlink()
+    assert lab.primary() != old
+    wait_until_archived(lab, *segments)

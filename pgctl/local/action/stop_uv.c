@@ -697,12 +697,17 @@ static void look_at_standby(struct local *local)
     }
 }
 
+static void drain_archive(struct local *local)
+{
+    drain_begin(local, look_at_files);
+}
+
 static void try_upstream(struct local *local)
 {
     if (local->action.upstream.remote && !remote_has_server(local) && local->facts.writable) {
         backlog_await(local, look_at_files);
     } else {
-        remote_try(local, local->facts.in_recovery ? look_at_standby : look_at_files);
+        remote_try(local, local->facts.in_recovery ? look_at_standby : drain_archive);
     }
 }
 
