@@ -15,6 +15,7 @@
 #include "cli/options_sys.h"
 #include "cli/output/diff.h"
 #include "cli/prompt_sys.h"
+#include "conf/conf.h"
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
 
@@ -246,7 +247,10 @@ static int64_t ttl_of(const struct node *config)
     const char *text = node_text(tree_child(config, "ttl"));
     int64_t ttl_ms = 0;
 
-    return text != NULL && value_seconds(text, &ttl_ms) ? ttl_ms : 2000; /* The default. */
+    if (text == NULL || !value_seconds(text, &ttl_ms)) {
+        return 2000; /* The default. */
+    }
+    return ttl_ms < CONF_TTL_MAX_MS ? ttl_ms : CONF_TTL_MAX_MS;
 }
 
 /* It is in use only when no lease of the old one can run any more. */
@@ -259,7 +263,7 @@ static void tell_ttl(const struct node *config, const struct node *wanted)
     if (old_ms != new_ms) {
         (void)printf(
             "The new ttl takes effect %lld s after the change, or as long after a failover. "
-            "Until then a failover takes as long as before\n",
+            "Until then a failover may take that long, and a further change of ttl waits\n",
             (long long)(wait_ms + 999) / 1000);
     }
 }

@@ -651,7 +651,9 @@ static void add_ttl_change(const struct node *change, struct text *out)
     if (value_count(member_field(change, "to_ms"), &to_ms) &&
         value_count(member_field(change, "within_ms"), &within_ms)) {
         text_addf(
-            out, " The new ttl of %.3g s takes effect in %lld s, or as long after a failover\n",
+            out,
+            " The new ttl of %g s takes effect %lld s after its change; a failover may take that "
+            "long\n",
             (double)to_ms / 1000, (long long)(within_ms + 999) / 1000);
     }
 }
