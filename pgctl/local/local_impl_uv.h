@@ -446,6 +446,7 @@ struct logical {
     char database[PG_NAME_SIZE]; /* That of `sql`; "" if `sql` goes to another server. */
     uint32_t names_crc;          /* See struct pg_unmade_slots. */
     bool has_placed;             /* This round has begun a copy, so a restart waits for the next. */
+    uint32_t working_pid;        /* A session that the restart for copies waits for; 0: none. */
     void (*settled)(struct local *local); /* The action's; called when the slots are settled. */
 };
 

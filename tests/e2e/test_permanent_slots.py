@@ -81,6 +81,29 @@ def test_a_slot_that_never_existed_is_made_by_the_next_primary(lab):
     lab.sql(candidate, "SELECT pg_drop_replication_slot('feed')")
 
 
+def test_a_replica_restarts_for_its_copy_only_after_a_dump(lab):
+    primary = lab.primary()
+    busy, idle = lab.replicas()
+    with contextlib.closing(lab.connect(busy)) as dump, dump.cursor() as cursor:
+        cursor.execute("BEGIN; SELECT pg_sleep(2)")
+        lab.patch_config({"slots": {"feed": LOGICAL}})
+        lab.wait_for(lambda: slots(lab, primary).get("feed"), "the slot")
+
+        def has_copy(name):
+            lab.sql(primary, "CHECKPOINT")
+            lab.sql(primary, "SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
+            return slots(lab, name).get("feed") == "logical"
+
+        lab.wait_for(lambda: has_copy(idle), "a copy on the idle replica")
+        waits = f"transaction of process {dump.get_backend_pid()}"
+        lab.wait_for(lambda: not has_copy(busy) and waits in str(lab.members()[busy]), "a word")
+        cursor.execute("COMMIT")
+    lab.wait_for(lambda: has_copy(busy), "a copy after the dump")
+    lab.patch_config({"slots": None})
+    lab.wait_for(lambda: not any(slots(lab, name).get("feed") for name in (busy, idle)), "its end")
+    lab.sql(primary, "SELECT pg_drop_replication_slot('feed')")
+
+
 def test_readers_that_do_not_confirm_are_not_waited_for(lab):
     """Without a timeout PostgreSQL would wait for ever, so no clock decides this test."""
     old, candidate = lab.primary(), lab.replicas()[0]

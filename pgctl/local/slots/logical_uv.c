@@ -338,6 +338,14 @@ static void tell(struct local *local)
     }
     /* One restart should bring all copies, and more of them may be a round behind. */
     facts->slots_wait = facts->slots_wait && !logical->has_placed;
+    if (facts->slots_wait && logical->working_pid != 0) {
+        facts->slots_wait = false;
+        (void)snprintf(
+            fault, sizeof fault,
+            "a failover to it would lose a logical slot: the restart for its copy waits for the "
+            "dump, backup or transaction of process %u",
+            logical->working_pid);
+    }
     facts->slots_ready = facts->slots_ready && !facts->slots_unready;
     set_fault(local, fault);
 }
@@ -547,7 +555,7 @@ static void on_there(void *owner, const struct sql_result *result)
     logical_next_slot(local);
 }
 
-static void ask_there(struct local *local)
+void logical_ask_there(struct local *local)
 {
     struct logical *logical = &local->logical;
     char own[PG_NAME_SIZE];
@@ -604,7 +612,7 @@ static void on_here(void *owner, const struct sql_result *result)
     logical->at = 0;
     logical->has_placed = false;
     if (local->facts.in_recovery) {
-        ask_there(local);
+        logical_ask_work(local);
         return;
     }
     for (uint32_t i = 0; i < logical->count; i++) {

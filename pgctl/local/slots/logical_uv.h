@@ -48,6 +48,10 @@ void logical_hang_up(struct local *local);
 
 /* Tends the slots from `logical.at` on, one after the other. Then it ends the round. */
 void logical_next_slot(struct local *local);
+/* On a standby a round asks for the work that holds a restart up, then for the upstream's slots. */
+void logical_ask_work(struct local *local);
+void logical_ask_there(struct local *local);
+
 void logical_end_round(struct local *local);
 
 /* Ends the round and returns true if an action has begun, or if the server is gone. */
