@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/slots/slots_uv.h"
 
 #define TREE_BYTES ((size_t)512 * 1024)
 
@@ -208,9 +209,11 @@ static void dispatch(struct local *local)
         action_stop(local);
         return;
     case PG_ACTION_REWIND:
+        slots_stopped_warn(local);
         action_rewind(local);
         return;
     case PG_ACTION_CLONE:
+        slots_stopped_warn(local);
         action_clone(local);
         return;
     case PG_ACTION_FETCH:

@@ -28,8 +28,8 @@ static const struct slot_wish *find_wish(const struct slot_scene *scene, const c
     return NULL;
 }
 
-/* A daemon that has just started cannot know whether a reader is about to come back. The readers
- * of the primary's logical slots do not come back to a standby. */
+/* Who finds a slot just after a start of the daemon or the server cannot know whether a reader is
+ * about to come back. The readers of the primary's logical slots do not come back to a standby. */
 static uint64_t last_use(
     const struct slot_scene *scene, const struct slot_found *slot, const struct slot_found *known,
     bool is_first_look)
@@ -45,12 +45,15 @@ static uint64_t last_use(
 
 void slot_plan_remember(struct slot_scene *scene, const struct slot_scene *before)
 {
+    const bool is_new_start = before == NULL || before->start_id != scene->start_id;
+
     for (uint32_t i = 0; i < scene->found_count; i++) {
         struct slot_found *slot = &scene->found[i];
         const struct slot_found *known = before == NULL ? NULL : slot_plan_find(before, slot->name);
 
-        slot->was_ours = find_wish(scene, slot->name) != NULL || (known != NULL && known->was_ours);
-        slot->used_ms = last_use(scene, slot, known, before == NULL);
+        slot->was_ours = slot->was_ours || find_wish(scene, slot->name) != NULL ||
+                         (known != NULL && known->was_ours);
+        slot->used_ms = last_use(scene, slot, known, is_new_start && known == NULL);
         slot->has_failed = known != NULL && known->has_failed;
     }
 }

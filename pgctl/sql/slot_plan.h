@@ -41,8 +41,9 @@ struct slot_scene {
     uint32_t found_count;
     const struct slot_wish *wishes; /* If there is no room for all, the first ones are made. */
     uint32_t wish_count;
-    uint32_t most;    /* max_replication_slots */
-    uint64_t end_lsn; /* No slot moves past this. */
+    uint32_t most;     /* max_replication_slots */
+    uint64_t end_lsn;  /* No slot moves past this. */
+    uint64_t start_id; /* Of the server. */
     uint64_t now_ms;
     uint64_t patience_ms; /* member_slots_ttl */
     bool use_slots;       /* Otherwise physical slots without a wish are somebody else's. */

@@ -113,6 +113,20 @@ static void test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_
     assert_plan(&scene, "drop barman, drop removed, drop found, drop never_read");
 }
 
+static void test_a_slot_that_is_first_seen_after_a_restart_may_have_had_a_reader(void **state)
+{
+    struct slot_found found[] = {FOUND(.name = "barman", .restart_lsn = 0x100)};
+    const struct slot_scene before = scene_of(NULL, 0);
+    struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
+
+    (void)state;
+    slot_plan_remember(&scene, &before);
+    assert_plan(&scene, "drop barman");
+    scene.start_id++;
+    slot_plan_remember(&scene, &before);
+    assert_plan(&scene, "");
+}
+
 static void test_slots_move_forward_as_far_as_the_wal_goes(void **state)
 {
     struct slot_found found[] = {
@@ -177,6 +191,7 @@ int main(void)
         cmocka_unit_test(test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause),
         cmocka_unit_test(test_a_standby_keeps_logical_slots_until_it_follows_another_primary),
         cmocka_unit_test(test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not),
+        cmocka_unit_test(test_a_slot_that_is_first_seen_after_a_restart_may_have_had_a_reader),
         cmocka_unit_test(test_slots_move_forward_as_far_as_the_wal_goes),
         cmocka_unit_test(test_without_room_the_first_slots_are_made_and_the_others_still_move),
         cmocka_unit_test(test_places_are_whole_and_are_read_in_each_form_of_a_position),

@@ -100,3 +100,13 @@ void slots_stopped_take(struct local *local, const struct job *job)
         }
     }
 }
+
+void slots_stopped_warn(const struct local *local)
+{
+    if (local->facts.uncopied_slot[0] != '\0') {
+        log_warning(
+            "a rewind or clone removes the replication slot \"%s\" and all others that are not "
+            "in `slots`; the new primary has no copy of them",
+            local->facts.uncopied_slot);
+    }
+}

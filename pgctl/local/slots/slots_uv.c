@@ -449,6 +449,7 @@ static void read_slot(
         .is_spared = read_flag(result, row, COLUMN_POSTGRES_KEEPS) ||
                      is_logical_setting(local, name) ||
                      slots_is_ignored(local, name, plugin, sql_cell(result, row, COLUMN_DATABASE)),
+        .was_ours = is_logical_setting(local, name),
         .restart_lsn = read_lsn(result, row, COLUMN_RESTART_LSN),
     };
     text_copy_cut(slot->name, sizeof slot->name, name);
@@ -497,6 +498,7 @@ static void plan_round(struct local *local, const struct sql_result *result)
         .wishes = wishes.items,
         .most = (uint32_t)strtoul(sql_cell(result, 0, COLUMN_MOST), NULL, 10),
         .end_lsn = read_lsn(result, 0, COLUMN_END_LSN),
+        .start_id = local->facts.start_id,
         .now_ms = clock_boot_ms(),
         .patience_ms = (uint64_t)local->dynamic.member_slots_ttl_ms,
         .use_slots = local->pg.use_slots,

@@ -30,6 +30,8 @@ void slots_free(struct local *local);
 void slots_stopped_read(struct local *local, job_next *next);
 /* Sets facts.uncopied_slot and facts.unmade_slots. */
 void slots_stopped_take(struct local *local, const struct job *job);
+/* Names the slot that is about to go with the files of a former primary, if there is one. */
+void slots_stopped_warn(const struct local *local);
 
 /* --- readers_uv.c --- */
 
