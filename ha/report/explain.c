@@ -309,6 +309,9 @@ static void explain_standby(
         text_addf(
             out, "does not stream from the primary; if this lasts: %s",
             or_its_log(status->why_failed));
+        if (status->why_failed[0] == '\0' && status->trouble[0] != '\0') {
+            text_addf(out, "; %s", status->trouble); /* It may be the cause. */
+        }
     }
 }
 

@@ -182,15 +182,22 @@ def test_a_query_does_not_keep_a_replica_from_asking_for_a_new_stream(lab):
     lab.patch_config({"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}})
     lab.wait_until_synchronous()
     primary, replica = lab.primary(), lab.replicas()[0]
-    lab.sql(primary, "CREATE TABLE read_for_long ()")
+    lab.sql(primary, "CREATE ROLE analyst LOGIN PASSWORD 'secret';"
+                     " CREATE TABLE read_for_long (); GRANT SELECT ON read_for_long TO analyst")
     lab.wait_until_replicated(replayed=True)
     lab.wait_for(lambda: lab.sql(replica, "SHOW max_standby_streaming_delay") == [("-1",)], "it")
-    with contextlib.closing(lab.connect(replica)) as reader:
-        reader.cursor().execute("BEGIN; TABLE read_for_long")
+    login = f"host={lab.node(replica).address} user=analyst password=secret dbname=postgres"
+    with contextlib.closing(lab.connect(login)) as reader, \
+            contextlib.closing(lab.connect(replica)) as dump:
+        for session in (reader, dump):
+            session.cursor().execute("BEGIN; TABLE read_for_long")
         lab.sql(primary, "DROP TABLE read_for_long")
         lab.wait_until_replicated()
         os.kill(pid_of(lab, replica, "walreceiver"), signal.SIGTERM)
         lab.wait_for(lambda: lab.members()[replica]["state"] != "streaming", "no stream")
+        named = f"session {dump.get_backend_pid()} of postgres"
+        lab.wait_for(lambda: named in lab.members()[replica].get("problem", ""), "the superuser")
+        dump.cursor().execute("COMMIT")
         lab.wait_until_synchronous()
     lab.patch_config({"postgresql": {"parameters": {"max_standby_streaming_delay": None}}})
 
