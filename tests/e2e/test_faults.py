@@ -164,14 +164,15 @@ def test_a_smart_shutdown_during_a_promotion_does_not_hang(lab):
     assert "the fast stop takes too long" not in lab.nodes[new].log.read_text()
 
 
-def test_a_smart_shutdown_by_hand_is_a_planned_change(lab):
-    old = lab.primary()
+def test_a_smart_shutdown_by_hand_is_finished_and_the_primary_stays(lab):
+    old, epoch = lab.primary(), lab.epoch()
     with contextlib.closing(lab.connect(old)), lab.probe() as probe:
         os.kill(lab.nodes[old].postmaster(), signal.SIGTERM)
-        lab.wait_for_another_primary(old)
-        moved = now()
-        lab.wait_for(lambda: probe.wrote_since(moved), "writes elsewhere")
+        lab.wait_for(lambda: lab.state(old)["epoch"]["number"] > epoch, "the next epoch")
+        started = now()
+        lab.wait_for(lambda: probe.wrote_since(started), "writes")
         lab.wait_until_healthy()
+    assert lab.primary() == old
     lab.assert_nothing_lost(probe)
 
 
