@@ -105,7 +105,7 @@ pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
 restarts="tests/e2e/test_access.py tests/e2e/test_address.py tests/e2e/test_daemon.py"
 pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
 # These leave the least time to the simulator, so they come when it has done most of its work.
-pytest_step e2e 3000 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n 4 \
+pytest_step e2e 3000 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n 4 -m 'not long' \
     --dist loadfile $(printf -- '--ignore=%s ' $restarts) -o 'python_files=test_*.py soak_chores.py' tests/e2e
 finish rest
 

@@ -16,6 +16,10 @@ LONGEST = ("sync", "sites", "backup", "rejoin", "network", "members", "slots", "
            "permanent_slots", "manual")
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "long: `make e2e` runs it, and `make check` does not")
+
+
 def pytest_collection_modifyitems(items):
     ranks = {f"test_{name}": rank for rank, name in enumerate(LONGEST)}
     items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))

@@ -92,6 +92,7 @@ def test_a_cluster_without_data_goes_on_with_a_backup():
 
 
 @pytest.mark.parametrize("fault", [Lab.kill_node, Lab.kill_postmaster])
+@pytest.mark.long
 def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
     with Lab() as lab:
         gone = lab.dir / "archive-is-gone"
@@ -138,6 +139,7 @@ def test_a_replica_streams_past_a_promotion_before_it_asks_the_archive():
 
 
 @pytest.mark.parametrize("has_tag", [True, False])
+@pytest.mark.long
 def test_a_replica_without_a_stream_replays_nothing_that_the_old_primary_wrote_alone(has_tag):
     with Lab() as lab:
         archive, gate = make_dir(lab.dir / "archive"), lab.dir / "archive-is-open"

@@ -185,6 +185,7 @@ def test_a_superuser_may_hold_up_replay_until_a_promotion_needs_it(lab):
     lab.wait_until_healthy()
 
 
+@pytest.mark.long
 def test_a_prepared_transaction_with_such_a_lock_is_named_and_causes_no_failover(lab, primary):
     """Every replica has this lock too, and only a session that is open can end it."""
     timeout = 15

@@ -145,6 +145,7 @@ def test_an_upgrade_that_is_interrupted_costs_no_row(lab, programs):
     shutil.rmtree(new_data(node))  # It has the logs of pg_upgrade.
 
 
+@pytest.mark.long
 def test_without_a_replica_that_has_all_commits_the_upgrade_is_taken_back(lab, programs):
     """Its old data would be the way back."""
     primary, others = lab.primary(), lab.replicas()

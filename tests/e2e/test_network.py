@@ -4,6 +4,8 @@ import contextlib
 import itertools
 import time
 
+import pytest
+
 from lab import TTL, now
 
 LOSS = 0.2
@@ -11,6 +13,7 @@ LOSS_SECONDS = 60
 FLAPS = 10
 
 
+@pytest.mark.long
 def test_a_minute_with_a_fifth_of_all_packets_lost_moves_nobody(lab):
     with lab.undisturbed() as primary:
         # Between the nodes: what clients see of a network that bad is no matter of ours.

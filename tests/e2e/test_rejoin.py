@@ -150,6 +150,7 @@ def test_a_database_that_was_copied_meanwhile_has_its_rows_on_the_old_primary(la
     lab.sql(new, "DROP DATABASE copy")
 
 
+@pytest.mark.long
 def test_the_recovery_before_a_rewind_keeps_the_wal_since_the_last_checkpoint():
     with Lab(dcs={"postgresql": {"use_slots": False}}) as lab:
         lab.start()
@@ -303,6 +304,7 @@ def promote_without_checkpoint(lab, old):
 
 
 @pytest.mark.parametrize("is_before_promotion", [False, True])
+@pytest.mark.long
 def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
     with Lab(dcs=STRICT) as lab:
         lab.start()
@@ -365,6 +367,7 @@ def test_a_read_error_before_a_rewind_costs_no_data_directory():
         assert "action: clone" not in log.read_text().split("action failed: rewind", 1)[1]
 
 
+@pytest.mark.long
 def test_lost_transactions_of_two_timelines_are_reported():
     with Lab() as lab:
         lab.start()
@@ -393,6 +396,7 @@ def test_lost_transactions_of_two_timelines_are_reported():
 
 
 @pytest.mark.parametrize("is_database", [False, True])
+@pytest.mark.long
 def test_a_rewind_keeps_no_blocks_that_were_written_without_wal(is_database):
     """They would appear in a table of the new primary that has got the same file."""
     with Lab() as lab:

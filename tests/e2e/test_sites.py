@@ -133,6 +133,7 @@ def test_a_site_with_its_own_timeline_of_the_same_number_is_copied_once_that_is_
     lab.wait_for(lambda: count(lab) == 2 * [[(20,)]], "the rows of site B on site A")
 
 
+@pytest.mark.long
 def test_sites_that_began_a_timeline_at_the_same_position_are_not_joined_by_a_rewind(sites):
     def promote_and_write(table):
         lab.ctl("promote-cluster", "--force")
@@ -266,6 +267,7 @@ def test_the_successor_of_a_primary_that_is_lost_in_a_demotion_makes_the_same_ch
         lab.wait_for(lambda: count(lab) == 2 * [[(100,)]], "all rows on site B")
 
 
+@pytest.mark.long
 def test_a_standby_leader_that_is_ahead_of_a_standby_of_the_other_site_has_not_diverged():
     with Lab(names=SITE_A, outsiders=("b1",)) as lab:
         lab.start()
@@ -376,6 +378,7 @@ def test_a_site_follows_an_archive_alone(archived):
 
 
 @pytest.mark.parametrize("is_planned, is_clean", [(True, True), (True, False), (False, True)])
+@pytest.mark.long
 def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
         archived, is_planned, is_clean):
     def demote():

@@ -80,6 +80,7 @@ def test_a_slot_whose_copy_was_not_ready_refuses_its_subscriber_until_it_is_back
     reader.assert_has_each_row_once()
 
 
+@pytest.mark.long
 def test_a_replica_behind_another_one_keeps_the_slot_and_goes_round_a_node_that_is_lost(lab, reader):
     primary = lab.primary()
     above, below = lab.replicas()

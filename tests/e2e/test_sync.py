@@ -63,6 +63,7 @@ def test_commits_do_not_wait_for_a_name_that_another_machine_uses_too(lab):
 
 
 @pytest.mark.parametrize("has_slot", [False, True])
+@pytest.mark.long
 def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up(has_slot):
     with Lab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
         lab.start()
