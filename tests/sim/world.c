@@ -59,19 +59,20 @@ void clock_stop(struct sim_node *node)
 {
     clock_set_drift(node, node->clock.ppm);
     node->clock.stands = true;
+    node->clock.stopped_us = node->world->now_us;
 }
 
 /* Often, but not always, the hypervisor sets the wall clock. */
 static void clock_go_on(struct sim_node *node)
 {
     struct world *world = node->world;
-    const uint64_t stood_us = world->now_us - node->clock.from_us;
+    const uint64_t stood_us = world->now_us - node->clock.stopped_us;
     const struct deadline *guard = &node->pg.guard;
     uint64_t lease_ms = cluster_ttl_max(ha_cluster(node->ha)); /* Of a round that was under way. */
 
     for (uint32_t i = 0; i < world->node_count; i++) {
         /* It waits for them by its own clock. */
-        node->answered_us[i] += node->answered_us[i] > node->clock.from_us ? stood_us : 0;
+        node->answered_us[i] += node->answered_us[i] > node->clock.stopped_us ? stood_us : 0;
     }
     node->clock.from_us = world->now_us;
     node->clock.stands = false;

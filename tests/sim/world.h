@@ -177,10 +177,11 @@ void swarm_draw(struct swarm *swarm, uint64_t seed);
 /* --- Parts --- */
 
 struct sim_clock {
-    uint64_t from_us;  /* True time at which ... */
-    uint64_t local_us; /* ... it showed this; it goes on ... */
-    int32_t ppm;       /* ... too fast or too slow by so much. */
-    bool stands;       /* Until its machine goes on. */
+    uint64_t from_us;    /* True time at which ... */
+    uint64_t local_us;   /* ... it showed this; it goes on ... */
+    int32_t ppm;         /* ... too fast or too slow by so much. */
+    bool stands;         /* Until its machine goes on. */
+    uint64_t stopped_us; /* Since when it stands. Its drift may change meanwhile. */
 };
 
 struct sim_packet {
