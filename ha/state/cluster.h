@@ -34,8 +34,9 @@
 
 /* The level of commands that this version knows. Each member reports its own. Level 0 is revision
  * 8dcf003, level 1 adds COMMAND_POSITION, level 2 the rules for synchronous commits, level 3 the
- * pause, level 4 grants that are proven and those of a standby cluster, and level 5 eras. */
-#define CLUSTER_LEVEL 5
+ * pause, level 4 grants that are proven and those of a standby cluster, and level 5 eras. Level 6
+ * adds suspended primaries, nodes that announce that they leave, and events. */
+#define CLUSTER_LEVEL 6
 
 /* What the cluster knows of one member. Raft has its own membership. */
 struct cluster_member {
@@ -300,6 +301,9 @@ uint32_t command_level(enum command_kind kind);
 /* A version before this one would promote the grantee of a standby cluster. */
 #define CLUSTER_LEVEL_STANDBY 4
 #define CLUSTER_LEVEL_ERA     5
+#define CLUSTER_LEVEL_SUSPEND 6
+#define CLUSTER_LEVEL_LEAVE   6
+#define CLUSTER_LEVEL_EVENTS  6
 /* A member needs this level to understand the state as it is now. */
 uint32_t cluster_level_in_use(const struct cluster *cluster);
 
