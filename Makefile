@@ -378,6 +378,10 @@ $(OUT)/%.o: %.c $(FLAGS)
 	@mkdir -p $(@D)
 	$(call say,CC) $(CC) $(ALL_CFLAGS) -c $< -o $@
 
+# The compiler does not list the files that base/embed.h includes.
+embedded = $(shell sed -n 's/^EMBED.*"\(.*\)".;$$/\1/p' $(1))
+$(foreach source,$(shell grep -l '^EMBED' $(SRC)),$(eval $(OUT)/$(source:.c=.o): $(call embedded,$(source))))
+
 # Made anew each time: ar would keep members whose source is gone.
 define archive
 	@mkdir -p $(@D)
