@@ -1,0 +1,32 @@
+/*
+ * cli/output/progress_sys.h - one line on the terminal that shows how far long work is.
+ *
+ * The line is on standard error, and each call draws it anew. If standard error is no terminal,
+ * nothing is written, so logs and scripts see no difference.
+ */
+#ifndef PGBATON_CLI_PROGRESS_SYS_H
+#define PGBATON_CLI_PROGRESS_SYS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cli/output/bar.h"
+
+/* It begins with all zeros. */
+struct progress {
+    struct bar bar;
+    bool is_drawn;
+};
+
+/* Shows "label [#####-----]  50%  2.0 of 4.0 GB, 40 s left". */
+void progress_show(
+    struct progress *progress, const char *label, uint64_t done_bytes, uint64_t total_bytes);
+
+/* Shows the field "progress" of a member, or another line of a program. A line with sizes, as
+ * pg_basebackup and pg_rewind write it, becomes a bar. Any other line is shown as it is. */
+void progress_show_line(struct progress *progress, const char *label, const char *line);
+
+/* Removes the line. Call this before you print anything else, and when the work has ended. */
+void progress_clear(struct progress *progress);
+
+#endif
