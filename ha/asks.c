@@ -14,20 +14,6 @@
 #define ASK_EVERY_MS    250
 #define ASK_PATIENCE_MS 20000
 
-void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text)
-{
-    struct ha_reply *reply;
-
-    ASSERT(ha->update != NULL);
-    if (id == 0 || ha->update->reply_count == HA_REPLIES_MAX) {
-        return;
-    }
-    reply = &ha->update->replies[ha->update->reply_count++];
-    reply->id = id;
-    reply->code = code;
-    text_copy_cut(reply->text, sizeof reply->text, text);
-}
-
 static uint64_t ask_id(const struct command *command)
 {
     return command->kind == COMMAND_REQUEST_SET ? command->request.id : command->id;

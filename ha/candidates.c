@@ -5,7 +5,6 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "ha/ha_impl.h"
-#include "ha/leader/leader.h"
 #include "pgctl/standby_name.h"
 
 /* A primary that stops as planned still sends this much in a moment. So nothing is lost, whatever

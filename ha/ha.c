@@ -4,7 +4,6 @@
  */
 #include "ha/ha.h"
 
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,10 +19,6 @@
 /* Before any entry names one. The same on every node, whatever its settings say: the state is
  * a function of the log alone. */
 #define FIRST_TTL_MS 2000
-
-/* A primary_start_timeout of 0 says that nothing is started again in place, not that nobody may
- * be promoted. */
-#define PREPARE_LEAST_MS 10000
 
 size_t ha_size(void)
 {
@@ -285,216 +280,6 @@ void ha_restore(struct ha *ha, uint64_t index, uint64_t term, const struct clust
     after_change(ha, old_epoch, old_phase);
 }
 
-uint64_t ha_log_epoch(const struct ha *ha)
-{
-    uint64_t epoch = ha->cluster.epoch;
-
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        epoch = u64_max(epoch, ha->tail[i].epoch);
-    }
-    return epoch;
-}
-
-bool ha_settled(const struct ha *ha)
-{
-    /* A store that was emptied gets the log from its beginning, and piece by piece. */
-    if (!ha->raft.member && ha->cluster.epoch != 0) {
-        return false;
-    }
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].binding) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* After a start the log is applied again. So an entry of the log counts before it is applied. */
-bool ha_some_epoch_served(const struct ha *ha)
-{
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].kind == COMMAND_SERVING) {
-            return true;
-        }
-    }
-    return cluster_last_served(&ha->cluster) != NULL;
-}
-
-bool ha_is_granted(const struct ha *ha)
-{
-    return cluster_grantee(&ha->cluster) == ha->self;
-}
-
-bool ha_is_mine(const struct ha *ha)
-{
-    return ha_is_granted(ha) && ha_settled(ha) && ha_log_epoch(ha) == ha->cluster.epoch;
-}
-
-/* Shared small things. */
-
-void ha_note(
-    struct ha *ha, enum ha_note_kind kind, uint64_t epoch, uint64_t node, const char *format, ...)
-{
-    struct ha_note *note;
-    struct text text;
-    va_list args;
-
-    /* Between steps, when the log is fed, notes wait in the update of the step that follows. */
-    if (ha->pending_notes.count >= HA_NOTES_MAX) {
-        return;
-    }
-    note = &ha->pending_notes.notes[ha->pending_notes.count++];
-    note->kind = kind;
-    note->epoch = epoch;
-    note->node = node;
-    text_init(&text, note->text, sizeof note->text);
-    va_start(args, format);
-    text_addv(&text, format, args);
-    va_end(args);
-}
-
-struct ha_message *ha_message_new(struct ha *ha, enum ha_message_kind kind, uint64_t to)
-{
-    struct ha_message *message;
-
-    ASSERT(ha->update->message_count < HA_MESSAGES_MAX);
-    message = &ha->messages[ha->update->message_count++];
-    *message = (struct ha_message){.kind = kind, .from = ha->self, .to = to};
-    return message;
-}
-
-const char *ha_name(const struct ha *ha, uint64_t node)
-{
-    const struct cluster_member *member = cluster_find(&ha->cluster, node);
-
-    if (member != NULL) {
-        return member->name;
-    }
-    return node == ha->self ? ha->settings.member.name : "unknown";
-}
-
-uint64_t ha_ttl(const struct ha *ha)
-{
-    const struct cluster *cluster = &ha->cluster;
-    uint64_t ttl_ms = cluster->ttl_ms;
-
-    if (cluster->ttl_other_ms != 0) {
-        ttl_ms = u64_min(ttl_ms, cluster->ttl_other_ms);
-    }
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].ttl_ms != 0) {
-            ttl_ms = u64_min(ttl_ms, ha->tail[i].ttl_ms);
-        }
-    }
-    return ttl_ms;
-}
-
-uint64_t ha_time_to_prepare(const struct ha *ha)
-{
-    return u64_max(ha->dynamic.primary_start_timeout_ms, PREPARE_LEAST_MS);
-}
-
-const struct ha_peer *ha_peer(const struct ha *ha, uint64_t node)
-{
-    for (uint32_t i = 0; i < ha->peer_count; i++) {
-        if (ha->peers[i].id == node) {
-            return &ha->peers[i];
-        }
-    }
-    return NULL;
-}
-
-bool ha_is_absent(const struct ha *ha, uint64_t node)
-{
-    return ha_silent_ms(ha, node) >= HA_ABSENT_MS;
-}
-
-uint64_t ha_silent_ms(const struct ha *ha, uint64_t node)
-{
-    const struct ha_peer *peer = ha_peer(ha, node);
-
-    return peer == NULL || peer->heard_ms == 0 ? UINT64_MAX
-                                               : time_since(ha->now_ms, peer->heard_ms);
-}
-
-const struct ha_status *ha_known_status(const struct ha *ha, uint64_t node)
-{
-    const struct ha_peer *peer = ha_peer(ha, node);
-
-    return peer != NULL && peer->heard_ms != 0 ? &peer->status : NULL;
-}
-
-uint64_t ha_streamed_ms(const struct ha *ha, uint64_t node)
-{
-    const struct ha_peer *peer = ha_peer(ha, node);
-
-    return peer != NULL ? peer->streamed_ms : 0;
-}
-
-uint64_t ha_gained_ms(const struct ha *ha, uint64_t node)
-{
-    const struct ha_peer *peer = ha_peer(ha, node);
-
-    return peer != NULL ? peer->gained_ms : 0;
-}
-
-uint64_t ha_told_lsn(const struct ha *ha, uint64_t node, uint64_t epoch)
-{
-    const struct ha_peer *peer = ha_peer(ha, node);
-
-    return peer != NULL && peer->told_epoch >= epoch ? peer->told_lsn : 0;
-}
-
-uint64_t ha_flushed_lsn(const struct ha *ha, uint64_t node, uint64_t epoch)
-{
-    const struct ha_peer *peer = ha_peer(ha, node);
-
-    return peer != NULL && peer->told_epoch >= epoch ? peer->flushed_lsn : 0;
-}
-
-const struct ha_status *ha_fresh_status(const struct ha *ha, uint64_t node)
-{
-    const struct ha_peer *peer = ha_peer(ha, node);
-
-    return peer != NULL && peer->heard_ms != 0 &&
-                   time_since(ha->now_ms, peer->heard_ms) <= ha_ttl(ha) / 2
-               ? &peer->status
-               : NULL;
-}
-
-bool ha_in_raft(const struct ha *ha, uint64_t node)
-{
-    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        if (ha->raft.members[i].id == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool ha_is_voter(const struct ha *ha, uint64_t node)
-{
-    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        if (ha->raft.members[i].id == node) {
-            return ha->raft.members[i].voter;
-        }
-    }
-    return false;
-}
-
-bool ha_is_witness(const struct ha *ha, uint64_t node)
-{
-    const struct cluster_member *member = cluster_find(&ha->cluster, node);
-
-    return member != NULL && member->witness;
-}
-
-bool ha_is_changing_kind(const struct ha *ha)
-{
-    return ha->cluster.last.standby != ha->dynamic.standby_cluster &&
-           ha->cluster.pause_index == 0 && leader_all_know_standby(ha);
-}
-
 /* The step. */
 
 static void receive(struct ha *ha, const struct ha_message *message)
@@ -596,17 +381,6 @@ static void take(struct ha *ha, const struct ha_event *event)
         return;
     }
     UNREACHABLE();
-}
-
-/* A change of primary is under way, or is about to be: look often, tell at once. */
-bool ha_is_moving(const struct ha *ha)
-{
-    const struct ha_status *primary = ha_known_status(ha, cluster_grantee(&ha->cluster));
-
-    /* A node that was removed gets nothing more of the log. */
-    return ha->cluster.phase != CLUSTER_SERVING || (ha->raft.member && !ha_settled(ha)) ||
-           cluster_request_stands(&ha->cluster, ha->wall_ms) ||
-           (primary != NULL && (primary->stopped.epoch == ha->cluster.epoch || primary->leaving));
 }
 
 /* Something of this node alone is under way. */

@@ -328,11 +328,21 @@ struct ha {
     struct command proposals[HA_PROPOSALS_MAX];
 };
 
-/* ha.c */
+/* update.c: what goes into the update of this step. */
 PRINTF(5, 6)
 void ha_note(
     struct ha *ha, enum ha_note_kind kind, uint64_t epoch, uint64_t node, const char *format, ...);
 struct ha_message *ha_message_new(struct ha *ha, enum ha_message_kind kind, uint64_t to);
+void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text);
+/* Proposes the command, unless the same proposal is already on its way or a member does not know
+ * this kind of command. */
+bool leader_propose(struct ha *ha, const struct command *command);
+
+/* known.c: what this node knows of its log and of the others. */
+/* Every member has said that it knows this kind of command. */
+bool leader_all_know(const struct ha *ha, enum command_kind kind);
+/* The same for the grants of a standby cluster. */
+bool leader_all_know_standby(const struct ha *ha);
 const char *ha_name(const struct ha *ha, uint64_t node);
 /* The shortest ttl that the log names. Rounds are sent with it. A wait uses the longest one
  * (cluster_ttl_max()). So no lease outlives a wait while the log names two values (rule 3). */
@@ -366,6 +376,8 @@ bool ha_is_voter(const struct ha *ha, uint64_t node);
  * PostgreSQL. */
 bool ha_is_witness(const struct ha *ha, uint64_t node);
 bool ha_is_moving(const struct ha *ha);
+/* How long before the end of its lease the guard begins to stop PostgreSQL. */
+uint64_t rounds_kill_budget(const struct ha *ha);
 /* How long a grantee may take to become writable. */
 uint64_t ha_time_to_prepare(const struct ha *ha);
 /* True if the applied grant names this node. That is enough to keep serving. The logs of the
@@ -379,13 +391,30 @@ bool ha_is_mine(const struct ha *ha);
  * round. In a pause this waits. */
 bool ha_is_changing_kind(const struct ha *ha);
 
+/* in_place.c: a start of the last primary on its own node. */
+/* How long the old primary may take to start again. */
+uint64_t leader_time_to_start(const struct ha *ha);
+/* Why the last primary goes before other nodes; NULL: it does not. `successor` has
+ * all its WAL; 0: no node has. */
+const char *leader_why_stay(const struct ha *ha, uint64_t successor);
+/* Why the primary of the newest grant could not serve; NULL if it gave no such reason. */
+const char *leader_why_unfit(const struct ha *ha);
+/* True if its recovery would take longer than that time. */
+bool leader_start_takes_too_long(const struct ha *ha, const struct ha_stopped *stopped);
+
 /* invariants.c: asserts what holds at the end of each step. */
 void invariants_check(struct ha *ha);
 
-/* rounds.c: lease rounds, both sides, and suspicion. */
+/* rounds.c: lease rounds, both sides. */
 void rounds_receive(struct ha *ha, const struct ha_message *message);
 void rounds_answer(struct ha *ha, const struct ha_message *message);
 void rounds_tick(struct ha *ha);
+uint64_t rounds_wake(const struct ha *ha);
+/* True if the lease of this node runs, and a majority of the newest membership has given it (rule
+ * 25). */
+bool rounds_lease_stands(const struct ha *ha);
+
+/* suspicion.c: what the silence of the primary means. */
 bool rounds_suspect(const struct ha *ha);
 /* If a proof can replace the wait for the lease, a primary that has completed no round for this
  * time may have a successor. */
@@ -398,17 +427,13 @@ uint64_t rounds_silent_ms(const struct ha *ha);
 uint64_t rounds_wait_left(const struct ha *ha);
 /* The same without the time that allows for drift. No grant may go by it. */
 uint64_t rounds_lease_left(const struct ha *ha);
-uint64_t rounds_wake(const struct ha *ha);
 /* True if the newest grantee has sent no round for so long that it may be suspected, whether its
  * rounds complete or not. */
 bool rounds_ceased(const struct ha *ha);
-uint64_t rounds_kill_budget(const struct ha *ha);
-/* True if the lease of this node runs, and a majority of the newest membership has given it (rule
- * 25). */
-bool rounds_lease_stands(const struct ha *ha);
+/* The next moment at which that silence means more than now. */
+uint64_t rounds_next_doubt_ms(const struct ha *ha);
 
 /* status.c */
-enum ha_member_role member_role_now(const struct ha *ha);
 void status_fill(const struct ha *ha, struct ha_status *status);
 void status_receive(struct ha *ha, const struct ha_message *message);
 void status_tick(struct ha *ha);
@@ -418,19 +443,14 @@ void status_tell(struct ha *ha, uint64_t node); /* Now, and only to that node. *
 /* pause.c: a paused cluster. */
 /* True if the newest entry about it in the log of this node is a PAUSE. */
 bool pause_is_set(const struct ha *ha);
+/* True if the newest epoch in the log serves. */
+bool pause_has_primary(const struct ha *ha);
 /* True while a node serves in a pause. On its node: until the guard has a deadline again. */
 bool pause_stands(const struct ha *ha);
 /* True if the guard of this node has a deadline again, for as long as this epoch lasts. */
 bool pause_is_guarded(const struct ha *ha);
-/* Sets `wants_new_pause` and `guard_refuses_pause`. */
-void pause_report(const struct ha *ha, struct ha_status *status);
 /* True if PostgreSQL of this node is the primary, and the guard has no deadline for it. */
 bool pause_is_free(const struct ha *ha);
-/* Does what the pause asks for. True if nothing else may be done with PostgreSQL of this node. */
-MUST_CHECK bool pause_plan(struct ha *ha);
-/* True if a standby that somebody else has started may go on as it is. */
-bool pause_keeps_foreign(const struct ha *ha);
-void pause_done(struct ha *ha, const struct pg_action_done *done);
 /* For the leader: no pause stands, or the primary has said that its guard has a deadline again.
  * Only then it counts that its PostgreSQL is gone. */
 bool pause_is_known_guarded(const struct ha *ha, const struct ha_status *primary);
@@ -548,6 +568,5 @@ void asks_add(struct ha *ha, const struct command *command);
 void asks_forwarded(struct ha *ha, const struct ha_message *message);
 void asks_refused(struct ha *ha, const struct ha_message *message);
 void asks_tick(struct ha *ha);
-void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text);
 
 #endif

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
-#include "ha/leader/leader.h"
 
 #define PATIENCE_MS 15000 /* For what passes by itself: a standby that lags, say. */
 

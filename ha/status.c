@@ -72,32 +72,6 @@ static enum ha_member_state member_state(const struct ha *ha)
     return facts->crashed && !facts->shut_down_cleanly ? HA_STATE_CRASHED : HA_STATE_STOPPED;
 }
 
-enum ha_member_role member_role_now(const struct ha *ha)
-{
-    const struct pg_facts *facts = &ha->facts;
-
-    if (ha->settings.witness) {
-        return HA_ROLE_WITNESS;
-    }
-    if (facts->data == PG_DATA_EMPTY || facts->data == PG_DATA_UNKNOWN ||
-        facts->data == PG_DATA_PARTIAL) {
-        return HA_ROLE_UNINITIALIZED;
-    }
-    if (ha->action.kind == PG_ACTION_PROMOTE) {
-        return HA_ROLE_PROMOTED;
-    }
-    if (facts->run == PG_RUN_UP && facts->writable_start && !facts->in_recovery) {
-        return HA_ROLE_PRIMARY;
-    }
-    if (ha->cluster.last.standby && ha_is_granted(ha)) {
-        return HA_ROLE_STANDBY_LEADER;
-    }
-    if (facts->run == PG_RUN_STOPPED && ha->cluster.last.node == ha->self) {
-        return HA_ROLE_DEMOTED;
-    }
-    return HA_ROLE_REPLICA;
-}
-
 static void fill_postgres(const struct ha *ha, struct ha_status *status)
 {
     const struct pg_facts *facts = &ha->facts;

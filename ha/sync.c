@@ -15,7 +15,6 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
-#include "ha/leader/leader.h"
 #include "pgctl/standby_name.h"
 
 #define LOST_MS   1000 /* A standby that lost its stream may have it back by then. */

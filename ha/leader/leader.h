@@ -8,13 +8,6 @@
 
 /* leader.c: how the Raft leader changes the primary, and what the three phases of this share. */
 void leader_tick(struct ha *ha);
-/* Proposes the command, unless the same proposal is already on its way or a member does not know
- * this kind of command. */
-bool leader_propose(struct ha *ha, const struct command *command);
-/* Every member has said that it knows this kind of command. */
-bool leader_all_know(const struct ha *ha, enum command_kind kind);
-/* The same for the grants of a standby cluster. */
-bool leader_all_know_standby(const struct ha *ha);
 void leader_revoke(struct ha *ha, const char *reason);
 /* Says for people why no node is granted. "" means that one is, or will be at once. */
 void leader_say_no_grant(struct ha *ha, const char *reason);
@@ -24,13 +17,6 @@ bool leader_stopped_as_planned(const struct ha *ha);
 /* True if another grant may build upon the end of the newest grantee: that one served, or was
  * fenced (rule 11). */
 bool leader_may_hand_over(const struct ha *ha);
-/* How long the old primary may take to start again. */
-uint64_t leader_time_to_start(const struct ha *ha);
-/* Why the last primary goes before other nodes; NULL: it does not. `successor` has
- * all its WAL; 0: no node has. */
-const char *leader_why_stay(const struct ha *ha, uint64_t successor);
-/* Why the primary of the newest grant could not serve; NULL if it gave no such reason. */
-const char *leader_why_unfit(const struct ha *ha);
 /* True if the old primary should not be started again where it is, and another node lacks no more
  * than may be lost. Either it could not serve, or its recovery would take longer than allowed: we
  * know beforehand how much WAL it must replay. */

@@ -3,6 +3,32 @@
  */
 #include "ha/member/member.h"
 
+enum ha_member_role member_role_now(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    if (ha->settings.witness) {
+        return HA_ROLE_WITNESS;
+    }
+    if (facts->data == PG_DATA_EMPTY || facts->data == PG_DATA_UNKNOWN ||
+        facts->data == PG_DATA_PARTIAL) {
+        return HA_ROLE_UNINITIALIZED;
+    }
+    if (ha->action.kind == PG_ACTION_PROMOTE) {
+        return HA_ROLE_PROMOTED;
+    }
+    if (facts->run == PG_RUN_UP && facts->writable_start && !facts->in_recovery) {
+        return HA_ROLE_PRIMARY;
+    }
+    if (ha->cluster.last.standby && ha_is_granted(ha)) {
+        return HA_ROLE_STANDBY_LEADER;
+    }
+    if (facts->run == PG_RUN_STOPPED && ha->cluster.last.node == ha->self) {
+        return HA_ROLE_DEMOTED;
+    }
+    return HA_ROLE_REPLICA;
+}
+
 /*
  * A server that crashed is started again where it is, and its start is told; but whoever holds an
  * address must let it go when the grant goes to another node meanwhile.

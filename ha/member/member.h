@@ -200,6 +200,7 @@ void standby_start(struct ha *ha, const char *why);
 
 /* slots.c, callbacks.c */
 void slots_tick(struct ha *ha);
+enum ha_member_role member_role_now(const struct ha *ha);
 void callbacks_tick(struct ha *ha);
 
 /* pledge.c: what a node does while the grant is revoked. */
@@ -218,5 +219,14 @@ struct pg_position upstream_own_end(const struct ha *ha);
 /* Tells the standby to follow this primary, perhaps through the member that its tag names. */
 void upstream_follow(struct ha *ha, const struct pg_upstream *primary);
 bool upstream_is_followed(const struct ha *ha, const struct pg_upstream *primary);
+
+/* paused.c: PostgreSQL of this node in a paused cluster. */
+/* Sets `wants_new_pause` and `guard_refuses_pause`. */
+void pause_report(const struct ha *ha, struct ha_status *status);
+/* Does what the pause asks for. True if nothing else may be done with PostgreSQL of this node. */
+MUST_CHECK bool pause_plan(struct ha *ha);
+/* True if a standby that somebody else has started may go on as it is. */
+bool pause_keeps_foreign(const struct ha *ha);
+void pause_done(struct ha *ha, const struct pg_action_done *done);
 
 #endif

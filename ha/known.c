@@ -1,0 +1,239 @@
+/*
+ * What this node knows of its log and of the other nodes. Every part asks here, and this file
+ * calls none of them.
+ */
+#include "base/number.h"
+#include "base/time.h"
+#include "ha/ha_impl.h"
+
+/* A primary_start_timeout of 0 says that nothing is started again in place, not that nobody may
+ * be promoted. */
+#define PREPARE_LEAST_MS 10000
+
+uint64_t ha_log_epoch(const struct ha *ha)
+{
+    uint64_t epoch = ha->cluster.epoch;
+
+    for (uint32_t i = 0; i < ha->tail_count; i++) {
+        epoch = u64_max(epoch, ha->tail[i].epoch);
+    }
+    return epoch;
+}
+
+bool ha_settled(const struct ha *ha)
+{
+    /* A store that was emptied gets the log from its beginning, and piece by piece. */
+    if (!ha->raft.member && ha->cluster.epoch != 0) {
+        return false;
+    }
+    for (uint32_t i = 0; i < ha->tail_count; i++) {
+        if (ha->tail[i].binding) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* After a start the log is applied again. So an entry of the log counts before it is applied. */
+bool ha_some_epoch_served(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->tail_count; i++) {
+        if (ha->tail[i].kind == COMMAND_SERVING) {
+            return true;
+        }
+    }
+    return cluster_last_served(&ha->cluster) != NULL;
+}
+
+bool ha_is_granted(const struct ha *ha)
+{
+    return cluster_grantee(&ha->cluster) == ha->self;
+}
+
+bool ha_is_mine(const struct ha *ha)
+{
+    return ha_is_granted(ha) && ha_settled(ha) && ha_log_epoch(ha) == ha->cluster.epoch;
+}
+
+const char *ha_name(const struct ha *ha, uint64_t node)
+{
+    const struct cluster_member *member = cluster_find(&ha->cluster, node);
+
+    if (member != NULL) {
+        return member->name;
+    }
+    return node == ha->self ? ha->settings.member.name : "unknown";
+}
+
+uint64_t ha_ttl(const struct ha *ha)
+{
+    const struct cluster *cluster = &ha->cluster;
+    uint64_t ttl_ms = cluster->ttl_ms;
+
+    if (cluster->ttl_other_ms != 0) {
+        ttl_ms = u64_min(ttl_ms, cluster->ttl_other_ms);
+    }
+    for (uint32_t i = 0; i < ha->tail_count; i++) {
+        if (ha->tail[i].ttl_ms != 0) {
+            ttl_ms = u64_min(ttl_ms, ha->tail[i].ttl_ms);
+        }
+    }
+    return ttl_ms;
+}
+
+uint64_t ha_time_to_prepare(const struct ha *ha)
+{
+    return u64_max(ha->dynamic.primary_start_timeout_ms, PREPARE_LEAST_MS);
+}
+
+const struct ha_peer *ha_peer(const struct ha *ha, uint64_t node)
+{
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        if (ha->peers[i].id == node) {
+            return &ha->peers[i];
+        }
+    }
+    return NULL;
+}
+
+bool ha_is_absent(const struct ha *ha, uint64_t node)
+{
+    return ha_silent_ms(ha, node) >= HA_ABSENT_MS;
+}
+
+uint64_t ha_silent_ms(const struct ha *ha, uint64_t node)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return peer == NULL || peer->heard_ms == 0 ? UINT64_MAX
+                                               : time_since(ha->now_ms, peer->heard_ms);
+}
+
+const struct ha_status *ha_known_status(const struct ha *ha, uint64_t node)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return peer != NULL && peer->heard_ms != 0 ? &peer->status : NULL;
+}
+
+uint64_t ha_streamed_ms(const struct ha *ha, uint64_t node)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return peer != NULL ? peer->streamed_ms : 0;
+}
+
+uint64_t ha_gained_ms(const struct ha *ha, uint64_t node)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return peer != NULL ? peer->gained_ms : 0;
+}
+
+uint64_t ha_told_lsn(const struct ha *ha, uint64_t node, uint64_t epoch)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return peer != NULL && peer->told_epoch >= epoch ? peer->told_lsn : 0;
+}
+
+uint64_t ha_flushed_lsn(const struct ha *ha, uint64_t node, uint64_t epoch)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return peer != NULL && peer->told_epoch >= epoch ? peer->flushed_lsn : 0;
+}
+
+const struct ha_status *ha_fresh_status(const struct ha *ha, uint64_t node)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return peer != NULL && peer->heard_ms != 0 &&
+                   time_since(ha->now_ms, peer->heard_ms) <= ha_ttl(ha) / 2
+               ? &peer->status
+               : NULL;
+}
+
+bool ha_in_raft(const struct ha *ha, uint64_t node)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        if (ha->raft.members[i].id == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool ha_is_voter(const struct ha *ha, uint64_t node)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        if (ha->raft.members[i].id == node) {
+            return ha->raft.members[i].voter;
+        }
+    }
+    return false;
+}
+
+bool ha_is_witness(const struct ha *ha, uint64_t node)
+{
+    const struct cluster_member *member = cluster_find(&ha->cluster, node);
+
+    return member != NULL && member->witness;
+}
+
+/* A change of primary is under way, or is about to be: look often, tell at once. */
+bool ha_is_moving(const struct ha *ha)
+{
+    const struct ha_status *primary = ha_known_status(ha, cluster_grantee(&ha->cluster));
+
+    /* A node that was removed gets nothing more of the log. */
+    return ha->cluster.phase != CLUSTER_SERVING || (ha->raft.member && !ha_settled(ha)) ||
+           cluster_request_stands(&ha->cluster, ha->wall_ms) ||
+           (primary != NULL && (primary->stopped.epoch == ha->cluster.epoch || primary->leaving));
+}
+
+/*
+ * As the replicated state has it: a member that is down has said it before. A node that has joined
+ * and said nothing yet gets no vote before it does (upkeep.c). What is in use goes on, even if a
+ * member has gone back to an older version: it does not understand the state either way.
+ */
+static bool all_have_level(const struct ha *ha, uint32_t needed)
+{
+    const bool is_in_use = needed <= cluster_level_in_use(&ha->cluster);
+
+    for (uint32_t i = 0; i < ha->raft.member_count && !is_in_use; i++) {
+        const struct ha_raft_member *one = &ha->raft.members[i];
+        const struct cluster_member *member = cluster_find(&ha->cluster, one->id);
+
+        if (member == NULL ? one->voter : member->level < needed) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool leader_all_know(const struct ha *ha, enum command_kind kind)
+{
+    return all_have_level(ha, command_level(kind));
+}
+
+bool leader_all_know_standby(const struct ha *ha)
+{
+    return all_have_level(ha, CLUSTER_LEVEL_STANDBY);
+}
+
+bool ha_is_changing_kind(const struct ha *ha)
+{
+    return ha->cluster.last.standby != ha->dynamic.standby_cluster &&
+           ha->cluster.pause_index == 0 && leader_all_know_standby(ha);
+}
+
+uint64_t rounds_kill_budget(const struct ha *ha)
+{
+    /* A lease that begins with its end is none: a short ttl may be decided later than the budget.
+     */
+    if (ha->settings.kill_budget_ms != 0) {
+        return u64_min(ha->settings.kill_budget_ms, ha_ttl(ha) / 4);
+    }
+    return u64_min(u64_max(ha_ttl(ha) / 8, 50), 500);
+}
