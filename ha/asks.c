@@ -90,7 +90,7 @@ static const char *why_keep(const struct ha *ha, uint64_t node)
         return "every commit would wait, because it is the only replica: first add another one, or "
                "run edit-config -s synchronous_mode_strict=false";
     }
-    if (ha->cluster.phase == CLUSTER_REVOKED && ha->no_grant_reason[0] != '\0') {
+    if (ha->cluster.phase == CLUSTER_REVOKED && ha->leader.no_grant_reason[0] != '\0') {
         return "a member is removed only while there is a primary: `" CTL_NAME
                " list` says why there is none";
     }

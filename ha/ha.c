@@ -40,8 +40,8 @@ struct ha *ha_init(void *memory, const struct ha_settings *settings, uint64_t no
     ha->self = settings->self;
     ha->now_ms = now_ms;
     ha->start_ms = now_ms;
-    ha->phase_since_ms = now_ms;
-    ha->granted_ms = now_ms;
+    ha->log.phase_since_ms = now_ms;
+    ha->log.granted_ms = now_ms;
     cluster_init(&ha->cluster, FIRST_TTL_MS);
     lease_voter_init(&ha->voter, now_ms);
     lease_holder_init(&ha->holder, settings->start_id);
@@ -57,38 +57,38 @@ static void after_change(struct ha *ha, uint64_t old_epoch, enum cluster_phase o
     if (cluster->epoch == old_epoch && cluster->phase == old_phase) {
         return;
     }
-    ha->phase_index = ha->applied_index;
-    ha->phase_since_ms = ha->now_ms;
-    ha->majority_ms = 0;
-    ha->nobody_ms = 0;
-    ha->handover_ms = 0;
+    ha->log.phase_index = ha->log.applied_index;
+    ha->log.phase_since_ms = ha->now_ms;
+    ha->leader.majority_ms = 0;
+    ha->leader.nobody_ms = 0;
+    ha->leader.handover_ms = 0;
     if (cluster->phase == CLUSTER_GRANTED || cluster->epoch != old_epoch) {
-        ha->granted_ms = ha->now_ms;
+        ha->log.granted_ms = ha->now_ms;
     }
-    ha->seen_ms = ha->now_ms; /* Suspicion counts anew from each GRANT and SERVING. */
+    ha->rounds.seen_ms = ha->now_ms; /* Suspicion counts anew from each GRANT and SERVING. */
     postgres_applied(ha);
 }
 
 void ha_log_truncated(struct ha *ha, uint64_t from_index)
 {
-    while (ha->tail_count > 0 && ha->tail[ha->tail_count - 1].index >= from_index) {
-        ha->tail_count--;
+    while (ha->log.tail_count > 0 && ha->log.tail[ha->log.tail_count - 1].index >= from_index) {
+        ha->log.tail_count--;
     }
-    if (ha->durable_index >= from_index) {
-        ha->durable_index = from_index - 1;
+    if (ha->log.durable_index >= from_index) {
+        ha->log.durable_index = from_index - 1;
     }
-    ha->appended_index = u64_min(ha->appended_index, from_index - 1);
+    ha->log.appended_index = u64_min(ha->log.appended_index, from_index - 1);
 }
 
 void ha_log_appended(struct ha *ha, uint64_t index, uint64_t term, const struct command *command)
 {
     struct ha_tail_entry *entry;
 
-    ASSERT(ha->tail_count < HA_TAIL_MAX);
-    ASSERT(ha->tail_count == 0 || ha->tail[ha->tail_count - 1].index < index);
-    entry = &ha->tail[ha->tail_count++];
+    ASSERT(ha->log.tail_count < HA_TAIL_MAX);
+    ASSERT(ha->log.tail_count == 0 || ha->log.tail[ha->log.tail_count - 1].index < index);
+    entry = &ha->log.tail[ha->log.tail_count++];
     *entry = (struct ha_tail_entry){.index = index, .term = term};
-    ha->appended_index = index;
+    ha->log.appended_index = index;
     if (command != NULL) {
         entry->kind = command->kind;
         entry->epoch = command_epoch(command);
@@ -102,19 +102,19 @@ void ha_log_appended(struct ha *ha, uint64_t index, uint64_t term, const struct 
 
 void ha_log_durable(struct ha *ha, uint64_t index)
 {
-    ASSERT(ha->tail_count == 0 || index <= ha->tail[ha->tail_count - 1].index);
-    ha->durable_index = index;
+    ASSERT(ha->log.tail_count == 0 || index <= ha->log.tail[ha->log.tail_count - 1].index);
+    ha->log.durable_index = index;
 }
 
 static void drop_applied(struct ha *ha, uint64_t index)
 {
     uint32_t keep = 0;
 
-    while (keep < ha->tail_count && ha->tail[keep].index <= index) {
+    while (keep < ha->log.tail_count && ha->log.tail[keep].index <= index) {
         keep++;
     }
-    ha->tail_count -= keep;
-    memmove(&ha->tail[0], &ha->tail[keep], ha->tail_count * sizeof ha->tail[0]);
+    ha->log.tail_count -= keep;
+    memmove(&ha->log.tail[0], &ha->log.tail[keep], ha->log.tail_count * sizeof ha->log.tail[0]);
 }
 
 static void note_request(struct ha *ha, const struct cluster_request *request)
@@ -225,8 +225,8 @@ void ha_apply(struct ha *ha, uint64_t index, uint64_t term, const struct command
     const uint64_t old_config = ha->cluster.config_version;
     const uint64_t old_node = ha->cluster.last.node;
 
-    ASSERT(index > ha->applied_index);
-    ha->applied_index = index;
+    ASSERT(index > ha->log.applied_index);
+    ha->log.applied_index = index;
     drop_applied(ha, index);
     if (command == NULL) {
         return;
@@ -247,13 +247,13 @@ void ha_apply(struct ha *ha, uint64_t index, uint64_t term, const struct command
     }
     ha->proposed[command->kind].at_ms = 0;
     if (command->kind == COMMAND_SERVING) {
-        ha->serving_index = index;
+        ha->log.serving_index = index;
     }
     if (command->kind == COMMAND_RESUME) {
-        ha->seen_ms = ha->now_ms; /* In a pause the primary owed nobody a round. */
+        ha->rounds.seen_ms = ha->now_ms; /* In a pause the primary owed nobody a round. */
     }
     if (command->kind == COMMAND_GRANT && command->node == old_node && ha->raft.leader) {
-        ha->regranted_ms = ha->now_ms;
+        ha->leader.regranted_ms = ha->now_ms;
     }
     if (ha->cluster.config_version != old_config) {
         ha->config_dirty = true;
@@ -269,11 +269,11 @@ void ha_restore(struct ha *ha, uint64_t index, uint64_t term, const struct clust
     const enum cluster_phase old_phase = ha->cluster.phase;
 
     (void)term;
-    ASSERT(index >= ha->applied_index && cluster->epoch >= old_epoch);
+    ASSERT(index >= ha->log.applied_index && cluster->epoch >= old_epoch);
     ha->cluster = *cluster;
-    ha->applied_index = index;
-    ha->serving_index = 0;
-    ha->durable_index = u64_max(ha->durable_index, index);
+    ha->log.applied_index = index;
+    ha->log.serving_index = 0;
+    ha->log.durable_index = u64_max(ha->log.durable_index, index);
     drop_applied(ha, index);
     ha->config_dirty = true;
     ha->reload_wanted = true;
@@ -314,9 +314,9 @@ static void take_raft(struct ha *ha, const struct ha_raft *raft)
     ASSERT(raft->stranger_count <= CLUSTER_MEMBERS_MAX);
     if (raft->leader && (!ha->raft.leader || raft->term != ha->raft.term)) {
         ha->led_since_ms = ha->now_ms;
-        ha->majority_ms = 0;
-        ha->nobody_ms = 0;
-        ha->handover_ms = 0;
+        ha->leader.majority_ms = 0;
+        ha->leader.nobody_ms = 0;
+        ha->leader.handover_ms = 0;
         memset(ha->proposed, 0, sizeof ha->proposed);
     }
     if (raft->member && !ha->raft.member) {
@@ -325,7 +325,7 @@ static void take_raft(struct ha *ha, const struct ha_raft *raft)
     }
     ha->was_removed = raft->leader_id == 0 && (ha->was_removed || raft->left_out);
     if (!raft->leader) {
-        ha->no_grant_reason[0] = '\0'; /* Another one knows better. */
+        ha->leader.no_grant_reason[0] = '\0'; /* Another one knows better. */
     }
     ha->raft = *raft;
 }
@@ -386,8 +386,8 @@ static void take(struct ha *ha, const struct ha_event *event)
 /* Something of this node alone is under way. */
 static bool is_busy(const struct ha *ha)
 {
-    return ha->action.kind != PG_ACTION_NONE || ha->stopping_epoch == ha->cluster.epoch ||
-           ha->leaving || ha->restart_wanted || ha->reinit_wanted;
+    return ha->action.kind != PG_ACTION_NONE || ha->grant.stopping_epoch == ha->cluster.epoch ||
+           ha->leaving || ha->restart.wanted || ha->reinit.wanted;
 }
 
 static uint64_t next_wake(const struct ha *ha)
@@ -396,7 +396,7 @@ static uint64_t next_wake(const struct ha *ha)
      * statuses set the pace. */
     const uint64_t look_ms = ha_is_moving(ha) || is_busy(ha) ? 20 : ha_ttl(ha) / 8;
 
-    return u64_min(u64_min(ha->now_ms + look_ms, ha->status_wake_ms), rounds_wake(ha));
+    return u64_min(u64_min(ha->now_ms + look_ms, ha->told.wake_ms), rounds_wake(ha));
 }
 
 void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *update)
@@ -435,8 +435,8 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     asks_tick(ha);
 
     update->watch_closely = ha_is_moving(ha) || is_busy(ha) || rounds_misses_some(ha);
-    update->mark_forked = ha->forked_dir_id != 0 && !ha->facts.record.forked &&
-                          ha->forked_dir_id == ha->facts.record.data_dir_id;
+    update->mark_forked = ha->standby.forked_dir_id != 0 && !ha->facts.record.forked &&
+                          ha->standby.forked_dir_id == ha->facts.record.data_dir_id;
     update->fatal = ha->fatal;
     update->note_count = ha->pending_notes.count;
     memcpy(
@@ -474,7 +474,7 @@ const struct cluster *ha_cluster(const struct ha *ha)
 
 uint64_t ha_applied_index(const struct ha *ha)
 {
-    return ha->applied_index;
+    return ha->log.applied_index;
 }
 
 const char *ha_note_text(enum ha_note_kind kind)

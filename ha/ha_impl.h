@@ -119,6 +119,200 @@ struct ha_stall {
     uint64_t since_ms; /* Since when it has not come further; 0: none waits. */
 };
 
+/* How this node sees its log; see ha.c. */
+struct ha_log {
+    uint64_t applied_index;
+    uint64_t serving_index; /* The entry with SERVING of cluster.last; 0: it was in a snapshot. */
+    uint64_t durable_index;
+    uint64_t appended_index; /* Of the last entry that entered the log since this daemon started. */
+    uint32_t tail_count;
+    struct ha_tail_entry tail[HA_TAIL_MAX];
+    uint64_t phase_index;    /* The entry that made the present epoch and phase. */
+    uint64_t phase_since_ms; /* When the newest grant, revoke or SERVING was applied here. */
+    uint64_t granted_ms;     /* When the newest GRANT or HANDOVER was applied here. */
+};
+
+/* What the rounds have told; see rounds.c and suspicion.c. */
+struct ha_rounds {
+    bool lease_was_running;
+    uint64_t seen_start_id; /* The newest completed round of the primary that this node knows. */
+    uint64_t seen_number;
+    uint64_t seen_ms;
+    uint64_t heard_ms;       /* When the last grantee was heard last, with whatever round. */
+    uint64_t looked_seen_ms; /* Since this completed round, PostgreSQL was looked at ... */
+    uint32_t idle_looks;     /* ... this often after it had got anything. */
+    bool upstream_ended;     /* Its WAL receiver has lost the connection since that round. */
+    uint64_t served_epoch;   /* Another node has SERVING of this epoch in its log ... */
+    uint64_t served_ms;      /* ... and said so at this time. */
+};
+
+/* The wall clock, which shows that the machine was paused; see standstill.c. */
+struct ha_vm_pause {
+    bool clocks_compared;
+    int64_t wall_ahead_ms; /* Of the boot clock, when they were compared last. */
+    uint64_t doubt_ms;     /* The wall clock jumped then; 0: never. See standstill.c. */
+};
+
+/* The running action, and those that have failed; see postgres.c. */
+struct ha_actions {
+    uint64_t since_ms;
+    uint64_t last_id;
+    uint64_t retry_ms; /* The last action failed, so no new one begins before this time. */
+    uint32_t failures; /* How often `failed_kind` has failed in a row. */
+    enum pg_action_kind failed_kind;
+};
+
+/* What actions have brought; see postgres.c. */
+struct ha_done {
+    uint64_t fetched_epoch;  /* It has fetched the tail of the WAL of this epoch, or tried to. */
+    uint64_t made_system_id; /* Of our initdb, until it has become writable; 0: there is none. */
+    uint64_t followed_epoch; /* This daemon has set the upstream for this epoch ... */
+    struct pg_upstream followed;      /* ... and this is it. */
+    uint64_t followed_ms;             /* When the upstream was set last. */
+    uint64_t rewound_epoch;           /* pg_rewind was successful in this epoch. */
+    uint64_t strayed_epoch;           /* The server that it was to follow has other WAL ... */
+    uint64_t strayed_lsn;             /* ... from here on. */
+    uint64_t no_rewind_epoch;         /* In this epoch pg_rewind was refused ... */
+    uint32_t no_rewind_count;         /* ... this often ... */
+    uint64_t no_rewind_ms;            /* ... the last time at this time ... */
+    char why_no_rewind[PG_TEXT_SIZE]; /* ... and this is the newest reason. */
+    uint64_t cut_epoch;               /* The upstream was removed for this epoch. */
+    uint64_t bootstrapped_epoch;      /* BOOTSTRAP_SQL was done in this epoch. */
+    uint64_t initdb_again_ms; /* This node's initdb failed, and is not tried before this time. */
+    bool was_stopped;         /* An action of ours has ended the server or made its files anew. */
+    uint64_t prepared_epoch;  /* PREPARE_STOP was done in this epoch ... */
+    uint64_t prepared_ms;     /* ... at this time. */
+};
+
+/* What a standby knows of its WAL; see standby.c. */
+struct ha_standby {
+    /* Where the WAL of a standby ended when it was started; lsn 0: it has got more since. */
+    struct pg_position started_end;
+    bool started_end_is_exact;  /* Otherwise the control file told it, and there may be more. */
+    uint64_t replayed_start_id; /* This start of a standby has replayed its WAL ... */
+    uint64_t replayed_end_lsn;  /* ... which ended here. */
+    uint64_t forked_dir_id;     /* This data directory has WAL that the primary has dropped. */
+    uint64_t disowned_ms;       /* Since when the leader tells of no grant for its timeline. */
+    uint64_t ahead_ms;          /* Since when its timeline is later than that of the primary. */
+    uint64_t sought_epoch;      /* It was restarted in this epoch, to forget a timeline. */
+    uint64_t diverged_epoch;    /* It may not follow in this epoch, and waits for a person. */
+};
+
+/* How the grants to this node have gone; see grantee.c and postgres.c. */
+struct ha_grant {
+    uint64_t sync_awaited_epoch; /* The promotion waits for the rule of this grant ... */
+    uint64_t sync_awaited_ms;    /* ... since then. */
+    uint64_t ready_epoch;
+    struct pg_position ready_at;
+    uint64_t refused_epoch;
+    uint64_t failed_epoch;
+    uint64_t failed_ms;       /* When this node refused the newest grant or failed at it. */
+    uint32_t failed_in_a_row; /* How many grants failed since the last one that served. */
+    bool tries_again;         /* The last failure is no reason to prefer another node. */
+    uint64_t stopping_epoch;  /* A planned stop of the primary of this epoch has begun ... */
+    uint64_t stopping_ms;     /* ... at this time. */
+};
+
+/* WAL of a stopped primary that has not arrived; see tail.c. */
+struct ha_lacking {
+    uint64_t epoch;    /* Its primary has stopped as planned, and this node lacks WAL ... */
+    uint64_t since_ms; /* ... since this time. */
+};
+
+/* The newest pledge of this node; see pledge.c. */
+struct ha_pledged {
+    uint64_t epoch;
+    struct pg_position position;
+};
+
+/* The guard of this node in a pause; see paused.c. */
+struct ha_pause {
+    /* In this epoch the guard has a deadline again, and is not free any more for this PAUSE. */
+    uint64_t guarded_epoch;
+    uint64_t guarded_pause;
+    uint32_t free_refusals; /* How often in a row the guard has refused to drop its deadline. */
+};
+
+/* A primary that cannot serve, or dies; see unfit.c. */
+struct ha_unfit {
+    uint64_t died_ms[2];    /* When the primary here died for the last two times; 0: it did not. */
+    uint64_t died_epoch;    /* Its primary has died here, and that is not counted yet; 0: none. */
+    uint64_t epoch;         /* In this epoch the primary here could not serve, and gave way. */
+    char why[PG_TEXT_SIZE]; /* Why it could not, or cannot now; "" if all is well. */
+};
+
+/* A restart that somebody has asked for; see local.c. */
+struct ha_restarting {
+    bool wanted;
+    uint64_t reply;              /* The id of the request; 0: no caller waits. */
+    uint64_t start_id;           /* The server that will be replaced. */
+    bool is_tried;               /* PREPARE_STOP has found nothing against the next start. */
+    uint64_t gone_ms;            /* When this server was gone; 0: not yet. */
+    uint64_t timeout_ms;         /* 0: as configured. */
+    struct ha_restart scheduled; /* The restart that is scheduled for later. */
+    uint64_t scheduled_start_id; /* The server that ran when it was scheduled. */
+};
+
+/* A new copy that somebody has asked for; see local.c. */
+struct ha_reinit {
+    bool wanted;
+    uint64_t since_ms; /* Since when. */
+    bool forced;       /* It may cancel a running action. */
+    bool from_leader;
+};
+
+/* What the Raft leader remembers; see leader/. */
+struct ha_leader {
+    uint64_t request_id;      /* The pending request. */
+    uint64_t request_due_ms;  /* When this leader first saw that the request was due. */
+    uint64_t suspected_epoch; /* The log already says why this epoch is revoked. */
+    uint64_t majority_ms;     /* When a majority had pledged; 0: not yet. */
+    uint64_t nobody_ms;       /* When the waits were over and no node could be granted; 0: no. */
+    uint64_t handover_ms;     /* When the report of a stop in this epoch was known; 0: no. */
+    uint64_t regranted_ms;    /* When the old primary was last granted again; 0: never. */
+    uint64_t bootstrap_ms;    /* When the first epoch became possible; 0: not yet. */
+    char no_grant_reason[HA_WHY_SIZE]; /* Empty if this node does not lead. */
+};
+
+/* When the leader has last seen to members, position and ttl; see upkeep.c. */
+struct ha_upkeep {
+    uint64_t transfer_ms;
+    uint64_t membership_ms;
+    uint64_t position_ms; /* When the position of the primary was last proposed; 0: never. */
+    uint64_t ttl_index;   /* The last change of ttl. */
+    uint64_t ttl_epoch;   /* The epoch whose primary knows this change ... */
+    uint64_t ttl_seen_ms; /* ... since this time. */
+};
+
+/* Nodes that the cluster refuses; see admission.c. */
+struct ha_admission {
+    uint64_t refused_node;    /* The node that was last told that it cannot be a member ... */
+    uint64_t refused_ms;      /* ... and when. */
+    uint64_t not_admitted_ms; /* When this node last said that the cluster refuses it; 0: never. */
+};
+
+/* The status that this node has sent last; see status.c. */
+struct ha_told {
+    uint64_t number;
+    uint64_t sent_ms;
+    uint64_t wake_ms; /* When news may leave that came too soon after the last status. */
+    struct ha_status status;
+};
+
+/* What the callbacks were told last; see callbacks.c. */
+struct ha_callbacks {
+    enum ha_member_role role;
+    uint64_t start_id;
+};
+
+/* Where the WAL of a replica should end by now: how far the others had come a moment ago. See
+ * sync.c. */
+struct ha_aim {
+    uint64_t lsn;
+    uint64_t next_lsn;
+    uint64_t set_ms;
+};
+
 struct ha {
     struct ha_settings settings;
     struct ha_dynamic dynamic;
@@ -126,19 +320,11 @@ struct ha {
     uint64_t now_ms;
     uint64_t wall_ms;
     uint64_t start_ms;
-    bool clocks_compared;
-    int64_t wall_ahead_ms; /* Of the boot clock, when they were compared last. */
+    struct ha_vm_pause vm_pause;
 
     /* The log. */
     struct cluster cluster;
-    uint64_t applied_index;
-    uint64_t serving_index; /* The entry with SERVING of cluster.last; 0: it was in a snapshot. */
-    uint64_t durable_index;
-    uint32_t tail_count;
-    struct ha_tail_entry tail[HA_TAIL_MAX];
-    uint64_t phase_index;    /* The entry that made the present epoch and phase. */
-    uint64_t phase_since_ms; /* When the newest grant, revoke or SERVING was applied here. */
-    uint64_t granted_ms;     /* When the newest GRANT or HANDOVER was applied here. */
+    struct ha_log log;
 
     struct ha_raft raft;
     bool was_removed;      /* It was left out, and has had no leader since. */
@@ -147,15 +333,7 @@ struct ha {
     /* Lease. */
     struct lease_voter voter;
     struct lease_holder holder;
-    bool lease_was_running;
-    uint64_t doubt_ms;      /* The wall clock jumped then; 0: never. See standstill.c. */
-    uint64_t seen_start_id; /* The newest completed round of the primary that this node knows. */
-    uint64_t seen_number;
-    uint64_t seen_ms;
-    uint64_t round_ms;       /* When the last grantee was heard last, with whatever round. */
-    uint64_t looked_seen_ms; /* Since this completed round, PostgreSQL was looked at ... */
-    uint32_t idle_looks;     /* ... this often after it had got anything. */
-    bool upstream_ended;     /* Its WAL receiver has lost the connection since that round. */
+    struct ha_rounds rounds;
 
     /* The others. */
     uint32_t peer_count;
@@ -165,99 +343,36 @@ struct ha {
     bool facts_known;
     struct pg_facts facts;
     struct pg_action action; /* The running action; kind NONE: there is none. */
-    uint64_t action_since_ms;
-    uint64_t action_id;
-    uint64_t retry_ms; /* The last action failed, so no new one begins before this time. */
-    uint32_t failures; /* How often `failed_kind` has failed in a row. */
-    enum pg_action_kind failed_kind;
-    uint64_t fetched_epoch; /* It has fetched the tail of the WAL of this epoch, or tried to. */
-    uint64_t lacking_epoch; /* Its primary has stopped as planned, and this node lacks WAL ... */
-    uint64_t lacking_ms;    /* ... since this time. */
-    uint64_t sync_awaited_epoch; /* The promotion waits for the rule of this grant ... */
-    uint64_t sync_awaited_ms;    /* ... since then. */
+    struct ha_actions actions;
+    struct ha_done done;
+    struct ha_lacking lacking;
+    struct ha_grant grant;
 
-    /* Reports. They go into the status. */
-    /* Where the WAL of a standby ended when it was started; lsn 0: it has got more since. */
-    struct pg_position started_end;
-    bool started_end_is_exact;  /* Otherwise the control file told it, and there may be more. */
-    uint64_t made_system_id;    /* Of our initdb, until it has become writable; 0: there is none. */
-    uint64_t replayed_start_id; /* This start of a standby has replayed its WAL ... */
-    uint64_t replayed_end_lsn;  /* ... which ended here. */
-    uint64_t followed_epoch;    /* This daemon has set the upstream for this epoch ... */
-    struct pg_upstream followed; /* ... and this is it. */
-    uint64_t forked_dir_id;      /* This data directory has WAL that the primary has dropped. */
-    uint64_t disowned_ms;        /* Since when the leader tells of no grant for its timeline. */
-    uint64_t ahead_ms;           /* Since when its timeline is later than that of the primary. */
-    uint64_t sought_epoch;       /* It was restarted in this epoch, to forget a timeline. */
-    uint64_t rewound_epoch;      /* pg_rewind was successful in this epoch. */
-    uint64_t diverged_epoch;     /* It may not follow in this epoch, and waits for a person. */
-    uint64_t followed_ms;        /* When the upstream was set last. */
-    uint64_t strayed_epoch;      /* The server that it was to follow has other WAL ... */
-    uint64_t strayed_lsn;        /* ... from here on. */
-    uint64_t no_rewind_epoch;    /* In this epoch pg_rewind was refused ... */
-    uint32_t no_rewind_count;    /* ... this often ... */
-    uint64_t no_rewind_ms;       /* ... the last time at this time ... */
-    char why_no_rewind[PG_TEXT_SIZE]; /* ... and this is the newest reason. */
-    uint64_t cut_epoch;               /* The upstream was removed for this epoch. */
-    uint64_t pledged_epoch;
-    struct pg_position pledged_position;
-    uint64_t ready_epoch;
-    struct pg_position ready_at;
-    uint64_t refused_epoch;
-    uint64_t served_epoch; /* Another node has SERVING of this epoch in its log ... */
-    uint64_t served_ms;    /* ... and said so at this time. */
-    uint64_t failed_epoch;
-    uint64_t failed_ms;       /* When this node refused the newest grant or failed at it. */
-    uint32_t failed_in_a_row; /* How many grants failed since the last one that served. */
-    bool tries_again;         /* The last failure is no reason to prefer another node. */
+    struct ha_standby standby;
+    struct ha_pledged pledged;
     char why_failed[PG_TEXT_SIZE];
     struct ha_stopped stopped;
     /* This daemon has reported a stop while its log had no newer epoch. A stop that it sees while
      * it applies its log anew does not count. */
     bool has_told_stop;
-    uint64_t bootstrapped_epoch; /* BOOTSTRAP_SQL was done in this epoch. */
-    uint64_t initdb_again_ms;    /* This node's initdb failed, and is not tried before this time. */
-    bool was_primary;            /* Of the status; to start it as a standby does not change this. */
+    bool was_primary; /* Of the status; to start it as a standby does not change this. */
     struct ha_supply supply;
     struct ha_damage damage;
     struct ha_stall replay_stall;
     struct ha_stall log_stall;
     struct ha_stall grantee_stall;
-    uint64_t appended_index; /* Of the last entry that entered the log since this daemon started. */
     struct turn slot_restart; /* For copies of logical slots; see copies.c. */
     struct ha_cascade cascade;
     struct ha_hold hold;
     uint64_t foreign_ms;   /* Since when a standby runs that somebody else started; 0: none. */
     uint64_t unguarded_ms; /* Since when a writable server runs without a deadline; 0: none. */
-    /* In this epoch the guard has a deadline again, and is not free any more for this PAUSE. */
-    uint64_t guarded_epoch;
-    uint64_t guarded_pause;
-    uint32_t free_refusals; /* How often in a row the guard has refused to drop its deadline. */
-    bool was_stopped;       /* An action of ours has ended the server or made its files anew. */
-    uint64_t died_ms[2];    /* When the primary here died for the last two times; 0: it did not. */
-    uint64_t died_epoch;    /* Its primary has died here, and that is not counted yet; 0: none. */
-    uint64_t unfit_epoch;   /* In this epoch the primary here could not serve, and gave way. */
-    char why_unfit[PG_TEXT_SIZE]; /* Why it could not, or cannot now; "" if all is well. */
+    struct ha_pause pause;
+    struct ha_unfit unfit;
 
-    /* Requests that concern only this node. */
-    uint64_t prepared_epoch; /* PREPARE_STOP was done in this epoch ... */
-    uint64_t prepared_ms;    /* ... at this time. */
-    uint64_t stopping_epoch; /* A planned stop of the primary of this epoch has begun ... */
-    uint64_t stopping_ms;    /* ... at this time. */
-    uint64_t by_hand_epoch;  /* Somebody else has begun the stop of the primary of this epoch. */
-    bool restart_wanted;
-    uint64_t restart_reply;      /* The id of the request; 0: no caller waits. */
-    uint64_t restart_start_id;   /* The server that will be replaced. */
-    bool restart_is_tried;       /* PREPARE_STOP has found nothing against the next start. */
-    uint64_t restart_gone_ms;    /* When this server was gone; 0: not yet. */
-    uint64_t restart_timeout_ms; /* 0: as configured. */
-    struct ha_restart scheduled; /* The restart that is scheduled for later. */
-    uint64_t scheduled_start_id; /* The server that ran when it was scheduled. */
-    bool reload_wanted;          /* PostgreSQL's files must be written again. */
-    bool reinit_wanted;
-    uint64_t reinit_ms; /* Since when. */
-    bool reinit_forced; /* It may cancel a running action. */
-    bool reinit_from_leader;
+    uint64_t by_hand_epoch; /* Somebody else has begun the stop of the primary of this epoch. */
+    struct ha_restarting restart;
+    bool reload_wanted; /* PostgreSQL's files must be written again. */
+    struct ha_reinit reinit;
     bool leaving;
     uint64_t leaving_ms;
     bool fatal;
@@ -267,44 +382,19 @@ struct ha {
         uint64_t key;
         uint64_t at_ms;        /* 0: there is no such proposal. */
     } proposed[COMMAND_KINDS]; /* Proposals that are not repeated for some time. */
-    uint64_t request_id;       /* The pending request. */
-    uint64_t request_due_ms;   /* When this leader first saw that the request was due. */
-    uint64_t suspected_epoch;  /* The log already says why this epoch is revoked. */
-    uint64_t majority_ms;      /* When a majority had pledged; 0: not yet. */
-    uint64_t nobody_ms;        /* When the waits were over and no node could be granted; 0: no. */
-    uint64_t handover_ms;      /* When the report of a stop in this epoch was known; 0: no. */
-    uint64_t regranted_ms;     /* When the old primary was last granted again; 0: never. */
-    uint64_t transfer_ms;
-    uint64_t membership_ms;
-    uint64_t position_ms;  /* When the position of the primary was last proposed; 0: never. */
-    uint64_t refused_node; /* The node that was last told that it cannot be a member ... */
-    uint64_t refused_ms;   /* ... and when. */
-    uint64_t bootstrap_ms; /* When the first epoch became possible; 0: not yet. */
-    uint64_t ttl_index;    /* The last change of ttl. */
-    uint64_t ttl_epoch;    /* The epoch whose primary knows this change ... */
-    uint64_t ttl_seen_ms;  /* ... since this time. */
-    char no_grant_reason[HA_WHY_SIZE]; /* Empty if this node does not lead. */
+    struct ha_leader leader;
+    struct ha_upkeep upkeep;
+    struct ha_admission admission;
 
-    uint64_t not_admitted_ms; /* When this node last said that the cluster refuses it; 0: never. */
+    struct ha_told told;
 
-    /* Status. */
-    uint64_t status_number;
-    uint64_t status_sent_ms;
-    uint64_t status_wake_ms; /* When news may leave that came too soon after the last status. */
-    struct ha_status status_sent;
-
-    /* The role that the callbacks were told last. */
-    enum ha_member_role callback_role;
-    uint64_t callback_start_id;
+    struct ha_callbacks callbacks;
     bool config_dirty;
     struct pg_slots slots;
     uint64_t slots_told_ms;
     struct pg_sync sync;    /* What PostgreSQL was told last; id 0: nothing. */
     uint64_t covered_epoch; /* In this epoch the standbys here have had everything. */
-    /* Where the WAL of a replica should end by now: how far the others had come a moment ago. */
-    uint64_t sync_aim_lsn;
-    uint64_t sync_next_aim_lsn;
-    uint64_t sync_aimed_ms;
+    struct ha_aim aim;
 
     struct {
         uint32_t count;

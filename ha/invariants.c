@@ -11,17 +11,17 @@ static void check_log(const struct ha *ha)
 {
     const struct cluster *cluster = &ha->cluster;
 
-    ASSERT(ha->tail_count <= HA_TAIL_MAX);
-    ASSERT(ha->tail_count == 0 || ha->tail[0].index > ha->applied_index);
-    ASSERT(ha->phase_index <= ha->applied_index);
-    ASSERT(ha->serving_index <= ha->applied_index);
+    ASSERT(ha->log.tail_count <= HA_TAIL_MAX);
+    ASSERT(ha->log.tail_count == 0 || ha->log.tail[0].index > ha->log.applied_index);
+    ASSERT(ha->log.phase_index <= ha->log.applied_index);
+    ASSERT(ha->log.serving_index <= ha->log.applied_index);
     ASSERT(ha_log_epoch(ha) >= cluster->epoch);
     ASSERT(ha_ttl(ha) > 0 && ha_ttl(ha) <= cluster_ttl_max(cluster));
 
     /* Epochs only grow, and what is applied stays so. */
     ASSERT(cluster->epoch >= ha->before.epoch);
     ASSERT(cluster->last.epoch >= ha->before.last_epoch);
-    ASSERT(ha->applied_index >= ha->before.applied_index);
+    ASSERT(ha->log.applied_index >= ha->before.applied_index);
     ASSERT(cluster->epoch > ha->before.epoch || cluster->phase >= ha->before.phase);
 }
 
@@ -41,7 +41,7 @@ static void check_lease(const struct ha *ha)
     ASSERT((holder->completed_number == 0) == (holder->expires_ms == 0));
     ASSERT(holder->completed_number <= holder->number);
     ASSERT(holder->completed_sent_ms <= ha->now_ms);
-    ASSERT(!ha->lease_was_running || holder->expires_ms != 0);
+    ASSERT(!ha->rounds.lease_was_running || holder->expires_ms != 0);
     ASSERT(ha->voter.count <= CLUSTER_MEMBERS_MAX);
     ASSERT(ha->voter.start_ms <= ha->now_ms);
 }
@@ -51,21 +51,25 @@ static void check_reports(const struct ha *ha)
 {
     const uint64_t epoch = ha->cluster.epoch;
 
-    ASSERT(ha->pledged_epoch <= epoch); /* A pledge is never above the log. */
-    ASSERT(ha->ready_epoch <= ha->cluster.last.epoch);
+    ASSERT(ha->pledged.epoch <= epoch); /* A pledge is never above the log. */
+    ASSERT(ha->grant.ready_epoch <= ha->cluster.last.epoch);
     ASSERT(ha->stopped.epoch <= ha->cluster.last.epoch);
     ASSERT(!ha->stopped.end_final || ha->stopped.end.lsn != 0);
     ASSERT(ha->stopped.epoch == 0 || ha->stopped.epoch != epoch || ha->cluster.last.served);
-    ASSERT(ha->followed_epoch <= epoch && ha->cut_epoch <= epoch && ha->rewound_epoch <= epoch);
-    ASSERT(ha->failed_epoch <= epoch && ha->refused_epoch <= epoch);
-    ASSERT((ha->failed_in_a_row != 0) == (ha->failed_epoch != 0 || ha->refused_epoch != 0));
-    ASSERT(ha->stopping_epoch <= ha->cluster.last.epoch && ha->prepared_epoch <= epoch);
-    ASSERT(!ha->settings.witness || (ha->pledged_epoch == 0 && ha->ready_epoch == 0));
-    ASSERT(ha->guarded_epoch <= ha->cluster.last.epoch);
+    ASSERT(
+        ha->done.followed_epoch <= epoch && ha->done.cut_epoch <= epoch &&
+        ha->done.rewound_epoch <= epoch);
+    ASSERT(ha->grant.failed_epoch <= epoch && ha->grant.refused_epoch <= epoch);
+    ASSERT(
+        (ha->grant.failed_in_a_row != 0) ==
+        (ha->grant.failed_epoch != 0 || ha->grant.refused_epoch != 0));
+    ASSERT(ha->grant.stopping_epoch <= ha->cluster.last.epoch && ha->done.prepared_epoch <= epoch);
+    ASSERT(!ha->settings.witness || (ha->pledged.epoch == 0 && ha->grant.ready_epoch == 0));
+    ASSERT(ha->pause.guarded_epoch <= ha->cluster.last.epoch);
     /* Rule 11: that a standby leader serves tells that nothing older runs. */
     ASSERT(
         !ha->cluster.last.standby || ha->cluster.phase != CLUSTER_GRANTED ||
-        ha->ready_epoch != epoch ||
+        ha->grant.ready_epoch != epoch ||
         (ha->holder.epoch == epoch && ha->holder.completed_number != 0));
 }
 
@@ -80,8 +84,8 @@ static void check_action(const struct ha *ha)
     const struct pg_action *action = &ha->action;
     const struct ha_update *update = ha->update;
 
-    ASSERT(action->id <= ha->action_id);
-    ASSERT(action->kind == PG_ACTION_NONE || action->id == ha->action_id);
+    ASSERT(action->id <= ha->actions.last_id);
+    ASSERT(action->kind == PG_ACTION_NONE || action->id == ha->actions.last_id);
     /* A stop may be for a server of an epoch that is still to be applied, after a start. */
     ASSERT(
         action->kind == PG_ACTION_NONE || action->kind == PG_ACTION_STOP ||
@@ -222,37 +226,37 @@ static void check_times(const struct ha *ha)
 {
     const uint64_t moments_ms[] = {
         ha->start_ms,
-        ha->phase_since_ms,
-        ha->granted_ms,
+        ha->log.phase_since_ms,
+        ha->log.granted_ms,
         ha->led_since_ms,
-        ha->seen_ms,
-        ha->round_ms,
-        ha->failed_ms,
-        ha->stopping_ms,
-        ha->prepared_ms,
+        ha->rounds.seen_ms,
+        ha->rounds.heard_ms,
+        ha->grant.failed_ms,
+        ha->grant.stopping_ms,
+        ha->done.prepared_ms,
         ha->leaving_ms,
-        ha->majority_ms,
-        ha->nobody_ms,
-        ha->handover_ms,
-        ha->regranted_ms,
-        ha->transfer_ms,
-        ha->membership_ms,
-        ha->status_sent_ms,
-        ha->request_due_ms,
-        ha->bootstrap_ms,
-        ha->action_since_ms,
-        ha->doubt_ms,
-        ha->served_ms,
-        ha->no_rewind_ms,
+        ha->leader.majority_ms,
+        ha->leader.nobody_ms,
+        ha->leader.handover_ms,
+        ha->leader.regranted_ms,
+        ha->upkeep.transfer_ms,
+        ha->upkeep.membership_ms,
+        ha->told.sent_ms,
+        ha->leader.request_due_ms,
+        ha->leader.bootstrap_ms,
+        ha->actions.since_ms,
+        ha->vm_pause.doubt_ms,
+        ha->rounds.served_ms,
+        ha->done.no_rewind_ms,
         ha->foreign_ms,
         ha->unguarded_ms,
-        ha->died_ms[0],
-        ha->died_ms[1],
-        ha->restart_gone_ms,
-        ha->position_ms,
-        ha->ttl_seen_ms,
-        ha->refused_ms,
-        ha->not_admitted_ms,
+        ha->unfit.died_ms[0],
+        ha->unfit.died_ms[1],
+        ha->restart.gone_ms,
+        ha->upkeep.position_ms,
+        ha->upkeep.ttl_seen_ms,
+        ha->admission.refused_ms,
+        ha->admission.not_admitted_ms,
         ha->slots_told_ms,
         ha->damage.steady_ms,
         ha->supply.hungry_ms,
@@ -264,9 +268,9 @@ static void check_times(const struct ha *ha)
         ha->cascade.lost_ms,
         ha->cascade.starved_ms,
         ha->cascade.left_ms,
-        ha->followed_ms,
-        ha->sync_aimed_ms,
-        ha->reinit_ms,
+        ha->done.followed_ms,
+        ha->aim.set_ms,
+        ha->reinit.since_ms,
     };
 
     for (size_t i = 0; i < sizeof moments_ms / sizeof moments_ms[0]; i++) {
@@ -291,6 +295,6 @@ void invariants_check(struct ha *ha)
     ha->before.epoch = ha->cluster.epoch;
     ha->before.last_epoch = ha->cluster.last.epoch;
     ha->before.phase = ha->cluster.phase;
-    ha->before.applied_index = ha->applied_index;
+    ha->before.applied_index = ha->log.applied_index;
     ha->before.sync_id = ha->sync.id;
 }

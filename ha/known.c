@@ -14,8 +14,8 @@ uint64_t ha_log_epoch(const struct ha *ha)
 {
     uint64_t epoch = ha->cluster.epoch;
 
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        epoch = u64_max(epoch, ha->tail[i].epoch);
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        epoch = u64_max(epoch, ha->log.tail[i].epoch);
     }
     return epoch;
 }
@@ -26,8 +26,8 @@ bool ha_settled(const struct ha *ha)
     if (!ha->raft.member && ha->cluster.epoch != 0) {
         return false;
     }
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].binding) {
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].binding) {
             return false;
         }
     }
@@ -37,8 +37,8 @@ bool ha_settled(const struct ha *ha)
 /* After a start the log is applied again. So an entry of the log counts before it is applied. */
 bool ha_some_epoch_served(const struct ha *ha)
 {
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].kind == COMMAND_SERVING) {
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].kind == COMMAND_SERVING) {
             return true;
         }
     }
@@ -73,9 +73,9 @@ uint64_t ha_ttl(const struct ha *ha)
     if (cluster->ttl_other_ms != 0) {
         ttl_ms = u64_min(ttl_ms, cluster->ttl_other_ms);
     }
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].ttl_ms != 0) {
-            ttl_ms = u64_min(ttl_ms, ha->tail[i].ttl_ms);
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].ttl_ms != 0) {
+            ttl_ms = u64_min(ttl_ms, ha->log.tail[i].ttl_ms);
         }
     }
     return ttl_ms;

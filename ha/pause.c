@@ -20,9 +20,9 @@ bool pause_is_set(const struct ha *ha)
 {
     bool stands = ha->cluster.pause_index != 0;
 
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].kind == COMMAND_PAUSE || ha->tail[i].kind == COMMAND_RESUME) {
-            stands = ha->tail[i].kind == COMMAND_PAUSE;
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].kind == COMMAND_PAUSE || ha->log.tail[i].kind == COMMAND_RESUME) {
+            stands = ha->log.tail[i].kind == COMMAND_PAUSE;
         }
     }
     return stands;
@@ -33,9 +33,9 @@ bool pause_has_primary(const struct ha *ha)
 {
     bool serves = ha->cluster.phase == CLUSTER_SERVING;
 
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].epoch != 0) {
-            serves = ha->tail[i].kind == COMMAND_SERVING;
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].epoch != 0) {
+            serves = ha->log.tail[i].kind == COMMAND_SERVING;
         }
     }
     return serves;
@@ -43,8 +43,8 @@ bool pause_has_primary(const struct ha *ha)
 
 bool pause_is_guarded(const struct ha *ha)
 {
-    return ha->cluster.pause_index != 0 && ha->guarded_pause == ha->cluster.pause_index &&
-           ha->guarded_epoch == ha->cluster.epoch;
+    return ha->cluster.pause_index != 0 && ha->pause.guarded_pause == ha->cluster.pause_index &&
+           ha->pause.guarded_epoch == ha->cluster.epoch;
 }
 
 bool pause_stands(const struct ha *ha)
@@ -78,8 +78,8 @@ bool pause_is_known_guarded(const struct ha *ha, const struct ha_status *primary
  * is decided first. */
 static bool is_node_named(const struct ha *ha)
 {
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].kind == COMMAND_REQUEST_SET) {
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].kind == COMMAND_REQUEST_SET) {
             return true;
         }
     }

@@ -161,13 +161,13 @@ void request_tick(struct ha *ha)
     enum choose_why_not why_not;
 
     if (request->kind == CLUSTER_REQUEST_NONE || request->scheduled_wall_ms > ha->wall_ms ||
-        ha->cluster.phase == CLUSTER_GRANTED || ha->handover_ms != 0) {
-        ha->request_id = 0;
+        ha->cluster.phase == CLUSTER_GRANTED || ha->leader.handover_ms != 0) {
+        ha->leader.request_id = 0;
         return;
     }
-    if (ha->request_id != request->id || is_being_carried_out(ha)) {
-        ha->request_id = request->id;
-        ha->request_due_ms = ha->now_ms;
+    if (ha->leader.request_id != request->id || is_being_carried_out(ha)) {
+        ha->leader.request_id = request->id;
+        ha->leader.request_due_ms = ha->now_ms;
         if (is_being_carried_out(ha)) {
             return;
         }
@@ -182,7 +182,7 @@ void request_tick(struct ha *ha)
     }
     why_not = request_judge(ha, request, why, sizeof why);
     if (choose_why_not_lasts(why_not) != CHOOSE_BY_RIGHT && !request_is_late(ha) &&
-        time_since(ha->now_ms, ha->request_due_ms) < PATIENCE_MS) {
+        time_since(ha->now_ms, ha->leader.request_due_ms) < PATIENCE_MS) {
         return;
     }
     end_request(ha, why_not == CHOOSE_ELIGIBLE ? why_not_begun(ha) : why);

@@ -27,16 +27,16 @@ static struct lease_log look_up(const struct ha *ha, const struct ha_round *roun
     };
 
     if (last->epoch == round->epoch && last->grant_term == round->grant_term &&
-        last->grant_index == round->grant_index && last->grant_index <= ha->durable_index) {
+        last->grant_index == round->grant_index && last->grant_index <= ha->log.durable_index) {
         log.holds_grant = true;
         log.is_at_once = last->fenced || last->proven;
         log.goes_on = cluster_goes_on(&ha->cluster);
-        log.holds_serving = last->served && ha->serving_index <= ha->durable_index;
+        log.holds_serving = last->served && ha->log.serving_index <= ha->log.durable_index;
     }
     ASSERT(log.epoch >= last->epoch && log.ttl_max_ms > 0);
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        const struct ha_tail_entry *entry = &ha->tail[i];
-        const bool on_disk = entry->index <= ha->durable_index;
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        const struct ha_tail_entry *entry = &ha->log.tail[i];
+        const bool on_disk = entry->index <= ha->log.durable_index;
 
         log.ttl_max_ms = u64_max(log.ttl_max_ms, entry->ttl_ms);
         if (entry->epoch != round->epoch || !on_disk) {
@@ -69,13 +69,13 @@ static enum lease_verdict judge(
 
 static void see_completed(struct ha *ha, uint64_t start_id, uint64_t completed_number)
 {
-    if (start_id != ha->seen_start_id) {
-        ha->seen_start_id = start_id;
-        ha->seen_number = 0;
+    if (start_id != ha->rounds.seen_start_id) {
+        ha->rounds.seen_start_id = start_id;
+        ha->rounds.seen_number = 0;
     }
-    if (completed_number > ha->seen_number) {
-        ha->seen_number = completed_number;
-        ha->seen_ms = ha->now_ms;
+    if (completed_number > ha->rounds.seen_number) {
+        ha->rounds.seen_number = completed_number;
+        ha->rounds.seen_ms = ha->now_ms;
     }
 }
 
@@ -88,7 +88,7 @@ void rounds_receive(struct ha *ha, const struct ha_message *message)
         return;
     }
     if (message->from == last->node) {
-        ha->round_ms = ha->now_ms;
+        ha->rounds.heard_ms = ha->now_ms;
     }
     if (round->epoch == last->epoch && message->from == last->node &&
         round->grant_index == last->grant_index) {
@@ -108,8 +108,8 @@ void rounds_receive(struct ha *ha, const struct ha_message *message)
  * applied the entry about it. So it counts from when this entry is in the log, applied or not. */
 static bool may_run_postgres(const struct ha *ha, uint64_t node)
 {
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].server == node) {
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].server == node) {
             return true;
         }
     }
@@ -181,8 +181,8 @@ static void take_answer(struct ha *ha, uint64_t node, const struct ha_round *rou
         return;
     }
     see_completed(ha, ha->holder.start_id, ha->holder.completed_number);
-    if (!ha->lease_was_running && lease_holder_runs(&ha->holder, ha->now_ms)) {
-        ha->lease_was_running = true;
+    if (!ha->rounds.lease_was_running && lease_holder_runs(&ha->holder, ha->now_ms)) {
+        ha->rounds.lease_was_running = true;
         ha_note(
             ha, HA_NOTE_LEASE_TAKEN, ha->holder.epoch, ha->self, "round %llu",
             (unsigned long long)ha->holder.completed_number);
@@ -199,9 +199,9 @@ static void take_answer(struct ha *ha, uint64_t node, const struct ha_round *rou
 
 void rounds_answer(struct ha *ha, const struct ha_message *message)
 {
-    if (message->served && message->round.epoch >= ha->served_epoch) {
-        ha->served_epoch = message->round.epoch;
-        ha->served_ms = ha->now_ms;
+    if (message->served && message->round.epoch >= ha->rounds.served_epoch) {
+        ha->rounds.served_epoch = message->round.epoch;
+        ha->rounds.served_ms = ha->now_ms;
     }
     take_answer(ha, message->from, &message->round);
 }
@@ -228,7 +228,7 @@ static bool stops_in_time(const struct ha *ha)
 {
     const uint64_t over_ms = ha->facts.run == PG_RUN_STOPPED
                                  ? ha->facts.stopped_since_ms
-                                 : time_add(ha->stopping_ms, grantee_stop_patience(ha));
+                                 : time_add(ha->grant.stopping_ms, grantee_stop_patience(ha));
 
     return time_since(ha->now_ms, over_ms) < PLANNED_STOP_MS;
 }
@@ -243,8 +243,8 @@ static bool may_send(const struct ha *ha)
     const struct pg_facts *facts = &ha->facts;
     const uint64_t epoch = ha->cluster.epoch;
 
-    if (!ha_is_granted(ha) || !ha->facts_known || ha->refused_epoch == epoch ||
-        ha->failed_epoch == epoch || facts->guard_fenced >= epoch) {
+    if (!ha_is_granted(ha) || !ha->facts_known || ha->grant.refused_epoch == epoch ||
+        ha->grant.failed_epoch == epoch || facts->guard_fenced >= epoch) {
         return false;
     }
     if (ha->cluster.phase == CLUSTER_GRANTED) {
@@ -253,7 +253,7 @@ static bool may_send(const struct ha *ha)
     if (ha->cluster.last.standby) {
         return true; /* Whatever its PostgreSQL does, it goes on where it was. */
     }
-    if (ha->stopping_epoch == epoch) {
+    if (ha->grant.stopping_epoch == epoch) {
         return stops_in_time(ha);
     }
     if (unfit_lets_lease_end(ha)) {
@@ -281,9 +281,9 @@ void rounds_tick(struct ha *ha)
 {
     const struct cluster *cluster = &ha->cluster;
 
-    if (ha->holder.epoch != 0 && ha->lease_was_running &&
+    if (ha->holder.epoch != 0 && ha->rounds.lease_was_running &&
         !lease_holder_runs(&ha->holder, ha->now_ms)) {
-        ha->lease_was_running = false;
+        ha->rounds.lease_was_running = false;
         /* In a pause the primary needs no lease. */
         if (ha->holder.epoch == cluster->epoch && ha->stopped.epoch != cluster->epoch &&
             !pause_stands(ha)) {
@@ -297,14 +297,14 @@ void rounds_tick(struct ha *ha)
     if (ha->holder.epoch != 0 && cluster->epoch > ha->holder.epoch &&
         cluster->phase != CLUSTER_REVOKED) {
         lease_holder_drop(&ha->holder); /* Another grant; if it is ours again, a new lease. */
-        ha->lease_was_running = false;
+        ha->rounds.lease_was_running = false;
     }
     if (!may_send(ha)) {
         return;
     }
     if (ha->holder.epoch != cluster->epoch) {
         lease_holder_grant(&ha->holder, &cluster->last);
-        ha->lease_was_running = false;
+        ha->rounds.lease_was_running = false;
     }
     if (ha->now_ms >= ha->holder.next_send_ms) {
         send_round(ha);

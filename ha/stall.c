@@ -22,7 +22,7 @@ static void watch_grantee(struct ha *ha)
 {
     const struct ha_status *grantee = ha_fresh_status(ha, ha->cluster.last.node);
     const bool lacks_serving = ha->raft.leader && ha->cluster.phase == CLUSTER_SERVING &&
-                               grantee != NULL && grantee->applied_index < ha->serving_index;
+                               grantee != NULL && grantee->applied_index < ha->log.serving_index;
 
     watch(
         &ha->grantee_stall, lacks_serving ? grantee->applied_index : 0, lacks_serving, ha->now_ms);
@@ -37,7 +37,9 @@ void stall_tick(struct ha *ha)
                          facts->received_lsn > facts->replayed_lsn;
 
     watch(&ha->replay_stall, facts->replayed_lsn, replays, ha->now_ms);
-    watch(&ha->log_stall, ha->durable_index, ha->appended_index > ha->durable_index, ha->now_ms);
+    watch(
+        &ha->log_stall, ha->log.durable_index, ha->log.appended_index > ha->log.durable_index,
+        ha->now_ms);
     watch_grantee(ha);
 }
 

@@ -23,7 +23,7 @@ static enum ha_member_state member_state(const struct ha *ha)
         return HA_STATE_INITDB_FAILED;
     }
     /* Even while its server still stops for that. */
-    if (supply_is_being_cloned(ha) || (ha->reinit_wanted && facts->run != PG_RUN_STOPPED)) {
+    if (supply_is_being_cloned(ha) || (ha->reinit.wanted && facts->run != PG_RUN_STOPPED)) {
         return HA_STATE_CREATING_REPLICA;
     }
     switch (ha->action.kind) {
@@ -47,7 +47,7 @@ static enum ha_member_state member_state(const struct ha *ha)
     case PG_ACTION_TAKE_BACK:
         break;
     }
-    if (ha->restart_wanted && facts->run != PG_RUN_UP) {
+    if (ha->restart.wanted && facts->run != PG_RUN_UP) {
         return HA_STATE_RESTARTING;
     }
     switch (facts->run) {
@@ -64,8 +64,8 @@ static enum ha_member_state member_state(const struct ha *ha)
         break;
     }
     /* After the first failure it is started again at once, and the leader waits for that. */
-    if (ha->failures > 1 && (ha->failed_kind == PG_ACTION_START_STANDBY ||
-                             ha->failed_kind == PG_ACTION_START_PRIMARY)) {
+    if (ha->actions.failures > 1 && (ha->actions.failed_kind == PG_ACTION_START_STANDBY ||
+                                     ha->actions.failed_kind == PG_ACTION_START_PRIMARY)) {
         return HA_STATE_START_FAILED;
     }
     /* Somebody may have shut it down in order. */
@@ -85,7 +85,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->in_recovery = facts->in_recovery;
     status->position = postgres_position(ha);
     if (status->position.lsn == 0) { /* Until the server tells it. */
-        status->position = facts->run == PG_RUN_STOPPED ? facts->wal_end : ha->started_end;
+        status->position = facts->run == PG_RUN_STOPPED ? facts->wal_end : ha->standby.started_end;
     }
     status->may_have_more = standby_may_have_more(ha, status->position.lsn);
     status->received_lsn = facts->received_lsn;
@@ -104,7 +104,8 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         ha->was_primary && ha->cluster.last.epoch == 0 && !datadir_has(ha, FLAW_RESET);
     status->marker_epoch = postgres_marker(ha);
     status->follows_epoch = facts->conninfo_set ? facts->record.follow_epoch : 0;
-    status->upstream = facts->conninfo_set && ha->followed_epoch != 0 ? ha->followed.node : 0;
+    status->upstream =
+        facts->conninfo_set && ha->done.followed_epoch != 0 ? ha->done.followed.node : 0;
     /* People read at once what is only borne for a while. */
     text_copy_cut(
         status->progress, sizeof status->progress,
@@ -159,44 +160,45 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .start_id = settings->start_id,
         .start_wall_ms = settings->start_wall_ms,
         .member = settings->member,
-        .applied_index = ha->applied_index,
+        .applied_index = ha->log.applied_index,
         .position_checked = ha->raft.position_checked,
         .suspects_epoch = rounds_suspect(ha) ? ha->cluster.epoch : 0,
         .wait_left_ms = rounds_wait_left(ha),
-        .pledged_epoch = ha->pledged_epoch,
-        .pledged_position = ha->pledged_position,
+        .pledged_epoch = ha->pledged.epoch,
+        .pledged_position = ha->pledged.position,
         .lost_wal = (flaws & FLAWS_NO_END) != 0,
         .was_reset = (flaws & FLAW_RESET) != 0,
         .torn = (flaws & FLAW_LOST_WAL) != 0 && datadir_has(ha, FLAW_TEARABLE),
-        .ready_epoch = ha->ready_epoch,
-        .ready_at = ha->ready_at,
-        .refused_epoch = ha->refused_epoch,
+        .ready_epoch = ha->grant.ready_epoch,
+        .ready_at = ha->grant.ready_at,
+        .refused_epoch = ha->grant.refused_epoch,
         .stopped = ha->stopped,
-        .guarded_epoch = ha->guarded_epoch,
-        .guarded_pause = ha->guarded_pause,
+        .guarded_epoch = ha->pause.guarded_epoch,
+        .guarded_pause = ha->pause.guarded_pause,
         .left_alone = pause_stands(ha),
-        .unfit_epoch = ha->unfit_epoch,
+        .unfit_epoch = ha->unfit.epoch,
         .novote = settings->novote,
         .nofailover = settings->nofailover,
         .failover_priority = settings->failover_priority,
         .noloadbalance = settings->noloadbalance,
         .clonefrom = settings->clonefrom,
         .nosync = settings->nosync || settings->nostream || settings->replicatefrom[0] != '\0' ||
-                  ha->reinit_wanted,
+                  ha->reinit.wanted,
         .sync_priority = settings->sync_priority,
         .can_bootstrap = settings->can_bootstrap,
         .has_first_config = settings->initial_config != NULL,
         .leaving = ha->leaving,
         /* A switchover does not wait for ever for what has failed once. */
-        .stopping = (ha->action.kind == PG_ACTION_PREPARE_STOP &&
-                     ha->failed_kind != PG_ACTION_PREPARE_STOP) ||
-                    hold_is_asked(ha) ||
-                    (ha->stopping_epoch != 0 && ha->stopping_epoch == ha->cluster.epoch),
-        .restart = ha->scheduled,
+        .stopping =
+            (ha->action.kind == PG_ACTION_PREPARE_STOP &&
+             ha->actions.failed_kind != PG_ACTION_PREPARE_STOP) ||
+            hold_is_asked(ha) ||
+            (ha->grant.stopping_epoch != 0 && ha->grant.stopping_epoch == ha->cluster.epoch),
+        .restart = ha->restart.scheduled,
         .hold = hold_is_asked(ha) ? ha->hold.asked_ms : 0,
         .has_pooler = settings->has_pooler,
         .held = ha->hold.is_done && ha->hold.since_ms != 0 ? ha->hold.id : 0,
-        .failed_epoch = ha->failed_epoch,
+        .failed_epoch = ha->grant.failed_epoch,
         .rest_ms = postgres_rest_left(ha),
         .may_fetch = tail_may_fetch(ha),
         .wants_clone = supply_wishes(ha),
@@ -211,19 +213,21 @@ void status_fill(const struct ha *ha, struct ha_status *status)
     status->member.level = CLUSTER_LEVEL;
     /* The pledge of a voter is what is on its disk, even if the others have decided more. */
     status->log_epoch = ha->cluster.epoch;
-    if (ha->cluster.phase == CLUSTER_REVOKED && ha->phase_index > ha->durable_index) {
+    if (ha->cluster.phase == CLUSTER_REVOKED && ha->log.phase_index > ha->log.durable_index) {
         status->log_epoch--;
     }
-    for (uint32_t i = 0; i < ha->tail_count && ha->tail[i].index <= ha->durable_index; i++) {
-        status->log_epoch = u64_max(status->log_epoch, ha->tail[i].epoch);
+    for (uint32_t i = 0; i < ha->log.tail_count && ha->log.tail[i].index <= ha->log.durable_index;
+         i++) {
+        status->log_epoch = u64_max(status->log_epoch, ha->log.tail[i].epoch);
     }
     ASSERT(status->log_epoch <= ha_log_epoch(ha)); /* It is a promise. */
     ASSERT(status->pledged_epoch <= ha->cluster.epoch);
     fill_postgres(ha, status);
-    text_copy_cut(status->why_unfit, sizeof status->why_unfit, ha->why_unfit);
+    text_copy_cut(status->why_unfit, sizeof status->why_unfit, ha->unfit.why);
     text_copy_cut(status->why_failed, sizeof status->why_failed, ha->why_failed);
     pause_report(ha, status);
-    text_copy_cut(status->no_grant_reason, sizeof status->no_grant_reason, ha->no_grant_reason);
+    text_copy_cut(
+        status->no_grant_reason, sizeof status->no_grant_reason, ha->leader.no_grant_reason);
     text_copy_cut(status->tags, sizeof status->tags, settings->tags);
     text_copy_cut(status->version, sizeof status->version, PRODUCT_VERSION);
 }
@@ -316,7 +320,7 @@ static void note_old_copy(struct ha *ha, const struct ha_message *message)
 
     if (wall_ms != 0 && peer->heard_ms != 0 && wall_ms != peer->status.old_copy_wall_ms &&
         message->from == cluster_grantee(&ha->cluster) && message->from != ha->self) {
-        ha->forked_dir_id = ha->facts.record.data_dir_id;
+        ha->standby.forked_dir_id = ha->facts.record.data_dir_id;
     }
 }
 
@@ -340,35 +344,35 @@ void status_tell(struct ha *ha, uint64_t node)
     struct ha_message *message = ha_message_new(ha, HA_MESSAGE_STATUS, node);
 
     status_fill(ha, &message->status);
-    message->status.number = ++ha->status_number;
+    message->status.number = ++ha->told.number;
 }
 
 void status_tick(struct ha *ha)
 {
     struct ha_peer *own = peer_of(ha, ha->self);
-    const uint64_t age_ms = time_since(ha->now_ms, ha->status_sent_ms);
+    const uint64_t age_ms = time_since(ha->now_ms, ha->told.sent_ms);
     struct ha_status status;
 
     status_fill(ha, &status);
     own->heard_ms = ha->now_ms;
     own->status = status;
     remember_position(own, &status);
-    ha->status_wake_ms = TIME_NEVER;
-    if (ha->status_sent_ms != 0 && age_ms < u64_min(STATUS_EVERY_MS, u64_max(ha_ttl(ha) / 5, 1))) {
+    ha->told.wake_ms = TIME_NEVER;
+    if (ha->told.sent_ms != 0 && age_ms < u64_min(STATUS_EVERY_MS, u64_max(ha_ttl(ha) / 5, 1))) {
         if (!status_is_news(
-                &ha->status_sent, &status,
-                ha_is_moving(ha) || ha->stopping_epoch == ha->cluster.epoch)) {
+                &ha->told.status, &status,
+                ha_is_moving(ha) || ha->grant.stopping_epoch == ha->cluster.epoch)) {
             return;
         }
         if (age_ms < STATUS_GAP_MS) {
-            ha->status_wake_ms = ha->status_sent_ms + STATUS_GAP_MS;
+            ha->told.wake_ms = ha->told.sent_ms + STATUS_GAP_MS;
             return;
         }
     }
-    status.number = ++ha->status_number;
+    status.number = ++ha->told.number;
     ASSERT(own->id == ha->self);
     own->status.number = status.number;
-    ha->status_sent = status;
-    ha->status_sent_ms = ha->now_ms;
+    ha->told.status = status;
+    ha->told.sent_ms = ha->now_ms;
     ha_message_new(ha, HA_MESSAGE_STATUS, 0)->status = status;
 }

@@ -16,7 +16,7 @@
 
 uint64_t rounds_silent_ms(const struct ha *ha)
 {
-    return time_since(ha->now_ms, u64_max(ha->seen_ms, ha->start_ms));
+    return time_since(ha->now_ms, u64_max(ha->rounds.seen_ms, ha->start_ms));
 }
 
 /* The primary has missed some rounds, so PostgreSQL is looked at more often from now on. */
@@ -41,15 +41,16 @@ static uint64_t late_ms(const struct ha *ha)
 {
     const struct ha_peer *primary = ha_peer(ha, ha->cluster.last.node);
     const uint64_t ttl_ms = cluster_ttl_max(&ha->cluster);
-    const uint64_t lived_ms =
-        primary == NULL || ha->upstream_ended ? 0 : time_since(primary->down_ms, ha->seen_ms);
+    const uint64_t lived_ms = primary == NULL || ha->rounds.upstream_ended
+                                  ? 0
+                                  : time_since(primary->down_ms, ha->rounds.seen_ms);
 
     return ttl_ms / 2 + u64_min(lived_ms, ttl_ms / 10);
 }
 
 bool rounds_ceased(const struct ha *ha)
 {
-    return time_since(ha->now_ms, ha->round_ms) >= rounds_soon(ha);
+    return time_since(ha->now_ms, ha->rounds.heard_ms) >= rounds_soon(ha);
 }
 
 uint64_t rounds_next_doubt_ms(const struct ha *ha)
@@ -70,18 +71,18 @@ void rounds_look(struct ha *ha, const struct pg_facts *facts)
     const bool gets_more = facts->received_lsn > ha->facts.received_lsn;
     const bool streamed = pg_is_streaming(&ha->facts);
 
-    if (ha->looked_seen_ms != ha->seen_ms) {
-        ha->upstream_ended = false;
+    if (ha->rounds.looked_seen_ms != ha->rounds.seen_ms) {
+        ha->rounds.upstream_ended = false;
     }
     if (streamed && !pg_is_streaming(facts)) {
-        ha->upstream_ended = true;
+        ha->rounds.upstream_ended = true;
     }
     /* What came before the first look may have come before the silence. */
-    if (ha->looked_seen_ms != ha->seen_ms || gets_more) {
-        ha->looked_seen_ms = ha->seen_ms;
-        ha->idle_looks = 0;
+    if (ha->rounds.looked_seen_ms != ha->rounds.seen_ms || gets_more) {
+        ha->rounds.looked_seen_ms = ha->rounds.seen_ms;
+        ha->rounds.idle_looks = 0;
     }
-    ha->idle_looks += facts->looks != ha->facts.looks ? 1 : 0;
+    ha->rounds.idle_looks += facts->looks != ha->facts.looks ? 1 : 0;
 }
 
 /*
@@ -97,10 +98,11 @@ static bool may_suspect_soon(const struct ha *ha)
     const struct ha_peer *primary = ha_peer(ha, ha->cluster.last.node);
 
     return ha->cluster.phase == CLUSTER_SERVING && sync_standbys_prove(ha) &&
-           time_since(ha->now_ms, ha->phase_since_ms) >= STEADY_TTLS * ha_ttl(ha) &&
-           primary != NULL && (primary->down_ms < ha->seen_ms || ha->upstream_ended) &&
-           (ha->settings.witness ||
-            (ha->looked_seen_ms == ha->seen_ms && ha->idle_looks >= IDLE_LOOKS));
+           time_since(ha->now_ms, ha->log.phase_since_ms) >= STEADY_TTLS * ha_ttl(ha) &&
+           primary != NULL &&
+           (primary->down_ms < ha->rounds.seen_ms || ha->rounds.upstream_ended) &&
+           (ha->settings.witness || (ha->rounds.looked_seen_ms == ha->rounds.seen_ms &&
+                                     ha->rounds.idle_looks >= IDLE_LOOKS));
 }
 
 bool rounds_suspect(const struct ha *ha)

@@ -74,11 +74,12 @@ static bool keeps_up(const struct ha *ha, const struct ha_status *status, uint64
 {
     const uint64_t primary_lsn = ha_told_lsn(ha, ha->cluster.last.node, ha->cluster.epoch);
     const uint64_t lacks = primary_lsn - u64_min(primary_lsn, status->position.lsn);
-    const uint64_t lag = ha->sync_aim_lsn - u64_min(ha->sync_aim_lsn, status->position.lsn);
+    const uint64_t lag = ha->aim.lsn - u64_min(ha->aim.lsn, status->position.lsn);
     const bool hangs = time_since(ha->now_ms, ha_gained_ms(ha, node)) >= HANG_MS;
 
     if (has_standby(cluster_newest_sync(&ha->cluster), node)) {
-        return time_since(ha->now_ms, u64_max(ha->phase_since_ms, ha->led_since_ms)) < JOIN_MS ||
+        return time_since(ha->now_ms, u64_max(ha->log.phase_since_ms, ha->led_since_ms)) <
+                   JOIN_MS ||
                (!hangs && time_since(ha->now_ms, ha_streamed_ms(ha, node)) < LOST_MS &&
                 lag <= ha->dynamic.maximum_sync_lag_bytes && !trails(ha, node, TRAIL_MS));
     }
@@ -304,10 +305,10 @@ static bool is_in_force(const struct ha *ha)
  * against what was written since. */
 static void set_aim(struct ha *ha, uint64_t lsn)
 {
-    if (time_since(ha->now_ms, ha->sync_aimed_ms) >= AIM_MS) {
-        ha->sync_aim_lsn = ha->sync_next_aim_lsn;
-        ha->sync_next_aim_lsn = lsn;
-        ha->sync_aimed_ms = ha->now_ms;
+    if (time_since(ha->now_ms, ha->aim.set_ms) >= AIM_MS) {
+        ha->aim.lsn = ha->aim.next_lsn;
+        ha->aim.next_lsn = lsn;
+        ha->aim.set_ms = ha->now_ms;
     }
 }
 
@@ -354,8 +355,7 @@ static uint64_t find_confirmed(const struct ha *ha, const struct ha_peer *peer)
  * senders tell all positions at the same moment, and so they show that another one is faster. */
 static void note_trailing(struct ha *ha)
 {
-    const uint64_t written =
-        ha->sync_next_aim_lsn - u64_min(ha->sync_next_aim_lsn, ha->sync_aim_lsn);
+    const uint64_t written = ha->aim.next_lsn - u64_min(ha->aim.next_lsn, ha->aim.lsn);
     const uint64_t most =
         u64_max(ha->dynamic.maximum_sync_lag_bytes, written / (AIM_MS / FLIGHT_MS));
     uint64_t best_lsn = 0;
@@ -762,7 +762,7 @@ static bool may_tell(const struct ha *ha)
                         (facts->writable_start || !(facts->sql_ok && facts->in_recovery));
 
     return ha_settled(ha) && (ha->sync.id != 0 || !writes ||
-                              (leader != NULL && leader->applied_index <= ha->applied_index &&
+                              (leader != NULL && leader->applied_index <= ha->log.applied_index &&
                                facts->start_epoch <= ha->cluster.epoch));
 }
 
@@ -776,7 +776,7 @@ static bool was_started_again(const struct ha *ha)
 
     /* A primary that was not stopped gets a grant that is neither fenced nor proven. */
     return before != NULL && before->node == last->node && (last->fenced || last->proven) &&
-           ha->ready_epoch == cluster->epoch && ha->ready_at.lsn != 0;
+           ha->grant.ready_epoch == cluster->epoch && ha->grant.ready_at.lsn != 0;
 }
 
 /* After a crash PostgreSQL shows commits that were not acknowledged, because no standby had them.
@@ -784,15 +784,15 @@ static bool was_started_again(const struct ha *ha)
 bool sync_keeps_clients_off(const struct ha *ha, uint64_t now_ms)
 {
     return sync_standbys_prove(ha) && ha->covered_epoch != ha->cluster.epoch &&
-           was_started_again(ha) && time_since(now_ms, ha->phase_since_ms) < JOIN_MS;
+           was_started_again(ha) && time_since(now_ms, ha->log.phase_since_ms) < JOIN_MS;
 }
 
 void sync_tell(struct ha *ha)
 {
     struct pg_sync sync;
 
-    if (ha_is_granted(ha) && ha->ready_epoch == ha->cluster.epoch &&
-        standbys_have(ha, ha->ready_at.lsn)) {
+    if (ha_is_granted(ha) && ha->grant.ready_epoch == ha->cluster.epoch &&
+        standbys_have(ha, ha->grant.ready_at.lsn)) {
         ha->covered_epoch = ha->cluster.epoch;
     }
     if (!may_tell(ha)) {

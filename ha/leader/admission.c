@@ -42,10 +42,11 @@ static const struct cluster_member *find_rival(
 
 static void note_refusal(struct ha *ha, uint64_t leader, uint32_t code, const char *text)
 {
-    if (ha->not_admitted_ms != 0 && time_since(ha->now_ms, ha->not_admitted_ms) < AGAIN_AFTER_MS) {
+    if (ha->admission.not_admitted_ms != 0 &&
+        time_since(ha->now_ms, ha->admission.not_admitted_ms) < AGAIN_AFTER_MS) {
         return;
     }
-    ha->not_admitted_ms = ha->now_ms;
+    ha->admission.not_admitted_ms = ha->now_ms;
     ha_note(
         ha, HA_NOTE_NOT_ADMITTED, 0, leader, "%s; %s", text,
         code == CODE_TOO_OLD
@@ -62,14 +63,15 @@ static void tell(struct ha *ha, uint64_t node, uint32_t code, const char *text)
         note_refusal(ha, node, code, text);
         return;
     }
-    if (ha->refused_node == node && time_since(ha->now_ms, ha->refused_ms) < TELL_EVERY_MS) {
+    if (ha->admission.refused_node == node &&
+        time_since(ha->now_ms, ha->admission.refused_ms) < TELL_EVERY_MS) {
         return;
     }
-    if (ha->refused_node != node) { /* Once is enough in the log of the leader. */
+    if (ha->admission.refused_node != node) { /* Once is enough in the log of the leader. */
         ha_note(ha, HA_NOTE_MEMBER_CHANGE, 0, node, "a node is refused: %s", text);
     }
-    ha->refused_node = node;
-    ha->refused_ms = ha->now_ms;
+    ha->admission.refused_node = node;
+    ha->admission.refused_ms = ha->now_ms;
     message = ha_message_new(ha, HA_MESSAGE_REFUSED, node);
     message->refusal.code = code;
     text_copy_cut(message->refusal.text, sizeof message->refusal.text, text);

@@ -157,14 +157,14 @@ static bool all_have_spoken(struct ha *ha)
         }
     }
     if (fresh * 2 <= ha->raft.member_count) {
-        ha->bootstrap_ms = 0;
+        ha->leader.bootstrap_ms = 0;
         return false;
     }
-    if (ha->bootstrap_ms == 0) {
-        ha->bootstrap_ms = ha->now_ms;
+    if (ha->leader.bootstrap_ms == 0) {
+        ha->leader.bootstrap_ms = ha->now_ms;
     }
     return fresh == ha->raft.member_count ||
-           time_since(ha->now_ms, ha->bootstrap_ms) >= BOOTSTRAP_WAIT_MS;
+           time_since(ha->now_ms, ha->leader.bootstrap_ms) >= BOOTSTRAP_WAIT_MS;
 }
 
 /*
@@ -221,7 +221,7 @@ void first_epoch_tick(struct ha *ha)
             ha, "more than one PostgreSQL is writable: stop all except the right one");
     } else if (reason[0] != '\0') {
         /* Most often it answers in a moment. */
-        if (time_since(ha->now_ms, ha->bootstrap_ms) >= BOOTSTRAP_WAIT_MS) {
+        if (time_since(ha->now_ms, ha->leader.bootstrap_ms) >= BOOTSTRAP_WAIT_MS) {
             leader_say_no_grant(ha, reason);
         }
     } else if (writable != 0) {

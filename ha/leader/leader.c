@@ -9,8 +9,8 @@
 
 void leader_say_no_grant(struct ha *ha, const char *reason)
 {
-    if (!text_equal(ha->no_grant_reason, reason)) {
-        text_copy_cut(ha->no_grant_reason, sizeof ha->no_grant_reason, reason);
+    if (!text_equal(ha->leader.no_grant_reason, reason)) {
+        text_copy_cut(ha->leader.no_grant_reason, sizeof ha->leader.no_grant_reason, reason);
         if (reason[0] != '\0') {
             ha_note(ha, HA_NOTE_NO_CANDIDATE, ha->cluster.epoch, 0, "%s", reason);
         }
@@ -32,8 +32,8 @@ void leader_revoke(struct ha *ha, const char *reason)
         command.position.lsn = ha_flushed_lsn(ha, served->node, served->epoch);
     }
     text_copy_cut(command.reason, sizeof command.reason, reason);
-    if (leader_propose(ha, &command) && ha->suspected_epoch != ha->cluster.epoch) {
-        ha->suspected_epoch = ha->cluster.epoch;
+    if (leader_propose(ha, &command) && ha->leader.suspected_epoch != ha->cluster.epoch) {
+        ha->leader.suspected_epoch = ha->cluster.epoch;
         ha_note(ha, HA_NOTE_REVOKING, command.epoch, ha->cluster.last.node, "%s", reason);
     }
 }

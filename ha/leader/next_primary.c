@@ -274,7 +274,7 @@ static bool is_replaceable(
 /* Somebody that is reachable has WAL and is still on its way to tell where it ends. */
 static bool worth_waiting(const struct ha *ha, const struct choose_input *input)
 {
-    const uint64_t revoked_for_ms = time_since(ha->now_ms, ha->phase_since_ms);
+    const uint64_t revoked_for_ms = time_since(ha->now_ms, ha->log.phase_since_ms);
 
     for (uint32_t i = 0; i < input->count; i++) {
         const struct choose_candidate *candidate = &input->candidates[i];
@@ -326,8 +326,8 @@ static uint64_t find_unguarded(const struct ha *ha, uint64_t except)
 static bool serves_still(const struct ha *ha, const struct ha_status *old)
 {
     const struct cluster_grant *last = &ha->cluster.last;
-    const bool lately =
-        ha->regranted_ms != 0 && time_since(ha->now_ms, ha->regranted_ms) < OLD_PRIMARY_AGAIN_MS;
+    const bool lately = ha->leader.regranted_ms != 0 &&
+                        time_since(ha->now_ms, ha->leader.regranted_ms) < OLD_PRIMARY_AGAIN_MS;
 
     return old->writable && old->writable_epoch == last->epoch && last->served && !lately &&
            old->unfit_epoch != last->epoch;
@@ -406,8 +406,8 @@ static bool failsafe_ends(const struct ha *ha)
 static void nobody_can(struct ha *ha, bool fenced)
 {
     ASSERT(ha->cluster.phase == CLUSTER_REVOKED);
-    if (ha->nobody_ms == 0 && (fenced || failsafe_ends(ha))) {
-        ha->nobody_ms = ha->now_ms;
+    if (ha->leader.nobody_ms == 0 && (fenced || failsafe_ends(ha))) {
+        ha->leader.nobody_ms = ha->now_ms;
     }
 }
 
@@ -551,16 +551,16 @@ void next_primary_tick(struct ha *ha)
     count_voters(ha, &voters, &pledged, &waited);
     ASSERT(waited <= pledged && pledged <= voters);
     if (pledged * 2 <= voters) {
-        ha->majority_ms = 0;
-        if (time_since(ha->now_ms, ha->phase_since_ms) >= PLEDGE_GRACE_MS) {
+        ha->leader.majority_ms = 0;
+        if (time_since(ha->now_ms, ha->log.phase_since_ms) >= PLEDGE_GRACE_MS) {
             explain_no_majority(ha);
         }
         return;
     }
-    if (ha->majority_ms == 0) {
-        ha->majority_ms = ha->now_ms;
+    if (ha->leader.majority_ms == 0) {
+        ha->leader.majority_ms = ha->now_ms;
     }
-    if (time_since(ha->now_ms, ha->majority_ms) < PLEDGE_GRACE_MS &&
+    if (time_since(ha->now_ms, ha->leader.majority_ms) < PLEDGE_GRACE_MS &&
         pledged + (old_is_lost(ha) ? 1 : 0) < voters) {
         return;
     }
@@ -577,7 +577,7 @@ void next_primary_tick(struct ha *ha)
     candidates_find(ha, CHOOSE_REVOKED, &input);
     if (!worth_waiting(ha, &input)) {
         choose(ha, &input, basis);
-    } else if (ha->no_grant_reason[0] != '\0' && choose_primary(&input) == 0) {
+    } else if (ha->leader.no_grant_reason[0] != '\0' && choose_primary(&input) == 0) {
         explain_no_candidate(ha, &input); /* A node has come back, so the advice is old. */
     }
 }

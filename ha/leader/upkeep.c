@@ -45,9 +45,9 @@ bool upkeep_serves(const struct ha *ha)
  */
 static bool may_change_members(const struct ha *ha)
 {
-    const bool nobody_serves =
-        ha->cluster.phase == CLUSTER_REVOKED && ha->nobody_ms != 0 &&
-        time_since(ha->now_ms, ha->nobody_ms) >= time_lengthen(cluster_ttl_max(&ha->cluster));
+    const bool nobody_serves = ha->cluster.phase == CLUSTER_REVOKED && ha->leader.nobody_ms != 0 &&
+                               time_since(ha->now_ms, ha->leader.nobody_ms) >=
+                                   time_lengthen(cluster_ttl_max(&ha->cluster));
 
     return ha->cluster.phase == CLUSTER_NONE || nobody_serves ||
            (upkeep_serves(ha) && cluster_older_is_over(&ha->cluster));
@@ -55,8 +55,8 @@ static bool may_change_members(const struct ha *ha)
 
 static bool is_in_log(const struct ha *ha, enum command_kind kind)
 {
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].kind == kind) {
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].kind == kind) {
             return true;
         }
     }
@@ -142,7 +142,7 @@ static void give_primary_its_vote(struct ha *ha)
     const struct ha_status *status = ha_fresh_status(ha, primary);
 
     if (ha->cluster.phase != CLUSTER_SERVING || !cluster_older_is_over(&ha->cluster) ||
-        primary == ha->self || status == NULL || status->applied_index < ha->applied_index) {
+        primary == ha->self || status == NULL || status->applied_index < ha->log.applied_index) {
         return;
     }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
@@ -150,7 +150,7 @@ static void give_primary_its_vote(struct ha *ha)
 
         if (member->id == primary && !member->voter && member->caught_up) {
             ha->update->promote_voter = primary;
-            ha->membership_ms = ha->now_ms;
+            ha->upkeep.membership_ms = ha->now_ms;
             ha_note(ha, HA_NOTE_MEMBER_CHANGE, 0, primary, "is the primary and gets a vote");
         }
     }
@@ -170,7 +170,7 @@ static void keep_membership(struct ha *ha)
     const bool is_free = may_change_members(ha);
 
     if (!ha->raft.membership_settled ||
-        time_since(ha->now_ms, ha->membership_ms) < MEMBERSHIP_EVERY_MS) {
+        time_since(ha->now_ms, ha->upkeep.membership_ms) < MEMBERSHIP_EVERY_MS) {
         return;
     }
     ASSERT(ha->update->add_learner == 0 && ha->update->promote_voter == 0);
@@ -181,7 +181,7 @@ static void keep_membership(struct ha *ha)
         if (stranger->empty && (is_free || may_return(ha, stranger->id)) &&
             !admission_refuses(ha, stranger->id, stranger->claims)) {
             ha->update->add_learner = stranger->id;
-            ha->membership_ms = ha->now_ms;
+            ha->upkeep.membership_ms = ha->now_ms;
             ha_note(ha, HA_NOTE_MEMBER_CHANGE, 0, ha->update->add_learner, "joins as a learner");
             return;
         }
@@ -198,7 +198,7 @@ static void keep_membership(struct ha *ha)
             !status->novote && cluster_find(&ha->cluster, ha->raft.members[i].id) != NULL &&
             !admission_is_too_old(ha, ha->raft.members[i].id, status->member.level)) {
             ha->update->promote_voter = ha->raft.members[i].id;
-            ha->membership_ms = ha->now_ms;
+            ha->upkeep.membership_ms = ha->now_ms;
             ha_note(
                 ha, HA_NOTE_MEMBER_CHANGE, 0, ha->update->promote_voter,
                 "has caught up and gets a vote");
@@ -239,8 +239,8 @@ static void keep_first_config(struct ha *ha)
     if (config == NULL) {
         const uint64_t node = find_first_config(ha, &all_heard);
 
-        if (node != 0 && time_since(ha->now_ms, ha->transfer_ms) >= TRANSFER_EVERY_MS) {
-            ha->transfer_ms = ha->now_ms;
+        if (node != 0 && time_since(ha->now_ms, ha->upkeep.transfer_ms) >= TRANSFER_EVERY_MS) {
+            ha->upkeep.transfer_ms = ha->now_ms;
             ha->update->transfer_to = node;
         }
         config = all_heard ? "{}" : NULL;
@@ -293,15 +293,15 @@ static void keep_ttl(struct ha *ha)
         }
         return;
     }
-    if (ha->ttl_index != cluster->ttl_index || ha->ttl_epoch != cluster->epoch ||
+    if (ha->upkeep.ttl_index != cluster->ttl_index || ha->upkeep.ttl_epoch != cluster->epoch ||
         !primary_knows_ttl(ha)) {
-        ha->ttl_index = cluster->ttl_index;
-        ha->ttl_epoch = cluster->epoch;
-        ha->ttl_seen_ms = ha->now_ms;
+        ha->upkeep.ttl_index = cluster->ttl_index;
+        ha->upkeep.ttl_epoch = cluster->epoch;
+        ha->upkeep.ttl_seen_ms = ha->now_ms;
     }
     /* Before the first epoch there is no lease to outlive anything. */
     if (cluster->epoch == 0 || longer_is_over(ha) ||
-        time_since(ha->now_ms, ha->ttl_seen_ms) >= wait_ms) {
+        time_since(ha->now_ms, ha->upkeep.ttl_seen_ms) >= wait_ms) {
         (void)leader_propose(
             ha, &(struct command){.kind = COMMAND_TTL_ALONE, .ttl_ms = cluster->ttl_other_ms});
     }
@@ -314,7 +314,7 @@ static void keep_over(struct ha *ha)
     const struct cluster *cluster = &ha->cluster;
 
     if (cluster_grantee(cluster) != 0 && cluster->last.proven && !cluster_older_is_over(cluster) &&
-        time_since(ha->now_ms, ha->granted_ms) >= time_lengthen(cluster_ttl_max(cluster))) {
+        time_since(ha->now_ms, ha->log.granted_ms) >= time_lengthen(cluster_ttl_max(cluster))) {
         (void)leader_propose(ha, &(struct command){.kind = COMMAND_OVER, .epoch = cluster->epoch});
     }
 }
@@ -353,7 +353,8 @@ static void keep_position(struct ha *ha)
 
     if (flushed_lsn <= ha->cluster.flushed_lsn ||
         flushed_lsn - ha->cluster.flushed_lsn <= ha->dynamic.maximum_lag_bytes ||
-        (ha->position_ms != 0 && time_since(ha->now_ms, ha->position_ms) < POSITION_EVERY_MS) ||
+        (ha->upkeep.position_ms != 0 &&
+         time_since(ha->now_ms, ha->upkeep.position_ms) < POSITION_EVERY_MS) ||
         is_in_log(ha, COMMAND_POSITION) || all_are_close(ha, served, flushed_lsn)) {
         return;
     }
@@ -363,7 +364,7 @@ static void keep_position(struct ha *ha)
                     .parent = served->epoch,
                     .position = {.lsn = flushed_lsn},
                 })) {
-        ha->position_ms = ha->now_ms;
+        ha->upkeep.position_ms = ha->now_ms;
     }
 }
 
@@ -377,14 +378,14 @@ static void keep_leadership(struct ha *ha)
      * may lead because the primary is lost, and while it waits for that one nothing is decided. */
     if ((ha->cluster.phase != CLUSTER_SERVING && !ha->leaving) || primary == ha->self ||
         status == NULL || !ha_is_voter(ha, primary) || !status->position_checked ||
-        status->leaving || ha->seen_ms <= ha->led_since_ms ||
+        status->leaving || ha->rounds.seen_ms <= ha->led_since_ms ||
         rounds_silent_ms(ha) >= ha_ttl(ha) / 4 || stall_holds_grantee(ha) ||
-        time_since(ha->now_ms, ha->transfer_ms) <
+        time_since(ha->now_ms, ha->upkeep.transfer_ms) <
             (ha->leaving ? TRANSFER_LEAVING_MS : TRANSFER_EVERY_MS)) {
         return;
     }
     ASSERT(primary != 0 && ha->update->transfer_to == 0);
-    ha->transfer_ms = ha->now_ms;
+    ha->upkeep.transfer_ms = ha->now_ms;
     ha->update->transfer_to = primary;
     ha_note(ha, HA_NOTE_TRANSFER, ha->cluster.epoch, primary, "\"%s\"", ha_name(ha, primary));
 }

@@ -190,7 +190,7 @@ static void start_in_place(struct ha *ha, const struct ha_stopped *stopped, cons
 static void after_planned_stop(
     struct ha *ha, const struct ha_status *old, const struct ha_stopped *stopped)
 {
-    const uint64_t since_ms = time_since(ha->now_ms, ha->handover_ms);
+    const uint64_t since_ms = time_since(ha->now_ms, ha->leader.handover_ms);
     const uint64_t asked_for = request_is_due(ha) ? ha->cluster.request.to : 0;
     const enum choose_why_not why_not = judge_again(ha);
     const bool may_stay = why_not == CHOOSE_ELIGIBLE;
@@ -267,7 +267,7 @@ static bool has_told_since(const struct ha *ha, uint64_t node)
     const bool gets_wal =
         peer->status.streaming && (peer->status.upstream == 0 || peer->status.upstream == primary);
 
-    return node == primary || (peer->heard_ms >= ha->handover_ms + CATCH_UP_MS && !gets_wal);
+    return node == primary || (peer->heard_ms >= ha->leader.handover_ms + CATCH_UP_MS && !gets_wal);
 }
 
 /* A node leaves Raft first, and the member table a moment later. */
@@ -336,7 +336,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     const enum files files = is_outrun            ? FILES_OLD
                              : stopped->end_final ? compare_files(ha)
                                                   : FILES_UNKNOWN;
-    const uint64_t since_ms = time_since(ha->now_ms, ha->handover_ms);
+    const uint64_t since_ms = time_since(ha->now_ms, ha->leader.handover_ms);
     const bool heard = ha_fresh_status(ha, ha->cluster.last.node) != NULL;
     /* In a pause people have stopped it, and want another node in its place. */
     const bool is_unwanted =
@@ -429,7 +429,7 @@ static bool majority_suspects(const struct ha *ha)
 static bool is_preparing(const struct ha *ha)
 {
     const struct ha_status *status = ha_fresh_status(ha, ha->cluster.last.node);
-    const uint64_t granted_for_ms = time_since(ha->now_ms, ha->granted_ms);
+    const uint64_t granted_for_ms = time_since(ha->now_ms, ha->log.granted_ms);
     const uint64_t wait_ms = time_lengthen(cluster_ttl_max(&ha->cluster));
 
     if (ha->cluster.phase != CLUSTER_GRANTED || status == NULL) {
@@ -497,8 +497,8 @@ void watch_primary_tick(struct ha *ha)
     }
     if (grantee != NULL && grantee->stopped.epoch == cluster->epoch &&
         (cluster->phase != CLUSTER_SERVING || pause_is_known_guarded(ha, grantee))) {
-        if (ha->handover_ms == 0) {
-            ha->handover_ms = ha->now_ms;
+        if (ha->leader.handover_ms == 0) {
+            ha->leader.handover_ms = ha->now_ms;
         }
         if (leader_stopped_as_planned(ha) && leader_may_hand_over(ha) &&
             leader_why_unfit(ha) == NULL && !grantee->lost_wal) {
@@ -532,7 +532,7 @@ void watch_primary_tick(struct ha *ha)
         return;
     }
     /* What was suspected of an older phase is told anew by then. */
-    if (time_since(ha->now_ms, ha->phase_since_ms) < ha_ttl(ha) / 5 || is_preparing(ha) ||
+    if (time_since(ha->now_ms, ha->log.phase_since_ms) < ha_ttl(ha) / 5 || is_preparing(ha) ||
         !majority_suspects(ha)) {
         return;
     }

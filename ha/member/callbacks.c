@@ -36,9 +36,9 @@ enum ha_member_role member_role_now(const struct ha *ha)
 static bool is_stop_to_tell(const struct ha *ha)
 {
     const bool stays =
-        ha->facts.crashed && (ha_is_mine(ha) || ha->callback_role != HA_ROLE_PRIMARY);
+        ha->facts.crashed && (ha_is_mine(ha) || ha->callbacks.role != HA_ROLE_PRIMARY);
 
-    return ha->facts.run == PG_RUN_STOPPED && ha->callback_start_id != 0 && !stays;
+    return ha->facts.run == PG_RUN_STOPPED && ha->callbacks.start_id != 0 && !stays;
 }
 
 void callbacks_tick(struct ha *ha)
@@ -49,33 +49,33 @@ void callbacks_tick(struct ha *ha)
      * moves an address must not hear of a replica meanwhile. */
     const bool undecided =
         up && !ha->facts.in_recovery &&
-        (!ha->facts.writable_start || (role == HA_ROLE_PROMOTED && ha->callback_start_id == 0));
+        (!ha->facts.writable_start || (role == HA_ROLE_PROMOTED && ha->callbacks.start_id == 0));
 
-    if (ha->update->callback != PG_CALLBACK_NONE || ha->restart_wanted || undecided) {
+    if (ha->update->callback != PG_CALLBACK_NONE || ha->restart.wanted || undecided) {
         return;
     }
     if (is_stop_to_tell(ha)) {
-        const bool is_demoted = ha->facts.crashed && ha->callback_role == HA_ROLE_PRIMARY;
+        const bool is_demoted = ha->facts.crashed && ha->callbacks.role == HA_ROLE_PRIMARY;
 
         /* Nobody stopped a primary that crashed: what a script has to hear is that it is none. */
-        ha->callback_start_id = 0;
+        ha->callbacks.start_id = 0;
         ha->update->callback = is_demoted ? PG_CALLBACK_ROLE_CHANGE : PG_CALLBACK_STOP;
-        ha->update->callback_role = ha_role_name(is_demoted ? HA_ROLE_DEMOTED : ha->callback_role);
+        ha->update->callback_role = ha_role_name(is_demoted ? HA_ROLE_DEMOTED : ha->callbacks.role);
         return;
     }
-    if (up && ha->callback_start_id != ha->facts.start_id) {
-        const bool changed = ha->callback_role != HA_ROLE_UNINITIALIZED &&
-                             ha->callback_role != role && ha->callback_role != HA_ROLE_DEMOTED;
+    if (up && ha->callbacks.start_id != ha->facts.start_id) {
+        const bool changed = ha->callbacks.role != HA_ROLE_UNINITIALIZED &&
+                             ha->callbacks.role != role && ha->callbacks.role != HA_ROLE_DEMOTED;
 
-        ha->callback_start_id = ha->facts.start_id;
+        ha->callbacks.start_id = ha->facts.start_id;
         ha->update->callback = changed ? PG_CALLBACK_ROLE_CHANGE : PG_CALLBACK_START;
     } else if (
-        up && ha->callback_role != role &&
+        up && ha->callbacks.role != role &&
         (role == HA_ROLE_PRIMARY || role == HA_ROLE_REPLICA || role == HA_ROLE_STANDBY_LEADER)) {
         ha->update->callback = PG_CALLBACK_ROLE_CHANGE;
     } else {
         return;
     }
-    ha->callback_role = role;
+    ha->callbacks.role = role;
     ha->update->callback_role = ha_role_name(role);
 }

@@ -50,8 +50,8 @@ static bool waits_for_archive(const struct ha *ha)
     const bool is_behind = facts->run == PG_RUN_UP && facts->restores_wal &&
                            facts->position.timeline < ha->cluster.last.served_at.timeline;
 
-    return ha->settings.nostream && ha->followed_epoch == ha->cluster.epoch &&
-           time_since(ha->now_ms, ha->followed_ms) >= STARVED_MS &&
+    return ha->settings.nostream && ha->done.followed_epoch == ha->cluster.epoch &&
+           time_since(ha->now_ms, ha->done.followed_ms) >= STARVED_MS &&
            (is_behind || (facts->run == PG_RUN_STARTING &&
                           time_since(ha->now_ms, facts->progress_ms) >= STARVED_MS));
 }
@@ -104,8 +104,8 @@ static bool is_near(const struct ha *ha, uint64_t node)
 /* True if this replica follows another one. */
 static bool cascades(const struct ha *ha)
 {
-    return ha->followed_epoch == ha->cluster.epoch && ha->followed.node != 0 &&
-           ha->followed.node != cluster_grantee(&ha->cluster);
+    return ha->done.followed_epoch == ha->cluster.epoch && ha->done.followed.node != 0 &&
+           ha->done.followed.node != cluster_grantee(&ha->cluster);
 }
 
 void cascade_tick(struct ha *ha)
@@ -114,7 +114,8 @@ void cascade_tick(struct ha *ha)
     const bool streams = pg_is_streaming(&ha->facts);
 
     time_watch(
-        &cascade->lost_ms, cascades(ha) && !cascade_is_source(ha, ha->followed.node), ha->now_ms);
+        &cascade->lost_ms, cascades(ha) && !cascade_is_source(ha, ha->done.followed.node),
+        ha->now_ms);
     time_watch(
         &cascade->starved_ms, cascades(ha) && (!streams || ha->facts.wal_missing), ha->now_ms);
     if (ha->facts.wal_missing && cascades(ha)) {
@@ -137,7 +138,7 @@ uint64_t cascade_choose(const struct ha *ha)
         is_in_circle(ha, above) || sync_waits_for(ha, ha->self)) {
         return primary;
     }
-    if (cascades(ha) && ha->followed.node == above->id) {
+    if (cascades(ha) && ha->done.followed.node == above->id) {
         return cascade->lost_ms != 0 && time_since(ha->now_ms, cascade->lost_ms) >= PATIENCE_MS
                    ? primary
                    : above->id;

@@ -88,7 +88,7 @@ bool damage_may_start(const struct ha *ha)
     const uint64_t pause_ms = time_pause(PAUSE_FIRST_MS, observed, PAUSE_MOST_MS);
 
     return !has_died(ha) || time_since(ha->now_ms, ha->facts.stopped_since_ms) >= pause_ms ||
-           (ha->restart_wanted && ha->facts.start_id == ha->restart_start_id);
+           (ha->restart.wanted && ha->facts.start_id == ha->restart.start_id);
 }
 
 bool damage_note_start(struct ha *ha)

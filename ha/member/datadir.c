@@ -36,7 +36,7 @@ static bool is_old_backup(const struct ha *ha)
 /* This daemon has made these files for a new cluster, but a node with data came in time. */
 static bool is_unused_initdb(const struct ha *ha)
 {
-    return ha->made_system_id != 0 && ha->made_system_id == ha->facts.system_identifier &&
+    return ha->done.made_system_id != 0 && ha->done.made_system_id == ha->facts.system_identifier &&
            ha->cluster.system_identifier != 0 &&
            ha->cluster.system_identifier != ha->facts.system_identifier;
 }
@@ -76,7 +76,7 @@ static bool has_foreign_timeline(const struct ha *ha)
     const uint32_t timeline = pg_facts_timeline(facts);
     /* Only a pledge ends its restore_command. So a grantee may get WAL after it was chosen. */
     const bool is_unpromoted =
-        ha->followed_epoch != 0 && facts->in_recovery && !facts->writable_start;
+        ha->done.followed_epoch != 0 && facts->in_recovery && !facts->writable_start;
     const bool primary_has_it = may_vouch(ha, primary) && primary->position.timeline == timeline &&
                                 !(is_unpromoted && ha->cluster.last.node == ha->self);
 
@@ -139,9 +139,9 @@ static bool is_for_rewind_only(const struct ha *ha)
 static bool has_lost_wal(const struct ha *ha)
 {
     const bool is_pledged =
-        ha->cluster.phase == CLUSTER_REVOKED && ha->pledged_epoch == ha->cluster.epoch;
+        ha->cluster.phase == CLUSTER_REVOKED && ha->pledged.epoch == ha->cluster.epoch;
     const bool has_ended = ha->stopped.end_final && ha->stopped.epoch == ha->cluster.last.epoch;
-    const uint64_t end_lsn = is_pledged ? ha->pledged_position.lsn : ha->stopped.end.lsn;
+    const uint64_t end_lsn = is_pledged ? ha->pledged.position.lsn : ha->stopped.end.lsn;
 
     return (is_pledged || has_ended) && (postgres_has_had_more(ha, end_lsn) || is_old_backup(ha));
 }
@@ -164,7 +164,7 @@ bool datadir_wrote_last(const struct ha *ha)
 static bool may_be_torn(const struct ha *ha)
 {
     return datadir_wrote_last(ha) && postgres_has_had_more(ha, 0) && !ha->facts.is_backup &&
-           ha->rewound_epoch != ha->cluster.epoch;
+           ha->done.rewound_epoch != ha->cluster.epoch;
 }
 
 /* 0: neither the files nor a replay have told it. */
@@ -175,10 +175,11 @@ static uint64_t find_own_end(const struct ha *ha)
     if (facts->run == PG_RUN_STOPPED && facts->wal_end.lsn != 0) {
         return facts->wal_end.lsn;
     }
-    if (facts->run != PG_RUN_STOPPED && ha->started_end_is_exact && ha->started_end.lsn != 0) {
-        return ha->started_end.lsn;
+    if (facts->run != PG_RUN_STOPPED && ha->standby.started_end_is_exact &&
+        ha->standby.started_end.lsn != 0) {
+        return ha->standby.started_end.lsn;
     }
-    return ha->replayed_start_id == facts->start_id ? ha->replayed_end_lsn : 0;
+    return ha->standby.replayed_start_id == facts->start_id ? ha->standby.replayed_end_lsn : 0;
 }
 
 static bool is_torn(const struct ha *ha)
@@ -199,7 +200,7 @@ static bool is_across_tear(const struct ha *ha)
 
 static bool has_diverged(const struct ha *ha)
 {
-    return ha->strayed_epoch != 0 && ha->strayed_epoch == ha->cluster.epoch;
+    return ha->done.strayed_epoch != 0 && ha->done.strayed_epoch == ha->cluster.epoch;
 }
 
 /* It was on the line, and since then only a recovery has written a checkpoint. */
@@ -238,7 +239,7 @@ static bool has_tables_ahead(const struct ha *ha)
 /* Its source was lost before it had sent that WAL. So these files never become a database. */
 static bool is_half_rewound(const struct ha *ha)
 {
-    return ha->rewound_epoch != 0 && ha->rewound_epoch == ha->facts.record.marker_epoch &&
+    return ha->done.rewound_epoch != 0 && ha->done.rewound_epoch == ha->facts.record.marker_epoch &&
            has_tables_ahead(ha);
 }
 

@@ -144,8 +144,8 @@ struct pg_action grantee_action(const struct ha *ha, enum pg_action_kind kind)
  * been given another time; see local.c. */
 static bool takes_too_long(const struct ha *ha)
 {
-    return !(ha->restart_wanted && ha->restart_timeout_ms != 0) &&
-           time_since(ha->now_ms, ha->granted_ms) > ha_time_to_prepare(ha) &&
+    return !(ha->restart.wanted && ha->restart.timeout_ms != 0) &&
+           time_since(ha->now_ms, ha->log.granted_ms) > ha_time_to_prepare(ha) &&
            !postgres_needs_bootstrap(ha);
 }
 
@@ -153,7 +153,7 @@ static bool takes_too_long(const struct ha *ha)
  * and nothing would start either. Somebody else shall try. */
 static bool cannot_measure(const struct ha *ha)
 {
-    const uint64_t since_ms = u64_max(ha->granted_ms, ha->facts.stopped_since_ms);
+    const uint64_t since_ms = u64_max(ha->log.granted_ms, ha->facts.stopped_since_ms);
 
     return ha->facts.control_end.lsn == 0 &&
            time_since(ha->now_ms, since_ms) >= CONTROL_PATIENCE_MS;
@@ -165,8 +165,8 @@ static bool cannot_measure(const struct ha *ha)
  */
 static bool has_served(const struct ha *ha)
 {
-    return ha->served_epoch == ha->cluster.epoch &&
-           time_since(ha->now_ms, ha->served_ms) < cluster_ttl_max(&ha->cluster);
+    return ha->rounds.served_epoch == ha->cluster.epoch &&
+           time_since(ha->now_ms, ha->rounds.served_ms) < cluster_ttl_max(&ha->cluster);
 }
 
 /*
@@ -176,7 +176,7 @@ static bool has_served(const struct ha *ha)
  */
 static bool may_have_written(const struct ha *ha)
 {
-    const bool was_there = ha->pledged_epoch == ha->cluster.epoch || ha->has_told_stop;
+    const bool was_there = ha->pledged.epoch == ha->cluster.epoch || ha->has_told_stop;
 
     return ha->facts.record.marker_epoch == ha->cluster.epoch ||
            (ha->cluster.served.epoch != 0 && !was_there);
@@ -187,13 +187,13 @@ static void await_sync(struct ha *ha)
 {
     const uint64_t epoch = ha->cluster.epoch;
 
-    if (ha->sync_awaited_epoch != epoch) {
-        ha->sync_awaited_epoch = epoch;
-        ha->sync_awaited_ms = ha->now_ms;
+    if (ha->grant.sync_awaited_epoch != epoch) {
+        ha->grant.sync_awaited_epoch = epoch;
+        ha->grant.sync_awaited_ms = ha->now_ms;
     }
     if (ha->facts.sync_failed) {
         postgres_give_up_grant(ha, epoch, ha->facts.progress);
-    } else if (time_since(ha->now_ms, ha->sync_awaited_ms) >= SYNC_PATIENCE_MS) {
+    } else if (time_since(ha->now_ms, ha->grant.sync_awaited_ms) >= SYNC_PATIENCE_MS) {
         postgres_give_up_grant(ha, epoch, "its PostgreSQL did not take synchronous_standby_names");
     }
 }
@@ -205,7 +205,8 @@ static void prepare(struct ha *ha)
     const char *refusal;
 
     ASSERT(ha->cluster.phase == CLUSTER_GRANTED && ha->cluster.last.node == ha->self);
-    if (ha->ready_epoch == epoch || ha->failed_epoch == epoch || ha->refused_epoch == epoch) {
+    if (ha->grant.ready_epoch == epoch || ha->grant.failed_epoch == epoch ||
+        ha->grant.refused_epoch == epoch) {
         return;
     }
     if (takes_too_long(ha)) {
@@ -221,7 +222,7 @@ static void prepare(struct ha *ha)
         }
         return;
     }
-    if (may_lack_commits(ha) && time_since(ha->now_ms, ha->granted_ms) < CONTROL_PATIENCE_MS) {
+    if (may_lack_commits(ha) && time_since(ha->now_ms, ha->log.granted_ms) < CONTROL_PATIENCE_MS) {
         return; /* A slow disk may still tell. */
     }
     refusal = why_refused(ha);
@@ -229,7 +230,7 @@ static void prepare(struct ha *ha)
         postgres_refuse_grant(ha, epoch, refusal);
         return;
     }
-    if (ha->ready_at.lsn != 0 && facts->writable_start && facts->start_epoch == epoch &&
+    if (ha->grant.ready_at.lsn != 0 && facts->writable_start && facts->start_epoch == epoch &&
         postgres_needs_bootstrap(ha)) {
         action_start(
             ha, (struct pg_action){.kind = PG_ACTION_BOOTSTRAP_SQL, .epoch = epoch}, "new cluster");
@@ -250,7 +251,7 @@ static void prepare(struct ha *ha)
     }
     if (facts->run == PG_RUN_STOPPED && may_have_written(ha)) {
         postgres_refuse_grant(ha, epoch, "it was down, and may have written in this epoch before");
-        ha->tries_again = true;
+        ha->grant.tries_again = true;
         return;
     }
     /* Its first commits have to follow the rule that was decided with the grant. */
@@ -276,9 +277,9 @@ static void prepare(struct ha *ha)
 /* A switchover or restart begins with a stop; from then on only a newer epoch lets anyone serve. */
 void grantee_stop(struct ha *ha, const char *why)
 {
-    ASSERT(ha->cluster.phase == CLUSTER_SERVING && ha->stopping_epoch != ha->cluster.epoch);
-    ha->stopping_epoch = ha->cluster.epoch;
-    ha->stopping_ms = ha->now_ms;
+    ASSERT(ha->cluster.phase == CLUSTER_SERVING && ha->grant.stopping_epoch != ha->cluster.epoch);
+    ha->grant.stopping_epoch = ha->cluster.epoch;
+    ha->grant.stopping_ms = ha->now_ms;
     ha->stopped.end_final = false;
     action_start(
         ha,
@@ -304,7 +305,7 @@ void grantee_press_stop(struct ha *ha)
 {
     if (ha->action.kind == PG_ACTION_STOP && ha->action.stop == PG_STOP_FAST &&
         ha->update->action == NULL &&
-        time_since(ha->now_ms, ha->stopping_ms) >= grantee_stop_patience(ha)) {
+        time_since(ha->now_ms, ha->grant.stopping_ms) >= grantee_stop_patience(ha)) {
         action_start(
             ha,
             (struct pg_action){
@@ -315,8 +316,8 @@ void grantee_press_stop(struct ha *ha)
 
 static bool is_prepared(const struct ha *ha)
 {
-    return ha->prepared_epoch == ha->cluster.epoch &&
-           (hold_is_asked(ha) || time_since(ha->now_ms, ha->prepared_ms) < PREPARED_FOR_MS);
+    return ha->done.prepared_epoch == ha->cluster.epoch &&
+           (hold_is_asked(ha) || time_since(ha->now_ms, ha->done.prepared_ms) < PREPARED_FOR_MS);
 }
 
 /* Somebody could take over in a moment. Else all clients would wait for it, or for nothing. */
@@ -370,7 +371,7 @@ static void prepare_stop(struct ha *ha, const char *why)
 {
     const bool under_way = ha->action.kind == PG_ACTION_PREPARE_STOP;
     const bool is_overdue =
-        under_way && time_since(ha->now_ms, ha->action_since_ms) >= HA_PREPARE_STOP_MS;
+        under_way && time_since(ha->now_ms, ha->actions.since_ms) >= HA_PREPARE_STOP_MS;
 
     if (is_prepared(ha) || is_overdue) {
         if (hold_ask(ha)) {
@@ -382,7 +383,7 @@ static void prepare_stop(struct ha *ha, const char *why)
             (struct pg_action){
                 .kind = PG_ACTION_PREPARE_STOP,
                 .epoch = ha->cluster.epoch,
-                .restarts = ha->restart_wanted,
+                .restarts = ha->restart.wanted,
                 .upstream = find_next_upstream(ha),
             },
             why);
@@ -397,7 +398,7 @@ const char *grantee_why_stop(const struct ha *ha)
     if (request_may_begin(ha)) {
         return "switchover";
     }
-    if (ha->restart_wanted && ha->facts.start_id == ha->restart_start_id) {
+    if (ha->restart.wanted && ha->facts.start_id == ha->restart.start_id) {
         return "restart";
     }
     return ha->leaving ? "the daemon is being stopped" : NULL;
@@ -412,9 +413,9 @@ static void serve(struct ha *ha)
 
     ASSERT(ha->cluster.phase == CLUSTER_SERVING && ha->cluster.last.node == ha->self);
     if (facts->writable_start && facts->start_epoch == epoch && facts->run == PG_RUN_UP) {
-        ha->ready_epoch = epoch; /* Also after a restart of this daemon. */
+        ha->grant.ready_epoch = epoch; /* Also after a restart of this daemon. */
     }
-    if (ha->stopping_epoch == epoch) {
+    if (ha->grant.stopping_epoch == epoch) {
         grantee_press_stop(ha);
         return;
     }
@@ -443,8 +444,8 @@ static void serve(struct ha *ha)
 static bool cannot_be_killed(const struct ha *ha)
 {
     return ha->action.kind == PG_ACTION_STOP && ha->action.stop == PG_STOP_KILL &&
-           time_since(ha->now_ms, ha->action_since_ms) >= KILL_PATIENCE_MS &&
-           ha->facts.run != PG_RUN_STOPPED && ha->failed_epoch != ha->cluster.epoch;
+           time_since(ha->now_ms, ha->actions.since_ms) >= KILL_PATIENCE_MS &&
+           ha->facts.run != PG_RUN_STOPPED && ha->grant.failed_epoch != ha->cluster.epoch;
 }
 
 void grantee_plan(struct ha *ha)

@@ -35,7 +35,7 @@ static bool is_failed_standby(const struct ha *ha)
     return ha->facts.run == PG_RUN_STOPPED && ha->facts.data == PG_DATA_VALID &&
            ha->cluster.phase == CLUSTER_SERVING && !ha_is_granted(ha) &&
            ha->action.kind == PG_ACTION_NONE &&
-           (ha->facts.crashed || ha->failed_kind == PG_ACTION_START_STANDBY);
+           (ha->facts.crashed || ha->actions.failed_kind == PG_ACTION_START_STANDBY);
 }
 
 static bool may_restart(const struct ha *ha)
@@ -49,10 +49,10 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
     const bool is_primary = facts->run == PG_RUN_UP ? !facts->in_recovery : ha_is_granted(ha);
     const char *role = ha_role_name(is_primary ? HA_ROLE_PRIMARY : HA_ROLE_REPLICA);
 
-    if (ha->restart_wanted) {
+    if (ha->restart.wanted) {
         return "restart already in progress";
     }
-    if (ha->reinit_wanted) {
+    if (ha->reinit.wanted) {
         return "reinitialize already in progress";
     }
     if (!may_restart(ha)) {
@@ -72,24 +72,24 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
 
 static void begin_restart(struct ha *ha, const struct ha_restart *restart, uint64_t reply)
 {
-    ASSERT(!ha->restart_wanted && may_restart(ha));
+    ASSERT(!ha->restart.wanted && may_restart(ha));
     if (is_failed_standby(ha)) {
-        ha->retry_ms = ha->now_ms;
+        ha->actions.retry_ms = ha->now_ms;
     }
-    ha->restart_wanted = true;
-    ha->restart_reply = reply;
-    ha->restart_start_id = ha->facts.start_id;
-    ha->restart_is_tried = false;
-    ha->restart_gone_ms = 0;
-    ha->restart_timeout_ms = restart->timeout_ms;
+    ha->restart.wanted = true;
+    ha->restart.reply = reply;
+    ha->restart.start_id = ha->facts.start_id;
+    ha->restart.is_tried = false;
+    ha->restart.gone_ms = 0;
+    ha->restart.timeout_ms = restart->timeout_ms;
 }
 
 static void end_restart(struct ha *ha, uint32_t code, const char *text)
 {
-    ASSERT(ha->restart_wanted);
-    ha->restart_wanted = false;
-    asks_reply(ha, ha->restart_reply, code, text);
-    ha->restart_reply = 0;
+    ASSERT(ha->restart.wanted);
+    ha->restart.wanted = false;
+    asks_reply(ha, ha->restart.reply, code, text);
+    ha->restart.reply = 0;
 }
 
 void local_restart_failed(struct ha *ha, const char *why)
@@ -104,8 +104,8 @@ void local_restart_failed(struct ha *ha, const char *why)
 void local_trial_done(struct ha *ha, const struct pg_action_done *done)
 {
     if (done->result != PG_RESULT_REFUSED) {
-        ha->restart_is_tried = true; /* Even if it has failed: that says nothing against a start. */
-    } else if (ha->restart_wanted) {
+        ha->restart.is_tried = true; /* Even if it has failed: that says nothing against a start. */
+    } else if (ha->restart.wanted) {
         ha_note(ha, HA_NOTE_REQUEST, ha->cluster.epoch, ha->self, "no restart: %s", done->text);
         local_restart_failed(ha, done->text);
     }
@@ -128,21 +128,21 @@ static void schedule(struct ha *ha, const struct ha_local *local)
         asks_reply(ha, local->id, 422, "Cannot schedule restart in the past");
     } else if (ha->facts.run != PG_RUN_UP) {
         asks_reply(ha, local->id, 503, "PostgreSQL is not running");
-    } else if (ha->scheduled.at_wall_ms != 0) {
+    } else if (ha->restart.scheduled.at_wall_ms != 0) {
         asks_reply(ha, local->id, 409, "Another restart is already scheduled");
     } else {
-        ha->scheduled = local->restart;
-        ha->scheduled_start_id = ha->facts.start_id;
+        ha->restart.scheduled = local->restart;
+        ha->restart.scheduled_start_id = ha->facts.start_id;
         asks_reply(ha, local->id, 202, "Restart scheduled");
     }
 }
 
 static void unschedule(struct ha *ha, const struct ha_local *local)
 {
-    if (ha->scheduled.at_wall_ms == 0) {
+    if (ha->restart.scheduled.at_wall_ms == 0) {
         asks_reply(ha, local->id, 404, "no restarts are scheduled");
     } else {
-        ha->scheduled.at_wall_ms = 0;
+        ha->restart.scheduled.at_wall_ms = 0;
         asks_reply(ha, local->id, 200, "scheduled restart deleted");
     }
 }
@@ -194,17 +194,17 @@ static void ask_reinit(struct ha *ha, const struct ha_local *local)
         asks_reply(ha, local->id, 503, "Cluster has no leader, can not reinitialize");
         return;
     }
-    if (!local->force && (ha->reinit_wanted || is_long(ha->action.kind))) {
+    if (!local->force && (ha->reinit.wanted || is_long(ha->action.kind))) {
         (void)snprintf(
             text, sizeof text, "%s already in progress",
-            ha->reinit_wanted ? "reinitialize" : pg_action_name(ha->action.kind));
+            ha->reinit.wanted ? "reinitialize" : pg_action_name(ha->action.kind));
         asks_reply(ha, local->id, 503, text);
         return;
     }
-    ha->reinit_ms = ha->reinit_wanted ? ha->reinit_ms : ha->now_ms;
-    ha->reinit_wanted = true;
-    ha->reinit_forced = local->force;
-    ha->reinit_from_leader = local->from_leader;
+    ha->reinit.since_ms = ha->reinit.wanted ? ha->reinit.since_ms : ha->now_ms;
+    ha->reinit.wanted = true;
+    ha->reinit.forced = local->force;
+    ha->reinit.from_leader = local->from_leader;
     asks_reply(ha, local->id, 200, "reinitialize started");
 }
 
@@ -257,15 +257,15 @@ static void forget_as_grantee(struct ha *ha)
     if (cluster_grantee(&ha->cluster) != ha->self) {
         return;
     }
-    if (ha->reinit_wanted && !leads_and_waits_for_reinit(ha) &&
+    if (ha->reinit.wanted && !leads_and_waits_for_reinit(ha) &&
         !(ha->cluster.last.standby && ha->action.kind == PG_ACTION_CLONE)) {
-        ha->reinit_wanted = false;
+        ha->reinit.wanted = false;
         ha_note(
             ha, HA_NOTE_REQUEST, ha->cluster.epoch, ha->self,
             "reinitialize is cancelled: this node became the primary first");
     }
     /* In a pause people may have started the primary as a standby, and want to put that right. */
-    if (ha->restart_wanted && ha->restart_gone_ms == 0 && ha->facts.in_recovery &&
+    if (ha->restart.wanted && ha->restart.gone_ms == 0 && ha->facts.in_recovery &&
         !pause_stands(ha) && !ha->cluster.last.standby) {
         end_restart(ha, 503, "this node became the primary before the restart began");
     }
@@ -273,8 +273,8 @@ static void forget_as_grantee(struct ha *ha)
 
 static bool waits_in_vain(const struct ha *ha)
 {
-    return ha->restart_gone_ms == 0 && cluster_grantee(&ha->cluster) == 0 &&
-           time_since(ha->now_ms, ha->phase_since_ms) >= NOBODY_MS;
+    return ha->restart.gone_ms == 0 && cluster_grantee(&ha->cluster) == 0 &&
+           time_since(ha->now_ms, ha->log.phase_since_ms) >= NOBODY_MS;
 }
 
 /* Its WAL has diverged, for example, or it waits to be cloned. */
@@ -282,27 +282,27 @@ static bool stays_stopped(const struct ha *ha)
 {
     return ha->facts.run == PG_RUN_STOPPED && ha->action.kind == PG_ACTION_NONE &&
            ha->cluster.phase == CLUSTER_SERVING && !ha_is_granted(ha) &&
-           ha->why_failed[0] != '\0' && time_since(ha->now_ms, ha->restart_gone_ms) >= NOBODY_MS;
+           ha->why_failed[0] != '\0' && time_since(ha->now_ms, ha->restart.gone_ms) >= NOBODY_MS;
 }
 
 static void look_after_restart(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    ASSERT(ha->restart_wanted);
-    if (ha->restart_gone_ms == 0 &&
-        (facts->run == PG_RUN_STOPPED || facts->start_id != ha->restart_start_id)) {
-        ha->restart_gone_ms = ha->now_ms;
+    ASSERT(ha->restart.wanted);
+    if (ha->restart.gone_ms == 0 &&
+        (facts->run == PG_RUN_STOPPED || facts->start_id != ha->restart.start_id)) {
+        ha->restart.gone_ms = ha->now_ms;
     }
-    if (facts->start_id != ha->restart_start_id && facts->run == PG_RUN_UP && facts->sql_ok &&
+    if (facts->start_id != ha->restart.start_id && facts->run == PG_RUN_UP && facts->sql_ok &&
         ha->action.kind == PG_ACTION_NONE) {
         end_restart(ha, 200, "restarted successfully");
-        ha->callback_start_id = facts->start_id; /* Instead of on_stop and on_start. */
+        ha->callbacks.start_id = facts->start_id; /* Instead of on_stop and on_start. */
         ha->update->callback = PG_CALLBACK_RESTART;
-        ha->update->callback_role = ha_role_name(ha->callback_role);
+        ha->update->callback_role = ha_role_name(ha->callbacks.role);
     } else if (
-        ha->restart_timeout_ms != 0 && ha->restart_gone_ms != 0 &&
-        time_since(ha->now_ms, ha->restart_gone_ms) >= ha->restart_timeout_ms) {
+        ha->restart.timeout_ms != 0 && ha->restart.gone_ms != 0 &&
+        time_since(ha->now_ms, ha->restart.gone_ms) >= ha->restart.timeout_ms) {
         give_up_restart(ha);
     } else if (
         (facts->run == PG_RUN_STOPPED || facts->in_recovery) && facts->data == PG_DATA_BROKEN) {
@@ -317,9 +317,9 @@ static void look_after_restart(struct ha *ha)
 /* Its conditions are looked at when its time has come; then it is made, or is no more. */
 static void look_at_schedule(struct ha *ha)
 {
-    const struct ha_restart *restart = &ha->scheduled;
+    const struct ha_restart *restart = &ha->restart.scheduled;
     const bool replaced =
-        ha->facts.run == PG_RUN_UP && ha->facts.start_id != ha->scheduled_start_id;
+        ha->facts.run == PG_RUN_UP && ha->facts.start_id != ha->restart.scheduled_start_id;
     const char *why;
 
     if (restart->at_wall_ms == 0 || (!replaced && ha->wall_ms < restart->at_wall_ms)) {
@@ -342,7 +342,7 @@ static void look_at_schedule(struct ha *ha)
             ha, HA_NOTE_REQUEST, ha->cluster.epoch, ha->self,
             "the scheduled restart is cancelled: %s", why);
     }
-    ha->scheduled.at_wall_ms = 0;
+    ha->restart.scheduled.at_wall_ms = 0;
 }
 
 /*
@@ -355,7 +355,7 @@ static void restart_restored(struct ha *ha)
     const struct pg_facts *facts = &ha->facts;
     const struct cluster_grant *last = &ha->cluster.last;
 
-    if (!ha->restart_wanted && !ha->dynamic.pause && !pause_stands(ha) && ha_is_mine(ha) &&
+    if (!ha->restart.wanted && !ha->dynamic.pause && !pause_stands(ha) && ha_is_mine(ha) &&
         last->served && facts->run == PG_RUN_UP && facts->writable &&
         facts->start_epoch == last->epoch && facts->position.timeline != 0 &&
         last->served_at.timeline != 0 && facts->position.timeline != last->served_at.timeline) {
@@ -370,7 +370,7 @@ static void restart_restored(struct ha *ha)
 /* Called off: a stop takes the place of what is under way. */
 static void make_way_for_reinit(struct ha *ha)
 {
-    if (ha->reinit_forced && is_long(ha->action.kind) &&
+    if (ha->reinit.forced && is_long(ha->action.kind) &&
         cluster_grantee(&ha->cluster) != ha->self) {
         action_start(
             ha,
@@ -378,7 +378,7 @@ static void make_way_for_reinit(struct ha *ha)
                 .kind = PG_ACTION_STOP, .epoch = ha->cluster.epoch, .stop = PG_STOP_KILL},
             "to rebuild this replica at once");
     }
-    ha->reinit_forced = false;
+    ha->reinit.forced = false;
 }
 
 /* Leadership is worth a moment: without a leader nothing is decided for an election time. */
@@ -430,10 +430,10 @@ void local_plan_reload(struct ha *ha)
     const uint64_t epoch = ha->cluster.epoch;
     const bool is_in_place = ha_is_granted(ha) && !ha->cluster.last.standby
                                  ? ha->facts.writable_start && ha->facts.start_epoch == epoch
-                                 : ha->followed_epoch == epoch;
+                                 : ha->done.followed_epoch == epoch;
     /* A standby may need a new password to get the WAL that makes it consistent. */
     const bool takes_files = ha->facts.run == PG_RUN_UP ||
-                             (ha->facts.run == PG_RUN_STARTING && ha->followed_epoch == epoch);
+                             (ha->facts.run == PG_RUN_STARTING && ha->done.followed_epoch == epoch);
 
     /* Files without the upstream would end the stream, and those without the synchronous standbys
      * would let commits through. It does not matter whether the daemon can
@@ -455,7 +455,7 @@ void local_tick(struct ha *ha)
     look_at_schedule(ha);
     forget_as_grantee(ha);
     restart_restored(ha);
-    if (ha->restart_wanted) {
+    if (ha->restart.wanted) {
         look_after_restart(ha);
     }
     make_way_for_reinit(ha);

@@ -11,11 +11,12 @@ void pause_done(struct ha *ha, const struct pg_action_done *done)
     /* A guard that refuses to become free keeps its deadline. Only the primary says so. */
     if (ha->cluster.last.node == ha->self &&
         done->result == (ha->action.kind == PG_ACTION_FREE ? PG_RESULT_REFUSED : PG_RESULT_OK)) {
-        ha->guarded_epoch = ha->action.epoch;
-        ha->guarded_pause = ha->action.pause;
+        ha->pause.guarded_epoch = ha->action.epoch;
+        ha->pause.guarded_pause = ha->action.pause;
     }
     if (ha->action.kind == PG_ACTION_FREE) {
-        ha->free_refusals = done->result == PG_RESULT_REFUSED ? ha->free_refusals + 1 : 0;
+        ha->pause.free_refusals =
+            done->result == PG_RESULT_REFUSED ? ha->pause.free_refusals + 1 : 0;
     }
 }
 
@@ -30,8 +31,8 @@ static bool is_guarded_in_vain(const struct ha *ha)
  */
 void pause_report(const struct ha *ha, struct ha_status *status)
 {
-    status->wants_new_pause = is_guarded_in_vain(ha) && ha->free_refusals < 2;
-    status->guard_refuses_pause = is_guarded_in_vain(ha) && ha->free_refusals >= 2;
+    status->wants_new_pause = is_guarded_in_vain(ha) && ha->pause.free_refusals < 2;
+    status->guard_refuses_pause = is_guarded_in_vain(ha) && ha->pause.free_refusals >= 2;
 }
 
 static void begin(struct ha *ha, struct pg_action action, const char *why)
@@ -45,7 +46,7 @@ static bool cannot_be_armed(const struct ha *ha)
 {
     return ha->facts.run == PG_RUN_UP &&
            (ha->facts.guard_fenced >= ha->cluster.epoch ||
-            (ha->failed_kind == PG_ACTION_TAKE_BACK && ha->failures > 1));
+            (ha->actions.failed_kind == PG_ACTION_TAKE_BACK && ha->actions.failures > 1));
 }
 
 static const char *why_take_back(const struct ha *ha)
@@ -91,13 +92,13 @@ static void plan_primary(struct ha *ha)
     const char *why = why_take_back(ha);
 
     if (runs && facts->writable_start && facts->start_epoch == ha->cluster.last.epoch) {
-        ha->ready_epoch = ha->cluster.last.epoch;
+        ha->grant.ready_epoch = ha->cluster.last.epoch;
     }
     if (ha_is_mine(ha) && facts->run == PG_RUN_DYING && why != NULL) {
         action_stop_server(
             ha, PG_STOP_KILL, "the postmaster is gone, but some of its processes are left");
     }
-    if (ha_is_mine(ha) && ha->stopping_epoch == ha->cluster.epoch) {
+    if (ha_is_mine(ha) && ha->grant.stopping_epoch == ha->cluster.epoch) {
         grantee_press_stop(ha);
     }
     if (!ha_is_mine(ha) || !action_may_start(ha) || !(runs || facts->run == PG_RUN_STOPPED)) {
@@ -149,14 +150,14 @@ static bool is_left_alone(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    if (ha->restart_wanted || ha->reinit_wanted || ha->cluster.phase == CLUSTER_REVOKED) {
+    if (ha->restart.wanted || ha->reinit.wanted || ha->cluster.phase == CLUSTER_REVOKED) {
         return false; /* Without a primary, every node says what it has. */
     }
     if (facts->run == PG_RUN_STOPPED) {
-        return ha->dynamic.pause && (!ha->was_stopped || facts->data != PG_DATA_VALID);
+        return ha->dynamic.pause && (!ha->done.was_stopped || facts->data != PG_DATA_VALID);
     }
-    return pause_has_primary(ha) && ha->followed_epoch == ha->cluster.epoch &&
-           ha->followed.node == cascade_choose(ha);
+    return pause_has_primary(ha) && ha->done.followed_epoch == ha->cluster.epoch &&
+           ha->done.followed.node == cascade_choose(ha);
 }
 
 /* The node that an operator has named gets what the stopped primary has not sent. */

@@ -79,14 +79,14 @@ static bool replay_keeps_end(const struct pg_facts *facts)
 
 static void pledge_with(struct ha *ha, struct pg_position position)
 {
-    ASSERT(ha->cluster.phase == CLUSTER_REVOKED && ha->pledged_epoch <= ha->cluster.epoch);
-    if (ha->pledged_epoch != ha->cluster.epoch) {
-        ha->pledged_epoch = ha->cluster.epoch;
+    ASSERT(ha->cluster.phase == CLUSTER_REVOKED && ha->pledged.epoch <= ha->cluster.epoch);
+    if (ha->pledged.epoch != ha->cluster.epoch) {
+        ha->pledged.epoch = ha->cluster.epoch;
         ha_note(
             ha, HA_NOTE_PLEDGED, ha->cluster.epoch, ha->self, "timeline %u, lsn %llu",
             position.timeline, (unsigned long long)position.lsn);
     }
-    ha->pledged_position = position;
+    ha->pledged.position = position;
 }
 
 static bool has_no_data(const struct ha *ha)
@@ -103,7 +103,7 @@ static bool is_last_resort(const struct ha *ha)
 {
     return ha->cluster.last.standby && ha->facts.run == PG_RUN_STOPPED &&
            datadir_has(ha, FLAW_REWIND_ONLY) && action_may_start(ha) &&
-           time_since(ha->now_ms, ha->phase_since_ms) >= NO_PRIMARY_MS;
+           time_since(ha->now_ms, ha->log.phase_since_ms) >= NO_PRIMARY_MS;
 }
 
 /* The standby's half: nothing of an older primary comes in any more, and this is our end. */
@@ -149,8 +149,8 @@ static void pledge(struct ha *ha)
         return;
     }
     /* What was cut stays cut: only this daemon writes an upstream into the files. */
-    if ((facts->conninfo_set && ha->cut_epoch != ha->cluster.epoch) || facts->receiver_running ||
-        replay_keeps_end(facts)) {
+    if ((facts->conninfo_set && ha->done.cut_epoch != ha->cluster.epoch) ||
+        facts->receiver_running || replay_keeps_end(facts)) {
         if (may_cut(ha)) {
             action_start(
                 ha, (struct pg_action){.kind = PG_ACTION_CUT, .epoch = ha->cluster.epoch},
@@ -162,7 +162,7 @@ static void pledge(struct ha *ha)
         pledge_with(ha, postgres_position(ha));
     } else if (
         facts->replay_delayed && !ha->settings.nofailover &&
-        time_since(ha->now_ms, ha->phase_since_ms) >= NO_PRIMARY_MS) {
+        time_since(ha->now_ms, ha->log.phase_since_ms) >= NO_PRIMARY_MS) {
         action_start(
             ha,
             (struct pg_action){.kind = PG_ACTION_CUT, .epoch = ha->cluster.epoch, .hurries = true},
@@ -175,7 +175,7 @@ static bool may_restore_backup(const struct ha *ha)
 {
     return ha->dynamic.clone_without_primary && !ha->dynamic.standby_cluster &&
            cluster_last_served(&ha->cluster) != NULL && has_no_data(ha) &&
-           time_since(ha->now_ms, ha->phase_since_ms) >= NO_PRIMARY_MS;
+           time_since(ha->now_ms, ha->log.phase_since_ms) >= NO_PRIMARY_MS;
 }
 
 /* It then tells where its WAL ends, like any standby. The archive is an upstream, which brings WAL

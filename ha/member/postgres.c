@@ -29,7 +29,7 @@
 bool action_may_start(const struct ha *ha)
 {
     return (ha->action.kind == PG_ACTION_NONE || ha->action.kind == PG_ACTION_PREPARE_STOP) &&
-           ha->update->action == NULL && ha->now_ms >= ha->retry_ms;
+           ha->update->action == NULL && ha->now_ms >= ha->actions.retry_ms;
 }
 
 /* What the last primary has told of the slots that it never made; nothing if we have not heard. */
@@ -55,9 +55,9 @@ void action_start(struct ha *ha, struct pg_action action, const char *why)
     if (action.kind == PG_ACTION_PROMOTE) {
         action.unmade_slots = find_unmade_slots(ha);
     }
-    action.id = ++ha->action_id;
+    action.id = ++ha->actions.last_id;
     ha->action = action;
-    ha->action_since_ms = ha->now_ms;
+    ha->actions.since_ms = ha->now_ms;
     ha->update->action = &ha->action;
     ha_note(
         ha, HA_NOTE_ACTION, action.epoch, action.upstream.node, "%s: %s",
@@ -77,13 +77,13 @@ void action_stop_server(struct ha *ha, enum pg_stop how, const char *why)
  * that is full, is only a failure. */
 static void note_refused_rewind(struct ha *ha, const struct pg_action_done *done)
 {
-    if (ha->no_rewind_epoch != ha->action.epoch) {
-        ha->no_rewind_epoch = ha->action.epoch;
-        ha->no_rewind_count = 0;
+    if (ha->done.no_rewind_epoch != ha->action.epoch) {
+        ha->done.no_rewind_epoch = ha->action.epoch;
+        ha->done.no_rewind_count = 0;
     }
-    ha->no_rewind_count++;
-    ha->no_rewind_ms = ha->now_ms;
-    text_copy_cut(ha->why_no_rewind, sizeof ha->why_no_rewind, done->text);
+    ha->done.no_rewind_count++;
+    ha->done.no_rewind_ms = ha->now_ms;
+    text_copy_cut(ha->done.why_no_rewind, sizeof ha->done.why_no_rewind, done->text);
     (void)snprintf(
         ha->why_failed, sizeof ha->why_failed, "%.115s; `pgbatonctl reinit` would rebuild the node",
         done->text);
@@ -91,16 +91,16 @@ static void note_refused_rewind(struct ha *ha, const struct pg_action_done *done
 
 static void fail(struct ha *ha, const struct pg_action_done *done)
 {
-    const uint64_t wait_ms = time_pause(RETRY_FIRST_MS, ha->failures + 1, RETRY_MOST_MS);
+    const uint64_t wait_ms = time_pause(RETRY_FIRST_MS, ha->actions.failures + 1, RETRY_MOST_MS);
 
-    ha->failures = ha->failed_kind == done->kind ? ha->failures + 1 : 1;
-    ha->failed_kind = done->kind;
-    ha->retry_ms = ha->now_ms + wait_ms;
+    ha->actions.failures = ha->actions.failed_kind == done->kind ? ha->actions.failures + 1 : 1;
+    ha->actions.failed_kind = done->kind;
+    ha->actions.retry_ms = ha->now_ms + wait_ms;
     text_copy_cut(ha->why_failed, sizeof ha->why_failed, done->text);
     if (done->kind == PG_ACTION_REWIND && done->result == PG_RESULT_REFUSED) {
         note_refused_rewind(ha, done);
     }
-    if (ha->restart_wanted &&
+    if (ha->restart.wanted &&
         (done->kind == PG_ACTION_START_STANDBY || done->kind == PG_ACTION_START_PRIMARY ||
          (done->kind == PG_ACTION_PREPARE_STOP && done->result == PG_RESULT_REFUSED))) {
         local_restart_failed(ha, done->text);
@@ -112,39 +112,41 @@ static void fail(struct ha *ha, const struct pg_action_done *done)
 
 static void count_failure(struct ha *ha, const char *why)
 {
-    ASSERT(ha->failed_epoch != 0 || ha->refused_epoch != 0);
-    ha->failed_in_a_row++;
-    ha->failed_ms = ha->now_ms;
-    ha->tries_again = false;
+    ASSERT(ha->grant.failed_epoch != 0 || ha->grant.refused_epoch != 0);
+    ha->grant.failed_in_a_row++;
+    ha->grant.failed_ms = ha->now_ms;
+    ha->grant.tries_again = false;
     text_copy_cut(ha->why_failed, sizeof ha->why_failed, why);
 }
 
 void postgres_give_up_grant(struct ha *ha, uint64_t epoch, const char *why)
 {
     ASSERT(epoch != 0 && epoch <= ha->cluster.epoch);
-    ha->failed_epoch = epoch;
-    ha->retry_ms = ha->now_ms; /* What comes next is another kind of action. */
+    ha->grant.failed_epoch = epoch;
+    ha->actions.retry_ms = ha->now_ms; /* What comes next is another kind of action. */
     count_failure(ha, why);
 }
 
 void postgres_refuse_grant(struct ha *ha, uint64_t epoch, const char *why)
 {
-    ASSERT(ha_is_mine(ha) && epoch == ha->cluster.epoch && ha->ready_epoch != epoch);
-    ha->refused_epoch = epoch;
+    ASSERT(ha_is_mine(ha) && epoch == ha->cluster.epoch && ha->grant.ready_epoch != epoch);
+    ha->grant.refused_epoch = epoch;
     count_failure(ha, why);
     ha_note(ha, HA_NOTE_REFUSES_GRANT, epoch, ha->self, "%s", why);
 }
 
 uint64_t postgres_rest_left(const struct ha *ha)
 {
-    const uint64_t rest_ms = ha->failed_in_a_row > 1 ? REST_MOST_MS : REST_FIRST_MS;
+    const uint64_t rest_ms = ha->grant.failed_in_a_row > 1 ? REST_MOST_MS : REST_FIRST_MS;
 
-    return ha->failed_in_a_row == 0 ? 0 : time_since(time_add(ha->failed_ms, rest_ms), ha->now_ms);
+    return ha->grant.failed_in_a_row == 0
+               ? 0
+               : time_since(time_add(ha->grant.failed_ms, rest_ms), ha->now_ms);
 }
 
 bool postgres_initdb_failed(const struct ha *ha)
 {
-    return ha->now_ms < ha->initdb_again_ms;
+    return ha->now_ms < ha->done.initdb_again_ms;
 }
 
 /*
@@ -162,7 +164,7 @@ static void fail_in_place(struct ha *ha, const struct pg_action_done *done)
         /* It is not to blame if `pg_ctl restart` was quicker. */
         const bool gives_way = !ha->facts.foreign && unfit_note_death(ha);
 
-        ha->tries_again = !gives_way && ha->dynamic.primary_start_timeout_ms > 0;
+        ha->grant.tries_again = !gives_way && ha->dynamic.primary_start_timeout_ms > 0;
     }
 }
 
@@ -171,18 +173,22 @@ static void fail_in_place(struct ha *ha, const struct pg_action_done *done)
 static void forgive_failures(struct ha *ha)
 {
     const uint64_t epoch = ha->cluster.epoch;
-    const bool has_served = ha->ready_epoch > u64_max(ha->failed_epoch, ha->refused_epoch);
+    const bool has_served =
+        ha->grant.ready_epoch > u64_max(ha->grant.failed_epoch, ha->grant.refused_epoch);
 
-    if (ha->failed_in_a_row != 0 && ha->failed_epoch != epoch && ha->refused_epoch != epoch &&
-        (has_served || ha->tries_again ||
-         time_since(ha->now_ms, ha->failed_ms) >= FAILED_MS + 2 * cluster_ttl_max(&ha->cluster))) {
-        ha->failed_epoch = 0;
-        ha->refused_epoch = 0;
-        ha->failed_in_a_row = 0;
+    if (ha->grant.failed_in_a_row != 0 && ha->grant.failed_epoch != epoch &&
+        ha->grant.refused_epoch != epoch &&
+        (has_served || ha->grant.tries_again ||
+         time_since(ha->now_ms, ha->grant.failed_ms) >=
+             FAILED_MS + 2 * cluster_ttl_max(&ha->cluster))) {
+        ha->grant.failed_epoch = 0;
+        ha->grant.refused_epoch = 0;
+        ha->grant.failed_in_a_row = 0;
     }
     /* A fork may stream as if all were well. */
-    if (ha->failures == 0 && ha->failed_in_a_row == 0 && ha->facts.run == PG_RUN_UP &&
-        !ha->facts.record.forked && (ha->diverged_epoch == 0 || ha->diverged_epoch != epoch) &&
+    if (ha->actions.failures == 0 && ha->grant.failed_in_a_row == 0 && ha->facts.run == PG_RUN_UP &&
+        !ha->facts.record.forked &&
+        (ha->standby.diverged_epoch == 0 || ha->standby.diverged_epoch != epoch) &&
         (ha->facts.writable || pg_is_streaming(&ha->facts))) {
         ha->why_failed[0] = '\0';
     }
@@ -191,44 +197,44 @@ static void forgive_failures(struct ha *ha)
 /* This node made the cluster, and no epoch of it has served yet: roles and users are missing. */
 bool postgres_needs_bootstrap(const struct ha *ha)
 {
-    return ha->cluster.init_node == ha->self && ha->bootstrapped_epoch == 0 &&
+    return ha->cluster.init_node == ha->self && ha->done.bootstrapped_epoch == 0 &&
            cluster_last_served(&ha->cluster) == NULL;
 }
 
 static void became_writable(struct ha *ha, const struct pg_action_done *done)
 {
     ASSERT(ha->action.epoch != 0 && ha->stopped.epoch != ha->action.epoch); /* Rule 14. */
-    ha->ready_at = done->position;
-    ha->made_system_id = 0;
+    ha->grant.ready_at = done->position;
+    ha->done.made_system_id = 0;
     if (postgres_needs_bootstrap(ha)) {
         return; /* Roles and users first; see grantee_plan(). */
     }
-    ha->ready_epoch = ha->action.epoch;
+    ha->grant.ready_epoch = ha->action.epoch;
 }
 
 static void succeed(struct ha *ha, const struct pg_action_done *done)
 {
-    ha->failures = 0;
-    ha->failed_kind = PG_ACTION_NONE;
+    ha->actions.failures = 0;
+    ha->actions.failed_kind = PG_ACTION_NONE;
     switch (done->kind) {
     case PG_ACTION_START_PRIMARY:
     case PG_ACTION_PROMOTE:
         became_writable(ha, done);
         return;
     case PG_ACTION_BOOTSTRAP_SQL:
-        ha->bootstrapped_epoch = ha->action.epoch;
-        ha->ready_epoch = ha->action.epoch;
+        ha->done.bootstrapped_epoch = ha->action.epoch;
+        ha->grant.ready_epoch = ha->action.epoch;
         return;
     case PG_ACTION_PREPARE_STOP:
-        ha->prepared_epoch = ha->action.epoch;
-        ha->prepared_ms = ha->now_ms;
+        ha->done.prepared_epoch = ha->action.epoch;
+        ha->done.prepared_ms = ha->now_ms;
         return;
     case PG_ACTION_FETCH:
     case PG_ACTION_FREE:
     case PG_ACTION_TAKE_BACK:
         return;
     case PG_ACTION_STOP:
-        ha->was_stopped = true;
+        ha->done.was_stopped = true;
         /* Else the position is only the end that is sure, and there may be more behind it. */
         if (ha->facts.wal_end.lsn != 0) {
             ha->stopped.end = done->position;
@@ -236,44 +242,44 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         }
         return;
     case PG_ACTION_CLONE:
-        ha->strayed_epoch = 0;
-        ha->was_stopped = true; /* It is for us to start it. */
+        ha->done.strayed_epoch = 0;
+        ha->done.was_stopped = true; /* It is for us to start it. */
         supply_note_copy(ha);
-        ha->reinit_wanted = false;
+        ha->reinit.wanted = false;
         damage_note_copy(ha);
         return;
     case PG_ACTION_INITDB:
-        ha->initdb_again_ms = 0;
-        ha->made_system_id = ha->facts.system_identifier;
+        ha->done.initdb_again_ms = 0;
+        ha->done.made_system_id = ha->facts.system_identifier;
         return;
     case PG_ACTION_NONE:
     case PG_ACTION_START_STANDBY:
     case PG_ACTION_CUT:
-        ha->cut_epoch = ha->action.epoch;
+        ha->done.cut_epoch = ha->action.epoch;
         return;
     case PG_ACTION_REWIND:
-        ha->strayed_epoch = 0;
-        ha->was_stopped = true;
-        ha->rewound_epoch = ha->action.epoch;
+        ha->done.strayed_epoch = 0;
+        ha->done.was_stopped = true;
+        ha->done.rewound_epoch = ha->action.epoch;
         damage_note_copy(ha);
         return;
     case PG_ACTION_FOLLOW:
-        ha->strayed_epoch = ha->diverged_epoch = 0;
+        ha->done.strayed_epoch = ha->standby.diverged_epoch = 0;
         if (ha->action.upstream.unproven) {
-            ha->rewound_epoch = 0; /* If the primary outside changes, another one may help. */
+            ha->done.rewound_epoch = 0; /* If the primary outside changes, another one may help. */
         }
         /* It may only read an archive from now on, so no stream would end an old reason. */
-        if (ha->action.upstream.remote && !ha->followed.remote) {
+        if (ha->action.upstream.remote && !ha->done.followed.remote) {
             ha->why_failed[0] = '\0';
         }
-        ha->started_end.lsn = 0; /* Its timeline counts until the server has got WAL. */
-        ha->followed_ms = ha->now_ms;
-        ha->followed_epoch = ha->action.epoch;
-        ha->followed = ha->action.upstream;
+        ha->standby.started_end.lsn = 0; /* Its timeline counts until the server has got WAL. */
+        ha->done.followed_ms = ha->now_ms;
+        ha->done.followed_epoch = ha->action.epoch;
+        ha->done.followed = ha->action.upstream;
         return;
     case PG_ACTION_RELOAD:
         ha->update->callback = PG_CALLBACK_RELOAD;
-        ha->update->callback_role = ha_role_name(ha->callback_role);
+        ha->update->callback_role = ha_role_name(ha->callbacks.role);
         return;
     }
     UNREACHABLE();
@@ -283,9 +289,9 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
 static void note_strayed(struct ha *ha, const struct pg_action_done *done)
 {
     ASSERT(ha->action.kind == PG_ACTION_FOLLOW && ha->action.upstream.unproven);
-    ha->strayed_epoch = ha->action.epoch;
-    ha->strayed_lsn = done->position.lsn;
-    ha->followed_epoch = 0;
+    ha->done.strayed_epoch = ha->action.epoch;
+    ha->done.strayed_lsn = done->position.lsn;
+    ha->done.followed_epoch = 0;
     text_copy_cut(ha->why_failed, sizeof ha->why_failed, done->text);
 }
 
@@ -294,8 +300,8 @@ static void note_strayed(struct ha *ha, const struct pg_action_done *done)
  * guard fences. */
 static void stop_harder(struct ha *ha, const struct pg_action *failed)
 {
-    if (failed->kind == PG_ACTION_STOP && failed->stop == PG_STOP_FAST && ha->stopping_epoch != 0 &&
-        ha->stopping_epoch == failed->epoch) {
+    if (failed->kind == PG_ACTION_STOP && failed->stop == PG_STOP_FAST &&
+        ha->grant.stopping_epoch != 0 && ha->grant.stopping_epoch == failed->epoch) {
         action_start(
             ha,
             (struct pg_action){
@@ -319,7 +325,7 @@ void postgres_done(struct ha *ha, const struct pg_action_done *done)
         pause_done(ha, done);
     }
     if (done->kind == PG_ACTION_FETCH) {
-        ha->fetched_epoch = ended.epoch; /* If it has failed, the leader goes on without it. */
+        ha->done.fetched_epoch = ended.epoch; /* If it has failed, the leader goes on without it. */
     } else if (done->kind == PG_ACTION_PREPARE_STOP && ha->facts.in_recovery) {
         local_trial_done(ha, done);
     } else if (done->result == PG_RESULT_OK) {
@@ -337,7 +343,7 @@ void postgres_done(struct ha *ha, const struct pg_action_done *done)
             postgres_give_up_grant(ha, ha->action.epoch, done->text);
             break;
         case PG_ACTION_INITDB:
-            ha->initdb_again_ms = time_add(ha->now_ms, RETRY_MOST_MS);
+            ha->done.initdb_again_ms = time_add(ha->now_ms, RETRY_MOST_MS);
             break;
         case PG_ACTION_START_STANDBY:
             if (ha_is_mine(ha) &&
@@ -418,7 +424,7 @@ uint64_t postgres_marker(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const bool is_pledged =
-        ha->pledged_epoch == ha->cluster.epoch && ha->cluster.phase != CLUSTER_SERVING;
+        ha->pledged.epoch == ha->cluster.epoch && ha->cluster.phase != CLUSTER_SERVING;
     struct pg_position end = facts->run == PG_RUN_STOPPED ? facts->wal_end : postgres_position(ha);
 
     /* Its WAL has no marker any more, so no other node is on its line. */
@@ -426,7 +432,7 @@ uint64_t postgres_marker(const struct ha *ha)
         return 0;
     }
     if (end.lsn == 0 && is_pledged) {
-        end = ha->pledged_position; /* A server that starts does not tell it yet. */
+        end = ha->pledged.position; /* A server that starts does not tell it yet. */
     }
     /* The record on disk says it a little later than the WAL does. */
     return cluster_marker_at(
@@ -457,7 +463,7 @@ static void report_stopped(struct ha *ha)
     /* Rule 14: while its own log, on its disk, does not hold that this epoch served or was revoked,
      * this node may start it again, after a power cut say, and must not have said "gone". */
     const bool is_over = (last->served || ha->cluster.phase == CLUSTER_REVOKED) &&
-                         ha->phase_index <= ha->durable_index;
+                         ha->log.phase_index <= ha->log.durable_index;
 
     /* In a pause users may start it again at any time, and a store that was emptied may not have
      * got the pause yet. And nothing ran writable under the grant of a standby cluster. */
@@ -470,20 +476,20 @@ static void report_stopped(struct ha *ha)
         *stopped = (struct ha_stopped){
             .epoch = last->epoch,
             /* In a pause people may have stopped it, and then ask for its restart. */
-            .planned =
-                ha->stopping_epoch == last->epoch || (ha->restart_wanted && ha->dynamic.pause),
-            .restart = ha->restart_wanted,
-            .end = stopped->end_final && ha->stopping_epoch == last->epoch
+            .planned = ha->grant.stopping_epoch == last->epoch ||
+                       (ha->restart.wanted && ha->dynamic.pause),
+            .restart = ha->restart.wanted,
+            .end = stopped->end_final && ha->grant.stopping_epoch == last->epoch
                        ? stopped->end
                        : (struct pg_position){.lsn = 0},
         };
         stopped->end_final = stopped->end.lsn != 0;
         /* That its guard ended it, because the other nodes were away, says nothing against it. */
-        if (!stopped->planned && ha->ready_epoch == last->epoch &&
+        if (!stopped->planned && ha->grant.ready_epoch == last->epoch &&
             facts->guard_fenced < last->epoch && !stay_is_by_hand(ha)) {
             ha_note(
                 ha, HA_NOTE_PG_DIED, last->epoch, ha->self, "no writable process of it is left");
-            ha->died_epoch = last->epoch;
+            ha->unfit.died_epoch = last->epoch;
         }
     }
     ASSERT(stopped->epoch == last->epoch);
@@ -492,9 +498,9 @@ static void report_stopped(struct ha *ha)
         stopped->stay = stay_find(ha);
     }
     /* A primary with a reason to stay does not give way for its crashes. The files tell of one. */
-    if (ha->died_epoch == last->epoch &&
+    if (ha->unfit.died_epoch == last->epoch &&
         (facts->run != PG_RUN_STOPPED || postgres_is_measured(ha))) {
-        ha->died_epoch = 0;
+        ha->unfit.died_epoch = 0;
         if (stopped->stay == HA_STAY_NO_REASON) {
             (void)unfit_note_death(ha);
         }
@@ -516,14 +522,14 @@ void postgres_facts(struct ha *ha, const struct pg_facts *facts)
     ha->facts_known = facts->data != PG_DATA_UNKNOWN && facts->run != PG_RUN_UNKNOWN &&
                       (facts->guard_ok || ha->settings.witness);
     if (facts->start_id != ha->facts.start_id) {
-        ha->followed_epoch = 0; /* A standby starts without an upstream. */
+        ha->done.followed_epoch = 0; /* A standby starts without an upstream. */
         if (ha->action.kind == PG_ACTION_NONE) {
-            ha->started_end = (struct pg_position){.lsn = 0}; /* This start was not ours. */
+            ha->standby.started_end = (struct pg_position){.lsn = 0}; /* This start was not ours. */
         }
     }
     rounds_look(ha, facts);
     ha->facts = *facts;
-    ha->was_stopped = ha->was_stopped && facts->run != PG_RUN_UP;
+    ha->done.was_stopped = ha->done.was_stopped && facts->run != PG_RUN_UP;
     ha->was_primary = facts->data == PG_DATA_VALID && (facts->was_primary || ha->was_primary);
     if (first && ha->facts_known && facts->run == PG_RUN_UP) {
         ha_note(
@@ -537,11 +543,11 @@ void postgres_applied(struct ha *ha)
 {
     const struct cluster *cluster = &ha->cluster;
 
-    if (ha->stopping_epoch != 0 && ha->stopping_epoch < cluster->last.epoch) {
-        ha->stopping_epoch = 0;
+    if (ha->grant.stopping_epoch != 0 && ha->grant.stopping_epoch < cluster->last.epoch) {
+        ha->grant.stopping_epoch = 0;
     }
     if (cluster->phase == CLUSTER_GRANTED) {
-        ha->retry_ms = ha->now_ms;
+        ha->actions.retry_ms = ha->now_ms;
     }
 }
 

@@ -142,12 +142,12 @@ void slots_tick(struct ha *ha)
     const struct ha_status *primary;
     const uint64_t grantee = cluster_grantee(&ha->cluster);
 
-    if (grantee == 0 || (grantee == ha->self && ha->ready_epoch != ha->cluster.epoch)) {
+    if (grantee == 0 || (grantee == ha->self && ha->grant.ready_epoch != ha->cluster.epoch)) {
         return; /* Between two epochs the slots stay: the same node may go on. */
     }
     /* After a start it may have older settings yet, which do not name every slot that has to stay.
      */
-    if (ha->slots_told_ms == 0 && (ha->tail_count > 0 || !ha_settled(ha))) {
+    if (ha->slots_told_ms == 0 && (ha->log.tail_count > 0 || !ha_settled(ha))) {
         return;
     }
     list_slots(ha, &slots);

@@ -31,8 +31,9 @@ void standby_start(struct ha *ha, const char *why)
     if (!damage_may_start(ha)) {
         return;
     }
-    ha->started_end = ha->facts.wal_end.lsn != 0 ? ha->facts.wal_end : ha->facts.control_end;
-    ha->started_end_is_exact = ha->facts.wal_end.lsn != 0;
+    ha->standby.started_end =
+        ha->facts.wal_end.lsn != 0 ? ha->facts.wal_end : ha->facts.control_end;
+    ha->standby.started_end_is_exact = ha->facts.wal_end.lsn != 0;
     action_start(
         ha,
         (struct pg_action){
@@ -54,7 +55,7 @@ bool standby_may_have_more(const struct ha *ha, uint64_t lsn)
         return true; /* pg_rewind even copies WAL that its source has not synced. */
     }
     return facts->run != PG_RUN_STOPPED && !writes && !pg_has_told_end(facts) &&
-           !(ha->started_end_is_exact && lsn >= ha->started_end.lsn);
+           !(ha->standby.started_end_is_exact && lsn >= ha->standby.started_end.lsn);
 }
 
 /* Where the WAL of this node left the line of the primary; 0: as far as we know it is all there. */
@@ -69,7 +70,7 @@ static uint64_t find_shared(const struct ha *ha)
         return 0;
     }
     if (datadir_has(ha, FLAW_DIVERGED)) {
-        return facts->wal_end.lsn > ha->strayed_lsn ? ha->strayed_lsn : 0;
+        return facts->wal_end.lsn > ha->done.strayed_lsn ? ha->done.strayed_lsn : 0;
     }
     shared_lsn = cluster_shared_lsn(
         &ha->cluster, cluster_is_namesake(&ha->cluster, 0, marker, facts->wal_end) ? 0 : marker,
@@ -89,7 +90,7 @@ static void rebuild(
         return;
     }
     if (ha->facts.run != PG_RUN_STOPPED) {
-        action_stop_server(ha, ha->reinit_wanted ? PG_STOP_IMMEDIATE : PG_STOP_FAST, why);
+        action_stop_server(ha, ha->reinit.wanted ? PG_STOP_IMMEDIATE : PG_STOP_FAST, why);
         return;
     }
     action = (struct pg_action){
@@ -97,8 +98,8 @@ static void rebuild(
         .epoch = ha->cluster.epoch,
         .upstream = *upstream,
         .system_identifier = ha->cluster.system_identifier,
-        .basebackup_only = ha->reinit_wanted && ha->reinit_from_leader,
-        .is_reinit = ha->reinit_wanted,
+        .basebackup_only = ha->reinit.wanted && ha->reinit.from_leader,
+        .is_reinit = ha->reinit.wanted,
         .has_spare_copies = supply_has_spare_copies(ha),
         .shared_lsn = find_shared(ha),
     };
@@ -114,16 +115,16 @@ static void rebuild(
 /* Twice for this primary. */
 static bool has_rewind_failed(const struct ha *ha)
 {
-    return ha->no_rewind_epoch == ha->cluster.epoch && ha->no_rewind_count > 1;
+    return ha->done.no_rewind_epoch == ha->cluster.epoch && ha->done.no_rewind_count > 1;
 }
 
 /* What refuses a rewind now may be gone later, and a node that waits for a person waits long. */
 static bool is_rewind_due(const struct ha *ha)
 {
     const uint64_t pause_ms =
-        time_pause(REWIND_AGAIN_MS, ha->no_rewind_count + 1, REWIND_PATIENT_MS);
+        time_pause(REWIND_AGAIN_MS, ha->done.no_rewind_count + 1, REWIND_PATIENT_MS);
 
-    return !has_rewind_failed(ha) || time_since(ha->now_ms, ha->no_rewind_ms) >= pause_ms;
+    return !has_rewind_failed(ha) || time_since(ha->now_ms, ha->done.no_rewind_ms) >= pause_ms;
 }
 
 /* A node that wrote last is not trusted: if its WAL is damaged, what it wrote may go on behind the
@@ -139,7 +140,7 @@ bool standby_has_nothing_of_its_own(const struct ha *ha)
         return false;
     }
     return facts->wal_end.lsn == 0
-               ? ha->rewound_epoch == ha->cluster.epoch ||
+               ? ha->done.rewound_epoch == ha->cluster.epoch ||
                      rejoin_is_on_line(
                          &ha->cluster, upstream.timeline, &facts->record,
                          postgres_position(ha).timeline)
@@ -158,7 +159,7 @@ static void explain_diverged(struct ha *ha)
     char why[PG_TEXT_SIZE];
 
     if (reason == NULL) {
-        reason = has_rewind_failed(ha)       ? ha->why_no_rewind
+        reason = has_rewind_failed(ha)       ? ha->done.why_no_rewind
                  : ha->dynamic.use_pg_rewind ? "pg_rewind cannot tell where"
                                              : "use_pg_rewind is off";
     }
@@ -181,7 +182,7 @@ static void stay_diverged(struct ha *ha, enum rejoin_plan plan)
         action_start(ha, (struct pg_action){.kind = PG_ACTION_CUT}, "a primary had lost WAL");
         return;
     }
-    ha->diverged_epoch = ha->cluster.epoch;
+    ha->standby.diverged_epoch = ha->cluster.epoch;
     if (plan == REJOIN_PLAN_STAY) {
         explain_diverged(ha);
     }
@@ -215,7 +216,8 @@ static void carry_out(struct ha *ha, enum rejoin_plan plan, const struct pg_upst
         upstream_follow(ha, primary);
         return;
     case REJOIN_STEP_RESTART:
-        ha->sought_epoch = plan == REJOIN_PLAN_FORGET_TIMELINE ? primary->epoch : ha->sought_epoch;
+        ha->standby.sought_epoch =
+            plan == REJOIN_PLAN_FORGET_TIMELINE ? primary->epoch : ha->standby.sought_epoch;
         action_stop_server(ha, PG_STOP_FAST, why);
         return;
     case REJOIN_STEP_REWIND:
@@ -246,16 +248,17 @@ static void rejoin(struct ha *ha, enum rejoin_server server, const struct pg_ups
         .facts = facts,
         .server = server,
         .end.now = postgres_position(ha),
-        .end.at_start = ha->started_end,
-        .end.is_exact_at_start = ha->started_end_is_exact,
+        .end.at_start = ha->standby.started_end,
+        .end.is_exact_at_start = ha->standby.started_end_is_exact,
         .end.is_known = upstream_own_end(ha).lsn != 0,
-        .follows.epoch = ha->followed_epoch,
+        .follows.epoch = ha->done.followed_epoch,
         .follows.is_current = upstream_is_followed(ha, primary),
-        .follows.for_ms = time_since(ha->now_ms, ha->followed_ms),
-        .follows.was_restarted = ha->sought_epoch == primary->epoch,
-        .follows.idle_ms = time_since(ha->now_ms, u64_max(facts->progress_ms, ha->phase_since_ms)),
+        .follows.for_ms = time_since(ha->now_ms, ha->done.followed_ms),
+        .follows.was_restarted = ha->standby.sought_epoch == primary->epoch,
+        .follows.idle_ms =
+            time_since(ha->now_ms, u64_max(facts->progress_ms, ha->log.phase_since_ms)),
         .rewind.is_allowed = ha->dynamic.use_pg_rewind,
-        .rewind.is_done = ha->rewound_epoch == ha->cluster.epoch,
+        .rewind.is_done = ha->done.rewound_epoch == ha->cluster.epoch,
         .rewind.has_failed = has_rewind_failed(ha),
         .rewind.is_due = is_rewind_due(ha),
         .rewind.is_held_back = supply_why_held_back(ha, PG_ACTION_REWIND) != NULL,
@@ -273,8 +276,8 @@ static void rejoin(struct ha *ha, enum rejoin_server server, const struct pg_ups
     }
     /* Whether its tables are torn depends on this. */
     if (server == REJOIN_SERVER_RUNNING && pg_has_told_end(facts)) {
-        ha->replayed_start_id = facts->start_id;
-        ha->replayed_end_lsn = input.end.now.lsn;
+        ha->standby.replayed_start_id = facts->start_id;
+        ha->standby.replayed_end_lsn = input.end.now.lsn;
     }
     input.flaws = datadir_judge(ha, REJOIN_FLAWS);
     carry_out(ha, rejoin_plan(&input), primary);
@@ -284,9 +287,10 @@ static void rejoin(struct ha *ha, enum rejoin_server server, const struct pg_ups
  * there may be none. A server that does not run is not waited for, and is not started any more. */
 static bool may_reinit(const struct ha *ha)
 {
-    return ha->reinit_wanted &&
+    return ha->reinit.wanted &&
            (ha->facts.run != PG_RUN_UP || !sync_counts_on_data(ha) ||
-            time_since(ha->now_ms, u64_max(ha->reinit_ms, ha->phase_since_ms)) >= REINIT_MS);
+            time_since(ha->now_ms, u64_max(ha->reinit.since_ms, ha->log.phase_since_ms)) >=
+                REINIT_MS);
 }
 
 /* Why everything that is here has to go; NULL: it stays. */
@@ -310,8 +314,8 @@ static void restart(struct ha *ha)
 {
     const bool under_way = ha->action.kind == PG_ACTION_PREPARE_STOP;
 
-    if (ha->restart_is_tried || ha->followed_epoch != ha->cluster.epoch ||
-        (under_way && time_since(ha->now_ms, ha->action_since_ms) >= TRIAL_MS)) {
+    if (ha->restart.is_tried || ha->done.followed_epoch != ha->cluster.epoch ||
+        (under_way && time_since(ha->now_ms, ha->actions.since_ms) >= TRIAL_MS)) {
         action_stop_server(ha, PG_STOP_FAST, "restart");
     } else if (!under_way) {
         action_start(
@@ -387,12 +391,12 @@ static void follow(struct ha *ha)
     }
     is_ahead = !upstream.unproven && pg_facts_timeline(facts) > upstream.timeline;
     if (leader_of_our_epoch(ha) == NULL) {
-        ha->ahead_ms = 0; /* No grant is late while it cannot come. */
+        ha->standby.ahead_ms = 0; /* No grant is late while it cannot come. */
     }
-    if (awaits_grant(ha, is_ahead, &ha->ahead_ms) || tail_fetch(ha)) {
+    if (awaits_grant(ha, is_ahead, &ha->standby.ahead_ms) || tail_fetch(ha)) {
         return;
     }
-    if (ha->restart_wanted && facts->run == PG_RUN_UP && facts->start_id == ha->restart_start_id) {
+    if (ha->restart.wanted && facts->run == PG_RUN_UP && facts->start_id == ha->restart.start_id) {
         restart(ha);
         return;
     }
@@ -413,7 +417,7 @@ static void follow(struct ha *ha)
     case PG_RUN_UP:
         if (facts->sql_ok && facts->in_recovery) {
             rejoin(ha, REJOIN_SERVER_RUNNING, &upstream);
-        } else if (!facts->foreign && ha->started_end.lsn != 0) {
+        } else if (!facts->foreign && ha->standby.started_end.lsn != 0) {
             /* Somebody has changed the daemon's role, and what lets it in again may be in the WAL
              * that this replica lacks. Where its own ends is known from before its start. */
             rejoin(ha, REJOIN_SERVER_SILENT, &upstream);
@@ -446,13 +450,13 @@ static void drop_stranded(struct ha *ha)
         source != 0 && (ha->action.kind == PG_ACTION_CLONE || ha->action.kind == PG_ACTION_REWIND);
 
     if (copies && cluster_grantee(&ha->cluster) != source && !is_replica_there(ha, source) &&
-        time_since(ha->now_ms, ha->phase_since_ms) > STRANDED_MS) {
+        time_since(ha->now_ms, ha->log.phase_since_ms) > STRANDED_MS) {
         action_stop_server(
             ha, PG_STOP_KILL, "the node from which it copies is gone, or is no longer primary");
     } else if (
         ha->action.kind == PG_ACTION_CLONE && ha->action.upstream.remote &&
         !ha->dynamic.standby_cluster &&
-        time_since(ha->now_ms, u64_max(ha->facts.progress_ms, ha->action_since_ms)) >
+        time_since(ha->now_ms, u64_max(ha->facts.progress_ms, ha->actions.since_ms)) >
             STALLED_COPY_MS) {
         action_stop_server(
             ha, PG_STOP_KILL,
@@ -470,7 +474,7 @@ static bool may_initialise(const struct ha *ha)
     const struct ha_status *leader = ha_fresh_status(ha, ha->raft.leader_id);
 
     return ha->cluster.init_node == ha->self && !postgres_initdb_failed(ha) && leader != NULL &&
-           leader->applied_index <= ha->applied_index &&
+           leader->applied_index <= ha->log.applied_index &&
            (ha->facts.data == PG_DATA_EMPTY || ha->facts.data == PG_DATA_PARTIAL);
 }
 
@@ -495,10 +499,10 @@ static void remember_if_disowned(struct ha *ha)
     const bool has_only_archive = facts->restores_wal && !pg_is_streaming(facts);
     const bool is_disowned = (has_no_upstream || has_only_archive) &&
                              datadir_has(ha, FLAW_FOREIGN_TIMELINE) && leader != NULL &&
-                             leader->applied_index <= ha->applied_index;
+                             leader->applied_index <= ha->log.applied_index;
 
-    if (!awaits_grant(ha, is_disowned, &ha->disowned_ms) && is_disowned) {
-        ha->forked_dir_id = facts->record.data_dir_id;
+    if (!awaits_grant(ha, is_disowned, &ha->standby.disowned_ms) && is_disowned) {
+        ha->standby.forked_dir_id = facts->record.data_dir_id;
     }
 }
 
@@ -558,13 +562,14 @@ static void report_lead(struct ha *ha)
     const struct pg_position at = postgres_position(ha);
     const uint64_t epoch = ha->cluster.epoch;
 
-    if (ha->followed_epoch != epoch || facts->run != PG_RUN_UP || !facts->sql_ok ||
+    if (ha->done.followed_epoch != epoch || facts->run != PG_RUN_UP || !facts->sql_ok ||
         !facts->in_recovery || at.lsn == 0 || at.timeline == 0) {
         return;
     }
-    if (ha->ready_epoch == epoch ? ha->ready_at.timeline != at.timeline : grantee_has_lease(ha)) {
-        ha->ready_epoch = epoch;
-        ha->ready_at = at;
+    if (ha->grant.ready_epoch == epoch ? ha->grant.ready_at.timeline != at.timeline
+                                       : grantee_has_lease(ha)) {
+        ha->grant.ready_epoch = epoch;
+        ha->grant.ready_at = at;
     }
 }
 

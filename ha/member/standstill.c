@@ -21,17 +21,17 @@
 void standstill_watch_clocks(struct ha *ha)
 {
     const int64_t ahead_ms = (int64_t)(ha->wall_ms - ha->now_ms);
-    const int64_t jump_ms = ahead_ms - ha->wall_ahead_ms;
+    const int64_t jump_ms = ahead_ms - ha->vm_pause.wall_ahead_ms;
     const int64_t least_ms = (int64_t)u64_max(ha_ttl(ha) / 10, JUMP_LEAST_MS);
-    const bool is_first = !ha->clocks_compared;
+    const bool is_first = !ha->vm_pause.clocks_compared;
 
-    ha->clocks_compared = true;
-    ha->wall_ahead_ms = ahead_ms;
+    ha->vm_pause.clocks_compared = true;
+    ha->vm_pause.wall_ahead_ms = ahead_ms;
     /* Without a lease, an answer that waited in the socket could still give one. */
     if (is_first || jump_ms < least_ms || ha->holder.epoch == 0) {
         return;
     }
-    ha->doubt_ms = ha->now_ms;
+    ha->vm_pause.doubt_ms = ha->now_ms;
     ha->holder.next_send_ms = ha->now_ms;
     ha_note(
         ha, HA_NOTE_LEASE_IN_DOUBT, ha->holder.epoch, ha->self,
@@ -41,7 +41,7 @@ void standstill_watch_clocks(struct ha *ha)
 
 bool standstill_is_in_doubt(const struct ha *ha)
 {
-    return ha->doubt_ms != 0 && ha->holder.completed_sent_ms < ha->doubt_ms;
+    return ha->vm_pause.doubt_ms != 0 && ha->holder.completed_sent_ms < ha->vm_pause.doubt_ms;
 }
 
 /* Another node is primary of a newer epoch, or follows one. Its own log must have that epoch: a
@@ -74,11 +74,11 @@ const char *standstill_why_stop(const struct ha *ha)
         last->epoch > facts->start_epoch && facts->start_epoch != 0) {
         return "another node is granted a newer epoch";
     }
-    if (has_newer_primary(ha, u64_max(facts->start_epoch, ha->ready_epoch))) {
+    if (has_newer_primary(ha, u64_max(facts->start_epoch, ha->grant.ready_epoch))) {
         return "another node is primary of a newer epoch";
     }
     if (standstill_is_in_doubt(ha) && !pause_stands(ha) && facts->start_epoch == ha->holder.epoch &&
-        time_since(ha->now_ms, ha->doubt_ms) >= ha_ttl(ha) / 5) {
+        time_since(ha->now_ms, ha->vm_pause.doubt_ms) >= ha_ttl(ha) / 5) {
         return "the clock jumped, and no majority has confirmed the lease since";
     }
     return NULL;

@@ -21,7 +21,7 @@ void stay_watch(struct ha *ha)
 
     if (facts->writable_start &&
         (facts->stopped_by_hand || (facts->crashed && facts->shut_down_cleanly) ||
-         (facts->unfit == PG_UNFIT_SHUTTING && ha->stopping_epoch != facts->start_epoch))) {
+         (facts->unfit == PG_UNFIT_SHUTTING && ha->grant.stopping_epoch != facts->start_epoch))) {
         ha->by_hand_epoch = facts->start_epoch;
     }
 }
@@ -32,8 +32,8 @@ enum ha_stay stay_find(const struct ha *ha)
     const struct pg_facts *facts = &ha->facts;
     const uint64_t epoch = ha->cluster.last.epoch;
 
-    if (ha->cluster.served.node != ha->self || ha->unfit_epoch == epoch ||
-        ha->failed_epoch == epoch) {
+    if (ha->cluster.served.node != ha->self || ha->unfit.epoch == epoch ||
+        ha->grant.failed_epoch == epoch) {
         return HA_STAY_NO_REASON;
     }
     if (stay_is_by_hand(ha)) {

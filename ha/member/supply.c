@@ -96,7 +96,7 @@ const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    if (ha->reinit_wanted || facts->data == PG_DATA_EMPTY) {
+    if (ha->reinit.wanted || facts->data == PG_DATA_EMPTY) {
         return NULL;
     }
     if (ha->dynamic.pause) {
@@ -256,7 +256,7 @@ void supply_clone_ended(struct ha *ha, bool succeeded)
 /* The pauses are for copies that the daemon makes by itself. An operator begins anew. */
 void supply_note_copy(struct ha *ha)
 {
-    ha->supply.copy_count = ha->reinit_wanted ? 1 : ha->supply.copy_count + 1;
+    ha->supply.copy_count = ha->reinit.wanted ? 1 : ha->supply.copy_count + 1;
     ha->supply.copied_epoch = ha->action.epoch;
     ha->supply.copied_ms = ha->now_ms;
 }

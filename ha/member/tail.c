@@ -34,7 +34,7 @@ static bool is_ready(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    return ha->cluster.phase == CLUSTER_SERVING && ha->fetched_epoch != ha->cluster.epoch &&
+    return ha->cluster.phase == CLUSTER_SERVING && ha->done.fetched_epoch != ha->cluster.epoch &&
            facts->run == PG_RUN_UP && facts->sql_ok && facts->in_recovery && !facts->mute &&
            !facts->replay_paused && !facts->replay_delayed && !ha->settings.nofailover &&
            !facts->record.forked && postgres_marker(ha) == ha->cluster.epoch;
@@ -61,11 +61,11 @@ bool tail_may_fetch(const struct ha *ha)
 
 static bool waits_for_stream(struct ha *ha)
 {
-    if (ha->lacking_epoch != ha->cluster.epoch) {
-        ha->lacking_epoch = ha->cluster.epoch;
-        ha->lacking_ms = ha->now_ms;
+    if (ha->lacking.epoch != ha->cluster.epoch) {
+        ha->lacking.epoch = ha->cluster.epoch;
+        ha->lacking.since_ms = ha->now_ms;
     }
-    return time_since(ha->now_ms, ha->lacking_ms) < STREAM_MS;
+    return time_since(ha->now_ms, ha->lacking.since_ms) < STREAM_MS;
 }
 
 bool tail_fetch(struct ha *ha)

@@ -42,8 +42,8 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
 static void give_way(struct ha *ha, const char *why)
 {
     ASSERT(ha->cluster.last.node == ha->self && ha->cluster.last.epoch != 0);
-    ha->unfit_epoch = ha->cluster.last.epoch;
-    text_copy_cut(ha->why_unfit, sizeof ha->why_unfit, why);
+    ha->unfit.epoch = ha->cluster.last.epoch;
+    text_copy_cut(ha->unfit.why, sizeof ha->unfit.why, why);
 }
 
 /* Nobody gets an answer out of it: a new start may help, even if it is the only server. */
@@ -76,8 +76,8 @@ enum unfit_remedy unfit_choose_remedy(struct ha *ha)
     }
     if (unfit_lets_lease_end(ha)) {
         give_way(ha, facts->why_unfit); /* Otherwise it would be granted again. */
-    } else if (ha->unfit_epoch == ha->cluster.last.epoch && !unfit_is_known(ha, ha->now_ms)) {
-        ha->unfit_epoch = 0; /* Its disk is back in time. */
+    } else if (ha->unfit.epoch == ha->cluster.last.epoch && !unfit_is_known(ha, ha->now_ms)) {
+        ha->unfit.epoch = 0; /* Its disk is back in time. */
     }
     /* People may want a pause that has not begun yet. */
     if (is_unkillable(ha) || ha->dynamic.pause) {
@@ -92,12 +92,12 @@ enum unfit_remedy unfit_choose_remedy(struct ha *ha)
 
 bool unfit_note_death(struct ha *ha)
 {
-    const uint64_t first_ms = ha->died_ms[0];
+    const uint64_t first_ms = ha->unfit.died_ms[0];
     const bool too_often = first_ms != 0 && time_since(ha->now_ms, first_ms) < DEATHS_MS;
     char why[PG_TEXT_SIZE];
 
-    ha->died_ms[0] = ha->died_ms[1];
-    ha->died_ms[1] = ha->now_ms;
+    ha->unfit.died_ms[0] = ha->unfit.died_ms[1];
+    ha->unfit.died_ms[1] = ha->now_ms;
     if (too_often) {
         (void)snprintf(
             why, sizeof why, "it died or did not start three times within %llu s",
@@ -115,8 +115,8 @@ void unfit_tick(struct ha *ha)
     const struct pg_facts *facts = &ha->facts;
 
     if (unfit_is_known(ha, ha->now_ms)) {
-        if (!text_equal(ha->why_unfit, facts->why_unfit)) {
-            text_copy_cut(ha->why_unfit, sizeof ha->why_unfit, facts->why_unfit);
+        if (!text_equal(ha->unfit.why, facts->why_unfit)) {
+            text_copy_cut(ha->unfit.why, sizeof ha->unfit.why, facts->why_unfit);
             ha_note(
                 ha, HA_NOTE_UNFIT, facts->start_epoch, ha->self, "%s%s", facts->why_unfit,
                 facts->in_recovery || facts->unfit == PG_UNFIT_SHUTTING ||
@@ -126,7 +126,7 @@ void unfit_tick(struct ha *ha)
         }
     } else if (
         (facts->run == PG_RUN_UP || ha->cluster.last.epoch == 0) &&
-        (ha->unfit_epoch == 0 || ha->unfit_epoch != ha->cluster.last.epoch)) {
-        ha->why_unfit[0] = '\0';
+        (ha->unfit.epoch == 0 || ha->unfit.epoch != ha->cluster.last.epoch)) {
+        ha->unfit.why[0] = '\0';
     }
 }

@@ -55,7 +55,7 @@ static bool has_waited_too_long(const struct ha *ha)
     const uint64_t ttl_ms = cluster_ttl_max(&ha->cluster);
     const bool is_granted = ha_is_mine(ha) && ha->cluster.phase == CLUSTER_GRANTED;
 
-    return is_granted ? time_since(ha->now_ms, ha->granted_ms) >= 2 * ttl_ms
+    return is_granted ? time_since(ha->now_ms, ha->log.granted_ms) >= 2 * ttl_ms
                       : time_since(ha->now_ms, ha->unguarded_ms) >= ttl_ms;
 }
 
@@ -81,7 +81,7 @@ void unguarded_tick(struct ha *ha)
     if (is_over(&ha->facts)) {
         ha->unguarded_ms = 0;
         if (ha->cluster.phase == CLUSTER_REVOKED) {
-            ha->pledged_epoch = 0; /* It wrote on after it had pledged. */
+            ha->pledged.epoch = 0; /* It wrote on after it had pledged. */
         }
     } else if (
         ha_some_epoch_served(ha) &&

@@ -31,8 +31,8 @@ static struct pg_position own_end(const struct ha *ha)
 {
     struct pg_position end = postgres_position(ha);
 
-    if (ha->started_end.timeline > end.timeline && end.timeline != 0) {
-        end.timeline = ha->started_end.timeline;
+    if (ha->standby.started_end.timeline > end.timeline && end.timeline != 0) {
+        end.timeline = ha->standby.started_end.timeline;
     }
     return end;
 }
@@ -103,9 +103,9 @@ void upstream_choose_clone_source(const struct ha *ha, struct pg_upstream *upstr
             offered[count++] = member;
         }
     }
-    if (count > 0 && ha->failed_kind != PG_ACTION_CLONE &&
-        !(ha->reinit_wanted && ha->reinit_from_leader)) {
-        upstream_set_server(upstream, offered[(ha->self + ha->action_id) % count]);
+    if (count > 0 && ha->actions.failed_kind != PG_ACTION_CLONE &&
+        !(ha->reinit.wanted && ha->reinit.from_leader)) {
+        upstream_set_server(upstream, offered[(ha->self + ha->actions.last_id) % count]);
     }
 }
 
@@ -128,9 +128,10 @@ struct pg_position upstream_own_end(const struct ha *ha)
     struct pg_position end = own_end(ha);
 
     if (end.timeline == 0) {
-        return ha->started_end; /* It does not tell yet. */
+        return ha->standby.started_end; /* It does not tell yet. */
     }
-    end.lsn = u64_max(end.lsn, ha->started_end.lsn); /* It tells only what it has replayed. */
+    end.lsn =
+        u64_max(end.lsn, ha->standby.started_end.lsn); /* It tells only what it has replayed. */
     return end;
 }
 
@@ -145,7 +146,7 @@ static bool is_end_open(const struct ha *ha, const struct pg_upstream *upstream)
         return true;
     }
     return !pg_has_told_end(&ha->facts) &&
-           !(ha->started_end.lsn != 0 && ha->started_end_is_exact) &&
+           !(ha->standby.started_end.lsn != 0 && ha->standby.started_end_is_exact) &&
            end.timeline != upstream->timeline;
 }
 
@@ -182,24 +183,25 @@ static void follow_now(struct ha *ha, const struct pg_upstream *upstream)
 /* A stream that runs is kept: the server may take its new address only when it is restarted. */
 static bool has_moved(const struct ha *ha, const struct pg_upstream *upstream)
 {
-    return !pg_is_streaming(&ha->facts) &&
-           (ha->followed.port != upstream->port || !text_equal(ha->followed.host, upstream->host));
+    return !pg_is_streaming(&ha->facts) && (ha->done.followed.port != upstream->port ||
+                                            !text_equal(ha->done.followed.host, upstream->host));
 }
 
 static bool follows_already(const struct ha *ha, const struct pg_upstream *upstream)
 {
     const struct pg_record *record = &ha->facts.record;
 
-    if (upstream->remote && ha->followed_epoch == upstream->epoch) {
+    if (upstream->remote && ha->done.followed_epoch == upstream->epoch) {
         /* Since then it has more WAL, which may be on the next timeline of that primary. A server
          * that lets nobody in may tell none. */
         return ha->facts.conninfo_set &&
                (record->follow_timeline == upstream->timeline || upstream->timeline == 0);
     }
     /* After a start of this daemon once more: the same files, and the stream goes on. */
-    return ha->facts.conninfo_set && ha->followed_epoch == upstream->epoch &&
-           ha->followed.node == upstream->node && text_equal(ha->followed.slot, upstream->slot) &&
-           text_equal(ha->followed.own_name, upstream->own_name) && !has_moved(ha, upstream) &&
+    return ha->facts.conninfo_set && ha->done.followed_epoch == upstream->epoch &&
+           ha->done.followed.node == upstream->node &&
+           text_equal(ha->done.followed.slot, upstream->slot) &&
+           text_equal(ha->done.followed.own_name, upstream->own_name) && !has_moved(ha, upstream) &&
            record->follow_epoch == upstream->epoch && record->follow_timeline == upstream->timeline;
 }
 

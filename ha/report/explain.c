@@ -39,10 +39,10 @@ static bool majority_has_lost_its_stores(const struct ha_raft *raft)
 const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
 {
     const struct ha_status *leader = ha_fresh_status(ha, ha->raft.leader_id);
-    const uint64_t silent_ms = time_since(now_ms, u64_max(ha->seen_ms, ha->start_ms));
+    const uint64_t silent_ms = time_since(now_ms, u64_max(ha->rounds.seen_ms, ha->start_ms));
 
     if (ha->raft.leader) {
-        return ha->no_grant_reason;
+        return ha->leader.no_grant_reason;
     }
     if (leader != NULL) {
         return leader->no_grant_reason;
@@ -89,7 +89,7 @@ static void explain_change(const struct ha *ha, struct text *out)
 {
     const struct cluster *cluster = &ha->cluster;
     const struct ha_status *grantee = ha_fresh_status(ha, cluster->last.node);
-    const uint64_t taken_ms = time_since(ha->now_ms, ha->granted_ms);
+    const uint64_t taken_ms = time_since(ha->now_ms, ha->log.granted_ms);
 
     switch (cluster->phase) {
     case CLUSTER_NONE:
@@ -258,7 +258,7 @@ static bool should_stream(const struct ha *ha)
 {
     return ha->cluster.phase == CLUSTER_SERVING &&
            ha_fresh_status(ha, ha->cluster.last.node) != NULL &&
-           time_since(ha->now_ms, ha->phase_since_ms) >= STREAM_MS;
+           time_since(ha->now_ms, ha->log.phase_since_ms) >= STREAM_MS;
 }
 
 /* An archive can be asked nothing. That the other site goes on from the WAL of this one shows only

@@ -53,7 +53,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         serving && !ha->raft.retired && (has_lease || (pause_stands(ha) && pause_is_free(ha)));
     const bool fit = !unfit_is_known(ha, now_ms);
     const bool cluster_known =
-        time_since(now_ms, u64_max(ha->seen_ms, ha->start_ms)) < ha_ttl(ha) ||
+        time_since(now_ms, u64_max(ha->rounds.seen_ms, ha->start_ms)) < ha_ttl(ha) ||
         ha->raft.leader_id != 0;
     /* A standby that is cut off does not hear that commits wait for another one. */
     const bool is_waited_for = cluster_known && sync_waits_for(ha, ha->self);
@@ -62,7 +62,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .lease = lease,
         .primary = lease && fit && facts->run == PG_RUN_UP && facts->writable_start &&
                    facts->start_epoch == epoch && !facts->in_recovery &&
-                   ha->stopping_epoch != epoch && !sync_keeps_clients_off(ha, now_ms),
+                   ha->grant.stopping_epoch != epoch && !sync_keeps_clients_off(ha, now_ms),
         .standby_leader =
             lease && ha->cluster.last.standby && facts->run == PG_RUN_UP && facts->in_recovery,
         .running = facts->run == PG_RUN_UP && !facts->mute && ha->action.kind != PG_ACTION_STOP,
@@ -77,7 +77,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .pause_wanted = ha->dynamic.pause || (ha->cluster.pause_index == 0 && pause_is_set(ha)),
         .paused = ha->cluster.pause_index != 0 &&
                   (!serving || facts->run != PG_RUN_UP || pause_is_free(ha) ||
-                   (pause_is_guarded(ha) && !(ha->dynamic.pause && ha->free_refusals > 0))),
+                   (pause_is_guarded(ha) && !(ha->dynamic.pause && ha->pause.free_refusals > 0))),
         .cluster_known = cluster_known,
         .unlocked = ha->cluster.phase != CLUSTER_SERVING,
         .witness = ha->settings.witness,
@@ -176,8 +176,8 @@ static void judge_members(const struct ha *ha, struct ha_view *view)
 
 static bool has_newer_config(const struct ha *ha)
 {
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].kind == COMMAND_CONFIG_SET) {
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].kind == COMMAND_CONFIG_SET) {
             return true;
         }
     }
@@ -193,14 +193,14 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
     view->raft_leader = ha->raft.leader_id;
     view->raft_term = ha->raft.term;
     view->log_epoch = ha_log_epoch(ha);
-    view->applied_index = ha->applied_index;
+    view->applied_index = ha->log.applied_index;
     view->config_may_be_old = has_newer_config(ha);
     view->primary = ha->cluster.phase == CLUSTER_SERVING ? cluster_grantee(&ha->cluster) : 0;
     view->lease_runs = lease_holder_runs(&ha->holder, now_ms);
     view->lease_left_ms = time_since(ha->holder.expires_ms, now_ms);
     view->round_number = ha->holder.number;
     view->completed_number = ha->holder.completed_number;
-    view->completed_ago_ms = time_since(now_ms, u64_max(ha->seen_ms, ha->start_ms));
+    view->completed_ago_ms = time_since(now_ms, u64_max(ha->rounds.seen_ms, ha->start_ms));
     view->no_grant_reason = explain_no_grant(ha, now_ms);
     explain_cluster(ha, now_ms, view->problem, sizeof view->problem);
     view->facts = &ha->facts;

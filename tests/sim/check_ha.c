@@ -294,8 +294,9 @@ static bool disk_holds(const struct sim_node *node, uint64_t epoch)
     if (ha->cluster.epoch >= epoch) {
         return true;
     }
-    for (uint32_t i = 0; i < ha->tail_count && ha->tail[i].index <= ha->durable_index; i++) {
-        if (ha->tail[i].epoch >= epoch) {
+    for (uint32_t i = 0; i < ha->log.tail_count && ha->log.tail[i].index <= ha->log.durable_index;
+         i++) {
+        if (ha->log.tail[i].epoch >= epoch) {
             return true;
         }
     }
@@ -501,8 +502,8 @@ static bool log_has_serving(const struct sim_node *node, uint64_t epoch)
 {
     const struct ha *ha = node->ha;
 
-    for (uint32_t i = 0; i < ha->tail_count; i++) {
-        if (ha->tail[i].kind == COMMAND_SERVING && ha->tail[i].epoch == epoch) {
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].kind == COMMAND_SERVING && ha->log.tail[i].epoch == epoch) {
             return true;
         }
     }
@@ -573,7 +574,7 @@ void check_wait(struct sim_node *node, uint64_t epoch)
     CHECK(
         node,
         has_given || ha->cluster.last.epoch != epoch || !ha->cluster.last.served ||
-            ha->serving_index > ha->durable_index,
+            ha->log.serving_index > ha->log.durable_index,
         "lets a primary wait that has served in epoch %llu, for nothing that it gave",
         (unsigned long long)epoch);
 }
@@ -634,7 +635,7 @@ void check_ha_sent(struct sim_node *node, const struct ha_message *message)
         if (gave_up > node->told_gave_up) {
             /* A daemon that stood still says it late, and has rested meanwhile. */
             node->gave_up_us = time_since(
-                node->world->now_us, 1000 * time_since(clock_ms(node), node->ha->failed_ms));
+                node->world->now_us, 1000 * time_since(clock_ms(node), node->ha->grant.failed_ms));
         }
         node->told_gave_up = gave_up;
         node->told_gone = u64_max(node->told_gone, message->status.stopped.epoch);
@@ -748,7 +749,7 @@ static bool may_keep_test_copy(const struct sim_node *node, uint64_t epoch)
     for (uint64_t i = sim_place(followed); i < sim_place(epoch); i++) {
         was_granted = was_granted || node->world->epochs[i].node == node->id;
     }
-    return was_granted && node->ha->followed_epoch == 0;
+    return was_granted && node->ha->done.followed_epoch == 0;
 }
 
 /* Its WAL has the first commit of torn tables, and its own tables are not a copy of these. A
@@ -807,7 +808,7 @@ void check_armed(struct sim_node *node, uint64_t epoch)
         node, known->armed == 1U << node->number, "epoch %llu has two writable nodes",
         (unsigned long long)epoch);
     CHECK(
-        node, !node->ha->reinit_wanted || epoch < ha_cluster(node->ha)->epoch,
+        node, !node->ha->reinit.wanted || epoch < ha_cluster(node->ha)->epoch,
         "becomes the primary in epoch %llu, and is still to be rebuilt", (unsigned long long)epoch);
     CHECK(
         node, node->told_gone < epoch,
@@ -941,12 +942,13 @@ void check_writable(struct sim_node *node, uint64_t epoch)
 static uint64_t find_grant(const struct ha *ha)
 {
     const uint64_t applied = ha->cluster.last.grant_index;
-    uint64_t found = applied <= ha->durable_index ? applied : 0;
+    uint64_t found = applied <= ha->log.durable_index ? applied : 0;
 
-    for (uint32_t i = 0; i < ha->tail_count && ha->tail[i].index <= ha->durable_index; i++) {
-        const enum command_kind kind = ha->tail[i].kind;
+    for (uint32_t i = 0; i < ha->log.tail_count && ha->log.tail[i].index <= ha->log.durable_index;
+         i++) {
+        const enum command_kind kind = ha->log.tail[i].kind;
 
-        found = kind == COMMAND_GRANT || kind == COMMAND_HANDOVER ? ha->tail[i].index : found;
+        found = kind == COMMAND_GRANT || kind == COMMAND_HANDOVER ? ha->log.tail[i].index : found;
     }
     return found;
 }
@@ -979,7 +981,7 @@ static bool would_answer(
 static bool has_server(const struct sim_node *node, uint64_t epoch)
 {
     return node->pg.server == PG_MODEL_WRITABLE ||
-           (node->ha->stopping_epoch == epoch && pg_model_has_writable_process(&node->pg));
+           (node->ha->grant.stopping_epoch == epoch && pg_model_has_writable_process(&node->pg));
 }
 
 /* It serves, and has been left alone; so has the network but for cuts. */

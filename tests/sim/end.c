@@ -152,8 +152,9 @@ static void help(struct world *world)
         if (!sim_is_awake(node) || node->ended || !node->ha->raft.leader) {
             continue;
         }
-        if (strstr(node->ha->no_grant_reason, "lags more") != NULL ||
-            strstr(node->ha->no_grant_reason, "may lack") != NULL || lost_in_pause(node) != 0) {
+        if (strstr(node->ha->leader.no_grant_reason, "lags more") != NULL ||
+            strstr(node->ha->leader.no_grant_reason, "may lack") != NULL ||
+            lost_in_pause(node) != 0) {
             leader = node;
             lost = lost_in_pause(node);
         }
@@ -232,7 +233,7 @@ static const char *standby_is_wrong(struct world *world, const struct sim_node *
     for (uint32_t i = 0; i < world->node_count; i++) {
         const struct sim_node *node = &world->nodes[i];
 
-        if (sim_is_awake(node) && !node->ended && node->ha->ready_epoch != 0 &&
+        if (sim_is_awake(node) && !node->ended && node->ha->grant.ready_epoch != 0 &&
             ha_cluster(node->ha)->phase == CLUSTER_SERVING && ha_is_granted(node->ha)) {
             leader = node;
         }
@@ -267,8 +268,8 @@ static void name_standby_leader(struct world *world)
         struct sim_node *node = &world->nodes[i];
 
         if (sim_is_awake(node) && !node->ended) {
-            leader = strstr(node->ha->no_grant_reason, "may lack") != NULL ? node : leader;
-            pledged = node->ha->pledged_epoch == ha_cluster(node->ha)->epoch ? node->id : pledged;
+            leader = strstr(node->ha->leader.no_grant_reason, "may lack") != NULL ? node : leader;
+            pledged = node->ha->pledged.epoch == ha_cluster(node->ha)->epoch ? node->id : pledged;
         }
     }
     if (leader != NULL && pledged != 0) {

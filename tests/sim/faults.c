@@ -605,7 +605,7 @@ static void name_torn(struct world *world)
 {
     struct sim_node *node = world->torn;
 
-    if (!sim_is_awake(node) || node->ended || node->ha->pledged_epoch == 0 ||
+    if (!sim_is_awake(node) || node->ended || node->ha->pledged.epoch == 0 ||
         has_paused_writer(world)) {
         return;
     }

@@ -554,7 +554,7 @@ static void on_diverged(void *owner, uint64_t upstream)
 
     /* A server whose daemon is away, or has not yet found its way, follows what it followed. */
     if (!sim_is_awake(node) || !is_up_to_date(node) ||
-        node->ha->followed_epoch != ha_cluster(node->ha)->epoch) {
+        node->ha->done.followed_epoch != ha_cluster(node->ha)->epoch) {
         return;
     }
     sim_fail(

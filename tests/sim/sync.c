@@ -120,7 +120,7 @@ static void check_standby(
             leader, !is_nosync(standby) || leader->dynamic.sync_strict,
             "lets commits wait for %s, which is tagged nosync", standby->name);
     } else if (status != NULL && status->streaming) {
-        const uint64_t aim_lsn = leader->ha->sync_aim_lsn;
+        const uint64_t aim_lsn = leader->ha->aim.lsn;
         const uint64_t lag = aim_lsn - u64_min(aim_lsn, status->position.lsn);
 
         coverage->cases[SIM_CASE_NOSYNC] += leader->world->swarm.nosync[standby->number];

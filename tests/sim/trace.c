@@ -88,8 +88,8 @@ static void print_node(const struct sim_node *node)
             raft_role_name(raft_role(node->raft)), raft_term(node->raft),
             raft_is_voter(node->raft) ? "" : " without a vote", raft_last_index(node->raft),
             cluster->epoch, cluster_phase_name(cluster->phase), cluster->last.name,
-            pg_action_name(node->ha->action.kind), node->ha->refused_epoch, node->ha->failed_epoch,
-            node->ha->why_failed, node->ha->no_grant_reason);
+            pg_action_name(node->ha->action.kind), node->ha->grant.refused_epoch,
+            node->ha->grant.failed_epoch, node->ha->why_failed, node->ha->leader.no_grant_reason);
     } else {
         (void)printf("; daemon is down");
     }

@@ -249,10 +249,10 @@ static void test_a_replica_without_a_stream_takes_the_new_address_of_its_upstrea
     replica = lab_node(lab, 2);
     lab_node(lab, PRIMARY)->ha->settings.member.pg_port = 5433;
     lab_run(lab, TTL_MS);
-    assert_int_equal(replica->ha->followed.port, 5432);
+    assert_int_equal(replica->ha->done.followed.port, 5432);
     replica->pg.gets_no_wal = true;
     lab_run(lab, TTL_MS);
-    assert_int_equal(replica->ha->followed.port, 5433);
+    assert_int_equal(replica->ha->done.followed.port, 5433);
     assert_int_equal(lab_cluster(lab)->epoch, 1);
 }
 

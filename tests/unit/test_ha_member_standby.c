@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "ha/ha_impl.h"
+#include "ha/member/member.h"
 #include "tests/lib/ha_lab.h"
 
 #define TTL_MS     2000

@@ -150,7 +150,7 @@ static void test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing(void 
     assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.run, PG_RUN_UP);
     freeze_volume(false);
     lab_run(lab, 3 * TTL_MS);
-    assert_string_equal(lab_node(lab, PRIMARY)->ha->why_unfit, "");
+    assert_string_equal(lab_node(lab, PRIMARY)->ha->unfit.why, "");
     assert_int_equal(lab_primary(lab), PRIMARY);
     assert_int_equal(epoch(), 1);
 }
@@ -201,7 +201,7 @@ static void test_a_primary_that_lost_its_majority_again_and_again_is_as_good_as_
         lab_power_on(lab, 2);
         lab_power_on(lab, 3);
         lab_until(lab, primary_serves_again, 20000);
-        assert_int_equal(lab_node(lab, PRIMARY)->ha->unfit_epoch, 0);
+        assert_int_equal(lab_node(lab, PRIMARY)->ha->unfit.epoch, 0);
     }
 }
 
@@ -461,7 +461,7 @@ static void test_a_server_that_was_unfit_before_the_first_grant_gets_it(void **s
     lab = lab_new(3);
     lab_step(lab);
     ha = lab_node(lab, PRIMARY)->ha;
-    text_copy_cut(ha->why_unfit, sizeof ha->why_unfit, WHY);
+    text_copy_cut(ha->unfit.why, sizeof ha->unfit.why, WHY);
     lab_until(lab, lab_all_is_well, 10000);
 }
 

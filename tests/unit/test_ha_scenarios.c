@@ -153,7 +153,7 @@ static bool says_that_initdb_failed(const struct lab *any)
     const struct lab_node *leader = &any->nodes[any->leader - 1];
 
     return any->leader != 0 &&
-           strstr(leader->ha->no_grant_reason, "tried and failed, and tries again") != NULL;
+           strstr(leader->ha->leader.no_grant_reason, "tried and failed, and tries again") != NULL;
 }
 
 /* In the middle of its initdb; returns who it was. */
@@ -215,7 +215,7 @@ static void test_if_no_node_can_make_the_cluster_each_one_says_why(void **state)
     lab_node(lab, 3)->pg.facts.data = PG_DATA_BROKEN;
     lab_run(lab, 10000);
     assert_string_equal(
-        lab_node(lab, lab->leader)->ha->no_grant_reason,
+        lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
         "start a node that has an empty data directory and a section bootstrap in its settings: "
         "\"n1\" has no section bootstrap in its settings; \"n2\" is tagged nofailover; \"n3\" has "
         "a "
@@ -229,7 +229,7 @@ static void test_who_was_to_initialise_and_comes_too_late_follows(void **state)
     assert_int_equal(cut_initdb_off(), 1);
     lab_run(lab, 5000);
     assert_string_equal(
-        lab_node(lab, lab->leader)->ha->no_grant_reason,
+        lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
         "start \"n1\", which was to initialise the cluster, or wait a minute for another node");
     lab_run(lab, 70000);
     assert_int_not_equal(lab_newest(lab, COMMAND_INIT)->command.node, 1);
@@ -492,7 +492,7 @@ static void test_a_primary_that_is_taken_over_is_never_called_a_replica(void **s
     (void)state;
     running(1);
     node = lab_node(lab, 1);
-    node->ha->callback_start_id = 0; /* Nobody heard of this server yet. */
+    node->ha->callbacks.start_id = 0; /* Nobody heard of this server yet. */
     facts = node->pg.facts;
     facts.writable_start = false;
     event.now_ms = lab->now_ms += 1;
@@ -581,9 +581,9 @@ static void test_a_primary_from_before_is_waited_for_and_members_may_come(void *
     lab_run(lab, 10 * TTL_MS);
     assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
-    assert_true(lab_node(lab, lab->leader)->ha->nobody_ms != 0);
+    assert_true(lab_node(lab, lab->leader)->ha->leader.nobody_ms != 0);
     assert_string_equal(
-        lab_node(lab, lab->leader)->ha->no_grant_reason,
+        lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
         "start the daemon of \"n1\", or stop its PostgreSQL: it is writable without a guard");
 }
 
@@ -605,7 +605,7 @@ static void test_a_primary_from_before_that_falls_silent_is_named(void **state)
     lab_run(lab, 5 * TTL_MS);
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 0);
     assert_string_equal(
-        lab_node(lab, lab->leader)->ha->no_grant_reason,
+        lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
         "start the daemon of \"n1\", or repair the network to it: it has the running primary");
 }
 
@@ -838,8 +838,8 @@ static void test_a_server_that_restarts_after_its_pledge_keeps_its_rank(void **s
     ha->facts.record.follow_epoch = 1;
     assert_true(
         cluster_apply(&ha->cluster, &(struct command){.kind = COMMAND_REVOKE, .epoch = 3}, 1, 100));
-    ha->pledged_epoch = 3;
-    ha->pledged_position = ha->facts.position;
+    ha->pledged.epoch = 3;
+    ha->pledged.position = ha->facts.position;
     ha->facts.run = PG_RUN_STARTING;
     ha->facts.position = (struct pg_position){.lsn = 0};
     assert_int_equal(postgres_marker(ha), 2);
@@ -2603,8 +2603,8 @@ static void test_only_a_switchover_that_begins_makes_the_primary_log_in_elsewher
         lab_switchover(lab, 1, 1, 3, 7);
         if (restarts == 1) {
             lab_run(lab, 500);
-            primary->ha->restart_wanted = true;
-            primary->ha->restart_start_id = primary->pg.facts.start_id;
+            primary->ha->restart.wanted = true;
+            primary->ha->restart.start_id = primary->pg.facts.start_id;
         }
         lab_until(lab, first_node_prepares_its_stop, 500);
         assert_int_equal(primary->pg.action.upstream.node, restarts == 1 ? 0 : 3);
@@ -2632,10 +2632,10 @@ static void test_nobody_is_granted_before_a_majority_has_told_of_its_pledge(void
     ha = lab_node(lab, lab->leader)->ha;
     assert_true(cluster_apply(
         &ha->cluster, &(struct command){.kind = COMMAND_REVOKE, .epoch = 2}, lab->term,
-        ha->applied_index));
+        ha->log.applied_index));
     lab_run(lab, TTL_MS / 4);
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
-    assert_non_null(strstr(ha->no_grant_reason, "no majority of voters has pledged"));
+    assert_non_null(strstr(ha->leader.no_grant_reason, "no majority of voters has pledged"));
 }
 
 static bool second_epoch_is_granted(const struct lab *any)
@@ -3068,7 +3068,7 @@ static void assert_nobody_is_granted(void)
     assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
     assert_non_null(strstr(
-        leader->no_grant_reason,
+        leader->leader.no_grant_reason,
         "start \"n1\", the last primary, or name a candidate in a failover: "));
 }
 
@@ -3598,7 +3598,8 @@ static void test_existing_data_waits_for_a_node_that_may_have_been_the_primary(v
         assert_int_equal(lab_count(lab, COMMAND_GRANT), cases[i].waits ? 0 : 1);
         if (cases[i].waits) {
             assert_non_null(strstr(
-                lab_node(lab, lab->leader)->ha->no_grant_reason, "name a candidate in a failover"));
+                lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
+                "name a candidate in a failover"));
         }
         if (cases[i].late != 0) {
             lab_power_on(lab, cases[i].late);
@@ -3961,7 +3962,7 @@ static void test_a_round_from_before_the_pause_does_not_renew_the_guard(void **s
     for (int64_t jump_ms = 0; jump_ms <= 5000; jump_ms += 5000) {
         event =
             (struct ha_event){.kind = HA_EVENT_TICK, .now_ms = primary->ha->holder.next_send_ms};
-        event.wall_ms = event.now_ms + (uint64_t)primary->ha->wall_ahead_ms;
+        event.wall_ms = event.now_ms + (uint64_t)primary->ha->vm_pause.wall_ahead_ms;
         ha_step(primary->ha, &event, &primary->update);
         assert_int_equal(primary->update.messages[0].kind, HA_MESSAGE_RENEW);
         answer = (struct ha_message){
@@ -3994,7 +3995,7 @@ static enum pg_action_kind begun_after_jump(uint64_t jump_ms)
     event.now_ms = node->ha->now_ms;
     do {
         event.now_ms += 10;
-        event.wall_ms = event.now_ms + (uint64_t)node->ha->wall_ahead_ms;
+        event.wall_ms = event.now_ms + (uint64_t)node->ha->vm_pause.wall_ahead_ms;
         ha_step(node->ha, &event, &node->update);
         assert_true(event.now_ms < lab->now_ms + TTL_MS);
     } while (node->update.message_count == 0 || node->update.messages[0].kind != HA_MESSAGE_RENEW);

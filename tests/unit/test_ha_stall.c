@@ -25,14 +25,14 @@ static void test_a_log_that_gets_to_no_disk_is_told(void **state)
 
     (void)state;
     pass(ha, 60000);
-    ha->appended_index = 9;
+    ha->log.appended_index = 9;
     pass(ha, 4000);
-    ha->durable_index = 8; /* It is only slow. */
+    ha->log.durable_index = 8; /* It is only slow. */
     pass(ha, 4000);
     assert_string_equal(stall_explain_log(ha), "");
     pass(ha, 1000);
     assert_non_null(strstr(stall_explain_log(ha), "raft.data_dir"));
-    ha->durable_index = 9;
+    ha->log.durable_index = 9;
     pass(ha, 60000);
     assert_string_equal(stall_explain_log(ha), "");
 }
@@ -65,7 +65,7 @@ static void test_a_witness_tells_of_its_disk_too(void **state)
 
     (void)state;
     ha->settings.witness = true;
-    ha->appended_index = 9;
+    ha->log.appended_index = 9;
     pass(ha, 5000);
     status_fill(ha, &member.status);
     explain_member(ha, &member, sentence, sizeof sentence);

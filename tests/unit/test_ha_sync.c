@@ -377,10 +377,12 @@ static void test_an_operator_is_told_which_node_has_the_commits(void **state)
     lab_power_off(lab, 1);
     lab_run(lab, 5 * TTL_MS);
     assert_non_null(strstr(
-        lab_node(lab, lab->leader)->ha->no_grant_reason, "name \"n3\", which has the most WAL"));
+        lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
+        "name \"n3\", which has the most WAL"));
     lab_node(lab, 3)->pg.facts.watchdog_failed = true;
     lab_run(lab, 2 * TTL_MS);
-    assert_non_null(strstr(lab_node(lab, lab->leader)->ha->no_grant_reason, "repair \"n3\""));
+    assert_non_null(
+        strstr(lab_node(lab, lab->leader)->ha->leader.no_grant_reason, "repair \"n3\""));
 }
 
 static void test_a_standby_that_is_cut_off_does_not_call_itself_synchronous(void **state)
@@ -663,9 +665,10 @@ static void lose_primary_and_a_standby(void)
     lab_run(lab, 6 * TTL_MS);
     assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
     assert_non_null(strstr(
-        lab_node(lab, lab->leader)->ha->no_grant_reason,
+        lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
         "\"n2\" may lack commits that were acknowledged"));
-    assert_null(strstr(lab_node(lab, lab->leader)->ha->no_grant_reason, "start the other nodes"));
+    assert_null(
+        strstr(lab_node(lab, lab->leader)->ha->leader.no_grant_reason, "start the other nodes"));
 }
 
 static bool third_node_is_cloned(const struct lab *any)
@@ -1528,7 +1531,7 @@ static void test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_r
     lab_daemon_starts(lab, 2);
     lab_run(lab, 100);
     assert_true(ha_is_mine(lab_node(lab, 2)->ha));
-    assert_int_equal(lab_node(lab, 2)->ha->refused_epoch, 0);
+    assert_int_equal(lab_node(lab, 2)->ha->grant.refused_epoch, 0);
 }
 
 static bool first_waits_for_a_person(const struct lab *any)
@@ -1636,7 +1639,7 @@ static void test_a_replica_that_has_streamed_from_torn_tables_is_no_candidate(vo
     lab_power_off(lab, 1);
     lab_power_on(lab, 2);
     lab_run(lab, 10 * TTL_MS);
-    assert_int_equal(node->ha->pledged_epoch, 2);
+    assert_int_equal(node->ha->pledged.epoch, 2);
 }
 
 static bool first_is_promoted(const struct lab *any)
@@ -2005,8 +2008,8 @@ static void test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_
     text_copy_cut(copy->settings.member.name, sizeof copy->settings.member.name, "n2");
     lab_daemon_starts(lab, 3);
     lab_run(lab, 2 * TTL_MS);
-    assert_string_equal(copy->ha->followed.own_name, "n3");
-    assert_string_equal(copy->ha->followed.slot, "n3");
+    assert_string_equal(copy->ha->done.followed.own_name, "n3");
+    assert_string_equal(copy->ha->done.followed.slot, "n3");
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
     assert_non_null(strstr(view.members[2].problem, "have the name of the member \"n2\""));
 
