@@ -1,11 +1,11 @@
 /*
  * base/log.c - from a call to a finished message.
  *
- * The sink and the level are the only variables of the program that are global.
- * A log line can be wanted anywhere, also where a failure is being handled, and
- * there is one log for a process: handing it down through every call would put a
- * parameter on each function and choose between no two logs. They are atomic,
- * because the thread of the store logs too. Pure code does not log at all.
+ * The sink, the level and the note of the journal are the only variables of the program that are
+ * global. A log line can be wanted anywhere, also where a failure is being handled, and there is
+ * one log for a process: handing it down through every call would put a parameter on each function
+ * and choose between no two logs. They are atomic, because the thread of the store logs too. Pure
+ * code does not log at all.
  */
 #include "base/log.h"
 
@@ -19,11 +19,12 @@
 
 static void log_to_stderr(enum log_level level, const char *message)
 {
-    (void)fprintf(stderr, "%s: %s\n", log_level_name(level), message);
+    (void)fprintf(stderr, "%s%s: %s\n", log_priority(level), log_level_name(level), message);
 }
 
 static _Atomic(log_sink *) current_sink = log_to_stderr;
 static _Atomic(enum log_level) current_level = LOG_INFO;
+static _Atomic(bool) has_journal = false;
 
 static const char *const level_names[] = {
     [LOG_DEBUG] = "DEBUG", [LOG_INFO] = "INFO",         [LOG_WARNING] = "WARNING",
@@ -46,6 +47,27 @@ void log_set_level(enum log_level level)
 {
     ASSERT((size_t)level < ARRAY_SIZE(level_names));
     atomic_store(&current_level, level);
+}
+
+void log_set_journal(bool is_read)
+{
+    atomic_store(&has_journal, is_read);
+}
+
+const char *log_priority(enum log_level level)
+{
+    static const char *const priorities[] = {
+        [LOG_DEBUG] = "<7>", [LOG_INFO] = "<6>",     [LOG_WARNING] = "<4>",
+        [LOG_ERROR] = "<3>", [LOG_CRITICAL] = "<2>",
+    };
+
+    ASSERT((size_t)level < ARRAY_SIZE(priorities));
+    return atomic_load(&has_journal) ? priorities[level] : "";
+}
+
+size_t log_priority_bytes(const char *line, size_t length)
+{
+    return atomic_load(&has_journal) && length > 3 && line[0] == '<' && line[2] == '>' ? 3 : 0;
 }
 
 static bool is_enabled(enum log_level level)

@@ -15,6 +15,9 @@
 #ifndef PGBATON_BASE_LOG_H
 #define PGBATON_BASE_LOG_H
 
+#include <stdbool.h>
+#include <stddef.h>
+
 #include "base/attr.h"
 
 enum log_level {
@@ -31,6 +34,16 @@ typedef void log_sink(enum log_level level, const char *message);
 
 void log_set_sink(log_sink *sink);
 void log_set_level(enum log_level level);
+
+/* Says whether the journal reads standard error (journal_sys.h). Call it before the first line. */
+void log_set_journal(bool is_read);
+
+/* What a line on standard error begins with, so that the journal knows its priority: "<4>" for a
+ * warning. It is "" if no journal reads it. */
+const char *log_priority(enum log_level level);
+
+/* How many bytes at the beginning of this line are such a priority. */
+size_t log_priority_bytes(const char *line, size_t length);
 
 /* In bytes, NUL included. A longer message is cut. */
 #define LOG_MESSAGE_SIZE 4096

@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "base/name.h"
 #include "base/text.h"
 
@@ -160,18 +161,20 @@ static void take_back(int fd, size_t size)
 void log_file_write(struct log_file *file, const char *line, size_t length)
 {
     const bool rotates = file->size_max_bytes > 0 && file->rotated_max > 0;
+    const size_t skipped = log_priority_bytes(line, length);
+    const size_t bytes = length - skipped;
     size_t used;
 
     if (file->fd == -1) {
         (void)write_all(STDERR_FILENO, line, length);
         return;
     }
-    if (rotates && file->size_bytes > 0 && file->size_bytes + length > file->size_max_bytes) {
+    if (rotates && file->size_bytes > 0 && file->size_bytes + bytes > file->size_max_bytes) {
         rotate(file);
     }
-    used = write_all(file->fd, line, length);
-    if (used == length) {
-        file->size_bytes += length;
+    used = write_all(file->fd, line + skipped, bytes);
+    if (used == bytes) {
+        file->size_bytes += bytes;
     } else {
         take_back(file->fd, used);
         (void)write_all(STDERR_FILENO, line, length);

@@ -27,7 +27,8 @@ struct log_file {
 MUST_CHECK enum status log_file_open(struct log_file *file, const char *dir, struct err *err);
 void log_file_close(struct log_file *file);
 
-/* `line` includes its line feed. If the file cannot take the line, it goes to standard error. */
+/* `line` includes its line feed. If the file cannot take the line, it goes to standard error.
+ * Only standard error gets the priority with which a line may begin. */
 void log_file_write(struct log_file *file, const char *line, size_t length);
 
 #endif

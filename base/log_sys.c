@@ -88,6 +88,7 @@ static size_t print_line(char *line, enum log_level level, const char *message)
     print_time(now_ms, time, sizeof time);
     /* One byte is kept back, so that a line that was cut ends in a line feed as well. */
     text_init(&text, line, LINE_SIZE - 1);
+    text_add(&text, log_priority(level));
     if (queue.shape.json) {
         log_line_add_json(&queue.shape.format, &record, queue.shape.static_fields, &text);
     } else {

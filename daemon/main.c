@@ -7,6 +7,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/journal_sys.h"
+#include "base/log.h"
 #include "base/name.h"
 #include "base/revision.h"
 #include "conf/load_sys.h"
@@ -111,6 +113,7 @@ int main(int argc, char *argv[])
 {
     struct arguments arguments;
 
+    log_set_journal(journal_reads_stderr());
     parse(argc, argv, &arguments);
     if (arguments.task == RUN) {
         priority_raise_own(); /* After the next line only root may write our files in /proc. */
