@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "conf/plain.h"
 
 /* More than any file needs, and few enough to be looked through. */
 #define ANCHORS_MAX 64
@@ -207,7 +208,7 @@ static enum status take_key(
 {
     const struct node *before = tree_child(reader->into, text);
 
-    if (strcmp(text, merge_key) == 0) {
+    if (strcmp(text, merge_key) == 0 && event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE) {
         reader->key = merge_key;
         return STATUS_OK;
     }
@@ -477,6 +478,32 @@ static unsigned line_of_template(const char *text, size_t length)
     return 0;
 }
 
+/* libyaml decodes the bytes ahead of the parser, and tells only the offset of a wrong one. */
+static enum status encoding_err(
+    const struct reader *reader, const yaml_parser_t *parser, const char *text, size_t length,
+    struct err *err)
+{
+    const char *file = reader->file == NULL ? "YAML" : reader->file;
+    const size_t offset = parser->problem_offset < length ? parser->problem_offset : length;
+    unsigned line = 1;
+
+    for (size_t i = 0; i < offset; i++) {
+        line += text[i] == '\n' ||
+                (text[i] == '\r' && i + 1 < length && text[i + 1] != '\n' && text[i + 1] != '\0');
+    }
+    if (parser->problem != NULL && text_starts_with(parser->problem, "control characters")) {
+        return ERR(
+            err, INVALID,
+            "%s:%u: there is the control character 0x%02x; remove it, or save the file as UTF-8",
+            file, line, (unsigned)parser->problem_value);
+    }
+    return ERR(
+        err, INVALID,
+        "%s:%u: this line has a letter that is not UTF-8, as in a file of Windows-1252; save the "
+        "file as UTF-8",
+        file, line);
+}
+
 static enum status parser_err(
     const struct reader *reader, const yaml_parser_t *parser, const char *text, size_t length,
     struct err *err)
@@ -486,6 +513,9 @@ static enum status parser_err(
     const struct meaning *meaning;
     bool is_first;
 
+    if (parser->error == YAML_READER_ERROR) {
+        return encoding_err(reader, parser, text, length, err);
+    }
     if (template != 0) {
         return ERR(
             err, INVALID,
@@ -584,7 +614,7 @@ static bool emit_scalar(yaml_emitter_t *emitter, const char *text, yaml_scalar_s
 /* Written plainly, some texts would be read back as a number or a truth value, or be refused. */
 static bool emit_text(yaml_emitter_t *emitter, const char *text)
 {
-    const bool quote = tree_plain_kind(text) != NODE_STRING || typographic(text) != NULL;
+    const bool quote = plain_is_not_text(text) || typographic(text) != NULL;
 
     return emit_scalar(
         emitter, text, quote ? YAML_SINGLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);

@@ -48,7 +48,11 @@ static void test_bad_yaml_is_refused_with_file_and_line(void **state)
         {"{# a #}\na: 1\n",                                 "f.yaml:1: this is a template"                              },
         {"# {% if a %}\na: [\n",                            "not valid YAML: "                                          },
         {"a: 'open\n",                                      "not valid YAML: "                                          },
-        {"a: \xff\xfe\n",                                   "not valid YAML: "                                          },
+        {"a: \xff\xfe\n",                                   "f.yaml:1: this line has a letter that is not UTF-8"        },
+        {"a: 1\r\nb: 2\r\n# M\xfcller\r\n",                 "f.yaml:3: this line has a letter that is not UTF-8"        },
+        {"a: 1\rb: caf\xe9\rc: 3\r",                        "f.yaml:2: this line has a letter that is not UTF-8"        },
+        {"a: 1\nb: caf\xe9\nc: 3\n",                        "f.yaml:2: this line has a letter that is not UTF-8"        },
+        {"a: 1\nb: 2\nc: \033[0m\n",                        "f.yaml:3: there is the control character 0x1b"             },
     };
 
     (void)state;
@@ -340,6 +344,59 @@ static void test_a_text_that_does_not_fit_is_full(void **state)
     assert_int_equal(tree_yaml_print(root, &out, &err), STATUS_FULL);
 }
 
+static void test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else(void **state)
+{
+    static const char *const quoted[] = {
+        "0123",
+        "089",
+        "12:30",
+        "1:02:03.5",
+        "1_000",
+        "0x1F",
+        "0o17",
+        "0b11",
+        "+1",
+        "-0777",
+        ".5",
+        "1.",
+        "1e3",
+        "1.5E-3",
+        ".inf",
+        ".NaN",
+        "y",
+        "N",
+        "=",
+        "<<",
+        "1234567890123456789",
+        "2030-01-01",
+        "2030-1-1 10:00:00",
+        "2030-01-01T10:00:00+02:00"};
+    static const char *const plain[] = {"128MB", "10.0.0.1", "10.0.0.1:5432",    "e3", "1e", "0x",
+                                        ".",     "5min",     "2030-01-01-backup"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(quoted) + ARRAY_SIZE(plain); i++) {
+        const bool is_quoted = i < ARRAY_SIZE(quoted);
+        const char *word = is_quoted ? quoted[i] : plain[i - ARRAY_SIZE(quoted)];
+        struct settings *settings = settings_new();
+        struct node *root = tree_map(&settings->tree);
+        struct node *again = NULL;
+        char want[128];
+        char yaml[128];
+        struct text text;
+        struct err err;
+
+        tree_put(&settings->tree, root, word, tree_string(&settings->tree, word));
+        text_init(&text, want, sizeof want);
+        text_addf(&text, is_quoted ? "'%s': '%s'\n" : "%s: %s\n", word, word);
+        text_init(&text, yaml, sizeof yaml);
+        assert_int_equal(tree_yaml_print(root, &text, &err), STATUS_OK);
+        assert_string_equal(yaml, want);
+        assert_int_equal(parse(settings, yaml, &again, &err), STATUS_OK);
+        assert_true(tree_equal(root, again));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -357,6 +414,7 @@ int main(void)
         cmocka_unit_test(test_what_is_printed_reads_back_the_same),
         cmocka_unit_test(test_the_printed_form_is_the_one_people_write),
         cmocka_unit_test(test_a_text_that_does_not_fit_is_full),
+        cmocka_unit_test(test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
