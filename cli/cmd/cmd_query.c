@@ -8,6 +8,7 @@
 #include "cli/options_sys.h"
 #include "cli/output/show.h"
 #include "cli/output/value.h"
+#include "cli/output/visible.h"
 #include "cli/output/watch.h"
 #include "cli/prompt_sys.h"
 #include "cli/query_pq.h"
@@ -111,21 +112,35 @@ static int connect_to(struct ctl *ctl, struct request *request, struct query **q
                : fail_to_connect(ctl, request, err.text);
 }
 
+/* A value that is alone in its row keeps its lines, because scripts fetch definitions that way. */
+static void add_field(const struct query *query, uint32_t row, uint32_t column, struct text *out)
+{
+    const char *value = query_value(query, row, column);
+
+    if (value == NULL || visible_is_plain(value)) {
+        value_add(query_column_type(query, column), value, out);
+    } else if (query_column_count(query) == 1) {
+        visible_add_lines(out, value);
+    } else {
+        visible_add(out, value);
+    }
+}
+
 static int print_tsv(struct ctl *ctl, const struct request *request, const struct query *query)
 {
     const uint32_t columns = query_column_count(query);
     int status;
 
     for (uint32_t i = 0; i < columns; i++) {
-        text_addf(
-            &ctl->text, "%s%s", i == 0 ? "" : request->delimiter, query_column_name(query, i));
+        text_add(&ctl->text, i == 0 ? "" : request->delimiter);
+        visible_add(&ctl->text, query_column_name(query, i));
     }
     text_add(&ctl->text, "\n");
     status = ctl_print(ctl);
     for (uint32_t row = 0; row < query_row_count(query) && status == CTL_OK; row++) {
         for (uint32_t i = 0; i < columns; i++) {
             text_add(&ctl->text, i == 0 ? "" : request->delimiter);
-            value_add(query_column_type(query, i), query_value(query, row, i), &ctl->text);
+            add_field(query, row, i, &ctl->text);
         }
         text_add(&ctl->text, "\n");
         status = ctl_print(ctl); /* Row by row, so that there is no limit. */

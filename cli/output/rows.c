@@ -8,6 +8,8 @@
 #include "base/assert.h"
 #include "cli/member.h"
 #include "cli/output/topology.h"
+#include "cli/output/visible.h"
+#include "conf/plain.h"
 #include "conf/value.h"
 
 #define CELL_SIZE       2048
@@ -146,6 +148,23 @@ static bool ports_matter(const struct node *members)
     return false;
 }
 
+/* A cell of any length is written into the free memory of the tree. Make no node meanwhile. */
+static bool begin_cell(struct tree *tree, struct text *cell)
+{
+    tree->full = tree->full || tree->used == tree->size;
+    if (!tree->full) {
+        text_init(cell, &tree->memory[tree->used], tree->size - tree->used);
+    }
+    return !tree->full;
+}
+
+static const char *end_cell(struct tree *tree, const struct text *cell)
+{
+    tree->used += cell->length + 1;
+    tree->full = text_overflowed(cell);
+    return cell->data;
+}
+
 /* Puts a text under a key, unless it is empty. */
 static void put(
     struct tree *tree, struct node *row, const char *key, enum node_kind kind, const char *text)
@@ -210,7 +229,9 @@ static void add_reasons(
         if (cut_long && strlen(old_value) + strlen(new_value) + 2 > REASON_MAX) {
             text_add(out, "[hidden - too long]");
         } else {
-            text_addf(out, "%s->%s", old_value, new_value);
+            visible_add(out, old_value);
+            text_add(out, "->");
+            visible_add(out, new_value);
         }
     }
 }
@@ -218,12 +239,12 @@ static void add_reasons(
 static void put_reason(
     struct tree *tree, struct node *row, const struct node *member, enum rows_form form)
 {
-    char cell[CELL_SIZE];
-    struct text text;
+    struct text cell;
 
-    text_init(&text, cell, sizeof cell);
-    add_reasons(member, is_boxed(form), "\n", &text);
-    put(tree, row, "Pending restart reason", NODE_STRING, cell);
+    if (begin_cell(tree, &cell)) {
+        add_reasons(member, is_boxed(form), form == ROWS_TSV ? ", " : "\n", &cell);
+        put(tree, row, "Pending restart reason", NODE_STRING, end_cell(tree, &cell));
+    }
 }
 
 static void put_scheduled_restart(struct tree *tree, struct node *row, const struct node *member)
@@ -498,33 +519,50 @@ void rows_lost_layout(struct rows_layout *layout)
 }
 
 /* Whether a text must be quoted to be read back from YAML as the same text. */
-static bool needs_quotes(const struct node *node)
+static bool needs_quotes(const char *text)
 {
-    static const char special[] = ":#,[]{}&*!|>'\"%@`\n\t";
+    return plain_is_not_text(text) || strpbrk(text, ":#,[]{}&*!|>'\"%@`") != NULL ||
+           strchr("-? ", text[0]) != NULL || text_ends_with(text, " ");
+}
 
-    return node->kind == NODE_STRING &&
-           (tree_plain_kind(node->text) != NODE_STRING || strpbrk(node->text, special) != NULL ||
-            node->text[0] == '-' || node->text[0] == '?' || node->text[0] == ' ');
+/* Only between double quotes does YAML read an escape as the character that it stands for. */
+static void add_text(const char *text, struct text *out)
+{
+    const bool is_plain = visible_is_plain(text);
+    const char *quote = is_plain ? "'" : "\"";
+
+    if (is_plain && !needs_quotes(text)) {
+        text_add(out, text);
+        return;
+    }
+    text_add(out, quote);
+    while (*text != '\0') {
+        const size_t length = strcspn(text, is_plain ? "'" : "\"\\");
+
+        visible_add_bytes(out, text, length);
+        text += length;
+        if (*text != '\0') {
+            text_addf(out, "%c%c", is_plain ? '\'' : '\\', *text++);
+        }
+    }
+    text_add(out, quote);
 }
 
 static void add_scalar(const struct node *node, struct text *out)
 {
-    if (node->kind == NODE_NULL) {
-        text_add(out, "null");
-        return;
+    if (node->kind == NODE_STRING) {
+        add_text(node->text, out);
+    } else {
+        text_add(out, node->kind == NODE_NULL ? "null" : node->text);
     }
-    if (!needs_quotes(node)) {
-        text_add(out, node->text);
-        return;
+}
+
+static void add_key(const struct node *node, struct text *out)
+{
+    if (node->key != NULL) {
+        add_text(node->key, out);
+        text_add(out, ": ");
     }
-    text_add(out, "'");
-    for (const char *c = node->text; *c != '\0'; c++) {
-        text_add_bytes(out, c, 1);
-        if (*c == '\'') {
-            text_add(out, "'");
-        }
-    }
-    text_add(out, "'");
 }
 
 /* YAML in one line: {clonefrom: true, zones: [a, b]}. */
@@ -543,7 +581,7 @@ static void add_flow(const struct node *root, struct text *out)
         }
         if (node != root) {
             text_addf(out, "%s", node == node->parent->first ? "" : ", ");
-            text_addf(out, "%s%s", node->key == NULL ? "" : node->key, node->key ? ": " : "");
+            add_key(node, out);
         }
         if (map || node->kind == NODE_LIST) {
             text_add(out, map ? "{" : "[");
@@ -557,16 +595,15 @@ static void add_flow(const struct node *root, struct text *out)
 static void add_block(const struct node *map, struct text *out)
 {
     for (const struct node *child = map->first; child != NULL; child = child->next) {
-        text_addf(out, "%s%s: ", child == map->first ? "" : "\n", child->key);
+        text_add(out, child == map->first ? "" : "\n");
+        add_key(child, out);
         add_flow(child, out);
     }
 }
 
 static const char *cell_of(struct tree *tree, const struct node *value, enum rows_form form)
 {
-    char cell[CELL_SIZE];
     struct text text;
-    const char *copy;
 
     if (value == NULL || value->kind == NODE_NULL) {
         return "";
@@ -574,14 +611,15 @@ static const char *cell_of(struct tree *tree, const struct node *value, enum row
     if (value->kind != NODE_MAP && value->kind != NODE_LIST) {
         return value->text;
     }
-    text_init(&text, cell, sizeof cell);
+    if (!begin_cell(tree, &text)) {
+        return "";
+    }
     if (value->kind == NODE_MAP && form == ROWS_PRETTY) {
         add_block(value, &text);
     } else {
         add_flow(value, &text);
     }
-    copy = tree_text(tree, cell);
-    return copy == NULL ? "" : copy;
+    return end_cell(tree, &text);
 }
 
 void rows_cells(

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cli/edit.h"
+#include "cli/output/visible.h"
 #include "conf/tree_json.h"
 #include "conf/tree_yaml.h"
 
@@ -69,6 +70,19 @@ bool show_watch(struct watch *watch)
     return false;
 }
 
+/* Its sentences name databases, files and sessions, whose names users choose. */
+static void add_footer(struct ctl *ctl, const struct node *cluster)
+{
+    const size_t table_length = ctl->text.length;
+    const char *footer;
+
+    rows_footer(cluster, &ctl->text);
+    footer = tree_text(&ctl->tree, &ctl->text.data[table_length]);
+    ctl->text.length = table_length;
+    ctl->text.data[table_length] = '\0';
+    visible_add_lines(&ctl->text, footer == NULL ? "" : footer);
+}
+
 int show_members(struct ctl *ctl, const struct node *cluster, enum rows_form form, bool extended)
 {
     struct node *rows = rows_members(&ctl->tree, cluster, form);
@@ -88,7 +102,7 @@ int show_members(struct ctl *ctl, const struct node *cluster, enum rows_form for
     rows_members_layout(rows, form, extended, &layout);
     status = show_table(ctl, rows, &layout, header, form);
     if (form != ROWS_TSV) {
-        rows_footer(cluster, &ctl->text);
+        add_footer(ctl, cluster);
     }
     return status != CTL_OK ? status : ctl_print(ctl);
 }

@@ -3,28 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-
-static uint32_t code_points(const char *string, size_t bytes)
-{
-    uint32_t count = 0;
-
-    for (size_t i = 0; i < bytes; i++) {
-        count += ((unsigned char)string[i] & 0xC0u) != 0x80u; /* Not a continuation byte. */
-    }
-    return count;
-}
-
-/* The bytes in which the first `count` code points of `string` are written. */
-static size_t bytes_of_code_points(const char *string, uint32_t count)
-{
-    const size_t length = strlen(string);
-    size_t bytes = 0;
-
-    while (bytes < length && code_points(string, bytes + 1) <= count) {
-        bytes++;
-    }
-    return bytes;
-}
+#include "cli/output/visible.h"
 
 static uint32_t line_count(const char *cell)
 {
@@ -60,7 +39,7 @@ static uint32_t cell_width(const char *cell)
     for (uint32_t i = 0; i < lines; i++) {
         size_t length;
         const char *line = cell_line(cell, i, &length);
-        const uint32_t count = code_points(line, length);
+        const uint32_t count = visible_width(line, length);
 
         width = count > width ? count : width;
     }
@@ -109,16 +88,17 @@ static void add_rule(
 {
     uint32_t width = 1;
     uint32_t position = 1;
+    size_t header_bytes;
     uint32_t covered;
 
     for (uint32_t column = 0; column < table->column_count; column++) {
         width += widths[column] + 3;
     }
-    covered = code_points(header, strlen(header));
-    covered = covered > width - 2 ? width - 2 : covered;
+    header_bytes = visible_fit(header, width - 2);
+    covered = visible_width(header, header_bytes);
 
     text_add(out, "+");
-    text_add_bytes(out, header, bytes_of_code_points(header, covered));
+    visible_add_bytes(out, header, header_bytes);
     for (uint32_t column = 0; column < table->column_count; column++) {
         for (uint32_t i = 0; i < widths[column] + 3; i++, position++) {
             if (position > covered) {
@@ -132,10 +112,10 @@ static void add_rule(
 static void add_cell_line(
     const char *line, size_t length, uint32_t width, enum table_align align, struct text *out)
 {
-    const uint32_t padding = width - code_points(line, length);
+    const uint32_t padding = width - visible_width(line, length);
 
     add_repeated(out, " ", align == TABLE_RIGHT ? padding + 1 : 1);
-    text_add_bytes(out, line, length);
+    visible_add_bytes(out, line, length);
     add_repeated(out, " ", align == TABLE_RIGHT ? 1 : padding + 1);
 }
 
@@ -192,12 +172,14 @@ void table_render(const struct table *table, struct text *out)
 void table_render_tsv(const struct table *table, struct text *out)
 {
     for (uint32_t column = 0; column < table->column_count; column++) {
-        text_addf(out, "%s%s", column == 0 ? "" : "\t", table->columns[column].title);
+        text_add(out, column == 0 ? "" : "\t");
+        visible_add(out, table->columns[column].title);
     }
     text_add(out, "\n");
     for (uint32_t row = 0; row < table->row_count; row++) {
         for (uint32_t column = 0; column < table->column_count; column++) {
-            text_addf(out, "%s%s", column == 0 ? "" : "\t", cell_at(table, row, column));
+            text_add(out, column == 0 ? "" : "\t");
+            visible_add(out, cell_at(table, row, column));
         }
         text_add(out, "\n");
     }

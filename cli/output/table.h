@@ -1,8 +1,8 @@
 /*
  * cli/output/table.h - prints rows and columns as a table with a frame, or as text with tabs. Pure.
  *
- * Widths are counted in UTF-8 code points. Cells may have several lines. If one has, there is a
- * line between all rows, because otherwise nobody could see where a row ends.
+ * Control characters are shown as visible.h says. In a frame, cells may have several lines. If one
+ * has, there is a line between all rows, because otherwise nobody could see where a row ends.
  */
 #ifndef PGBATON_CLI_TABLE_H
 #define PGBATON_CLI_TABLE_H

@@ -1,5 +1,6 @@
 #include "cli/output/rows.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -257,7 +258,7 @@ static void test_tsv_names_cluster_and_columns_in_full(void **state)
         "Cluster\tMember\tHost\tRole\tState\tTL\tReceive LSN\tReceive Lag\tReplay LSN\tReplay Lag\t"
         "Pending restart\tPending restart reason\tScheduled restart\tTags\n"
         "demo\tn1\th:5432\tLeader\trunning\t4\t\t\t\t\t*\t"
-        "max_connections: 100->200\nshared_buffers: 128MB->1GB\t2026-08-01T03:00:00+00:00\t\n"
+        "max_connections: 100->200, shared_buffers: 128MB->1GB\t2026-08-01T03:00:00+00:00\t\n"
         "demo\tn2\th:5433\tReplica\tin archive recovery\t4\tunknown\t\t0/9000148\t0\t\t\t\t"
         "{clonefrom: true, nofailover: true}\n");
 }
@@ -390,6 +391,47 @@ static void test_history_is_a_table_with_blanks_for_what_is_missing(void **state
                       "------+------------+\n");
 }
 
+static void test_a_tag_stays_in_its_cell_and_reads_back_as_yaml(void **state)
+{
+    static const struct {
+        const char *json;
+        const char *shown;
+    } cases[] = {
+        {"\"t\": \"a\\tb\"",       "t: \"a\\tb\""      },
+        {"\"t\": \"a\\r\\nb\"",    "t: \"a\\r\\nb\""   },
+        {"\"t\": \"\\u001b[2J\"",  "t: \"\\x1b[2J\""   },
+        {"\"t\": \"\\u009b2J\"",   "t: \"\\x9b2J\""    },
+        {"\"t\": \"\\u202eab\"",   "t: \"\\u202eab\""  },
+        {"\"t\": \"\\\"\\\\\\n\"", "t: \"\\\"\\\\\\n\""},
+        {"\"a\\tb\": 1",           "\"a\\tb\": 1"      },
+        {"\"a, b\": 1",            "'a, b': 1"         },
+        {"\"t\": [\"a\\nb\"]",     "t: [\"a\\nb\"]"    },
+        {"\"t\": \"0123\"",        "t: '0123'"         },
+        {"\"t\": \"it's \"",       "t: 'it''s '"       },
+        {"\"t\": \"c\\\\d\"",      "t: c\\d"           },
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char json[256];
+        char want[128];
+
+        (void)snprintf(
+            json, sizeof json, "{\"members\": [{\"name\": \"n1\", \"tags\": {%s}}]}",
+            cases[i].json);
+        (void)snprintf(want, sizeof want, "\t{%s}\n", cases[i].shown);
+        assert_true(text_ends_with(render(*state, json, ROWS_TSV, false), want));
+        assert_non_null(strstr(render(*state, json, ROWS_PRETTY, true), cases[i].shown));
+    }
+}
+
+static void test_a_long_tag_is_shown_whole(void **state)
+{
+    static char json[20000];
+
+    (void)snprintf(json, sizeof json, "{\"members\": [{\"tags\": {\"t\": \"x%016000dend\"}}]}", 0);
+    assert_true(text_ends_with(render(*state, json, ROWS_TSV, false), "0end}\n"));
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -407,6 +449,8 @@ int main(void)
         cmocka_unit_test(test_tags_that_read_as_something_else_are_quoted),
         cmocka_unit_test(test_the_long_history_says_when_each_primary_may_begin),
         cmocka_unit_test(test_history_is_a_table_with_blanks_for_what_is_missing),
+        cmocka_unit_test(test_a_tag_stays_in_its_cell_and_reads_back_as_yaml),
+        cmocka_unit_test(test_a_long_tag_is_shown_whole),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -122,6 +122,22 @@ static void test_tsv_has_a_line_of_titles_and_one_per_row(void **state)
     assert_string_equal(out, "Name\tTL\na\t1\n\t2\n");
 }
 
+static void test_no_control_character_reaches_the_terminal(void **state)
+{
+    static const char *const cells[] = {"\033[m",       "\t",        "\xff\r",
+                                        "\xe6\x9d\xb1", "e\xcc\x81", "\xc2\x85"};
+
+    (void)state;
+    assert_string_equal(
+        render("\a", cells, 3), "+\\x07----+------+\n"
+                                "| Name   |   TL |\n"
+                                "+--------+------+\n"
+                                "| \\x1b[m |   \\t |\n"
+                                "| \\xff\\r |   \xe6\x9d\xb1 |\n"
+                                "| e\xcc\x81      | \\x85 |\n"
+                                "+--------+------+\n");
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -131,6 +147,7 @@ int main(void)
         cmocka_unit_test(test_one_cell_of_two_lines_puts_rules_between_all_rows),
         cmocka_unit_test(test_width_is_counted_in_characters_not_bytes),
         cmocka_unit_test(test_tsv_has_a_line_of_titles_and_one_per_row),
+        cmocka_unit_test(test_no_control_character_reaches_the_terminal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
