@@ -145,6 +145,9 @@ void api_answer_text(struct api_answer *answer, uint32_t code, const char *text)
 void api_health(struct api *api, struct ha_health *health);
 const struct ha_view *api_view(struct api *api);
 
+/* Adds this moment to what GET /lag shows. Call it every LAG_EVERY_MS. */
+void api_note_lag(struct api *api);
+
 /* How many entries of the log are decided. A view is old if another entry was decided after it. */
 uint64_t api_decided(struct api *api);
 

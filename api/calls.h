@@ -8,6 +8,7 @@
 #define PGBATON_API_CALLS_H
 
 #include "api/api.h"
+#include "api/lag.h"
 #include "api/request.h"
 #include "api/show.h"
 
@@ -18,6 +19,7 @@ struct api {
     struct ha_view view;
     struct ha_health health;
     struct api_raft raft;
+    struct lag lag;
 };
 
 struct exchange {
@@ -58,6 +60,7 @@ void call_cluster(struct exchange *exchange);
 void call_history(struct exchange *exchange);
 void call_recover(struct exchange *exchange);
 void call_lost(struct exchange *exchange);
+void call_lag(struct exchange *exchange);
 void call_state(struct exchange *exchange);
 void call_metrics(struct exchange *exchange);
 void call_failsafe(struct exchange *exchange);

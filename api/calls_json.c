@@ -27,6 +27,7 @@ static void (*const calls[])(struct exchange *exchange) = {
     [ROUTE_CLUSTER] = call_cluster,
     [ROUTE_HISTORY] = call_history,
     [ROUTE_LOST] = call_lost,
+    [ROUTE_LAG] = call_lag,
     [ROUTE_STATE] = call_state,
     [ROUTE_METRICS] = call_metrics,
     [ROUTE_FAILSAFE] = call_failsafe,

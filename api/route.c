@@ -13,6 +13,7 @@ static const struct route routes[] = {
     {"GET",    "cluster",      ROUTE_CLUSTER,           ROUTE_BODY_NONE,     true },
     {"GET",    "history",      ROUTE_HISTORY,           ROUTE_BODY_NONE,     true },
     {"GET",    "lost",         ROUTE_LOST,              ROUTE_BODY_NONE,     true },
+    {"GET",    "lag",          ROUTE_LAG,               ROUTE_BODY_NONE,     true },
     {"GET",    "state",        ROUTE_STATE,             ROUTE_BODY_NONE,     true },
     {"GET",    "metrics",      ROUTE_METRICS,           ROUTE_BODY_NONE,     true },
     {"GET",    "failsafe",     ROUTE_FAILSAFE,          ROUTE_BODY_NONE,     true },

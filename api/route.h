@@ -21,6 +21,7 @@ enum route_kind {
     ROUTE_CLUSTER,
     ROUTE_HISTORY,
     ROUTE_LOST,
+    ROUTE_LAG,
     ROUTE_STATE,
     ROUTE_METRICS,
     ROUTE_FAILSAFE,

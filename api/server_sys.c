@@ -807,6 +807,11 @@ struct allow *server_allow(struct server *server)
     return &server->allow;
 }
 
+void server_note_lag(struct server *server)
+{
+    api_note_lag(server->api);
+}
+
 uint64_t server_timeout_ms(const struct server *server)
 {
     const uint64_t now_ms = clock_boot_ms();

@@ -50,6 +50,9 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
  * when a caller comes. */
 struct allow *server_allow(struct server *server);
 
+/* api_note_lag() of api.h. */
+void server_note_lag(struct server *server);
+
 /* Callers that still wait get 503. */
 void server_close(struct server *server);
 

@@ -1,12 +1,14 @@
 /*
  * The events of all sockets are behind one descriptor, which is polled; one timer stands for the
- * nearest deadline of all. A second timer keeps the addresses of the allowlist fresh.
+ * nearest deadline of all. A second timer keeps the addresses of the allowlist fresh, and a
+ * third one notes the lag.
  */
 #include "api/server_uv.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/lag.h"
 #include "api/server_sys.h"
 #include "base/assert.h"
 #include "base/attr.h"
@@ -35,6 +37,7 @@ struct api_server {
     uint64_t settled_ms; /* At this time at the latest. */
 
     uv_timer_t lookup_timer;
+    uv_timer_t lag_timer;
 };
 
 /* Running. */
@@ -125,6 +128,11 @@ void api_passed(struct api_server *server, uint64_t from, const char *bytes, siz
     }
 }
 
+static void on_lag_timer(uv_timer_t *timer)
+{
+    server_note_lag(container_of(timer, struct api_server, lag_timer)->http);
+}
+
 /* Hosts of the allowlist. */
 
 static void on_lookup_timer(uv_timer_t *timer)
@@ -176,6 +184,9 @@ enum status api_server_open(
     init_timer(server, loop, &server->deadline);
     init_timer(server, loop, &server->lookup_timer);
     init_timer(server, loop, &server->settle);
+    init_timer(server, loop, &server->lag_timer);
+    rc = uv_timer_start(&server->lag_timer, on_lag_timer, LAG_EVERY_MS, LAG_EVERY_MS);
+    ASSERT(rc == 0);
     rc = uv_poll_init(loop, &server->poll, server_fd(server->http));
     ASSERT(rc == 0);
     server->handles_open++;
@@ -242,5 +253,6 @@ void api_server_close(struct api_server *server, void (*closed)(void *owner))
     close_handle(server, (uv_handle_t *)&server->deadline);
     close_handle(server, (uv_handle_t *)&server->lookup_timer);
     close_handle(server, (uv_handle_t *)&server->settle);
+    close_handle(server, (uv_handle_t *)&server->lag_timer);
     server_close(http);
 }
