@@ -14,6 +14,8 @@ static const struct route routes[] = {
     {"GET",    "history",      ROUTE_HISTORY,           ROUTE_BODY_NONE,     true },
     {"GET",    "lost",         ROUTE_LOST,              ROUTE_BODY_NONE,     true },
     {"GET",    "lag",          ROUTE_LAG,               ROUTE_BODY_NONE,     true },
+    {"GET",    "forecast",     ROUTE_FORECAST,          ROUTE_BODY_NONE,     true },
+    {"GET",    "events",       ROUTE_EVENTS,            ROUTE_BODY_NONE,     true },
     {"GET",    "state",        ROUTE_STATE,             ROUTE_BODY_NONE,     true },
     {"GET",    "metrics",      ROUTE_METRICS,           ROUTE_BODY_NONE,     true },
     {"GET",    "failsafe",     ROUTE_FAILSAFE,          ROUTE_BODY_NONE,     true },
@@ -28,6 +30,7 @@ static const struct route routes[] = {
     {"POST",   "reload",       ROUTE_RELOAD,            ROUTE_BODY_NONE,     false},
     {"POST",   "reinitialize", ROUTE_REINITIALIZE,      ROUTE_BODY_OPTIONAL, false},
     {"POST",   "recover",      ROUTE_RECOVER,           ROUTE_BODY_NONE,     false},
+    {"POST",   "acknowledge",  ROUTE_ACKNOWLEDGE,       ROUTE_BODY_NONE,     false},
     {"DELETE", "members",      ROUTE_MEMBER_DELETE,     ROUTE_BODY_NONE,     false},
     {"POST",   "members",      ROUTE_MEMBER_CALL,       ROUTE_BODY_OPTIONAL, false},
  /* Patroni has these calls and checks their callers. */
