@@ -7,6 +7,8 @@
  */
 #include "pgctl/os/run_uv.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -21,7 +23,7 @@
 #define KILL_MS      1000
 #define LINE_SIZE    512
 #define REST_BYTES   ((size_t)1024 * 1024) /* More than a pipe's buffer. */
-#define HANDLE_COUNT 4                     /* Process, two pipes, timer. */
+#define HANDLE_COUNT 3                     /* Two pipes and a timer. spawn() adds the process. */
 
 /* Keeps the newest RUN_OUTPUT_SIZE - 1 bytes. */
 struct capture {
@@ -391,13 +393,35 @@ static char **make_environment(const struct run_spec *spec)
     return merged;
 }
 
-static int spawn(struct run *run, uv_loop_t *loop, const struct run_spec *spec)
+/*
+ * Scripts write to /dev/stdout and /dev/stderr, which opens the file anew. That fails for the
+ * sockets that libuv would make, and for a pipe of another user. The caller closes `child`.
+ */
+static int open_pipe(struct capture *capture, const struct proc_user *user, int *child)
+{
+    int ends[2];
+    int rc;
+
+    if (pipe2(ends, O_CLOEXEC) == -1) {
+        return uv_translate_sys_error(errno);
+    }
+    *child = ends[1];
+    rc = user != NULL && fchown(ends[1], user->uid, user->gid) == -1
+             ? uv_translate_sys_error(errno)
+             : uv_pipe_open(&capture->pipe, ends[0]);
+    if (rc != 0) {
+        (void)close(ends[0]);
+    }
+    return rc;
+}
+
+static int spawn(struct run *run, uv_loop_t *loop, const struct run_spec *spec, int out, int err)
 {
     char *args[RUN_ARGS_MAX + 1]; /* libuv wants them writable, and does not write. */
     uv_stdio_container_t stdio[3] = {
-        {.flags = UV_IGNORE                           },
-        { .flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&run->out.pipe},
-        { .flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&run->err.pipe},
+        {.flags = UV_IGNORE,     .data.fd = -1 },
+        {.flags = UV_INHERIT_FD, .data.fd = out},
+        {.flags = UV_INHERIT_FD, .data.fd = err},
     };
     uv_process_options_t options = {
         .exit_cb = on_exited,
@@ -410,10 +434,6 @@ static int spawn(struct run *run, uv_loop_t *loop, const struct run_spec *spec)
     uint64_t kept;
     int rc;
 
-    if (spec->inherits_output) {
-        stdio[1] = (uv_stdio_container_t){.flags = UV_INHERIT_FD, .data.fd = 1};
-        stdio[2] = (uv_stdio_container_t){.flags = UV_INHERIT_FD, .data.fd = 2};
-    }
     memcpy(args, spec->args, sizeof args);
     options.env = make_environment(spec);
     kept = proc_keep_capabilities();
@@ -427,6 +447,23 @@ static int spawn(struct run *run, uv_loop_t *loop, const struct run_spec *spec)
     }
     proc_lend_capabilities(kept);
     free(options.env);
+    run->process.data = run;
+    run->handles_open++;
+    return rc;
+}
+
+static int spawn_with_pipes(struct run *run, uv_loop_t *loop, const struct run_spec *spec)
+{
+    int ends[2] = {-1, -1};
+    int rc = open_pipe(&run->out, spec->user, &ends[0]);
+
+    rc = rc != 0 ? rc : open_pipe(&run->err, spec->user, &ends[1]);
+    rc = rc != 0 ? rc : spawn(run, loop, spec, ends[0], ends[1]);
+    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+        if (ends[i] != -1) {
+            (void)close(ends[i]); /* Only the program writes. */
+        }
+    }
     return rc;
 }
 
@@ -448,10 +485,10 @@ struct run *run_start(
     run->timer.data = run;
     if (spec->overflow || spec->arg_count == 0) {
         rc = UV_E2BIG;
-        run->handles_open--; /* The process handle is never initialised. */
+    } else if (spec->inherits_output) {
+        rc = spawn(run, loop, spec, STDOUT_FILENO, STDERR_FILENO);
     } else {
-        rc = spawn(run, loop, spec);
-        run->process.data = run;
+        rc = spawn_with_pipes(run, loop, spec);
     }
     if (rc != 0) {
         const int length = snprintf(

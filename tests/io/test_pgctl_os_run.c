@@ -273,10 +273,34 @@ static void test_a_program_of_another_user_has_all_groups_of_that_user_and_no_wa
     assert_int_equal(geteuid(), 0);
 }
 
+static void test_a_script_can_open_its_output_by_name(void **state)
+{
+    static const struct proc_user nobody = {.uid = 65534, .gid = 65534};
+    static const char *const scripts[] = {
+        "set -e; echo out >/dev/stdout; echo err >/dev/stderr; true",
+        "set -e; echo out >>/dev/fd/1; echo err >>/dev/fd/2; true",
+        "set -e; echo err | tee /dev/stderr | sed s/err/out/ >/proc/self/fd/1; true",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(scripts); i++) {
+        struct run_spec spec;
+
+        run_spec_init(&spec);
+        spec.user = i % 2 == 1 && geteuid() == 0 ? &nobody : NULL;
+        run_spec_shell(&spec, scripts[i / 2]);
+        finish(start(&spec), false);
+        assert_string_equal(outcome.errors, "err\n");
+        assert_string_equal(outcome.output, "out\n");
+        assert_int_equal(outcome.result.exit_code, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_output_and_exit_code_come_back),
+        cmocka_unit_test(test_a_script_can_open_its_output_by_name),
         cmocka_unit_test(test_arguments_and_environment_arrive_untouched),
         cmocka_unit_test(test_our_own_settings_do_not_reach_programs),
         cmocka_unit_test(test_the_daemons_capabilities_do_not_reach_programs),
