@@ -112,6 +112,24 @@ static bool get_switches(const char *text, struct controldata *control)
     return true;
 }
 
+bool controldata_warns(const char *text)
+{
+    /* The first letter is a capital one in some versions. */
+    return strstr(text, "alculated CRC checksum does not match") != NULL;
+}
+
+bool controldata_is_identifier(const char *text, uint64_t identifier)
+{
+    char *end;
+
+    if (text == NULL || text[0] == '\0') {
+        return false;
+    }
+    errno = 0;
+    /* strtoull() turns a negative number into the unsigned one with the same bits. */
+    return strtoull(text, &end, 10) == identifier && errno == 0 && *end == '\0';
+}
+
 enum status controldata_parse(const char *text, struct controldata *control, struct err *err)
 {
     const struct {
@@ -139,6 +157,9 @@ enum status controldata_parse(const char *text, struct controldata *control, str
     };
 
     *control = (struct controldata){0};
+    if (controldata_warns(text)) {
+        return ERR(err, CORRUPT, CONTROLDATA_DAMAGED);
+    }
     if (!get_u64(text, "Database system identifier", &control->system_identifier)) {
         return ERR(err, INVALID, "pg_controldata printed no system identifier");
     }

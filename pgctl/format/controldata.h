@@ -45,7 +45,17 @@ struct controldata {
     uint32_t max_locks_per_transaction;
 };
 
-/* The status is INVALID if a line that every version prints is missing or has an unknown value. */
+#define CONTROLDATA_DAMAGED "global/pg_control has a wrong checksum"
+
+/* True if the program says that the checksum of the file is wrong. It prints the values all the
+ * same, and ends with status 0. Some versions say it on standard error. */
+bool controldata_warns(const char *text);
+
+/* True if `text` is this system identifier. SQL shows those from 2038 on as negative numbers. */
+bool controldata_is_identifier(const char *text, uint64_t identifier);
+
+/* The status is INVALID if a line that every version prints is missing or has an unknown value, and
+ * CORRUPT if the text has the warning. */
 MUST_CHECK enum status controldata_parse(
     const char *text, struct controldata *control, struct err *err);
 

@@ -29,7 +29,7 @@ static const char standby[] = "pg_control version number:            1300\n"
                               "Bytes per WAL segment:                16777216\n"
                               "Data page checksum version:           1\n";
 
-static char edited[sizeof standby + 64];
+static char edited[sizeof standby + 128];
 
 /* The text above with the first `old` replaced. */
 static const char *with(const char *old, const char *now)
@@ -224,10 +224,55 @@ static void test_a_text_that_was_cut_off_is_refused_anywhere(void **state)
     }
 }
 
+static void test_values_with_a_wrong_checksum_are_not_taken(void **state)
+{
+    static const char *const warnings[] = {
+        "WARNING: Calculated CRC checksum does not match value stored in file.\n",
+        "pg_controldata: warning: calculated CRC checksum does not match value stored in control "
+        "file\n",
+    };
+    struct controldata control;
+    struct err err;
+
+    (void)state;
+    assert_false(controldata_warns(standby));
+    for (size_t i = 0; i < ARRAY_SIZE(warnings); i++) {
+        assert_true(controldata_warns(warnings[i]));
+        assert_int_equal(controldata_parse(with("", warnings[i]), &control, &err), STATUS_CORRUPT);
+    }
+}
+
+static void test_an_identifier_is_known_with_and_without_a_sign(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t identifier;
+        bool is_same;
+    } cases[] = {
+        {"7415036829190013573",  UINT64_C(7415036829190013573), true },
+        {"9487534653230284801",  UINT64_C(9487534653230284801), true },
+        {"-8959209420479266815", UINT64_C(9487534653230284801), true },
+        {"-9223372036854775808", UINT64_C(1) << 63,             true },
+        {"8959209420479266815",  UINT64_C(9487534653230284801), false},
+        {"99999999999999999999", UINT64_MAX,                    false},
+        {"7x",                   7,                             false},
+        {"",                     0,                             false},
+        {NULL,                   0,                             false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        assert_int_equal(
+            controldata_is_identifier(cases[i].text, cases[i].identifier), cases[i].is_same);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_field_is_read),
+        cmocka_unit_test(test_values_with_a_wrong_checksum_are_not_taken),
+        cmocka_unit_test(test_an_identifier_is_known_with_and_without_a_sign),
         cmocka_unit_test(test_the_sure_end_is_the_later_of_redo_and_minimum_recovery),
         cmocka_unit_test(test_a_state_tells_how_the_server_ended_and_what_it_was),
         cmocka_unit_test(test_a_newer_timeline_goes_on_only_if_it_contains_these_files),
