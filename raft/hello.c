@@ -160,10 +160,20 @@ static bool is_ahead(const struct raft *raft, const struct raft_message *message
             (message->last_term == last_term && message->last_index > last_index));
 }
 
-/* No other node can go on in its place, so it goes on with what it has. */
-static bool is_only_voter(const struct raft *raft)
+/* No other node can go on in its place, so it goes on with what it has. That is not true of a
+ * single voter with learners: its machine may be an old copy, and they may have got votes since. */
+static bool is_only_member(const struct raft *raft)
 {
-    return raft_is_voter(raft) && raft_config_voter_count(&raft->config) == 1;
+    return raft_is_voter(raft) && raft->config.count == 1;
+}
+
+/* Nobody but a single voter makes entries. So one that finds newer ones elsewhere is an old copy,
+ * even if the others were restarted and remember nothing of it. */
+static bool is_outlived(const struct raft *raft, const struct raft_message *message)
+{
+    return raft_is_voter(raft) && raft_config_voter_count(&raft->config) == 1 &&
+           raft_config_find(&raft->config, message->from) != NULL && message->cluster_id != 0 &&
+           (message->last_term > raft->hard.term || message->commit_index > raft_last_index(raft));
 }
 
 /*
@@ -215,8 +225,12 @@ void raft_hello_receive_answer(struct raft *raft, const struct raft_message *mes
     if (raft->ahead_ms == 0 && is_ahead(raft, message)) {
         raft->ahead_ms = u64_max(raft->now_ms, 1);
     }
-    if (!is_only_voter(raft) && raft_memory_is_lost(raft, &memory)) {
+    if (!is_only_member(raft) && raft_memory_is_lost(raft, &memory)) {
         raft_lose_memory(raft, RAFT_NOTE_AMNESIA, memory.term, memory.index);
+        return;
+    }
+    if (is_outlived(raft, message)) {
+        raft_lose_memory(raft, RAFT_NOTE_AMNESIA, message->last_term, message->last_index);
         return;
     }
     learn_decided(raft, message);
@@ -321,7 +335,7 @@ static bool has_waited_long_enough(const struct raft *raft)
 static void check_position(struct raft *raft)
 {
     if (raft->position_checked ||
-        !(is_only_voter(raft) || majority_has_answered(raft) || has_waited_long_enough(raft))) {
+        !(is_only_member(raft) || majority_has_answered(raft) || has_waited_long_enough(raft))) {
         return;
     }
     raft->position_checked = true;

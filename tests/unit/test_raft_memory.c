@@ -158,15 +158,52 @@ static void test_what_is_said_to_another_is_not_about_us(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_single_voter_goes_on_with_what_it_has(void **state)
+static void test_a_single_member_goes_on_with_what_it_has(void **state)
+{
+    struct raft_solo *solo = raft_solo_create(1, 0, 2, NULL, 0);
+
+    (void)state;
+    assert_true(raft_position_checked(solo->raft));
+    raft_solo_destroy(solo);
+}
+
+/* Its machine may be a copy from a time when the others had left, and they may vote by now. */
+static void test_a_single_voter_believes_its_learners(void **state)
 {
     struct raft_solo *solo = raft_solo_create(1, 1, 2, NULL, 0);
     const struct raft_message message = remembers(solo, 1, 9, 9, 9);
 
     (void)state;
-    assert_true(raft_position_checked(solo->raft));
+    assert_false(raft_position_checked(solo->raft));
+    raft_solo_receive(solo, &message);
+    assert_true(solo->update.lost_memory);
+    raft_solo_destroy(solo);
+}
+
+static void test_a_single_voter_that_finds_a_newer_term_in_a_log_is_an_old_copy(void **state)
+{
+    struct raft_solo *solo = raft_solo_create(1, 1, 2, NULL, 0);
+    struct raft_message message = remembers(solo, 1, 0, 0, 0);
+
+    (void)state;
+    message.last_index = 2; /* It may have sent this entry before its own disk had it. */
+    message.last_term = 2;
     raft_solo_receive(solo, &message);
     assert_false(solo->update.lost_memory);
+    message.last_term = 3;
+    raft_solo_receive(solo, &message);
+    assert_true(solo->update.lost_memory);
+    raft_solo_destroy(solo);
+}
+
+static void test_a_single_voter_does_not_wait_for_learners_that_are_down(void **state)
+{
+    struct raft_solo *solo = raft_solo_create(1, 1, 2, NULL, 0);
+
+    (void)state;
+    raft_solo_feed(
+        solo, (struct raft_event){.kind = RAFT_EVENT_PEER_LOST, .member_id = raft_solo_id(1)});
+    assert_true(raft_position_checked(solo->raft));
     raft_solo_destroy(solo);
 }
 
@@ -351,7 +388,10 @@ int main(void)
         cmocka_unit_test(test_the_mark_is_believed_by_a_single_voter_too),
         cmocka_unit_test(test_a_persist_marks_what_its_answers_will_say),
         cmocka_unit_test(test_what_is_said_to_another_is_not_about_us),
-        cmocka_unit_test(test_a_single_voter_goes_on_with_what_it_has),
+        cmocka_unit_test(test_a_single_member_goes_on_with_what_it_has),
+        cmocka_unit_test(test_a_single_voter_believes_its_learners),
+        cmocka_unit_test(test_a_single_voter_that_finds_a_newer_term_in_a_log_is_an_old_copy),
+        cmocka_unit_test(test_a_single_voter_does_not_wait_for_learners_that_are_down),
         cmocka_unit_test(test_a_leader_remembers_what_was_acknowledged),
         cmocka_unit_test(test_a_follower_remembers_what_the_leader_tells),
         cmocka_unit_test(test_no_answer_is_no_acknowledgement),
