@@ -300,6 +300,14 @@ static void send_to(struct raft *raft, const struct raft_member *member)
     const uint64_t retry_ms = SNAPSHOT_RETRY_FACTOR * raft->settings.patience_ms;
 
     ASSERT(progress->next_index > progress->match_index);
+    /* If only this member kept the entry after a power cut, nobody could be elected any more: it
+     * would not campaign, and would refuse its vote to the others for their shorter logs. */
+    if (raft_member_is_losing_vote(raft, member)) {
+        if (raft->heartbeat_wanted) {
+            add_append(raft, member, 0);
+        }
+        return;
+    }
     if (progress->mode == PEER_SNAPSHOT) {
         if (raft->heartbeat_wanted) {
             add_append(raft, member, 0); /* Matches always, and says nothing but: I lead. */

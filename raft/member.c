@@ -149,6 +149,38 @@ enum raft_proposal_result raft_member_promote(struct raft *raft, uint64_t id)
     return propose(raft, &config);
 }
 
+enum raft_proposal_result raft_member_demote(struct raft *raft, uint64_t id)
+{
+    const enum raft_proposal_result result = may_change(raft);
+    struct raft_config config = raft->config;
+    const uint32_t position = raft_config_position(&config, id);
+
+    if (result != RAFT_PROPOSAL_TAKEN) {
+        return result;
+    }
+    if (position == config.count || config.members[position].kind != RAFT_MEMBER_VOTER ||
+        id == raft->self) {
+        return RAFT_PROPOSAL_INVALID;
+    }
+    config.members[position].kind = RAFT_MEMBER_LEARNER;
+    return propose(raft, &config);
+}
+
+bool raft_member_is_losing_vote(const struct raft *raft, const struct raft_member *member)
+{
+    const struct raft_member *before;
+    struct raft_config config;
+
+    if (member->kind != RAFT_MEMBER_LEARNER || raft->config.index <= raft->commit_index) {
+        return false;
+    }
+    /* A leader that was restarted may not know yet that the membership before is committed. */
+    raft_member_config_at(raft, raft->config.index - 1, &config);
+    before = raft_config_find(&config, member->id);
+    return before != NULL && before->kind == RAFT_MEMBER_VOTER &&
+           before->incarnation == member->incarnation;
+}
+
 enum raft_proposal_result raft_member_remove(struct raft *raft, uint64_t id)
 {
     const enum raft_proposal_result result = may_change(raft);

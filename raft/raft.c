@@ -550,6 +550,9 @@ static void handle(struct raft *raft, const struct raft_event *event)
     case RAFT_EVENT_PROMOTE:
         update->proposal = raft_member_promote(raft, event->member_id);
         return;
+    case RAFT_EVENT_DEMOTE:
+        update->proposal = raft_member_demote(raft, event->member_id);
+        return;
     case RAFT_EVENT_REMOVE:
         update->proposal = raft_member_remove(raft, event->member_id);
         return;

@@ -184,6 +184,7 @@ enum raft_event_kind {
     RAFT_EVENT_TRANSFER,    /* Hand leadership to `member_id`. */
     RAFT_EVENT_ADD_LEARNER, /* `member` joins. It replaces a member with the same id. */
     RAFT_EVENT_PROMOTE,     /* Learner `member_id` becomes a voter; only when it has caught up. */
+    RAFT_EVENT_DEMOTE,      /* Voter `member_id`, which is not this node, becomes a learner. */
     RAFT_EVENT_REMOVE,      /* `member_id` leaves. */
     /* The bytes of the state machine at `index`, which is applied. The log is then compacted. */
     RAFT_EVENT_SNAPSHOT_TAKEN,

@@ -277,6 +277,9 @@ void raft_member_set_config(struct raft *raft, const struct raft_config *config)
 enum raft_proposal_result raft_member_add_learner(
     struct raft *raft, const struct raft_member *member);
 enum raft_proposal_result raft_member_promote(struct raft *raft, uint64_t id);
+enum raft_proposal_result raft_member_demote(struct raft *raft, uint64_t id);
+/* True if the newest membership takes the vote of this member, and is not committed yet. */
+bool raft_member_is_losing_vote(const struct raft *raft, const struct raft_member *member);
 enum raft_proposal_result raft_member_remove(struct raft *raft, uint64_t id);
 
 /* --- hello.c --- */

@@ -409,6 +409,85 @@ static void test_a_fourth_node_joins_and_one_of_the_old_leaves(void **state)
     raft_cluster_destroy(cluster);
 }
 
+static void test_a_vote_is_taken_only_from_another_voter(void **state)
+{
+    struct raft_solo *solo = leader(3, 1);
+
+    (void)state;
+    assert_int_equal(request(solo, RAFT_EVENT_DEMOTE, 0), RAFT_PROPOSAL_INVALID);
+    assert_int_equal(request(solo, RAFT_EVENT_DEMOTE, 3), RAFT_PROPOSAL_INVALID);
+    assert_int_equal(request(solo, RAFT_EVENT_DEMOTE, 9), RAFT_PROPOSAL_INVALID);
+    assert_int_equal(request(solo, RAFT_EVENT_DEMOTE, 1), RAFT_PROPOSAL_TAKEN);
+    assert_int_equal(kind_of(solo, 1), RAFT_MEMBER_LEARNER);
+    assert_int_equal(raft_config(solo->raft)->count, 4);
+    assert_int_equal(request(solo, RAFT_EVENT_DEMOTE, 2), RAFT_PROPOSAL_BUSY);
+    raft_solo_destroy(solo);
+}
+
+/* The leader sends while its own disk writes, and then the power is cut. */
+static void test_a_vote_that_was_half_taken_stops_no_election(void **state)
+{
+    struct raft_cluster *cluster = raft_cluster_create(2, 5);
+    struct raft_cluster_node *leader_node;
+    struct raft_cluster_node *other;
+
+    (void)state;
+    raft_cluster_start_all(cluster);
+    leader_node = raft_cluster_run_to_leader(cluster, 10000);
+    assert_non_null(leader_node);
+    other = &cluster->nodes[1 - leader_node->number];
+    raft_cluster_run(cluster, 1000);
+    raft_cluster_copy_disk(leader_node);
+    leader_node->disk_stuck = true;
+    assert_int_equal(
+        raft_cluster_request(leader_node, RAFT_EVENT_DEMOTE, other->id).proposal,
+        RAFT_PROPOSAL_TAKEN);
+    raft_cluster_run(cluster, 1000);
+    assert_int_equal(raft_leader(other->raft), leader_node->id);
+    raft_cluster_crash(leader_node);
+    raft_cluster_roll_back(leader_node, true);
+    leader_node->disk_stuck = false;
+    raft_cluster_start(leader_node);
+    raft_cluster_run(cluster, 10000);
+    assert_non_null(raft_cluster_leader(cluster));
+    raft_cluster_destroy(cluster);
+}
+
+static void test_those_that_lost_their_votes_elect_nobody(void **state)
+{
+    struct raft_cluster *cluster = raft_cluster_create(3, 5);
+    struct raft_cluster_node *last;
+    struct raft_cluster_node *first;
+    struct raft_cluster_node *second;
+
+    (void)state;
+    cluster->admits = false;
+    raft_cluster_start_all(cluster);
+    last = raft_cluster_run_to_leader(cluster, 10000);
+    assert_non_null(last);
+    first = &cluster->nodes[(last->number + 1) % 3];
+    second = &cluster->nodes[(last->number + 2) % 3];
+    raft_cluster_crash(first);
+    raft_cluster_request(last, RAFT_EVENT_DEMOTE, first->id);
+    raft_cluster_run(cluster, 500);
+    raft_cluster_request(last, RAFT_EVENT_DEMOTE, second->id);
+    raft_cluster_run(cluster, 500);
+    assert_false(raft_is_voter(second->raft));
+    raft_cluster_crash(second);
+    raft_cluster_crash(last);
+
+    raft_cluster_start(first);
+    raft_cluster_start(second);
+    raft_cluster_run(cluster, 20000);
+    assert_null(raft_cluster_leader(cluster));
+    cluster->admits = true;
+    raft_cluster_start(last);
+    raft_cluster_run(cluster, 5000);
+    assert_ptr_equal(raft_cluster_leader(cluster), last);
+    assert_int_equal(raft_config_voter_count(raft_config_committed(first->raft)), 3);
+    raft_cluster_destroy(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -427,6 +506,9 @@ int main(void)
         cmocka_unit_test(test_who_is_removed_soon_after_the_cluster_was_formed_stays_out),
         cmocka_unit_test(test_who_was_removed_stays_out),
         cmocka_unit_test(test_a_fourth_node_joins_and_one_of_the_old_leaves),
+        cmocka_unit_test(test_a_vote_is_taken_only_from_another_voter),
+        cmocka_unit_test(test_a_vote_that_was_half_taken_stops_no_election),
+        cmocka_unit_test(test_those_that_lost_their_votes_elect_nobody),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
