@@ -7,6 +7,7 @@
 #ifndef PGBATON_CONF_ENV_H
 #define PGBATON_CONF_ENV_H
 
+#include "conf/problem.h"
 #include "conf/table.h"
 #include "conf/tree.h"
 
@@ -44,5 +45,8 @@ bool env_is_role(const struct env_variable *variable);
 
 /* True if the variable contains or names all settings, and is not a setting itself. */
 bool env_is_configuration(const struct env_variable *variable);
+
+/* Checks the map postgresql.environment, which may be NULL. */
+void env_check_variables(const struct node *variables, struct problems *problems);
 
 #endif
