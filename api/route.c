@@ -16,6 +16,7 @@ static const struct route routes[] = {
     {"GET",    "lag",          ROUTE_LAG,               ROUTE_BODY_NONE,     true },
     {"GET",    "forecast",     ROUTE_FORECAST,          ROUTE_BODY_NONE,     true },
     {"GET",    "events",       ROUTE_EVENTS,            ROUTE_BODY_NONE,     true },
+    {"GET",    "ui",           ROUTE_UI,                ROUTE_BODY_NONE,     true },
     {"GET",    "state",        ROUTE_STATE,             ROUTE_BODY_NONE,     true },
     {"GET",    "metrics",      ROUTE_METRICS,           ROUTE_BODY_NONE,     true },
     {"GET",    "failsafe",     ROUTE_FAILSAFE,          ROUTE_BODY_NONE,     true },

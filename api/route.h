@@ -21,6 +21,7 @@ enum route_kind {
     ROUTE_CLUSTER,
     ROUTE_HISTORY,
     ROUTE_LOST,
+    ROUTE_UI,
     ROUTE_LAG,
     ROUTE_FORECAST,
     ROUTE_EVENTS,

@@ -17,6 +17,7 @@
 #include "api/http/kept_sys.h"
 #include "api/passed_json.h"
 #include "api/route.h"
+#include "api/ui.h"
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/clock_sys.h"
@@ -168,12 +169,12 @@ static void make_headers(struct server *server)
     }
 }
 
-/* `body` and `type` may be NULL, `etag` may be empty. */
-static void answer(
+/* `body` and `type` may be NULL, `etag` may be empty. `more` are whole lines of headers. */
+static void answer_with(
     const struct server *server, struct conn *conn, uint32_t code, struct conn_text *body,
-    const char *type, const char *etag)
+    const char *type, const char *etag, const char *more)
 {
-    char headers[HEADERS_SIZE + 512];
+    char headers[HEADERS_SIZE + 512 + sizeof UI_HEADERS];
     struct text text;
 
     text_init(&text, headers, sizeof headers);
@@ -187,9 +188,17 @@ static void answer(
     if (code == 401) {
         text_add(&text, "WWW-Authenticate: Basic realm=\"" PRODUCT_NAME "\"\r\n");
     }
+    text_add(&text, more);
     text_add(&text, server->headers);
     ASSERT(!text_overflowed(&text));
     conn_answer(conn, &(struct conn_answer){.code = code, .headers = headers, .body = body});
+}
+
+static void answer(
+    const struct server *server, struct conn *conn, uint32_t code, struct conn_text *body,
+    const char *type, const char *etag)
+{
+    answer_with(server, conn, code, body, type, etag, "");
 }
 
 /* Takes the body out of `from`. */
@@ -315,6 +324,23 @@ static void answer_view(struct server *server, struct conn *conn, const struct r
     api_health(server->api, &health);
     view = look(server, route, &health);
     answer(server, conn, view->code, view->body, view->type, view->etag);
+}
+
+static void answer_ui(const struct server *server, struct conn *conn, const char *path)
+{
+    const struct ui_file *file = ui_find(path);
+    struct conn_text *body;
+    char *text;
+
+    if (file == NULL) {
+        answer_sentence(server, conn, 404, "the status page has no such file; it is at /ui");
+        return;
+    }
+    text = strdup(file->text);
+    ASSERT(text != NULL);
+    body = conn_text_new(text);
+    answer_with(server, conn, 200, body, file->type, "", UI_HEADERS);
+    conn_text_drop(body);
 }
 
 static void answer_health(
@@ -682,6 +708,9 @@ static void on_request(
     case ROUTE_LIVENESS:
     case ROUTE_READINESS:
         answer_health(server, conn, route, request);
+        return;
+    case ROUTE_UI:
+        answer_ui(server, conn, request->path);
         return;
     default:
         if (route->safe) {

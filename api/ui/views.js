@@ -1,0 +1,132 @@
+// Reads the open views of the node that has served this page. The page knows nothing else.
+
+/**
+ * @typedef {object} Member Of GET /cluster.
+ * @property {string} name
+ * @property {string} role
+ * @property {string} state
+ * @property {string} api_url
+ * @property {string} [host]
+ * @property {number} [port]
+ * @property {number} [timeline]
+ * @property {string} [upstream]
+ * @property {number | "unknown"} [lag]
+ * @property {number | "unknown"} [replay_lag]
+ * @property {string} [problem]
+ * @property {string} [progress]
+ * @property {boolean} [pending_restart]
+ * @property {Record<string, unknown>} [pending_restart_reason]
+ * @property {{schedule: string}} [scheduled_restart]
+ * @property {Record<string, unknown>} [tags]
+ */
+
+/**
+ * @typedef {object} Forecast
+ * @property {"ok" | "risk" | "none" | "no_primary"} state
+ * @property {string | null} primary
+ * @property {string | null} successor
+ * @property {string} text
+ * @property {string | null} reason
+ * @property {string | null} help
+ * @property {number | null} bytes_at_risk
+ * @property {boolean} slots_at_risk
+ * @property {number | null} unarchived_bytes
+ * @property {number} voters
+ * @property {number} nodes_may_fail
+ * @property {{name: string, eligible: boolean, chosen: boolean, text: string}[]} candidates
+ */
+
+/**
+ * @typedef {object} Cluster
+ * @property {string} scope
+ * @property {Member[]} members
+ * @property {string} [problem]
+ * @property {boolean} [pause]
+ * @property {{at: string, to?: string}} [scheduled_switchover]
+ * @property {Forecast} [forecast]
+ * @property {{state: "possible" | "certain", text: string}[]} [losses]
+ */
+
+/**
+ * @typedef {object} State
+ * @property {string} name
+ * @property {string} version
+ * @property {number} time_ms
+ * @property {{number: number}} epoch
+ * @property {{runs: boolean}} lease
+ * @property {{name: string, voter: boolean, fresh: boolean, heard_ago_ms?: number}[]} members
+ */
+
+/**
+ * @typedef {object} ClusterEvent
+ * @property {string} kind
+ * @property {number} time_ms
+ * @property {number | null} epoch
+ * @property {string | null} node
+ * @property {string} text
+ * @property {{label: string, text: string}[]} lines
+ * @property {boolean} [planned]
+ * @property {string | null} [to]
+ * @property {{state: "none" | "possible" | "certain"} | null} [loss]
+ */
+
+/**
+ * @typedef {object} Lag
+ * @property {number} time_ms
+ * @property {number} step_ms
+ * @property {{name: string, receive_lag: (number | null)[], replay_lag: (number | null)[]}[]} members
+ */
+
+/** @typedef {{cluster: Cluster, state: State}} Present */
+/** @typedef {{events: ClusterEvent[], lag: Lag}} Past */
+
+const ANSWER_MS = 3000;
+const NODE = location.pathname.replace(/ui\/?$/, "");
+
+/** The node has answered, but not with the view. */
+export class Refusal extends Error {}
+
+/** @param {string} view */
+async function get(view) {
+    const answer = await fetch(location.origin + NODE + view, {
+        cache: "no-store",
+        signal: AbortSignal.timeout(ANSWER_MS),
+    });
+    if (!answer.ok) {
+        const isSentence = answer.headers.get("Content-Type")?.startsWith("text/plain");
+        throw new Refusal(isSentence ? await answer.text() : `the status is ${answer.status}`);
+    }
+    return answer.json();
+}
+
+/** @returns {Promise<Present>} */
+export async function readPresent() {
+    const [cluster, state] = await Promise.all([get("cluster"), get("state")]);
+    return { cluster, state };
+}
+
+/** @returns {Promise<Past>} */
+export async function readPast() {
+    const [{ events }, lag] = await Promise.all([get("events"), get("lag")]);
+    return { events, lag };
+}
+
+/** @param {Cluster} cluster */
+export function leaderOf(cluster) {
+    return cluster.members.find((member) => member.role.endsWith("leader"));
+}
+
+/**
+ * @param {Member} member
+ * @returns {import("./dom.js").Level}
+ */
+export function levelOf(member) {
+    if (member.state === "unknown" || (member.role !== "witness" && /stopped|crashed|failed/.test(member.state))) {
+        return "wrong";
+    }
+    if (member.problem || member.state === "suspended") {
+        return "warning";
+    }
+    const isUp = ["running", "streaming", "in archive recovery"].includes(member.state);
+    return isUp || member.role === "witness" ? "good" : "busy";
+}

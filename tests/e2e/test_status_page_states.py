@@ -1,0 +1,176 @@
+"""The status page in Chromium, with prepared answers for states that take long to cause.
+
+SCREENSHOTS=folder keeps a picture of each state: wide and light, and on a phone and dark.
+"""
+
+import http.server
+import json
+import math
+import os
+import pathlib
+import threading
+import time
+
+import pytest
+
+import net
+from browser import Browser
+from lab import ROOT
+
+MB = 1 << 20
+MARKUP = "<img src=x onerror=alert(1)>"
+
+
+def member(name, role="quorum_standby", state="streaming", **more):
+    number = name[1:] if name[1:].isdigit() else 9
+    lags = {} if role in ("leader", "witness") else {"lag": 0, "replay_lag": 0, "upstream": "n1"}
+    return {"name": name, "role": role, "state": state, "host": f"10.0.0.{number}", "port": 5432,
+            "api_url": f"http://10.0.0.{number}:8008/patroni", "timeline": 2, **lags, **more}
+
+
+LEADER = member("n1", "leader", "running")
+FORECAST = {
+    "state": "ok", "primary": "n1", "successor": "n2", "reason": None, "help": None,
+    "text": "If n1 is lost now, n2 takes over, and no commit is lost.", "bytes_at_risk": 0,
+    "slots_at_risk": False, "unarchived_bytes": 0, "voters": 3, "nodes_may_fail": 1,
+    "candidates": [{"name": "n2", "text": "takes over"}, {"name": "n3", "text": "may take over"}],
+}
+NOBODY = {**FORECAST, "state": "none", "successor": None, "reason": "all replicas lag too far",
+          "text": "If n1 is lost now, nobody takes over.", "help": "let them catch up",
+          "candidates": [{"name": name, "text": "is 45 MB behind"} for name in ("n2", "n3")]}
+
+
+class Node(http.server.SimpleHTTPRequestHandler):
+    """It is below a path, as behind a proxy."""
+
+    cluster = {}
+
+    def views(self):
+        now = int(time.time() * 1000)
+        members = self.cluster["members"]
+        change = {"kind": "change", "time_ms": now // 60000 * 60000 - 900000, "node": "n1",
+                  "to": "n1", "planned": False, "text": "n1 took over from n3",
+                  "lines": [{"label": "Cause", "text": f"n3 was silent to all {MARKUP}"},
+                            {"label": "Lost", "text": "nothing"}]}
+        clone = {"kind": "clone", "time_ms": now - 3000000, "text": "n2 was cloned", "lines": []}
+        lags = {"n2": [int(9 * MB * math.sin(i / 25) ** 8) for i in range(360)],
+                "n3": [None if 260 < i < 280 else i % 90 * MB // 9 for i in range(300)]}
+        return {
+            "cluster": {"scope": "shop", "forecast": FORECAST, **self.cluster},
+            "state": {"name": "n2", "version": "1", "time_ms": now, "epoch": {"number": 2},
+                      "lease": {"runs": False},
+                      "members": [{"name": each["name"], "voter": True, "heard_ago_ms": 83000,
+                                   "fresh": each["state"] != "unknown"} for each in members]},
+            "events": {"events": [change, clone]},
+            "lag": {"time_ms": now, "step_ms": 10000, "members": [
+                {"name": name, "receive_lag": lag, "replay_lag": [40 * MB]}
+                for name, lag in lags.items()]},
+        }
+
+    def do_GET(self):
+        name = self.path.removeprefix("/behind/")
+        view = self.views().get(name)
+        if view is None:
+            self.directory = str(ROOT / "api/ui")
+            self.path = "/" if name == "ui" else name.removeprefix("ui")
+            super().do_GET()
+            return
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps(view).encode())
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture(scope="module")
+def show():
+    """Opens the page for this answer to GET /cluster."""
+    network = net.Net([])
+    try:
+        with network.inside("client"):
+            server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Node)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        with server, Browser(network) as page:
+            def opened(**cluster):
+                Node.cluster = cluster
+                page.open("about:blank")
+                page.open(f"http://127.0.0.1:{server.server_port}/behind/ui")
+                page.see("#events", "n1 took over")
+                return page
+            yield opened
+            server.shutdown()
+            assert not page.complaints
+    finally:
+        network.close()
+
+
+# The answer, the headline, and texts that the page must have.
+STATES = {
+    "well": ({"members": [LEADER, member("n2"), member("n3", lag=2048)]},
+             "All is well", ["2 replicas stream", "2 kB behind", "takes over", "1 of 3"]),
+    "behind": ({"members": [LEADER, *(member(name, "replica", lag=45 * MB) for name in ("n2", "n3"))],
+                "forecast": NOBODY},
+               "Nobody could take over from n1", ["45 MB behind", "let them catch up"]),
+    "loss": ({"members": [LEADER, member("n2"), member("n3", "replica", "unknown", lag="unknown")],
+              "losses": [{"state": "certain", "text": "1,318 commits of n3 were lost."}]},
+             "Commits were lost", ["pgbatonctl lost --acknowledge", "not heard for 1 min 23 s"]),
+    "no_primary": ({"members": [member("n1", "replica", "unknown"), member("n2", state="running"),
+                                member("n3", state="running")],
+                    "problem": "no node is primary: run `pgbatonctl failover` to accept the loss",
+                    "forecast": {**NOBODY, "state": "no_primary", "text": "Nobody is primary."}},
+                   "There is no primary", ["pgbatonctl failover"]),
+    "paused": ({"members": [LEADER, member("n2")], "pause": True, "scope": "it's; mine"},
+               "The cluster is paused", ["pgbatonctl resume 'it'\\''s; mine'"]),
+    "many": ({"members": [
+        LEADER, member("n2", tags={"clonefrom": True, "site": "Paris"}),
+        member("n3", "replica", upstream="n2", lag=MB, replay_lag=900 * MB, pending_restart=True,
+               pending_restart_reason={"max_connections": {}}),
+        member("n4", "replica", "creating replica", progress="1048576/4194304 kB (25%)"),
+        member("n5", "replica", "start failed", problem="is damaged: `pgbatonctl reinit` helps"),
+        member("n6", "witness", "stopped")]},
+        "n1 is the primary, and 2 things need attention",
+        ["1 GB of 4 GB", "pgbatonctl reinit shop n5", "pgbatonctl restart shop n3 --pending",
+         "replay 900 MB"]),
+    "circle": ({"members": [LEADER, member("n2", upstream="n3"), member("n3", upstream="n2"),
+                            member(MARKUP * 2, api_url="javascript:alert(1)")]},
+               "All is well", [MARKUP]),
+}
+
+
+@pytest.mark.parametrize("name", STATES)
+def test_the_page_names_the_worst_and_fits_each_screen(show, name):
+    cluster, headline, texts = STATES[name]
+    page = show(**cluster)
+    assert page.text("h1") == headline
+    for text in texts:
+        assert text in page.text("main")
+    assert page.count(".node[data-name]") == len(cluster["members"])
+    assert page.count("main img") == 0
+    for size in ((360, 740, "dark"), (1280, 800, "light")):
+        page.look_like(*size)
+        assert page.evaluate("document.documentElement.scrollWidth") <= size[0]
+        if folder := os.environ.get("SCREENSHOTS"):
+            page.screenshot(pathlib.Path(folder, f"{name}-{size[2]}.png"))
+
+
+def test_an_update_keeps_what_the_reader_has_chosen(show):
+    page = show(members=[LEADER, member("n2", pending_restart=True)])
+    page.see("#events", "n3 was silent to all")
+    page.click("#events summary")
+    page.click("button[value=replay_lag]")
+    page.evaluate("getSelection().selectAllChildren(document.querySelector('.command'))")
+    Node.cluster = {"members": [LEADER, member("n2", pending_restart=True, lag=MB)]}
+    page.see("#nodes", "1 MB behind")
+    assert page.count("#events details[open]") == 0
+    assert "40 MB" in page.text(".legend")
+    assert page.evaluate("String(getSelection())") == "pgbatonctl restart shop n2 --pending"
+
+
+def test_a_copy_shows_its_time_left(show):
+    def copied(kilobytes):
+        return [LEADER, member("n2", state="creating replica", progress=f"{kilobytes}/9000 kB")]
+
+    page = show(members=copied(1000))
+    Node.cluster = {"members": copied(2000)}
+    page.see("#work", " left")
