@@ -196,6 +196,7 @@ raft:
 bootstrap:
   dcs:
     ttl: 2
+    synchronous_mode: quorum
     postgresql:
       use_pg_rewind: true
       parameters:
@@ -370,7 +371,9 @@ describe() {
     wanted=$(($(count_running) - 1))
     leaders=$(count "$json" '"role": *"leader"')
     streaming=$(count "$json" '"state": *"streaming"')
-    if [ "$leaders" -eq 1 ] && [ "$streaming" -eq "$wanted" ] && write_port_works; then
+    quorum=$(count "$json" '"role": *"quorum_standby"') # Only these may take over.
+    if [ "$leaders" -eq 1 ] && [ "$streaming" -eq "$wanted" ] && [ "$quorum" -ge "$wanted" ] &&
+        write_port_works; then
         echo complete
     elif [ -z "$json" ]; then
         echo 'no node answers yet'
@@ -415,8 +418,11 @@ show_logs() {
 
 say_what_next() {
     serving=$(primary)
+    watched=$((${serving:-1} % 3 + 1)) # A node that is still there when the primary is killed.
     psql="psql \"host=127.0.0.1 user=postgres dbname=postgres passfile=$demo/pgpass"
     cat <<END
+
+The status page: http://127.0.0.1:$(rest_port "$watched")/ui
 
 Try:
   $(cat "$demo/build")/pgbatonctl -c $demo/n1.yml list
