@@ -58,6 +58,30 @@ bool select_cluster(int argument_count)
     return argument_count > 0;
 }
 
+int select_ask_cluster(struct ctl *ctl, struct select_arguments *arguments, struct node **cluster)
+{
+    const bool has_scope = ctl->settings.scope[0] != '\0';
+    struct err err;
+
+    *cluster = NULL;
+    if (arguments->count > 0) {
+        if (ctl_cluster(ctl, arguments->words[0], cluster, &err) == STATUS_OK) {
+            arguments->words++;
+            arguments->count--;
+            return CTL_OK;
+        }
+        if (!has_scope || *cluster == NULL || member_find(*cluster, arguments->words[0]) == NULL) {
+            return ctl_fail(&err);
+        }
+    }
+    /* Otherwise the command would change whichever cluster answers. */
+    if (!has_scope) {
+        (void)ctl_error("the name of the cluster is missing, and the settings have no scope");
+        return CTL_USAGE;
+    }
+    return ctl_cluster(ctl, NULL, cluster, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+}
+
 int select_members(
     const struct node *cluster, char *const names[], int name_count, const char *role,
     struct selection *selection)

@@ -27,6 +27,20 @@ MUST_CHECK int select_members(
 /* False, with an error, if there is no such role. NULL means any. */
 MUST_CHECK bool select_role(const char *role);
 
+/* The arguments "[CLUSTER] [MEMBER...]" of a command. */
+struct select_arguments {
+    char *const *words;
+    int count;
+};
+
+/*
+ * Asks for the cluster, and takes its name out of the arguments, so that only members are left.
+ * Without a name it is the `scope` of the settings. It prints what is wrong, and returns an exit
+ * status.
+ */
+MUST_CHECK int select_ask_cluster(
+    struct ctl *ctl, struct select_arguments *arguments, struct node **cluster);
+
 /* False, with an error, if a command that needs the name of the cluster has no argument. */
 MUST_CHECK bool select_cluster(int argument_count);
 

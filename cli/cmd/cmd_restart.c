@@ -243,19 +243,19 @@ static int send_restart(
                                             : rolling_send(ctl, selection, &call);
 }
 
-static int run(struct ctl *ctl, char *const arguments[], int count, struct restart *restart)
+static int run(struct ctl *ctl, struct select_arguments arguments, struct restart *restart)
 {
     struct node *cluster = NULL;
     struct selection selection;
-    struct err err;
-    int status;
+    int status = select_ask_cluster(ctl, &arguments, &cluster);
 
-    if (ctl_cluster(ctl, arguments[0], &cluster, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    if (status != CTL_OK) {
+        return status;
     }
     status = show_members(ctl, cluster, ROWS_PRETTY, false);
     if (status == CTL_OK) {
-        status = select_members(cluster, arguments + 1, count - 1, restart->role, &selection);
+        status =
+            select_members(cluster, arguments.words, arguments.count, restart->role, &selection);
     }
     status = status != CTL_OK ? status : prepare(restart, cluster, &selection);
     return status != CTL_OK || selection.count == 0
@@ -265,7 +265,7 @@ static int run(struct ctl *ctl, char *const arguments[], int count, struct resta
 
 int cmd_restart(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "restart [OPTION]... CLUSTER [MEMBER...]";
+    static const char usage[] = "restart [OPTION]... [CLUSTER] [MEMBER...]";
     struct restart restart = {.force = false};
     const struct options_spec specs[] = {
         OPTION_VALUE(
@@ -290,8 +290,8 @@ int cmd_restart(struct ctl *ctl, int argc, char **argv)
     const enum options_result result =
         options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
 
-    if (result != OPTIONS_OK || !select_cluster(argc - first)) {
+    if (result != OPTIONS_OK) {
         return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
     }
-    return run(ctl, argv + first, argc - first, &restart);
+    return run(ctl, (struct select_arguments){argv + first, argc - first}, &restart);
 }

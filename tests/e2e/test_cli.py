@@ -390,7 +390,7 @@ def test_bash_completes_what_the_help_names(cluster, words, expected):
 
 
 @pytest.mark.parametrize("words, text", [
-    (["restart", "n2", "--force"], '"n2" is a member, not a cluster; the cluster is "demo"'),
+    (["pause", "n2"], '"n2" is a member, not a cluster; the cluster is "demo"'),
     (["edit-config", "ttl=5"], "write -s ttl=5"),
     (["switchover", "demo", "n2", "--force"], "write --candidate n2"),
     (["switchover", "--candidate", "--force"], "--candidate needs a value"),
@@ -402,7 +402,7 @@ def test_bash_completes_what_the_help_names(cluster, words, expected):
     (["reinit", "demo", "--force"], "No member was named"),
     (["restart", "demo", "-r", "boss"], "the roles are leader, primary"),
     (["dsn", "-r", "boss"], "the roles are leader, primary"),
-    (["restart", "--force"], "the name of the cluster is missing"),
+    (["restart", "other", "--force"], 'the nodes belong to cluster "demo", not "other"'),
     (["list", "-f", "xml"], "give pretty, tsv, json or yaml"),
     (["-d", "etcd://h:2379", "list"], "give the address of a node"),
     (["list", "-c", "x.yml"], "-c belongs before the command"),
@@ -733,6 +733,24 @@ def test_restart_begins_with_replicas_and_waits_until_each_streams(cluster):
     assert out.endswith("Success: restart on member n2\nSuccess: restart on member n3\n"
                         "Success: restart on member n1\n")
     assert cluster["n1"].body("POST /restart") == {}
+
+
+@pytest.mark.parametrize("words, changes", [
+    (["restart"], ["n2 /restart", "n3 /restart", "n1 /restart"]),
+    (["restart", "n3"], ["n3 /restart"]),
+])
+def test_the_name_of_the_cluster_defaults_to_the_scope(cluster, words, changes):
+    for call in ("POST /restart", "POST /reload", "POST /reinitialize", "DELETE /restart"):
+        cluster.answer_all(call, 200, "done")
+    cluster.answer_all("GET /patroni", 200, STREAMING)
+    cluster.view["members"][2]["scheduled_restart"] = {"schedule": "2030-01-01T00:00:00+00:00"}
+    well(cluster.ctl(*words, "--force"))
+    assert cluster.changes == changes
+    for scope, why in (("scope: other\n", 'not "other"'), ("", "cluster")):
+        cluster.settings.write_text(f"{scope}ctl:\n  hosts: {cluster['n2'].url}\n")
+        result = cluster.ctl(*words, "--force")
+        assert result.returncode != 0 and why in result.stderr
+    assert cluster.changes == changes
 
 
 def test_replicas_that_had_to_wait_for_the_leader_are_restarted_again(cluster):
