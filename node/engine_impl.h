@@ -10,7 +10,7 @@
 #include "node/engine.h"
 #include "raft/driver.h"
 
-#define ENGINE_FRAME_BYTES (512u * 1024)
+#define ENGINE_FRAME_BYTES (768u * 1024)
 
 /* Calls an observer's function, unless it is NULL. */
 #define ENGINE_TELL(engine, function, ...)                         \

@@ -147,11 +147,14 @@ const struct driver_ops engine_driver_ops = {
 static bool is_snapshot_due(const struct engine *engine, uint64_t applied_index)
 {
     const struct raft *raft = engine->raft;
+    /* A few large entries fill the log, so only a snapshot that was not taken makes the next wait.
+     */
+    const bool was_taken = raft_snapshot(raft)->index >= engine->snapshot_index;
 
     return (raft_log_entries(raft) >= engine->snapshot_entries ||
             raft_log_bytes(raft) >= RAFT_LOG_BYTES_MAX / 2) &&
            applied_index > raft_snapshot(raft)->index &&
-           applied_index >= engine->snapshot_index + SNAPSHOT_AGAIN_ENTRIES;
+           (was_taken || applied_index >= engine->snapshot_index + SNAPSHOT_AGAIN_ENTRIES);
 }
 
 static void take_snapshot(struct engine *engine)

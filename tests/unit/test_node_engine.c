@@ -602,6 +602,24 @@ static void test_nothing_comes_of_an_event_after_the_end(void **state)
     assert_int_equal(lab.ended_count, 1);
 }
 
+static void test_the_largest_configuration_can_be_changed_again_and_again(void **state)
+{
+    static char text[CLUSTER_CONFIG_SIZE];
+    const uint64_t version = ha_cluster(ha())->config_version;
+
+    (void)state;
+    memset(text, ' ', sizeof text - 1);
+    for (uint64_t i = 1; i <= 30; i++) {
+        ask_for_config(i, text, sizeof text - 1);
+        run(10);
+        assert_int_equal(ha_cluster(ha())->config_version, version + i);
+    }
+    start_engine();
+    run(8000);
+    assert_int_equal(ha_cluster(ha())->config_version, version + 30);
+    assert_string_equal(ha_cluster(ha())->config, text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -633,6 +651,9 @@ int main(void)
             test_an_entry_that_is_not_understood_is_skipped, set_up_leader, tear_down),
         cmocka_unit_test_setup_teardown(
             test_nothing_comes_of_an_event_after_the_end, set_up_leader, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_the_largest_configuration_can_be_changed_again_and_again, set_up_leader,
+            tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
