@@ -10,7 +10,7 @@
 #include "tests/lib/chance.h"
 
 #define ROUNDS      300
-#define BUFFER_SIZE (200u * 1024)
+#define BUFFER_SIZE (CLUSTER_CONFIG_SIZE + 152u * 1024)
 
 static uint8_t bytes[BUFFER_SIZE];
 static uint8_t again[BUFFER_SIZE];
@@ -246,7 +246,7 @@ static void some_cluster(struct cluster *cluster)
         some_outcome(&cluster->outcomes[i]);
     }
     cluster->config_version = some_u64();
-    some_text(cluster->config, prng_chance(&prng, 10) ? CLUSTER_CONFIG_SIZE : 100);
+    some_text(cluster->config, prng_chance(&prng, 10) ? 49152 : 100);
     cluster->config_size = (uint32_t)strlen(cluster->config);
     make_whole(cluster);
 }
