@@ -225,7 +225,11 @@ static void add_reasons(
         const char *old_value = member_field(reason, "old_value");
         const char *new_value = member_field(reason, "new_value");
 
-        text_addf(out, "%s%s: ", reason == reasons->first ? "" : separator, reason->key);
+        text_addf(out, "%s%s", reason == reasons->first ? "" : separator, reason->key);
+        if (old_value[0] == '\0' && new_value[0] == '\0') {
+            continue; /* "and 3 more" */
+        }
+        text_add(out, ": ");
         if (cut_long && strlen(old_value) + strlen(new_value) + 2 > REASON_MAX) {
             text_add(out, "[hidden - too long]");
         } else {
