@@ -13,6 +13,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "conf/compat.h"
+#include "conf/env.h"
 #include "conf/hba.h"
 #include "conf/options.h"
 #include "conf/pgparams.h"
@@ -20,7 +21,6 @@
 #include "conf/role.h"
 
 #define RAFT_PASSWORD_LEAST 16 /* Characters. */
-#define LONG_TTL_MS         10000
 
 /* Patroni's marker in pg_stat_replication for "no synchronous standby". */
 #define RESERVED_NAME "__patroni_strict_sync_replica_placeholder__"
@@ -676,6 +676,7 @@ static void check_postgresql(
         check == CONF_CHECK_STRICT, problems);
     pgparams_check_local(
         conf->postgresql.recovery_conf, NULL, check == CONF_CHECK_STRICT, problems);
+    env_check_variables(conf->postgresql.environment, problems);
     hba_check_form(conf->root, problems);
     hba_check(conf, check == CONF_CHECK_STRICT, problems);
 }
@@ -884,13 +885,6 @@ void conf_check_new(const struct conf *conf, struct tree *tree, struct problems 
 
         conf_dynamic_read(&dynamic, tree, conf->bootstrap.dcs, problems);
         conf_dynamic_check_slots(&dynamic, problems);
-        /* Samples of Patroni have 30 seconds, which a store needs and this cluster does not. */
-        if (dynamic.ttl_ms >= LONG_TTL_MS) {
-            problem_warning(
-                problems, tree_get(conf->bootstrap.dcs, "ttl"),
-                "a lost primary is replaced only after this time; without this line it takes about "
-                "two seconds");
-        }
     }
 }
 

@@ -229,6 +229,7 @@ struct conf_postgresql {
     const char *data_dir;
     const char *config_dir; /* If it is absent, it is data_dir. */
     const char *pgpass;
+    const struct node *environment; /* Map of texts; NULL: none. */
     struct conf_user superuser;
     struct conf_user replication;
     struct conf_user rewind_user; /* The superuser if it has no username. */
@@ -320,6 +321,7 @@ struct conf_standby_cluster {
 struct conf_dynamic {
     const struct node *root;
     int64_t ttl_ms;
+    int64_t retry_timeout_ms;
     int64_t maximum_lag_on_failover_bytes;
     int64_t max_timelines_history;    /* 0: all. */
     int64_t primary_start_timeout_ms; /* If it is absent, it is master_start_timeout. */

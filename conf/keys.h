@@ -356,6 +356,8 @@
       "/var/lib/postgresql/.pgpass_pgbaton", RESTART,                                             \
       "The daemon writes this password file for programs that connect. The default is data_dir "  \
       "with .pgpass at its end, or pgpass in raft.data_dir if the daemon may not write there.")   \
+    X("environment", "", MAP, environment, "", NULL, "{WALG_S3_PREFIX: \"s3://backups\"}",        \
+      RESTART, "The daemon sets these variables for PostgreSQL, its programs and your commands.") \
     KEYS_USER(X, superuser, superuser, "SUPERUSER", "postgres")                                   \
     KEYS_USER(X, replication, replication, "REPLICATION", "replicator")                           \
     KEYS_USER(X, rewind, rewind_user, "REWIND", "rewind")
@@ -469,8 +471,9 @@
       "this time. More than an hour counts as an hour.")                                           \
     X("loop_wait", "", SECONDS, root, "", "10", NULL, IGNORED,                                     \
       "The daemon looks at PostgreSQL once a second, and it reacts to changes at once.")           \
-    X("retry_timeout", "", SECONDS, root, "", "10", NULL, IGNORED,                                 \
-      "There is no external store whose answers the daemon could wait for.")                       \
+    X("retry_timeout", "", SECONDS, retry_timeout_ms, "0..", "10", NULL, RELOAD,                   \
+      "A primary without a majority is frozen, and waits this long for one. Then it is killed. "   \
+      "0: it is stopped at once.")                                                                 \
     X("maximum_lag_on_failover", "", BYTES, maximum_lag_on_failover_bytes, "0..", "1048576", NULL, \
       RELOAD, "A replica that is further behind is not promoted.")                                 \
     X("maximum_lag_on_syncnode", "", BYTES, maximum_lag_on_syncnode_bytes, "-1..", "-1", NULL,     \

@@ -63,6 +63,14 @@ static bool is_secret_name(const char *name)
            text_ends_with(name, "secret") || text_equal(name, "auth");
 }
 
+/* Any variable may be the key of a storage. */
+static bool is_secret(const struct node *node)
+{
+    const char *section = node->parent == NULL ? NULL : node->parent->key;
+
+    return is_secret_name(node->key) || (section != NULL && text_equal(section, "environment"));
+}
+
 static bool has_password(const struct node *root, const char *path)
 {
     struct tree_walk walk;
@@ -474,8 +482,7 @@ static void hide_secrets(struct node *root)
 
     tree_walk_init(&walk, root);
     while (tree_walk_next(&walk)) {
-        if (walk.node->key != NULL && node_text(walk.node) != NULL &&
-            is_secret_name(walk.node->key)) {
+        if (walk.node->key != NULL && node_text(walk.node) != NULL && is_secret(walk.node)) {
             struct node *secret = tree_child_mutable(walk.node->parent, walk.node->key);
 
             secret->kind = NODE_STRING;

@@ -399,7 +399,8 @@ static void read_key(
  */
 static bool was_any_value_taken(const char *path)
 {
-    static const char *const names[] = {"vip", "vip_interface", "pgbouncer", "tags.novote"};
+    static const char *const names[] = {
+        "vip", "vip_interface", "pgbouncer", "tags.novote", "retry_timeout"};
     static const char *const endings[] = {
         ".sslmode", ".sslnegotiation", ".gssencmode", ".channel_binding"};
     bool found = text_starts_with(path, "pgbouncer.");
