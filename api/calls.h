@@ -19,6 +19,7 @@ struct api {
     struct ha_view view;
     struct ha_health health;
     struct api_raft raft;
+    char *earlier_history; /* See history_json.h. */
     struct lag lag;
 };
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/history_json.h"
 #include "api/route.h"
 #include "base/assert.h"
 #include "base/attr.h"
@@ -54,6 +55,7 @@ struct api *api_create(const struct api_ops *ops, void *owner, const struct conf
     api->ops = ops;
     api->owner = owner;
     api->conf = conf;
+    api->earlier_history = history_read_earlier(conf->raft.data_dir);
     return api;
 }
 
@@ -64,6 +66,9 @@ void api_set_conf(struct api *api, const struct conf *conf)
 
 void api_destroy(struct api *api)
 {
+    if (api != NULL) {
+        free(api->earlier_history);
+    }
     free(api);
 }
 
