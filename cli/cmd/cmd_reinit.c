@@ -30,19 +30,16 @@ static int confirm(const char *action, const struct selection *selection, bool f
 }
 
 /* Asks for the cluster and shows it, as every command does that is about to change something. */
-static int get_and_show(struct ctl *ctl, const char *name, struct node **cluster)
+static int get_and_show(struct ctl *ctl, struct select_arguments *arguments, struct node **cluster)
 {
-    struct err err;
+    const int status = select_ask_cluster(ctl, arguments, cluster);
 
-    if (ctl_cluster(ctl, name, cluster, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    return show_members(ctl, *cluster, ROWS_PRETTY, false);
+    return status != CTL_OK ? status : show_members(ctl, *cluster, ROWS_PRETTY, false);
 }
 
 int cmd_reload(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "reload [OPTION]... CLUSTER [MEMBER...]";
+    static const char usage[] = "reload [OPTION]... [CLUSTER] [MEMBER...]";
     static const struct each_meaning meanings[] = {
         {200, true, "No changes to apply on member",      NULL},
         {202, true, "Reload request received for member", NULL},
@@ -65,13 +62,15 @@ int cmd_reload(struct ctl *ctl, int argc, char **argv)
     int status;
     const enum options_result result =
         options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    struct select_arguments arguments;
 
-    if (result != OPTIONS_OK || !select_cluster(argc - first)) {
+    if (result != OPTIONS_OK) {
         return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
     }
-    status = get_and_show(ctl, argv[first], &cluster);
+    arguments = (struct select_arguments){argv + first, argc - first};
+    status = get_and_show(ctl, &arguments, &cluster);
     if (status == CTL_OK) {
-        status = select_members(cluster, argv + first + 1, argc - first - 1, role, &selection);
+        status = select_members(cluster, arguments.words, arguments.count, role, &selection);
     }
     status = status != CTL_OK ? status : confirm("reload", &selection, force);
     return status != CTL_OK ? status : each_send(ctl, &selection, &call);
@@ -268,7 +267,7 @@ static int reinit_selected(
 
 int cmd_reinit(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "reinit [OPTION]... CLUSTER [MEMBER...]";
+    static const char usage[] = "reinit [OPTION]... [CLUSTER] [MEMBER...]";
     struct reinit reinit = {.force = false};
     const struct options_spec specs[] = {
         OPTION_FLAG("force", 0, &reinit.force, "do not ask, and cancel what the member is doing"),
@@ -281,14 +280,16 @@ int cmd_reinit(struct ctl *ctl, int argc, char **argv)
     int status;
     const enum options_result result =
         options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    struct select_arguments arguments;
 
-    if (result != OPTIONS_OK || !select_cluster(argc - first)) {
+    if (result != OPTIONS_OK) {
         return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
     }
-    status = get_and_show(ctl, argv[first], &cluster);
+    arguments = (struct select_arguments){argv + first, argc - first};
+    status = get_and_show(ctl, &arguments, &cluster);
     if (status == CTL_OK) {
-        status = select_for_reinit(
-            cluster, argv + first + 1, argc - first - 1, reinit.force, &selection);
+        status =
+            select_for_reinit(cluster, arguments.words, arguments.count, reinit.force, &selection);
     }
     status = status != CTL_OK ? status : confirm("reinitialize", &selection, reinit.force);
     return status != CTL_OK ? status : reinit_selected(ctl, &selection, &reinit);
@@ -356,7 +357,7 @@ static int flush_switchover(struct ctl *ctl, const struct node *cluster)
 
 int cmd_flush(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "flush [OPTION]... CLUSTER [MEMBER...] restart|switchover";
+    static const char usage[] = "flush [OPTION]... [CLUSTER] [MEMBER...] restart|switchover";
     const char *role = NULL;
     bool force = false;
     const struct options_spec specs[] = {
@@ -364,19 +365,22 @@ int cmd_flush(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
     };
     struct node *cluster = NULL;
-    struct err err;
+    struct select_arguments arguments;
     int first;
+    int status;
     const enum options_result result =
         options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
-    const char *target = result == OPTIONS_OK && argc - first >= 2 ? argv[argc - 1] : "";
+    const char *target = result == OPTIONS_OK && argc - first >= 1 ? argv[argc - 1] : "";
     const bool restart = text_equal(target, "restart");
 
     if (!restart && !text_equal(target, "switchover")) {
         return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
     }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    arguments = (struct select_arguments){argv + first, argc - first - 1};
+    status = select_ask_cluster(ctl, &arguments, &cluster);
+    if (status != CTL_OK) {
+        return status;
     }
-    return restart ? flush_restart(ctl, cluster, argv + first + 1, argc - first - 2, role, force)
+    return restart ? flush_restart(ctl, cluster, arguments.words, arguments.count, role, force)
                    : flush_switchover(ctl, cluster);
 }
