@@ -33,7 +33,7 @@
 #define AGAIN_MS     20    /* Until a change is handled again that came too early. */
 #define REPEAT_MS    10000 /* For how long it is: each try may take a second. */
 #define BACKLOG_MIN  1024
-#define LOGIN_SIZE   512
+#define LOGIN_SIZE   2048
 #define HEADERS_SIZE 4096u
 
 #define NOT_NOW "this is not possible now, because the daemon is stopping"
@@ -679,7 +679,7 @@ static void change(
     if (verdict != AUTH_OK) {
         answer_sentence(server, conn, auth_code(verdict), auth_text(verdict));
     } else if (request->body_bytes > SERVER_BODY_MAX) {
-        answer_sentence(server, conn, 413, "the body is larger than 64 KiB");
+        answer_sentence(server, conn, 413, "the body is larger than 1 MiB");
     } else if (!is_meant(server, request)) {
         answer_misdirected(server, conn);
     } else {

@@ -14,8 +14,8 @@
 #include "api/api.h"
 #include "base/status.h"
 
-#define SERVER_BODY_MAX    65536u /* bytes; more is answered with 413. */
-#define SERVER_PENDING_MAX 64     /* Answers that wait; one more is answered with 503. */
+#define SERVER_BODY_MAX    1048576u /* bytes; more is answered with 413. */
+#define SERVER_PENDING_MAX 64       /* Answers that wait; one more is answered with 503. */
 
 struct server;
 
