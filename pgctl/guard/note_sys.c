@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/clock_sys.h"
+#include "base/journal_sys.h"
 #include "base/log.h"
 #include "base/name.h"
 #include "base/text.h"
@@ -34,6 +35,7 @@ static void add_line(enum log_level level, const char *message)
 
     (void)localtime_r(&seconds, &local);
     text_init(&text, line, sizeof line - 1); /* Leaves room for the end of the line. */
+    text_add(&text, log_priority(level));
     text_addf(
         &text, "%04d-%02d-%02d %02d:%02d:%02d,%03u %s: " GUARD_NAME ": %s", local.tm_year + 1900,
         local.tm_mon + 1, local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec,
@@ -51,6 +53,7 @@ void note_open(void)
 
     tzset();
     is_file = fstat(STDERR_FILENO, &info) == 0 && S_ISREG(info.st_mode);
+    log_set_journal(journal_reads_stderr());
     log_set_sink(add_line);
 }
 
