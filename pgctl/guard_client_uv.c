@@ -123,6 +123,8 @@ static void deliver(struct guard_client *client, const struct guard_message *mes
     case GUARD_START:
     case GUARD_PROMOTED:
     case GUARD_RENEW:
+    case GUARD_HOLD:
+    case GUARD_THAW:
     case GUARD_STOP:
     case GUARD_WATCHDOG:
     case GUARD_SHUTDOWN:
@@ -372,6 +374,20 @@ uint32_t guard_client_renew(
     struct guard_message message = {
         .type = GUARD_RENEW, .renew = {.epoch = epoch, .deadline = deadline}
     };
+
+    return request(client, &message);
+}
+
+uint32_t guard_client_hold(struct guard_client *client, const struct guard_hold *hold)
+{
+    struct guard_message message = {.type = GUARD_HOLD, .hold = *hold};
+
+    return request(client, &message);
+}
+
+uint32_t guard_client_thaw(struct guard_client *client, const struct guard_thaw *thaw)
+{
+    struct guard_message message = {.type = GUARD_THAW, .thaw = *thaw};
 
     return request(client, &message);
 }

@@ -113,6 +113,8 @@ uint32_t guard_client_promoted(
     struct guard_client *client, uint64_t epoch, struct guard_deadline deadline);
 uint32_t guard_client_renew(
     struct guard_client *client, uint64_t epoch, struct guard_deadline deadline);
+uint32_t guard_client_hold(struct guard_client *client, const struct guard_hold *hold);
+uint32_t guard_client_thaw(struct guard_client *client, const struct guard_thaw *thaw);
 uint32_t guard_client_stop(struct guard_client *client, enum guard_stop_mode mode);
 uint32_t guard_client_watchdog(struct guard_client *client, const struct guard_watchdog *watchdog);
 uint32_t guard_client_limit(struct guard_client *client, uint64_t lease_ms);

@@ -161,6 +161,18 @@ static void walk_exit_status(struct codec *codec, int32_t *exit_status)
     memcpy(exit_status, &bits, sizeof bits);
 }
 
+static void walk_freeze(struct codec *codec, struct guard_freeze *freeze)
+{
+    if (codec->in != NULL && codec->at == codec->size) {
+        return; /* The status of an older guard ends before it. */
+    }
+    walk_bool(codec, &freeze->possible);
+    walk_bool(codec, &freeze->is_frozen);
+    walk_bool(codec, &freeze->by_clock);
+    walk_u64(codec, &freeze->number);
+    walk_u64(codec, &freeze->since_ms);
+}
+
 static void walk_status(struct codec *codec, struct guard_status *status)
 {
     walk_u32(codec, &status->guard_pid);
@@ -187,6 +199,7 @@ static void walk_status(struct codec *codec, struct guard_status *status)
     WALK_ENUM(codec, status->watchdog_state, guard_watchdog_state, GUARD_WATCHDOG_IS_FAILED);
     walk_u32(codec, &status->watchdog_timeout_s);
     walk_string(codec, status->watchdog_text, sizeof status->watchdog_text);
+    walk_freeze(codec, &status->freeze);
 }
 
 static void walk_refused(struct codec *codec, struct guard_refused *refused)
@@ -228,6 +241,15 @@ static bool walk_body(struct codec *codec, struct guard_message *message)
     case GUARD_RENEW:
         walk_u64(codec, &message->renew.epoch);
         walk_deadline(codec, &message->renew.deadline);
+        return true;
+    case GUARD_HOLD:
+        walk_u64(codec, &message->hold.epoch);
+        walk_deadline(codec, &message->hold.until);
+        return true;
+    case GUARD_THAW:
+        walk_u64(codec, &message->thaw.epoch);
+        walk_u64(codec, &message->thaw.freeze);
+        walk_deadline(codec, &message->thaw.deadline);
         return true;
     case GUARD_STOP:
         WALK_ENUM(codec, message->stop.mode, guard_stop_mode, GUARD_STOP_KILL);

@@ -48,6 +48,8 @@
     X(LIMIT, 11, "limit")          \
     X(FREE, 12, "free")            \
     X(ADDRESS, 13, "address")      \
+    X(HOLD, 14, "hold")            \
+    X(THAW, 15, "thaw")            \
     X(STATUS, 64, "status report") \
     X(ACK, 65, "ack")              \
     X(REFUSED, 66, "refused")
@@ -81,7 +83,9 @@ enum guard_type {
     X(UNKNOWN, "the guard does not know this request")                            \
     X(FREED, "this pause is over for the guard")                                  \
     X(ENDED_BEFORE, "PostgreSQL had ended before this pause")                     \
-    X(ADDRESS, "the address cannot be set")
+    X(ADDRESS, "the address cannot be set")                                       \
+    X(NOT_FROZEN, "PostgreSQL is not frozen")                                     \
+    X(FROZEN_AGAIN, "the clock has jumped since the daemon heard of the freeze")
 
 enum guard_refusal {
 #define X(code, text) GUARD_REFUSAL_##code,
@@ -119,7 +123,8 @@ enum guard_watchdog_state {
     GUARD_WATCHDOG_IS_FAILED, /* It is wanted but does not work, or it could not be fed. */
 };
 
-/* What PostgreSQL is doing, as the guard sees it. */
+/* What PostgreSQL is doing, as the guard sees it. An older daemon cannot read a status with a new
+ * phase, so a frozen server is ARMED, and `struct guard_freeze` says the rest. */
 enum guard_phase {
     GUARD_PHASE_IDLE,     /* Nothing runs. */
     GUARD_PHASE_STANDBY,  /* It runs without a deadline and must not be writable. */
@@ -169,6 +174,24 @@ struct guard_promoted {
 
 struct guard_renew {
     uint64_t epoch;
+    struct guard_deadline deadline;
+};
+
+/*
+ * With a hold the guard freezes PostgreSQL where it would stop it: at the fence, and at once if the
+ * wall clock jumps. The hold has the times of a lease. At its fence a frozen server is killed, and
+ * at its end the kernel's timer is due. A fence of 0 ends the hold now. So does every STOP.
+ */
+struct guard_hold {
+    uint64_t epoch;
+    struct guard_deadline until;
+};
+
+/* Rule 37: the only way out of a freeze but SIGKILL. The round of this lease was sent after the
+ * daemon had heard of the freeze with this number. A higher epoch is armed, as by PROMOTED. */
+struct guard_thaw {
+    uint64_t epoch;
+    uint64_t freeze;
     struct guard_deadline deadline;
 };
 
@@ -230,6 +253,15 @@ struct guard_address {
     } items[GUARD_ADDRESSES_MAX];
 };
 
+/* All of it is 0 in the status of an older guard, which knows neither HOLD nor THAW. */
+struct guard_freeze {
+    bool possible;     /* PostgreSQL has a cgroup that can be frozen, or the next start would. */
+    bool is_frozen;    /* It may still be thawed. */
+    bool by_clock;     /* The wall clock has jumped. Otherwise the fence has come. */
+    uint64_t number;   /* Of the newest freeze. Each jump of the clock counts as a new one. */
+    uint64_t since_ms; /* When it was last frozen. */
+};
+
 struct guard_status {
     uint32_t guard_pid;
     uint32_t server_pid; /* Of the postmaster; 0 if there is none. */
@@ -255,6 +287,7 @@ struct guard_status {
     enum guard_watchdog_state watchdog_state;
     uint32_t watchdog_timeout_s;        /* The timeout of the device; 0: it is not open. */
     char watchdog_text[GUARD_TEXT_MAX]; /* Why it failed, or what is unusual. It may be empty. */
+    struct guard_freeze freeze;
 };
 
 struct guard_ack {
@@ -275,6 +308,8 @@ struct guard_message {
         struct guard_start start;
         struct guard_promoted promoted;
         struct guard_renew renew;
+        struct guard_hold hold;
+        struct guard_thaw thaw;
         struct guard_stop stop;
         struct guard_watchdog watchdog;
         struct guard_adopt adopt;

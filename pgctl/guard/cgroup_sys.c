@@ -54,31 +54,6 @@ static bool find_own(char *path, size_t size)
     return found;
 }
 
-/* Removes what guards left behind that were killed, as far as it is empty. */
-static void remove_stale(const char *parent)
-{
-    static const char prefix[] = PRODUCT_NAME "-";
-    DIR *dir = opendir(parent);
-    const struct dirent *entry;
-
-    if (dir == NULL) {
-        return;
-    }
-    while ((entry = readdir(dir)) != NULL) {
-        char *end;
-        long pid;
-
-        if (!text_starts_with(entry->d_name, prefix)) {
-            continue;
-        }
-        pid = strtol(entry->d_name + sizeof prefix - 1, &end, 10);
-        if (pid > 0 && *end == '\0' && kill((pid_t)pid, 0) == -1 && errno == ESRCH) {
-            (void)unlinkat(dirfd(dir), entry->d_name, AT_REMOVEDIR);
-        }
-    }
-    (void)closedir(dir);
-}
-
 /* A process that was reaped may stay in its cgroup for a moment. */
 static void remove_cgroup(const char *path)
 {
@@ -89,14 +64,77 @@ static void remove_cgroup(const char *path)
     }
 }
 
-static int open_below(const char *dir, const char *name)
+static int open_below(const char *dir, const char *name, int flags)
 {
     char path[PATH_MAX];
     struct text text;
 
     text_init(&text, path, sizeof path);
     text_addf(&text, "%s/%s", dir, name);
-    return text_overflowed(&text) ? -1 : open(path, O_WRONLY | O_CLOEXEC);
+    return text_overflowed(&text) ? -1 : open(path, flags | O_CLOEXEC);
+}
+
+static bool is_frozen(const char *path)
+{
+    const int fd = open_below(path, "cgroup.freeze", O_RDONLY);
+    char state = '0';
+
+    if (fd != -1) {
+        (void)!read(fd, &state, 1);
+        (void)close(fd);
+    }
+    return state == '1';
+}
+
+/* What runs there may be something that PostgreSQL has started and left, such as a backup. */
+static void remove_stale_one(const char *path)
+{
+    int fd;
+
+    if (!is_frozen(path)) {
+        (void)rmdir(path); /* It fails unless it is empty. */
+        return;
+    }
+    fd = open_below(path, "cgroup.kill", O_WRONLY);
+    if (fd == -1 || write(fd, "1", 1) != 1) {
+        log_error("could not kill the frozen processes in \"%s\": %s", path, strerror(errno));
+    } else {
+        log_warning("killed what an earlier guard had left frozen in \"%s\"", path);
+        remove_cgroup(path);
+    }
+    if (fd != -1) {
+        (void)close(fd);
+    }
+}
+
+/* Removes what guards left behind that were killed. One of them may have had our pid. */
+static void remove_stale(const char *parent)
+{
+    static const char prefix[] = PRODUCT_NAME "-";
+    DIR *dir = opendir(parent);
+    const struct dirent *entry;
+
+    if (dir == NULL) {
+        return;
+    }
+    while ((entry = readdir(dir)) != NULL) {
+        char path[PATH_MAX];
+        struct text text;
+        char *end;
+        long pid;
+
+        if (!text_starts_with(entry->d_name, prefix)) {
+            continue;
+        }
+        pid = strtol(entry->d_name + sizeof prefix - 1, &end, 10);
+        text_init(&text, path, sizeof path);
+        text_addf(&text, "%s/%s", parent, entry->d_name);
+        if (pid > 0 && *end == '\0' && !text_overflowed(&text) &&
+            (pid == getpid() || (kill((pid_t)pid, 0) == -1 && errno == ESRCH))) {
+            remove_stale_one(path);
+        }
+    }
+    (void)closedir(dir);
 }
 
 static void forget(struct cgroup *cgroup)
@@ -107,8 +145,10 @@ static void forget(struct cgroup *cgroup)
     if (cgroup->kill_fd != -1) {
         (void)close(cgroup->kill_fd);
     }
-    cgroup->procs_fd = -1;
-    cgroup->kill_fd = -1;
+    if (cgroup->freeze_fd != -1) {
+        (void)close(cgroup->freeze_fd);
+    }
+    cgroup->procs_fd = cgroup->kill_fd = cgroup->freeze_fd = -1;
 }
 
 void cgroup_open(struct cgroup *cgroup)
@@ -118,8 +158,7 @@ void cgroup_open(struct cgroup *cgroup)
     char own[PATH_MAX];
     struct text text;
 
-    cgroup->procs_fd = -1;
-    cgroup->kill_fd = -1;
+    cgroup->procs_fd = cgroup->kill_fd = cgroup->freeze_fd = -1;
     if (!find_mount(mount_point, sizeof mount_point) || !find_own(own, sizeof own)) {
         return;
     }
@@ -132,8 +171,9 @@ void cgroup_open(struct cgroup *cgroup)
     if (text_overflowed(&text) || (mkdir(cgroup->path, 0755) == -1 && errno != EEXIST)) {
         return; /* Not delegated to us, which is the usual case outside of root. */
     }
-    cgroup->procs_fd = open_below(cgroup->path, "cgroup.procs");
-    cgroup->kill_fd = open_below(cgroup->path, "cgroup.kill");
+    cgroup->procs_fd = open_below(cgroup->path, "cgroup.procs", O_WRONLY);
+    cgroup->kill_fd = open_below(cgroup->path, "cgroup.kill", O_WRONLY);
+    cgroup->freeze_fd = open_below(cgroup->path, "cgroup.freeze", O_WRONLY);
     if (cgroup->procs_fd == -1 || cgroup->kill_fd == -1) {
         forget(cgroup);
         remove_cgroup(cgroup->path);
@@ -155,6 +195,16 @@ void cgroup_kill(const struct cgroup *cgroup)
     if (cgroup->kill_fd != -1 && write(cgroup->kill_fd, "1", 1) != 1) {
         log_warning("could not kill \"%s\": %s", cgroup->path, strerror(errno));
     }
+}
+
+bool cgroup_freeze(const struct cgroup *cgroup, bool frozen)
+{
+    if (write(cgroup->freeze_fd, frozen ? "1" : "0", 1) != 1) {
+        log_error(
+            "could not %s \"%s\": %s", frozen ? "freeze" : "thaw", cgroup->path, strerror(errno));
+        return false;
+    }
+    return true;
 }
 
 void cgroup_close(struct cgroup *cgroup)

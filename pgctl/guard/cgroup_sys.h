@@ -1,6 +1,6 @@
 /*
- * pgctl/guard/cgroup_sys.h - a cgroup only for PostgreSQL, so that one write kills all its
- * processes.
+ * pgctl/guard/cgroup_sys.h - a cgroup only for PostgreSQL, so that one write kills or freezes all
+ * its processes.
  *
  * It is made below the cgroup (v2) of the guard. For this the guard must run as root or in a
  * delegated unit, and the kernel must have cgroup.kill (5.14). The new cgroup sets no limits. The
@@ -17,10 +17,12 @@
 struct cgroup {
     int procs_fd; /* -1 if there is no such cgroup. */
     int kill_fd;
+    int freeze_fd; /* -1 if it cannot be frozen. */
     char path[PATH_MAX];
 };
 
-/* Makes the cgroup if this is possible. */
+/* Makes the cgroup if this is possible. Before that it kills what is frozen in the cgroups of
+ * guards that are gone: frozen backends never notice that their postmaster has died. */
 void cgroup_open(struct cgroup *cgroup);
 
 bool cgroup_usable(const struct cgroup *cgroup);
@@ -34,6 +36,13 @@ MUST_CHECK bool cgroup_enter(const struct cgroup *cgroup);
 
 /* Kills all processes in the cgroup, even frozen ones and those that are born meanwhile. */
 void cgroup_kill(const struct cgroup *cgroup);
+
+/*
+ * Freezes or thaws all processes in the cgroup. After a freeze none of them runs its own code; only
+ * system calls that are under way finish. The function does not wait for those, because a disk may
+ * hang. A failure is logged.
+ */
+MUST_CHECK bool cgroup_freeze(const struct cgroup *cgroup, bool frozen);
 
 /* Removes the cgroup, which must be empty. */
 void cgroup_close(struct cgroup *cgroup);

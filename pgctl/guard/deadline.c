@@ -16,7 +16,8 @@
  * run. But most hypervisors set the wall clock when the machine goes on. If that clock jumps ahead
  * by more than jitter, the lease must be renewed within a part of its length. A daemon whose lease
  * is good does this in a moment, so it does no harm if somebody has only corrected the clock. This
- * protects even if the daemon is dead or wakes later than PostgreSQL.
+ * protects even if the daemon is dead or wakes later than PostgreSQL. With a hold, PostgreSQL is
+ * frozen until then.
  */
 #define JUMP_LEAST_MS 100
 #define JUMP_PART     10 /* And by at least this part of the lease. */
@@ -41,6 +42,11 @@ void deadline_set_limit(struct deadline *deadline, uint64_t lease_ms)
     deadline->limit_ms = u64_min(lease_ms, GUARD_LEASE_MAX_MS);
 }
 
+void deadline_set_freezer(struct deadline *deadline, bool works)
+{
+    deadline->freeze.possible = works;
+}
+
 /* When everything is killed that did not stop by itself. */
 static uint64_t kill_ms(const struct deadline *deadline)
 {
@@ -53,8 +59,18 @@ static bool is_fenced(const struct deadline *deadline)
     return deadline->armed_epoch != 0 && deadline->fenced_epoch >= deadline->armed_epoch;
 }
 
+static void note_fence(struct deadline *deadline)
+{
+    deadline->fenced_epoch = deadline->armed_epoch;
+    deadline->fenced_ms = deadline->now_ms;
+}
+
 static void begin_killing(struct deadline *deadline)
 {
+    if (deadline->freeze.is_frozen) {
+        deadline->freeze.is_frozen = false;
+        note_fence(deadline);
+    }
     deadline->phase = GUARD_PHASE_KILLING;
     deadline->next_kill_ms = deadline->now_ms;
 }
@@ -71,7 +87,32 @@ static void take_deadline(struct deadline *deadline, struct guard_deadline until
     deadline->lease_ms = time_since(until.end_ms, deadline->now_ms);
 }
 
-static void watch_clocks(struct deadline *deadline, uint64_t wall_ms)
+static bool may_freeze(const struct deadline *deadline)
+{
+    return deadline->freeze.possible && deadline->phase == GUARD_PHASE_ARMED &&
+           deadline->now_ms < deadline->hold.fence_ms;
+}
+
+static void freeze(struct deadline *deadline, bool by_clock, struct deadline_update *update)
+{
+    deadline->freeze.number++;
+    if (!deadline->freeze.is_frozen) {
+        deadline->freeze.is_frozen = true;
+        deadline->freeze.by_clock = by_clock;
+        deadline->freeze.since_ms = deadline->now_ms;
+        deadline->needs_thaw = true;
+        update->freeze = true;
+    }
+}
+
+/* The times that count now: a frozen server has no lease. */
+static struct guard_deadline binding(const struct deadline *deadline)
+{
+    return deadline->needs_thaw ? deadline->hold : deadline->armed;
+}
+
+static void watch_clocks(
+    struct deadline *deadline, uint64_t wall_ms, struct deadline_update *update)
 {
     const int64_t ahead_ms = (int64_t)(wall_ms - deadline->now_ms);
     const int64_t jump_ms = ahead_ms - deadline->wall_ahead_ms;
@@ -84,10 +125,15 @@ static void watch_clocks(struct deadline *deadline, uint64_t wall_ms)
     }
     deadline->watches_clocks = true;
     deadline->wall_ahead_ms = ahead_ms;
-    if (!is_first && jump_ms >= least_ms && deadline->armed_epoch != 0 &&
-        fence_ms < deadline->armed.fence_ms) {
+    if (is_first || jump_ms < least_ms || deadline->armed_epoch == 0) {
+        return;
+    }
+    if (fence_ms < deadline->armed.fence_ms) {
         deadline->armed.end_ms -= deadline->armed.fence_ms - fence_ms;
         deadline->armed.fence_ms = fence_ms;
+    }
+    if (may_freeze(deadline)) {
+        freeze(deadline, true, update);
     }
 }
 
@@ -96,7 +142,7 @@ static void end_epoch(struct deadline *deadline)
 {
     deadline->ended_epoch = u64_max(deadline->ended_epoch, deadline->armed_epoch);
     deadline->armed_epoch = 0;
-    deadline->armed = (struct guard_deadline){0};
+    deadline->armed = deadline->hold = (struct guard_deadline){0};
 }
 
 /* What users have done to its PostgreSQL meanwhile has not ended this epoch. */
@@ -205,18 +251,70 @@ static enum guard_refusal adopt(struct deadline *deadline)
     return refusal;
 }
 
-static enum guard_refusal renew(struct deadline *deadline, const struct deadline_event *event)
+/* Why the server of `epoch` cannot get more time. */
+static enum guard_refusal refuse_more_time(const struct deadline *deadline, uint64_t epoch)
 {
-    enum guard_refusal refusal;
-
-    if (deadline->armed_epoch == 0 || event->epoch != deadline->armed_epoch) {
-        return refuse_other_epoch(deadline, event->epoch);
+    if (deadline->armed_epoch == 0 || epoch != deadline->armed_epoch) {
+        return refuse_other_epoch(deadline, epoch);
     }
     if (is_fenced(deadline)) {
         return GUARD_REFUSAL_FENCED;
     }
-    if (deadline->phase != GUARD_PHASE_ARMED) {
-        return GUARD_REFUSAL_ENDING;
+    return deadline->phase == GUARD_PHASE_ARMED ? GUARD_REFUSAL_NONE : GUARD_REFUSAL_ENDING;
+}
+
+static enum guard_refusal hold(struct deadline *deadline, const struct deadline_event *event)
+{
+    enum guard_refusal refusal = refuse_more_time(deadline, event->epoch);
+
+    if (refusal != GUARD_REFUSAL_NONE) {
+        return refusal;
+    }
+    if (event->deadline.fence_ms == 0) {
+        deadline->hold.fence_ms = 0;
+        return GUARD_REFUSAL_NONE;
+    }
+    refusal =
+        deadline->leaving ? GUARD_REFUSAL_LEAVING : refuse_deadline(deadline, event->deadline);
+    if (refusal == GUARD_REFUSAL_NONE) {
+        deadline->hold = event->deadline;
+    }
+    return refusal;
+}
+
+static enum guard_refusal thaw(
+    struct deadline *deadline, const struct deadline_event *event, struct deadline_update *update)
+{
+    enum guard_refusal refusal;
+
+    if (!deadline->freeze.is_frozen) {
+        return GUARD_REFUSAL_NOT_FROZEN;
+    }
+    if (event->freeze != deadline->freeze.number) {
+        return GUARD_REFUSAL_FROZEN_AGAIN; /* Rule 37. */
+    }
+    refusal = event->epoch < deadline->armed_epoch ? GUARD_REFUSAL_EPOCH_LOW
+                                                   : refuse_deadline(deadline, event->deadline);
+    if (refusal != GUARD_REFUSAL_NONE) {
+        return refusal;
+    }
+    if (event->epoch == deadline->armed_epoch) {
+        take_deadline(deadline, event->deadline);
+    } else {
+        arm(deadline, event->epoch, event->deadline);
+    }
+    deadline->freeze.is_frozen = deadline->needs_thaw = false;
+    update->thaw = true;
+    return GUARD_REFUSAL_NONE;
+}
+
+static enum guard_refusal renew(struct deadline *deadline, const struct deadline_event *event)
+{
+    enum guard_refusal refusal = refuse_more_time(deadline, event->epoch);
+
+    /* Rule 37. The round may be older than the freeze, and that is no mistake of the daemon. */
+    if (refusal != GUARD_REFUSAL_NONE || deadline->freeze.is_frozen) {
+        return refusal;
     }
     refusal = refuse_deadline(deadline, event->deadline);
     /* An older round, or one with a shorter ttl, does not take back what was promised. */
@@ -245,6 +343,9 @@ static enum guard_refusal promoted(struct deadline *deadline, const struct deadl
     if (deadline->leaving) {
         return GUARD_REFUSAL_LEAVING;
     }
+    if (deadline->freeze.is_frozen) {
+        return GUARD_REFUSAL_FENCED;
+    }
     if (deadline->armed_epoch != 0 && event->epoch == deadline->armed_epoch) {
         return renew(deadline, event); /* Said again, by a daemon that missed the answer. */
     }
@@ -272,6 +373,9 @@ static enum guard_refusal set_free(struct deadline *deadline, const struct deadl
     if (deadline->armed_epoch != 0 && event->epoch != deadline->armed_epoch) {
         return GUARD_REFUSAL_NOT_ARMED;
     }
+    if (deadline->freeze.is_frozen) {
+        return GUARD_REFUSAL_FENCED; /* Rule 37. */
+    }
     if (event->ends_free) {
         deadline->free_epoch = event->epoch;
         deadline->free_pause = event->pause;
@@ -298,7 +402,7 @@ static enum guard_refusal set_free(struct deadline *deadline, const struct deadl
         deadline->phase = GUARD_PHASE_STANDBY;
     }
     deadline->armed_epoch = 0;
-    deadline->armed = (struct guard_deadline){0};
+    deadline->armed = deadline->hold = (struct guard_deadline){0};
     deadline->highest_epoch = event->epoch;
     deadline->free_epoch = event->epoch;
     deadline->free_pause = event->pause;
@@ -309,7 +413,9 @@ static enum guard_refusal set_free(struct deadline *deadline, const struct deadl
 static enum guard_refusal stop(
     struct deadline *deadline, enum guard_stop_mode mode, struct deadline_update *update)
 {
-    if (mode == GUARD_STOP_KILL) {
+    deadline->hold.fence_ms = 0;
+    /* Rule 37: to take any other signal, a frozen server would have to run. */
+    if (mode == GUARD_STOP_KILL || deadline->freeze.is_frozen) {
         if (deadline->phase != GUARD_PHASE_IDLE && deadline->phase != GUARD_PHASE_KILLING) {
             begin_killing(deadline);
         }
@@ -338,7 +444,7 @@ static void server_gone(struct deadline *deadline, bool by_signal)
     switch (deadline->phase) {
     case GUARD_PHASE_STANDBY:
     case GUARD_PHASE_ARMED:
-        if (by_signal) {
+        if (by_signal || deadline->freeze.is_frozen) {
             /* Its backends run on, and could acknowledge commits until they notice. */
             begin_killing(deadline);
         } else {
@@ -357,7 +463,22 @@ static void server_gone(struct deadline *deadline, bool by_signal)
     UNREACHABLE();
 }
 
-static void tree_counted(struct deadline *deadline, const struct deadline_event *event)
+/* A freeze that failed is as if there had been no hold. After a thaw that failed nothing runs. */
+static void freezer_failed(struct deadline *deadline)
+{
+    deadline->hold.fence_ms = 0;
+    if (deadline->freeze.is_frozen) {
+        deadline->freeze.is_frozen = deadline->needs_thaw = false;
+    } else if (deadline->phase == GUARD_PHASE_ARMED) {
+        note_fence(deadline);
+        deadline->hold = deadline->armed;
+        deadline->needs_thaw = true;
+        begin_killing(deadline);
+    }
+}
+
+static void tree_counted(
+    struct deadline *deadline, const struct deadline_event *event, struct deadline_update *update)
 {
     if (deadline->phase == GUARD_PHASE_IDLE) {
         return;
@@ -369,6 +490,9 @@ static void tree_counted(struct deadline *deadline, const struct deadline_event 
         pause_killing(deadline);
         return;
     }
+    /* Otherwise the next postmaster would be frozen from its start. */
+    update->thaw = deadline->needs_thaw;
+    deadline->freeze.is_frozen = deadline->needs_thaw = false;
     end_epoch(deadline);
     deadline->phase = GUARD_PHASE_IDLE;
     deadline->gone_ms = deadline->now_ms;
@@ -390,6 +514,10 @@ static enum guard_refusal handle(
         return promoted(deadline, event);
     case DEADLINE_EVENT_RENEW:
         return renew(deadline, event);
+    case DEADLINE_EVENT_HOLD:
+        return hold(deadline, event);
+    case DEADLINE_EVENT_THAW:
+        return thaw(deadline, event, update);
     case DEADLINE_EVENT_FREE:
         return set_free(deadline, event);
     case DEADLINE_EVENT_STOP:
@@ -411,24 +539,39 @@ static enum guard_refusal handle(
         server_gone(deadline, event->by_signal);
         return GUARD_REFUSAL_NONE;
     case DEADLINE_EVENT_TREE:
-        tree_counted(deadline, event);
+        tree_counted(deadline, event, update);
+        return GUARD_REFUSAL_NONE;
+    case DEADLINE_EVENT_FREEZER_FAILED:
+        freezer_failed(deadline);
         return GUARD_REFUSAL_NONE;
     }
     UNREACHABLE();
 }
 
+static void fence(struct deadline *deadline, struct deadline_update *update)
+{
+    if (deadline->freeze.is_frozen) {
+        begin_killing(deadline); /* Its hold is over. */
+        return;
+    }
+    if (may_freeze(deadline)) {
+        freeze(deadline, false, update);
+        return;
+    }
+    note_fence(deadline);
+    if (deadline->phase == GUARD_PHASE_ARMED) {
+        deadline->phase = GUARD_PHASE_FENCING;
+        /* Not a fast stop: that one waits for standbys, which may be out of reach. */
+        update->signal = true;
+        update->signal_mode = GUARD_STOP_IMMEDIATE;
+    }
+}
+
 static void check_deadlines(struct deadline *deadline, struct deadline_update *update)
 {
     if (deadline->armed_epoch != 0 && !is_fenced(deadline) &&
-        deadline->now_ms >= deadline->armed.fence_ms) {
-        deadline->fenced_epoch = deadline->armed_epoch;
-        deadline->fenced_ms = deadline->now_ms;
-        if (deadline->phase == GUARD_PHASE_ARMED) {
-            deadline->phase = GUARD_PHASE_FENCING;
-            /* Not a fast stop: that one waits for standbys, which may be out of reach. */
-            update->signal = true;
-            update->signal_mode = GUARD_STOP_IMMEDIATE;
-        }
+        deadline->now_ms >= binding(deadline).fence_ms) {
+        fence(deadline, update);
     }
     if (deadline->phase == GUARD_PHASE_SWEEPING &&
         (is_fenced(deadline) || deadline->now_ms >= deadline->sweep_ms)) {
@@ -442,7 +585,7 @@ static void check_deadlines(struct deadline *deadline, struct deadline_update *u
 static uint64_t next_wake(const struct deadline *deadline)
 {
     const bool fence_ahead = deadline->armed_epoch != 0 && !is_fenced(deadline);
-    uint64_t wake_ms = fence_ahead ? deadline->armed.fence_ms : TIME_NEVER;
+    uint64_t wake_ms = fence_ahead ? binding(deadline).fence_ms : TIME_NEVER;
 
     if (fence_ahead && deadline->watches_clocks) {
         /* Renewals come more often. Only without a daemon the guard has to look by itself. */
@@ -476,15 +619,20 @@ static uint64_t timer_ms(const struct deadline *deadline)
         return TIME_NEVER;
     }
     if (deadline->all_signalled) {
-        return u64_max(deadline->armed.end_ms, time_add(deadline->now_ms, GUARD_SILENCE_MS));
+        return u64_max(binding(deadline).end_ms, time_add(deadline->now_ms, GUARD_SILENCE_MS));
     }
-    return deadline->armed.end_ms;
+    return binding(deadline).end_ms;
 }
 
-static bool is_lease(enum deadline_event_kind kind, enum guard_start_mode mode)
+/* A hold must not put off the reset of a machine on which PostgreSQL still runs. */
+static bool gives_time(const struct deadline *deadline, const struct deadline_event *event)
 {
-    return kind == DEADLINE_EVENT_RENEW || kind == DEADLINE_EVENT_PROMOTED ||
-           (kind == DEADLINE_EVENT_START && mode == GUARD_START_WRITABLE);
+    if (deadline->freeze.is_frozen) {
+        return event->kind == DEADLINE_EVENT_HOLD;
+    }
+    return event->kind == DEADLINE_EVENT_RENEW || event->kind == DEADLINE_EVENT_PROMOTED ||
+           event->kind == DEADLINE_EVENT_THAW ||
+           (event->kind == DEADLINE_EVENT_START && event->start_mode == GUARD_START_WRITABLE);
 }
 
 void deadline_step(
@@ -494,7 +642,7 @@ void deadline_step(
     deadline->now_ms = event->now_ms;
     *update = (struct deadline_update){0};
 
-    watch_clocks(deadline, event->wall_ms);
+    watch_clocks(deadline, event->wall_ms, update);
     check_deadlines(deadline, update);
     update->refusal = handle(deadline, event, update);
     check_deadlines(deadline, update);
@@ -506,7 +654,7 @@ void deadline_step(
     update->timer_ms = timer_ms(deadline);
     update->watchdog = deadline->armed_epoch != 0;
     update->feed =
-        update->refusal == GUARD_REFUSAL_NONE && is_lease(event->kind, event->start_mode);
+        update->freeze || (update->refusal == GUARD_REFUSAL_NONE && gives_time(deadline, event));
     update->exit = deadline->leaving && deadline->phase == GUARD_PHASE_IDLE;
     update->wake_ms = next_wake(deadline);
     ASSERT(update->wake_ms > deadline->now_ms);
@@ -514,7 +662,7 @@ void deadline_step(
 
 bool deadline_serves(const struct deadline *deadline, uint64_t epoch)
 {
-    return epoch != 0 &&
+    return epoch != 0 && !deadline->freeze.is_frozen &&
            ((deadline->phase == GUARD_PHASE_ARMED && deadline->armed_epoch >= epoch) ||
             (deadline->is_free && deadline->free_epoch >= epoch));
 }

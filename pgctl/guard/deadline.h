@@ -16,6 +16,10 @@
  * was armed again does not become free for the same pause and epoch. Neither does one whose
  * PostgreSQL does not run, or was started by somebody else, unless the files say that they were
  * left to users in this epoch (rule 27).
+ *
+ * With a hold, the fence freezes PostgreSQL instead of stopping it, and so does a jump of the wall
+ * clock. A frozen server runs again only after a THAW that names the newest freeze (rule 37).
+ * Whatever else ends the freeze is a SIGKILL, and counts as the fence of its epoch.
  */
 #ifndef PGBATON_PGCTL_GUARD_DEADLINE_H
 #define PGBATON_PGCTL_GUARD_DEADLINE_H
@@ -31,12 +35,15 @@ enum deadline_event_kind {
     DEADLINE_EVENT_ADOPT,
     DEADLINE_EVENT_PROMOTED,
     DEADLINE_EVENT_RENEW,
+    DEADLINE_EVENT_HOLD,
+    DEADLINE_EVENT_THAW,
     DEADLINE_EVENT_FREE, /* The cluster is paused: drop the deadline until it is armed again. */
     DEADLINE_EVENT_STOP,
-    DEADLINE_EVENT_SHUTDOWN,    /* Exit if nothing runs. */
-    DEADLINE_EVENT_LEAVE,       /* The guard got SIGTERM: stop PostgreSQL and exit. */
-    DEADLINE_EVENT_SERVER_GONE, /* The postmaster has ended. */
-    DEADLINE_EVENT_TREE,        /* The processes of PostgreSQL were counted. */
+    DEADLINE_EVENT_SHUTDOWN,       /* Exit if nothing runs. */
+    DEADLINE_EVENT_LEAVE,          /* The guard got SIGTERM: stop PostgreSQL and exit. */
+    DEADLINE_EVENT_SERVER_GONE,    /* The postmaster has ended. */
+    DEADLINE_EVENT_TREE,           /* The processes of PostgreSQL were counted. */
+    DEADLINE_EVENT_FREEZER_FAILED, /* The freeze or thaw of the last update did not happen. */
 };
 
 /* Fields that the kind of event does not need are 0. */
@@ -45,10 +52,11 @@ struct deadline_event {
     uint64_t now_ms;
     uint64_t wall_ms; /* The wall clock at that moment; 0: it is not watched. */
     uint64_t epoch;
-    uint64_t pause; /* FREE */
-    bool ends_free; /* FREE: from now on it is not free for this pause any more. */
-    bool recorded;  /* FREE: the files were left to users before, whatever the guard knows. */
-    struct guard_deadline deadline;
+    uint64_t pause;  /* FREE */
+    uint64_t freeze; /* THAW */
+    bool ends_free;  /* FREE: from now on it is not free for this pause any more. */
+    bool recorded;   /* FREE: the files were left to users before, whatever the guard knows. */
+    struct guard_deadline deadline; /* Of the lease, or of the hold. */
     enum guard_start_mode start_mode;
     enum guard_stop_mode stop_mode;
     bool by_signal;      /* SERVER_GONE: it crashed or was killed, so its children still run. */
@@ -64,7 +72,9 @@ struct deadline {
     uint64_t limit_ms;       /* The longest lease that is accepted. */
     uint64_t armed_epoch;
     struct guard_deadline armed;
-    uint64_t lease_ms; /* How long the lease still ran when the guard last heard of it. */
+    uint64_t lease_ms;          /* How long the lease still ran when the guard last heard of it. */
+    struct guard_deadline hold; /* Of the armed epoch; 0: there is none. */
+    struct guard_freeze freeze;
     bool watches_clocks;
     int64_t wall_ahead_ms; /* Wall clock minus boot clock, at the last event. */
     uint64_t highest_epoch;
@@ -77,6 +87,7 @@ struct deadline {
     uint64_t gone_ms;
     uint64_t sweep_ms;     /* When SWEEPING becomes KILLING. */
     uint64_t next_kill_ms; /* When KILLING kills again. */
+    bool needs_thaw;       /* The cgroup was frozen, and stays so while its processes are killed. */
     bool adopted;
     bool all_signalled;
     bool leaving;
@@ -86,12 +97,14 @@ struct deadline {
  * latest. */
 struct deadline_update {
     enum guard_refusal refusal; /* Why the request was refused. Then it has changed nothing. */
-    bool kill;                  /* Send SIGKILL to all processes, then report EVENT_TREE. */
-    bool signal;                /* Send the signal of `signal_mode` to the postmaster. */
+    bool freeze; /* Freeze all processes. If that fails, do nothing else but report it. */
+    bool kill;   /* Send SIGKILL to all processes, then report EVENT_TREE. */
+    bool signal; /* Send the signal of `signal_mode` to the postmaster. */
     enum guard_stop_mode signal_mode;
     uint64_t timer_ms; /* When the kernel must kill the guard itself; TIME_NEVER: not at all. */
     bool watchdog;     /* True if the watchdog must be open. */
-    bool feed;         /* A lease has begun or was renewed, so feed the watchdog. */
+    bool feed;         /* A lease or the hold of a frozen server has begun or was renewed. */
+    bool thaw;         /* The cgroup may run again: under a new lease, or because it is empty. */
     bool exit;
     uint64_t wake_ms; /* TIME_NEVER if only an event can change anything. */
 };
@@ -104,11 +117,15 @@ void deadline_set_kill_margin(struct deadline *deadline, uint64_t kill_margin_ms
 /* From now on no deadline is accepted that is further away than `lease_ms`. */
 void deadline_set_limit(struct deadline *deadline, uint64_t lease_ms);
 
+/* Says whether PostgreSQL can be frozen. If it cannot, a hold changes nothing. */
+void deadline_set_freezer(struct deadline *deadline, bool works);
+
 /* Says what deadline_step() would answer to this request. */
 enum guard_refusal deadline_check(
     const struct deadline *deadline, const struct deadline_event *event);
 
-/* True while PostgreSQL may serve under this epoch or, without having ended, under a later one. */
+/* True while PostgreSQL may serve under this epoch or, without having ended, under a later one. A
+ * frozen one does not. */
 bool deadline_serves(const struct deadline *deadline, uint64_t epoch);
 
 /* `event->now_ms` must never go back. */

@@ -2,8 +2,8 @@
  * pgctl/guard/loop_sys.c - turns what happens into events, and carries out what the core decides.
  *
  * In each turn the deadlines come first, then deaths, then requests, then reports. The order in
- * which an update is carried out matters, too: kill before anything else; the kernel's timer and
- * the watchdog before something writable starts.
+ * which an update is carried out matters, too: freeze and kill before anything else; the kernel's
+ * timer and the watchdog before something writable starts or is thawed.
  */
 #include "pgctl/guard/loop_sys.h"
 
@@ -43,8 +43,28 @@ static void kill_tree(struct loop *loop)
     loop->swept = true;
 }
 
-static void carry_out(struct loop *loop, const struct deadline_update *update)
+static void keep_addresses(struct loop *loop)
 {
+    struct address *address = loop->address;
+    const struct guard_address wanted = address->wanted;
+    const bool serves = deadline_serves(&loop->core, wanted.epoch);
+    struct err err;
+
+    if (address->is_here && !serves) {
+        address_drop(address, &wanted);
+        loop->address_waits = true;
+    } else if (loop->address_waits && serves && address_take(address, &wanted, &err) != STATUS_OK) {
+        log_error("%s", err.text); /* The daemon asks again, and tells people. */
+    }
+    loop->address_waits = loop->address_waits && loop->core.freeze.is_frozen;
+}
+
+/* False if PostgreSQL could not be frozen or thawed. */
+static bool carry_out(struct loop *loop, const struct deadline_update *update)
+{
+    if (update->freeze && !cgroup_freeze(&loop->cgroup, true)) {
+        return false;
+    }
     if (update->kill) {
         kill_tree(loop);
     }
@@ -52,9 +72,7 @@ static void carry_out(struct loop *loop, const struct deadline_update *update)
         server_signal(&loop->server, update->signal_mode);
     }
     rings_set_timer(&loop->rings, update->timer_ms);
-    if (loop->address->is_here && !deadline_serves(&loop->core, loop->address->wanted.epoch)) {
-        address_drop(loop->address, &loop->address->wanted);
-    }
+    keep_addresses(loop);
     if (!update->watchdog) {
         watchdog_close(&loop->watchdog);
     } else if (update->feed) {
@@ -62,12 +80,32 @@ static void carry_out(struct loop *loop, const struct deadline_update *update)
     }
     loop->wake_ms = update->wake_ms;
     loop->exit = update->exit;
+    return !update->thaw || cgroup_freeze(&loop->cgroup, false);
 }
 
-static void log_change(const struct loop *loop, enum guard_phase before)
+static void log_freeze(const struct deadline *core)
+{
+    const unsigned long long epoch = core->armed_epoch;
+
+    if (core->freeze.is_frozen) {
+        log_warning(
+            "epoch %llu: PostgreSQL is frozen, because %s", epoch,
+            core->freeze.by_clock ? "the wall clock has jumped"
+                                  : "its lease was not renewed in time");
+    } else if (core->phase == GUARD_PHASE_ARMED) {
+        log_info("epoch %llu: PostgreSQL is thawed", epoch);
+    } else {
+        log_error("epoch %llu: the frozen PostgreSQL is killed", epoch);
+    }
+}
+
+static void log_change(const struct loop *loop, enum guard_phase before, bool was_frozen)
 {
     const struct deadline *core = &loop->core;
 
+    if (core->freeze.is_frozen != was_frozen) {
+        log_freeze(core);
+    }
     if (core->phase == before) {
         return;
     }
@@ -81,17 +119,36 @@ static void log_change(const struct loop *loop, enum guard_phase before)
         guard_phase_name(before), (unsigned long long)core->armed_epoch, (int)loop->server.pid);
 }
 
+/* Before a start: what the next one would have. */
+static bool has_cgroup(const struct loop *loop)
+{
+    return loop->server.pid == 0 ? cgroup_usable(&loop->cgroup) : loop->server.in_cgroup;
+}
+
+static bool has_freezer(const struct loop *loop)
+{
+    return has_cgroup(loop) && loop->cgroup.freeze_fd != -1;
+}
+
 static enum guard_refusal step(struct loop *loop, struct deadline_event event)
 {
     const enum guard_phase before = loop->core.phase;
+    const bool was_frozen = loop->core.freeze.is_frozen;
     struct deadline_update update;
+    enum guard_refusal refusal;
 
     event.now_ms = clock_boot_ms();
     event.wall_ms = clock_wall_ms();
+    deadline_set_freezer(&loop->core, has_freezer(loop));
     deadline_step(&loop->core, &event, &update);
-    carry_out(loop, &update);
-    log_change(loop, before);
-    return update.refusal;
+    refusal = update.refusal;
+    if (!carry_out(loop, &update)) {
+        event.kind = DEADLINE_EVENT_FREEZER_FAILED;
+        deadline_step(&loop->core, &event, &update);
+        (void)carry_out(loop, &update); /* This update neither freezes nor thaws. */
+    }
+    log_change(loop, before, was_frozen);
+    return refusal;
 }
 
 static void step_tree(struct loop *loop, uint32_t count, bool all_signalled)
@@ -173,8 +230,7 @@ static uint32_t present_rings(const struct loop *loop)
     if (getppid() == loop->reaper_pid && !loop->core.adopted) {
         rings |= GUARD_RING_REAPER;
     }
-    /* Before a start: what the next one would have. */
-    if (loop->server.pid == 0 ? cgroup_usable(&loop->cgroup) : loop->server.in_cgroup) {
+    if (has_cgroup(loop)) {
         rings |= GUARD_RING_CGROUP;
     }
     if (loop->watchdog.state == GUARD_WATCHDOG_IS_ARMED) {
@@ -237,7 +293,9 @@ static void fill_status(const struct loop *loop, struct guard_message *message)
         .watchdog_mode = loop->watchdog.wanted.mode,
         .watchdog_state = loop->watchdog.state,
         .watchdog_timeout_s = loop->watchdog.timeout_s,
+        .freeze = core->freeze,
     };
+    message->status.freeze.possible = has_freezer(loop); /* A start may have changed it. */
     text_copy_cut(
         message->status.watchdog_text, sizeof message->status.watchdog_text, loop->watchdog.text);
 }
@@ -397,6 +455,7 @@ static enum guard_refusal handle_renew(struct loop *loop, const struct guard_ren
 static enum guard_refusal handle_address(
     struct loop *loop, const struct guard_address *wanted, struct err *err)
 {
+    loop->address_waits = loop->address_waits && wanted->epoch != 0;
     if (loop->address->is_here && !address_is_same(loop->address, wanted)) {
         address_drop(loop->address, &loop->address->wanted);
     }
@@ -422,6 +481,21 @@ static enum guard_refusal handle(
         return handle_watchdog(loop, &message->watchdog, err);
     case GUARD_RENEW:
         return handle_renew(loop, &message->renew);
+    case GUARD_HOLD:
+        return step(
+            loop, (struct deadline_event){
+                      .kind = DEADLINE_EVENT_HOLD,
+                      .epoch = message->hold.epoch,
+                      .deadline = message->hold.until,
+                  });
+    case GUARD_THAW:
+        return step(
+            loop, (struct deadline_event){
+                      .kind = DEADLINE_EVENT_THAW,
+                      .epoch = message->thaw.epoch,
+                      .freeze = message->thaw.freeze,
+                      .deadline = message->thaw.deadline,
+                  });
     case GUARD_ADDRESS:
         return handle_address(loop, &message->address, err);
     case GUARD_FREE:
@@ -541,6 +615,7 @@ static void set_timer_fd(struct loop *loop)
 enum {
     POLL_SIGNAL,
     POLL_TIMER,
+    POLL_CLOCK,
     POLL_LISTEN,
     POLL_START,
     POLL_ADOPTED,
@@ -556,8 +631,8 @@ static bool looks_at_socket(const struct loop *loop)
 static void wait_for_something(struct loop *loop, struct pollfd fds[POLL_PEERS + CLIENTS_MAX])
 {
     const int fixed[POLL_PEERS] = {
-        loop->signal_fd,       loop->timer_fd,      loop->clients.listen_fd,
-        loop->server.start_fd, loop->server.pid_fd,
+        loop->signal_fd,         loop->timer_fd,        loop->clock_fd,
+        loop->clients.listen_fd, loop->server.start_fd, loop->server.pid_fd,
     };
     int rc;
 
@@ -578,6 +653,11 @@ static void wait_for_something(struct loop *loop, struct pollfd fds[POLL_PEERS +
 
         (void)!read(loop->timer_fd, &expirations, sizeof expirations);
         loop->timer_fd_ms = TIME_NEVER;
+    }
+    if (fds[POLL_CLOCK].revents != 0) {
+        uint64_t expirations;
+
+        (void)!read(loop->clock_fd, &expirations, sizeof expirations); /* It says ECANCELED. */
     }
 }
 
@@ -622,6 +702,7 @@ void loop_run(struct loop *loop)
 
 static enum status open_fds(struct loop *loop, struct err *err)
 {
+    const struct itimerspec never = {0};
     sigset_t signals;
 
     (void)sigemptyset(&signals);
@@ -635,7 +716,10 @@ static enum status open_fds(struct loop *loop, struct err *err)
     }
     loop->signal_fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
     loop->timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-    if (loop->signal_fd == -1 || loop->timer_fd == -1) {
+    loop->clock_fd = timerfd_create(CLOCK_REALTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (loop->signal_fd == -1 || loop->timer_fd == -1 || loop->clock_fd == -1 ||
+        timerfd_settime(
+            loop->clock_fd, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &never, NULL) == -1) {
         return ERR(err, IO, "could not watch signals and time: %s", strerror(errno));
     }
     return STATUS_OK;

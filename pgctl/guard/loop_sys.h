@@ -40,11 +40,13 @@ struct loop {
     struct watchdog watchdog;
     struct address *address;
     struct clients clients;
+    bool address_waits; /* The addresses were removed for a freeze, and come back with the thaw. */
     pid_t reaper_pid;
     uint64_t kill_margin_ms;
     uint64_t timed_epoch; /* The last epoch in whose fence a sweep was measured. */
     int signal_fd;
     int timer_fd;
+    int clock_fd;         /* It becomes readable when somebody sets the wall clock. */
     uint64_t timer_fd_ms; /* The time to which it is set. */
     uint64_t wake_ms;
     bool exit;

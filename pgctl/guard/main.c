@@ -151,7 +151,7 @@ int main(int argc, char **argv)
         .kill_margin_ms = KILL_MARGIN_MS,
         .want_realtime = true,
         .want_cgroup = true,
-        .cgroup = {.procs_fd = -1, .kill_fd = -1},
+        .cgroup = {.procs_fd = -1, .kill_fd = -1, .freeze_fd = -1},
     };
     const int exit_code = parse_options(argc, argv, &options);
     pid_t guard_pid;

@@ -898,6 +898,77 @@ static void test_a_frozen_tree_is_gone_as_soon_as_it_is_thawed(void **state)
     wait_for(world, has_exited);
 }
 
+static bool is_frozen(struct world *world)
+{
+    return world->status.freeze.is_frozen;
+}
+
+/* Its epoch is 5, and its hold lasts for `hold_ms`. */
+static void start_and_freeze(struct world *world, const char *flags, uint64_t hold_ms)
+{
+    struct guard_hold hold = {.epoch = 5};
+
+    spawn(world, false);
+    if (!world->status.freeze.possible) {
+        skip(); /* It takes root or a delegated cgroup. */
+    }
+    accepted(world, start_writable(world, 4, flags));
+    wait_for_pids(world, 4);
+    /* Both go out at once, so the hold is there at the fence even on a busy machine. */
+    hold.until = in_ms(hold_ms, hold_ms + 2000);
+    assert_int_not_equal(guard_client_promoted(&world->client, 5, in_ms(500, 2500)), 0);
+    accepted(world, guard_client_hold(&world->client, &hold));
+    wait_for(world, is_frozen);
+}
+
+static void test_a_frozen_server_takes_no_signal_until_it_is_thawed(void **state)
+{
+    struct world *world = *state;
+    struct guard_thaw thaw = {.epoch = 5};
+
+    start_and_freeze(world, "c", 60000);
+    assert_int_equal(kill((pid_t)world->status.server_pid, SIGTERM), 0);
+    assert_int_equal(kill((pid_t)world->status.server_pid, SIGCONT), 0);
+    world->waiting_until_ms = world->status.deadline.end_ms + 100; /* The timer has moved, too. */
+    wait_for(world, clock_reached);
+    assert_true(is_up(world) && is_frozen(world));
+    assert_false(is_gone((pid_t)world->status.server_pid));
+
+    thaw.freeze = world->status.freeze.number;
+    thaw.deadline = in_ms(60000, 61000);
+    accepted(world, guard_client_thaw(&world->client, &thaw));
+    wait_for(world, is_idle);
+    assert_int_equal(WEXITSTATUS(world->status.exit_status), 100 + SIGTERM);
+}
+
+static void test_the_end_of_the_hold_kills_and_the_next_server_runs(void **state)
+{
+    struct world *world = *state;
+
+    start_and_freeze(world, "c", 1500);
+    wait_for(world, is_idle);
+    assert_true(all_pids_gone(world));
+    assert_true(WIFSIGNALED(world->status.exit_status));
+    assert_int_equal(world->status.fenced_epoch, 5);
+    forget_pids(world);
+    accepted(world, start_standby(world, "c"));
+    wait_for_pids(world, 4);
+}
+
+static void test_a_new_guard_kills_what_an_earlier_one_left_frozen(void **state)
+{
+    struct world *world = *state;
+
+    start_and_freeze(world, "c", 60000);
+    assert_int_equal(kill(world->client.process.pid, SIGKILL), 0);
+    wait_for(world, has_exited);
+    assert_int_equal(kill((pid_t)world->status.guard_pid, SIGKILL), 0);
+    wait_for(world, is_down);
+    world->status_count = 0;
+    spawn(world, false);
+    wait_for(world, all_pids_gone);
+}
+
 static void test_a_guard_that_is_killed_takes_all_processes_along(void **state)
 {
     struct world *world = *state;
@@ -1460,6 +1531,9 @@ int main(int argc, char **argv)
         TEST(test_renewals_keep_it_alive_until_they_stop),
         TEST(test_a_stopped_guard_is_killed_and_takes_all_processes_along),
         TEST(test_a_frozen_tree_is_gone_as_soon_as_it_is_thawed),
+        TEST(test_a_frozen_server_takes_no_signal_until_it_is_thawed),
+        TEST(test_the_end_of_the_hold_kills_and_the_next_server_runs),
+        TEST(test_a_new_guard_kills_what_an_earlier_one_left_frozen),
         TEST(test_a_guard_that_is_killed_takes_all_processes_along),
         TEST(test_there_is_one_postmaster_and_one_start_per_epoch),
         TEST(test_a_killed_postmaster_leaves_no_backend),

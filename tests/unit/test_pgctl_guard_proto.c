@@ -73,6 +73,8 @@ static void test_a_start_comes_through_with_all_its_strings(void **state)
     assert_null(view.env[1]);
 }
 
+#define FREEZE_BYTES (3 * 4 + 2 * 8)
+
 static void test_a_status_comes_through_with_all_its_fields(void **state)
 {
     struct guard_status want = {
@@ -86,7 +88,7 @@ static void test_a_status_comes_through_with_all_its_fields(void **state)
         .rings = GUARD_RING_TIMER | GUARD_RING_CGROUP,
         .start_id = UINT64_MAX,
         .armed_epoch = 5,
-        .deadline = {.fence_ms = 6, .end_ms = 7},
+        .deadline = {.fence_ms = 6, .end_ms = 7   },
         .highest_epoch = 8,
         .ended_epoch = 9,
         .fenced_epoch = 10,
@@ -100,6 +102,7 @@ static void test_a_status_comes_through_with_all_its_fields(void **state)
         .watchdog_state = GUARD_WATCHDOG_IS_FAILED,
         .watchdog_timeout_s = 16,
         .watchdog_text = "no such device",
+        .freeze = { .possible = true, .is_frozen = true, .number = 17, .since_ms = 18},
     };
     uint8_t again[GUARD_BYTES_MAX];
     size_t size;
@@ -114,6 +117,14 @@ static void test_a_status_comes_through_with_all_its_fields(void **state)
     assert_int_equal(in.status.exit_start_id, 15);
     assert_int_equal(in.status.watchdog_state, GUARD_WATCHDOG_IS_FAILED);
     assert_string_equal(in.status.watchdog_text, "no such device");
+    assert_true(in.status.freeze.is_frozen && in.status.freeze.since_ms == 18);
+
+    /* That of an older guard ends before the freeze. */
+    size -= FREEZE_BYTES;
+    put_u32(bytes + GUARD_HEADER_BYTES - 4, (uint32_t)(size - GUARD_HEADER_BYTES));
+    test_ok(guard_decode(bytes, size, &in, &size, &err), &err);
+    assert_string_equal(in.status.watchdog_text, "no such device");
+    assert_false(in.status.freeze.possible);
 }
 
 static void test_small_messages_come_through(void **state)
