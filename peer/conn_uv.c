@@ -18,6 +18,7 @@
 #include "base/clock_sys.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 
 #define TLS_RECORD_FIRST     0x14 /* Kinds of records, see RFC 8446, B.1. */
 #define TLS_RECORD_HANDSHAKE 0x16
@@ -270,7 +271,7 @@ static enum status check_greeting(struct conn *conn, const struct frame *frame, 
     }
     host_of(moves_find(conn->settings.moves, conn->peer_address), host);
     if (conn->tls != NULL && !tls_peer_is(conn->tls, host)) {
-        return ERR(err, REFUSED, "its certificate is not for \"%s\"", host);
+        return ERR(err, REFUSED, WORDS_PEER_CERTIFICATE " is not for \"%s\"", host);
     }
     return STATUS_OK;
 }

@@ -20,6 +20,7 @@
 #include "base/handshake_gnutls.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "base/words.h"
 
 #define KEY_BYTES        32
 #define KEY_ROUNDS       100000
@@ -419,12 +420,12 @@ static enum status describe(const struct tls *tls, int rc, struct err *err)
 {
     if (tls->is_other_scope) {
         return ERR(
-            err, REFUSED, "wrong cluster: it is of scope \"%s\", this node of \"%s\"",
+            err, REFUSED, WORDS_PEER_IS_WRONG "cluster: it is of scope \"%s\", this node of \"%s\"",
             tls->other_scope, scope_of(tls->keys->identity));
     }
     if (smells_of_password(tls, rc)) {
         return ERR(
-            err, REFUSED, "wrong password, or not of scope \"%s\" (%s)",
+            err, REFUSED, WORDS_PEER_IS_WRONG "password, or not of scope \"%s\" (%s)",
             scope_of(tls->keys->identity), gnutls_strerror(rc));
     }
     if (rc == GNUTLS_E_FATAL_ALERT_RECEIVED) {
@@ -439,7 +440,7 @@ static enum status describe(const struct tls *tls, int rc, struct err *err)
         (void)gnutls_certificate_verification_status_print(
             gnutls_session_get_verify_cert_status(tls->session), GNUTLS_CRT_X509, &text, 0);
         status =
-            ERR(err, REFUSED, "its certificate is not valid: %s",
+            ERR(err, REFUSED, WORDS_PEER_CERTIFICATE " is not valid: %s",
                 text.data == NULL ? "unknown reason" : (const char *)text.data);
         gnutls_free(text.data);
         return status;

@@ -121,6 +121,22 @@ struct pg_unmade_slots {
     uint64_t bits[4];   /* One for each of these names. */
 };
 
+/* What can be wrong with this node. ha/report/trouble.c says which of them people read first. */
+enum pg_problem {
+    PG_PROBLEM_SETTINGS,     /* Settings with which PostgreSQL would not start. */
+    PG_PROBLEM_ALTER_SYSTEM, /* The same for what ALTER SYSTEM set last. */
+    PG_PROBLEM_PROGRAM,      /* Which setting lacks its program. */
+    PG_PROBLEM_EDIT,         /* A wrong line in a configuration file. */
+    PG_PROBLEM_BLOCKERS,     /* Which session holds up log-ins or replay. */
+    PG_PROBLEM_LOGIN,        /* Why clients cannot log in and we can. */
+    PG_PROBLEM_ADDRESS,      /* Why `vip` is not here. */
+    PG_PROBLEM_ARCHIVE,      /* Why WAL is not archived. */
+    PG_PROBLEM_SLOTS,        /* What is wrong with the logical slots. */
+    PG_PROBLEM_CONTROL_FILE, /* Why the control file could not be read. */
+    PG_PROBLEM_LOCALE,       /* Which locale of a database is missing. */
+    PG_PROBLEM_KINDS,
+};
+
 struct pg_facts {
     enum pg_data data;
     enum pg_lost lost;
@@ -149,8 +165,7 @@ struct pg_facts {
     char why_ended[PG_TEXT_SIZE]; /* Its first error; "" if it runs, or said nothing. */
 
     /* From the control file, while STOPPED. */
-    char control_fault[PG_TEXT_SIZE]; /* Why it could not be read; "" if it could. */
-    bool shut_down_cleanly;           /* "shut down" or "shut down in recovery". */
+    bool shut_down_cleanly; /* "shut down" or "shut down in recovery". */
     bool is_backup; /* A base backup that was not started yet, and that this daemon has not made. */
     bool is_minimal;                /* See struct controldata. */
     bool was_reset;                 /* See controldata_was_reset(). */
@@ -172,7 +187,6 @@ struct pg_facts {
     /* A process of the server has not come back from its disk between two looks. No signal ends it.
      */
     bool waits_for_disk;
-    char blockers[PG_TEXT_SIZE]; /* Which session holds up log-ins or replay; "" if none does. */
     bool mute; /* A standby that lets nobody in yet, not even the daemon. Its files and the titles
                 * of its processes tell what SQL would. */
     bool keeps_clients_out; /* A standby that was killed for a session lets only the daemon in. */
@@ -222,23 +236,14 @@ struct pg_facts {
     /* Others reach the server at this port until its restart, and not at that of connect_address.
      * 0: the port has not changed. */
     uint16_t former_port;
-    /* Settings with which PostgreSQL would not start. They have their value of before, or none. ""
-     * if all settings are in effect, or will be after a restart. */
-    char settings_refused[PG_TEXT_SIZE];
-    char program_fault[PG_TEXT_SIZE]; /* Which setting lacks its program; "" if none does. */
-    char auto_refused[PG_TEXT_SIZE];  /* The same for what ALTER SYSTEM set last. */
-    char edit_fault[PG_TEXT_SIZE];  /* A wrong line in a configuration file; "" if there is none. */
-    char login_fault[PG_TEXT_SIZE]; /* Why clients cannot log in and we can; "" if they can. */
+    char problems[PG_PROBLEM_KINDS][PG_TEXT_SIZE]; /* A sentence for each; "" if all is well. */
     bool stream_refused; /* It streams, but its upstream would not let it log in again. */
-    char address_fault[PG_TEXT_SIZE]; /* Why `vip` is not here; "" if it is, or need not be. */
-    char archive_fault[PG_TEXT_SIZE]; /* Why WAL is not archived; "" if it is, or need not be. */
     /* The oldest file that the archive of this cluster may lack, as in wal_file_print(). The
      * timeline is 0 if that is not known. */
     struct pg_position unarchived;
-    bool archive_diverged; /* The archive of the other site goes on without our last WAL. */
-    char locale_fault[PG_TEXT_SIZE]; /* Which locale of a database is missing; "" if none is. */
-    char unreadable[PG_NAME_SIZE];   /* Of a primary; see files_find_unreadable(). */
-    char overridden[80];             /* What ALTER SYSTEM has set and the cluster decides. */
+    bool archive_diverged;         /* The archive of the other site goes on without our last WAL. */
+    char unreadable[PG_NAME_SIZE]; /* Of a primary; see files_find_unreadable(). */
+    char overridden[80];           /* What ALTER SYSTEM has set and the cluster decides. */
     char vain_restore[PG_NAME_SIZE]; /* "file:line" of a restore_command that ours overrides. */
     bool cannot_rewind;              /* Its settings lack what pg_rewind needs. */
     bool checkpoint_stuck;           /* A session keeps a page locked that it has to write. */
@@ -257,7 +262,6 @@ struct pg_facts {
     char uncopied_slot[PG_NAME_SIZE];
     struct pg_unmade_slots unmade_slots; /* Of the last time that this server was the primary. */
     uint32_t permanent_slot_count;       /* `permanent_slots` has only the first ones of these. */
-    char slots_fault[PG_TEXT_SIZE]; /* What is wrong with the logical slots; "" if nothing is. */
     char permanent_slots[PG_PERMANENT_SIZE]; /* Primary: "name lsn,name lsn", where they are. */
     uint32_t replica_count;                  /* pg_stat_replication of this server. */
     struct pg_replica replicas[PG_REPLICAS_MAX];

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/words.h"
 #include "cli/check/check_machine.h"
 #include "cli/member.h"
 
@@ -29,8 +30,7 @@ static void check_entry(struct check *check, const struct check_member *member, 
 {
     const char *state = member_field(member->entry, "state");
     const char *problem = member_field(member->entry, "problem");
-    /* These are the words of sync_explain() in pgctl/local/monitor/sync_uv.c. */
-    const bool serves = is_well(member->entry) && !text_starts_with(problem, "every commit waits");
+    const bool serves = is_well(member->entry) && !text_starts_with(problem, WORDS_COMMITS_WAIT);
 
     if (problem[0] != '\0') {
         check_add(
@@ -79,9 +79,9 @@ static bool is_there(const char *address, const struct check_member members[], u
 static void help_with_peer(
     struct check *check, const char *why, const char *name, const char *address)
 {
-    if (text_starts_with(why, "wrong ")) {
+    if (text_starts_with(why, WORDS_PEER_IS_WRONG)) {
         check_help(check, "give both the same scope and the same raft.password");
-    } else if (text_starts_with(why, "its certificate")) {
+    } else if (text_starts_with(why, WORDS_PEER_CERTIFICATE)) {
         check_help(check, "renew it, or correct raft.cafile");
     } else if (strstr(why, "connection refused") != NULL) {
         /* That daemon runs, so it listens elsewhere. Debian's installer makes such a name. */

@@ -17,6 +17,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "ha/member/member.h"
 
 #define STARVED_MS 10000 /* Statuses and facts are a second old, and a receiver may reconnect. */
@@ -101,7 +102,7 @@ const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
     }
     if (ha->dynamic.pause) {
         return "it cannot follow the primary, and nothing rebuilds it in a pause: run `" CTL_NAME
-               " resume` or `" CTL_NAME " reinit`";
+               " resume` or `" WORDS_REINIT "`";
     }
     return kind == PG_ACTION_CLONE && facts->why_not_kept[0] != '\0' &&
                    facts->data != PG_DATA_PARTIAL && !supply_has_spare_copies(ha)

@@ -9,6 +9,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "ha/ha_impl.h"
 #include "ha/leader/leader.h"
 #include "ha/member/member.h"
@@ -294,8 +295,9 @@ static void explain_standby(
         should_stream(ha) && !status->streaming && !status->restores_wal && member->leader &&
         status->why_failed[0] == '\0') {
         text_add(
-            out, "gets no WAL from the other site: if no site has a primary, run `" CTL_NAME
-                 " promote-cluster` on one of them; otherwise look at its log");
+            out,
+            WORDS_NO_WAL_FROM_SITE ": if no site has a primary, run `" CTL_NAME
+                                   " promote-cluster` on one of them; otherwise look at its log");
     } else if (
         !status->streaming && status->restores_wal && member->leader && ha->cluster.last.standby &&
         status->why_failed[0] == '\0' && status->trouble[0] == '\0' &&
@@ -385,7 +387,7 @@ static void add_sync(const struct ha *ha, const struct ha_status *status, struct
     explain_sync(ha, &text);
     /* Any user can cause this, so it hides nothing else. */
     if (text.length == 0 && status->commits_alone && sync_is_wanted(ha) &&
-        strstr(status->trouble, "synchronous_commit") == NULL) {
+        strstr(status->trouble, WORDS_SYNC_COMMIT) == NULL) {
         text_add(
             &text, "a role or a database has a lower synchronous_commit, or settings too long to "
                    "check, so a failover may lose its commits, and takes longer: \\drds in psql "
@@ -427,8 +429,7 @@ static void explain_data(const struct ha *ha, const struct ha_member_view *membe
         text_addf(
             out, "its data directory cannot be used: %s; it waits to be cloned",
             or_its_log(status->trouble));
-    } else if (
-        status->data == PG_DATA_BROKEN && strstr(status->why_failed, CTL_NAME " reinit") != NULL) {
+    } else if (status->data == PG_DATA_BROKEN && strstr(status->why_failed, WORDS_REINIT) != NULL) {
         text_addf(
             out, "its data directory cannot be used: %s; %s", or_its_log(status->trouble),
             status->why_failed);

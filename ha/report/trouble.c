@@ -4,6 +4,7 @@
  */
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 
@@ -17,6 +18,21 @@ static void offer(struct text *out, const char *sentence)
     }
 }
 
+/* The problems that pgctl/ reports, each list in the order in which people read them. */
+static const enum pg_problem of_settings[] = {
+    PG_PROBLEM_EDIT, PG_PROBLEM_SETTINGS, PG_PROBLEM_ALTER_SYSTEM, PG_PROBLEM_PROGRAM};
+static const enum pg_problem of_service[] = {
+    PG_PROBLEM_BLOCKERS, PG_PROBLEM_LOGIN, PG_PROBLEM_ADDRESS, PG_PROBLEM_ARCHIVE,
+    PG_PROBLEM_SLOTS};
+
+static void offer_first(
+    struct text *out, const struct pg_facts *facts, const enum pg_problem kinds[], size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        offer(out, facts->problems[kinds[i]]);
+    }
+}
+
 /* --- A setting that is not in effect. --- */
 
 void trouble_with_settings(const struct ha *ha, char *sentence, size_t size)
@@ -25,10 +41,7 @@ void trouble_with_settings(const struct ha *ha, char *sentence, size_t size)
     struct text text;
 
     text_init(&text, sentence, size);
-    offer(&text, facts->edit_fault);
-    offer(&text, facts->settings_refused);
-    offer(&text, facts->auto_refused);
-    offer(&text, facts->program_fault);
+    offer_first(&text, facts, of_settings, ARRAY_SIZE(of_settings));
     if (text.length == 0 && ha->settings.waiting[0] != '\0') {
         text_addf(
             &text, "%s has changed in its settings file: restart its daemon", ha->settings.waiting);
@@ -45,11 +58,7 @@ static void tell_faults(const struct ha *ha, struct text *out)
         offer(out, facts->why_broken);
     }
     offer(out, stall_explain_log(ha));
-    offer(out, facts->blockers);
-    offer(out, facts->login_fault);
-    offer(out, facts->address_fault);
-    offer(out, facts->archive_fault);
-    offer(out, facts->slots_fault);
+    offer_first(out, facts, of_service, ARRAY_SIZE(of_service));
     if (facts->run == PG_RUN_UNKNOWN && !facts->guard_ok && !ha->settings.witness &&
         time_since(ha->now_ms, ha->start_ms) >= GUARD_MS) {
         offer(
@@ -71,9 +80,11 @@ static void tell_faults(const struct ha *ha, struct text *out)
             out, "it is connected, but gets no WAL although the primary writes: look at the "
                  "network, its disk, and its WAL sender");
     }
-    if (out->length == 0 && facts->control_fault[0] != '\0' && facts->data == PG_DATA_VALID &&
-        facts->run == PG_RUN_STOPPED) {
-        text_addf(out, "its control file cannot be read: %.120s", facts->control_fault);
+    if (out->length == 0 && facts->problems[PG_PROBLEM_CONTROL_FILE][0] != '\0' &&
+        facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED) {
+        text_addf(
+            out, "its control file cannot be read: %.120s",
+            facts->problems[PG_PROBLEM_CONTROL_FILE]);
     }
     if (facts->slots_full && facts->run == PG_RUN_UP) {
         offer(
@@ -113,12 +124,13 @@ static void tell_dangers(const struct ha *ha, struct text *out)
                  "default_transaction_read_only there, and reload");
     } else if (facts->has_sync_option && ha->dynamic.sync_mode != HA_SYNC_OFF) {
         text_add(
-            out, "its command line overrides synchronous_commit or synchronous_standby_names, so a "
-                 "failover may lose commits: run pgbatonctl restart");
+            out,
+            "its command line overrides " WORDS_SYNC_COMMIT " or synchronous_standby_names, so a "
+            "failover may lose commits: run pgbatonctl restart");
     } else if (
         facts->writable && facts->files_commit_alone && ha->dynamic.sync_mode != HA_SYNC_OFF) {
         text_add(
-            out, "with its synchronous_commit, commits wait for no replica, and a failover may "
+            out, "with its " WORDS_SYNC_COMMIT ", commits wait for no replica, and a failover may "
                  "lose them in spite of synchronous_mode: set it to on");
     } else if (twin != NULL) {
         text_addf(
@@ -153,8 +165,8 @@ static void tell_warnings(const struct ha *ha, struct text *out)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    if (facts->locale_fault[0] != '\0') {
-        text_add(out, facts->locale_fault);
+    if (facts->problems[PG_PROBLEM_LOCALE][0] != '\0') {
+        text_add(out, facts->problems[PG_PROBLEM_LOCALE]);
     } else if (facts->writable && facts->unreadable[0] != '\0') {
         text_addf(
             out,

@@ -25,6 +25,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "pgctl/datadir/files_impl_sys.h"
 
 #define SHELF_ENDING "." PRODUCT_NAME "-old"
@@ -402,9 +403,9 @@ static enum status remove_copy(const struct old *old, struct err *err)
     ASSERT(plan != NULL);
     for (uint32_t i = 0; i < old->count && status == STATUS_OK; i++) {
         if (old->folders[i].kind != FOLDER_NEW && !find_shelf(old, i, &shelf)) {
-            status = ERR(
-                err, IO, "those of \"%s\" are gone: mount its disk, or run `" CTL_NAME " reinit`",
-                old->folders[i].path);
+            status =
+                ERR(err, IO, "those of \"%s\" are gone: mount its disk, or run `" WORDS_REINIT "`",
+                    old->folders[i].path);
         }
     }
     status = status != STATUS_OK ? status : files_make_dir(old->files, err);

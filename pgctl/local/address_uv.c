@@ -11,29 +11,11 @@
 #include "base/time.h"
 #include "conf/value.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/problem_uv.h"
 
 /* An interface may come up later, or lose its addresses when its link or its settings change. And a
  * neighbour that did not hear of the change still sends to the old primary. */
 #define AGAIN_MS 5000
-
-PRINTF(2, 3) static void note_fault(struct local *local, const char *format, ...)
-{
-    char fault[PG_TEXT_SIZE];
-    struct text text;
-    va_list args;
-
-    text_init(&text, fault, sizeof fault);
-    va_start(args, format);
-    text_addv(&text, format, args);
-    va_end(args);
-    if (!text_equal(fault, local->facts.address_fault)) {
-        text_copy_cut(local->facts.address_fault, sizeof local->facts.address_fault, fault);
-        if (fault[0] != '\0') {
-            log_error("%s", fault);
-        }
-        local_flush(local);
-    }
-}
 
 /* Whether it has another address in the same network. */
 static bool is_near(const uv_interface_address_t *interface, const struct guard_address_item *item)
@@ -97,9 +79,9 @@ static void tell_guard(struct local *local, uint64_t epoch)
             continue; /* The settings were refused. */
         }
         if (!find_interface(local, item)) {
-            note_fault(
-                local, "vip: no interface is in the network of %s; set vip_interface",
-                node_text(at));
+            (void)problem_set(
+                local, PG_PROBLEM_ADDRESS,
+                "vip: no interface is in the network of %s; set vip_interface", node_text(at));
             local->address_missing = true;
             continue;
         }
@@ -127,11 +109,11 @@ void address_answered(struct local *local, const struct guard_refused *refused)
     }
     local->address_done = refused == NULL && !local->address_missing;
     if (local->address_done) {
-        note_fault(local, "%s", "");
+        (void)problem_set(local, PG_PROBLEM_ADDRESS, "%s", "");
     } else if (refused == NULL) {
         return; /* It was said which one is missing. */
     } else if (refused->refusal != GUARD_REFUSAL_NOT_ARMED) { /* Then it is the turn of another. */
-        note_fault(local, "vip: %s", refused->text);
+        (void)problem_set(local, PG_PROBLEM_ADDRESS, "vip: %s", refused->text);
     }
 }
 

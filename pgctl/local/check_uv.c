@@ -23,6 +23,7 @@
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 #define TEXT_BYTES ((size_t)256 * 1024)
@@ -165,7 +166,6 @@ static void end_own(struct local *local)
 {
     struct check *check = &local->check;
     local_step *checked = local->checked;
-    char *refused = local->facts.settings_refused;
     /* Only one is shown, and this one may keep the replicas out. */
     const char *lines = strstr(check->reasons, "postgresql.pg_hba");
 
@@ -174,9 +174,8 @@ static void end_own(struct local *local)
         local->refused = check->found;
         check->found.live = NULL;
         local->went_back = false;
-        text_copy_cut(
-            refused, sizeof local->facts.settings_refused, lines != NULL ? lines : check->reasons);
-        refused[strcspn(refused, "\n")] = '\0';
+        lines = lines != NULL ? lines : check->reasons;
+        (void)problem_set(local, PG_PROBLEM_SETTINGS, "%.*s", (int)strcspn(lines, "\n"), lines);
         local_flush(local);
     }
     if (check->again && !local->closing) {

@@ -18,6 +18,7 @@
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/sql/hostaddr_sys.h"
 #include "pgctl/sql/login.h"
@@ -567,10 +568,9 @@ static void find_program_fault(struct local *local, const struct pgparams *pgpar
             fault, sizeof fault,
             "postgresql.bin_dir: PostgreSQL's programs are not there; correct it, then run reload");
     }
-    if (fault[0] != '\0' && !text_equal(fault, local->facts.program_fault)) {
+    if (problem_set(local, PG_PROBLEM_PROGRAM, "%s", fault) && fault[0] != '\0') {
         log_warning("%s; left out", fault);
     }
-    text_copy_cut(local->facts.program_fault, sizeof local->facts.program_fault, fault);
 }
 
 /*

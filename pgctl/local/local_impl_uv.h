@@ -352,6 +352,7 @@ struct libraries {
     uint64_t asked_ms;
     uint32_t timeouts;            /* Of the last log-ins, in a row. */
     const struct conf_user *user; /* A replica logs in at the primary as this one. */
+    bool refuses_clients;         /* That is what its problem says. */
     bool locked_out;              /* It was the log-in of the daemon itself that failed. */
     bool took_back;               /* What ALTER SYSTEM had set, and that is not in effect yet. */
     int64_t told_wall_ms;         /* The facts tell of it since then; 0: they do not. */
@@ -1166,7 +1167,7 @@ void archive_make_spec(
     struct local *local, const char *command, const char *name, const char *target,
     struct run_spec *spec);
 
-/* These keep facts.login_fault and facts.archive_fault. They are called with each answer to the
+/* These keep PG_PROBLEM_LOGIN and PG_PROBLEM_ARCHIVE. They are called with each answer to the
  * status query. */
 void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
@@ -1191,7 +1192,7 @@ void libraries_forget(struct local *local);
 
 /* --- edits_uv.c --- */
 
-/* Keeps facts.edit_fault, and the parameters of the daemon in effect. It is called with each answer
+/* Keeps PG_PROBLEM_EDIT, and the parameters of the daemon in effect. It is called with each answer
  * to the status query. */
 void edits_watch(struct local *local);
 /* A reload that has to take effect, even if people have left an error in a file. */
@@ -1208,7 +1209,7 @@ void rights_check(struct local *local);
 
 /* --- locales_uv.c --- */
 
-/* Sets facts.locale_fault from time to time. It is called after each status query. */
+/* Sets PG_PROBLEM_LOCALE from time to time. It is called after each status query. */
 void locales_watch(struct local *local);
 
 /* --- measure_uv.c --- */

@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 
 /* Reading WAL goes at some 500 MB/s; whoever has more than this to replay needs not know. */
@@ -352,7 +353,7 @@ static void publish_control(struct local *local)
 
     local->control = *control;
     local->control_known = true;
-    facts->control_fault[0] = '\0';
+    (void)problem_forget(local, PG_PROBLEM_CONTROL_FILE);
     facts->system_identifier = control->system_identifier;
     facts->shut_down_cleanly = controldata_is_clean(control);
     facts->is_minimal = control->is_minimal;
@@ -372,12 +373,14 @@ static void on_control(void *owner, const struct run_result *result)
 {
     struct local *local = owner;
     struct measure *measure = &local->measure;
+    char why[PG_TEXT_SIZE];
     struct err err;
 
     measure->run = NULL;
     if (!run_succeeded(result)) {
         local->control_known = false;
-        run_explain(result, local->facts.control_fault, sizeof local->facts.control_fault);
+        run_explain(result, why, sizeof why);
+        (void)problem_set(local, PG_PROBLEM_CONTROL_FILE, "%s", why);
         give_up(local, result, "pg_controldata");
     } else if (controldata_parse(result->output, &measure->control, &err) != STATUS_OK) {
         log_error("%s", err.text);

@@ -31,6 +31,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/problem_uv.h"
 
 #define DEAF_MS   3000 /* On a busy machine a session may take a while to end. */
 #define ANSWER_MS 5000 /* A status query ends after 2 s, and the next one begins within 1 s. */
@@ -49,7 +50,7 @@ struct sessions {
     uint32_t role_count;
     char stamp[64]; /* It changes with the roles and the titles; "" before the first answer. */
     uint64_t roles_due_ms; /* When they are read next. */
-    uint64_t told_ms;      /* When facts.blockers was last set. */
+    uint64_t told_ms;      /* When PG_PROBLEM_BLOCKERS was last set. */
     pid_t spared;          /* The log has said why this session stays. */
     pid_t ended;           /* The log has said why this one is ended. */
 };
@@ -269,10 +270,7 @@ static const char *why_all_stay(const struct local *local, const struct obstacle
 void sessions_tell(struct local *local, const char *sentence)
 {
     local->sessions->told_ms = clock_boot_ms();
-    if (!text_equal(local->facts.blockers, sentence)) {
-        text_copy_cut(local->facts.blockers, sizeof local->facts.blockers, sentence);
-        local_flush(local);
-    }
+    (void)problem_set(local, PG_PROBLEM_BLOCKERS, "%s", sentence);
 }
 
 static void spare(
@@ -458,7 +456,7 @@ void sessions_end_logins(struct local *local, const char *step, const struct obs
 
 void sessions_tick(struct local *local)
 {
-    if (local->facts.blockers[0] != '\0' &&
+    if (problem_stands(local, PG_PROBLEM_BLOCKERS) &&
         time_since(clock_boot_ms(), local->sessions->told_ms) >= TOLD_MS) {
         local->sessions->spared = 0;
         sessions_tell(local, "");
@@ -471,7 +469,7 @@ void sessions_forget(struct local *local)
         free(local->sessions->roles);
         *local->sessions = (struct sessions){.roles = NULL};
     }
-    local->facts.blockers[0] = '\0';
+    (void)problem_forget(local, PG_PROBLEM_BLOCKERS);
 }
 
 void sessions_open(struct local *local)

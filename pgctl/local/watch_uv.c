@@ -20,6 +20,7 @@
 #include "pgctl/format/trial.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/local/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
 
@@ -749,7 +750,9 @@ static void forget_server(struct local *local)
     facts->received_lsn = facts->replayed_lsn = facts->whole_lsn = facts->marker_lsn = 0;
     facts->replica_count = 0;
     facts->progress[0] = '\0';
-    facts->archive_fault[0] = facts->edit_fault[0] = facts->locale_fault[0] = '\0';
+    (void)problem_forget(local, PG_PROBLEM_ARCHIVE);
+    (void)problem_forget(local, PG_PROBLEM_EDIT);
+    (void)problem_forget(local, PG_PROBLEM_LOCALE);
     local->archive_ms = local->locales_ms = 0;
     local->checkpoint_waits = 0;
     facts->checkpoint_stuck = false;

@@ -978,7 +978,7 @@ static void test_a_server_that_had_libraries_does_not_go_on_without_them(void **
     assert_int_equal(unlink(library), 0);
     check_forget(a->local);
     reload_with(a, settings);
-    assert_non_null(strstr(a->facts.settings_refused, "audit.so"));
+    assert_non_null(strstr(a->facts.problems[PG_PROBLEM_SETTINGS], "audit.so"));
     assert_true(file_has(a, "postgresql.conf", "'passwordcheck,"));
     reload_with(a, "{}");
     assert_false(file_has(a, "postgresql.conf", "passwordcheck"));
@@ -1004,7 +1004,7 @@ static void test_a_server_that_had_tls_does_not_go_on_without_it(void **state)
     assert_int_equal(chmod(key, 0644), 0);
     check_forget(a->local);
     reload_with(a, settings);
-    assert_non_null(strstr(a->facts.settings_refused, "server.key"));
+    assert_non_null(strstr(a->facts.problems[PG_PROBLEM_SETTINGS], "server.key"));
     assert_true(file_has(a, "postgresql.conf", "ssl = 'on'"));
     reload_with(a, "{}");
     assert_int_equal(unlink(key), 0);
@@ -1017,12 +1017,14 @@ static void test_a_restore_command_without_its_program_is_told(void **state)
     (void)state;
     reload_with(
         a, "{\"postgresql\": {\"recovery_conf\": {\"restore_command\": \"no-such-program %f\"}}}");
-    assert_non_null(strstr(a->facts.program_fault, "there is no program \"no-such-program\""));
+    assert_non_null(
+        strstr(a->facts.problems[PG_PROBLEM_PROGRAM], "there is no program \"no-such-program\""));
     reload_with(a, "{\"postgresql\": {\"parameters\": {\"recovery_end_command\": \"/no/end\"}}}");
-    assert_non_null(strstr(a->facts.program_fault, "recovery_end_command: there is no program"));
+    assert_non_null(
+        strstr(a->facts.problems[PG_PROBLEM_PROGRAM], "recovery_end_command: there is no program"));
     assert_false(file_has(a, "postgresql.conf", "/no/end"));
     reload_with(a, "{\"postgresql\": {\"recovery_conf\": {\"restore_command\": \"cp /a/%f %p\"}}}");
-    assert_string_equal(a->facts.program_fault, "");
+    assert_string_equal(a->facts.problems[PG_PROBLEM_PROGRAM], "");
     reload_with(a, "{}");
 }
 
@@ -1041,10 +1043,10 @@ static void test_refused_settings_that_were_decided_stay_as_they_were(void **sta
     assert_true(file_has(a, "postgresql.conf", "shared_buffers = '64MB'"));
     assert_false(file_has(a, "postgresql.conf", "ssl"));
     assert_true(file_has(a, "pg_hba.conf", "host all all 127.0.0.1/32 trust"));
-    WAIT_FOR(a, strstr(a->facts.settings_refused, "pg_hba, line 1: ") != NULL);
+    WAIT_FOR(a, strstr(a->facts.problems[PG_PROBLEM_SETTINGS], "pg_hba, line 1: ") != NULL);
     reload_with(a, "{}");
     assert_true(file_has(a, "pg_hba.conf", first_line)); /* As it was without any lines. */
-    WAIT_FOR(a, a->facts.settings_refused[0] == '\0');
+    WAIT_FOR(a, a->facts.problems[PG_PROBLEM_SETTINGS][0] == '\0');
     WAIT_FOR(a, !a->facts.pending_restart);
 }
 
@@ -1135,10 +1137,12 @@ static void test_a_server_that_serves_nobody_is_found(void **state)
     assert_int_equal(kill(pid, SIGCONT), 0);
     WAIT_FOR(a, a->facts.unfit == PG_FIT);
     /* Said before a restart or a switchover fails because of it. */
-    WAIT_FOR(a, strstr(a->facts.login_fault, "\"postgres\" is not permitted to log in") != NULL);
+    WAIT_FOR(
+        a, strstr(a->facts.problems[PG_PROBLEM_LOGIN], "\"postgres\" is not permitted to log in") !=
+               NULL);
     assert_true(a->facts.sql_ok);
     query_run_as("boss", a->port, "ALTER ROLE postgres LOGIN", NULL, 0);
-    WAIT_FOR(a, a->facts.login_fault[0] == '\0');
+    WAIT_FOR(a, a->facts.problems[PG_PROBLEM_LOGIN][0] == '\0');
 }
 
 static bool has_ended(pid_t child, int *result)
@@ -1822,7 +1826,8 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(a, count_in_log(words) == 2 && a->facts.sync_id != 0);
     assert_sql(a, "SHOW synchronous_standby_names", "\"b\"");
-    assert_non_null(strstr(a->facts.edit_fault, "late.conf:1: only the daemon sets"));
+    assert_non_null(
+        strstr(a->facts.problems[PG_PROBLEM_EDIT], "late.conf:1: only the daemon sets"));
     sql(a, "ALTER SYSTEM RESET ALL", NULL, 0);
 
     /* The daemon may remove this from the file before any session has shown it. */
@@ -1831,7 +1836,7 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
     WAIT_FOR(a, a->facts.bypassed_lsn > bypassed_lsn && a->facts.sync_id != 0);
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
     reload_with(a, "{}");
-    WAIT_FOR(a, a->facts.edit_fault[0] == '\0');
+    WAIT_FOR(a, a->facts.problems[PG_PROBLEM_EDIT][0] == '\0');
 }
 
 /* The loop does not run meanwhile, so the daemon's session reads the files only at the end. */
@@ -1875,13 +1880,14 @@ static void test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut(void **
     /* If the last reload of the daemon met these lines, they would be comments at once. */
     WAIT_FOR(b, !b->local->edits.needs_reload && !b->local->edits.running);
     append(b, "postgresql.base.conf", "work_mem = 64 MB\nwrok_mem = 64MB\n");
-    WAIT_FOR(b, strstr(b->facts.edit_fault, "syntax error; correct this line") != NULL);
-    assert_true(text_starts_with(b->facts.edit_fault, "postgresql.base.conf:"));
+    WAIT_FOR(
+        b, strstr(b->facts.problems[PG_PROBLEM_EDIT], "syntax error; correct this line") != NULL);
+    assert_true(text_starts_with(b->facts.problems[PG_PROBLEM_EDIT], "postgresql.base.conf:"));
     assert_true(file_has(b, "postgresql.base.conf", "\nwork_mem = 64 MB\n"));
     do_simple(b, PG_ACTION_CUT, 0);
     assert_true(file_has(b, "postgresql.base.conf", "line: work_mem = 64 MB\n"));
     assert_true(file_has(b, "postgresql.base.conf", "line: wrok_mem = 64MB\n"));
-    assert_non_null(strstr(b->facts.edit_fault, "the line is a comment now"));
+    assert_non_null(strstr(b->facts.problems[PG_PROBLEM_EDIT], "the line is a comment now"));
     do_towards(b, PG_ACTION_FOLLOW, a);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
 }
@@ -2184,10 +2190,11 @@ static void test_a_locale_of_a_database_that_this_machine_lacks_is_told(void **s
 {
     (void)state;
     sql(a, "UPDATE pg_database SET datctype = 'xx_YY.UTF-8' WHERE datname = 'template0'", NULL, 0);
-    WAIT_FOR(b, (b->local->locales_ms = 0, b->facts.locale_fault[0] != '\0'));
-    assert_non_null(strstr(b->facts.locale_fault, "lacks its locale \"xx_YY.UTF-8\"; install"));
+    WAIT_FOR(b, (b->local->locales_ms = 0, b->facts.problems[PG_PROBLEM_LOCALE][0] != '\0'));
+    assert_non_null(
+        strstr(b->facts.problems[PG_PROBLEM_LOCALE], "lacks its locale \"xx_YY.UTF-8\"; install"));
     sql(a, "UPDATE pg_database SET datctype = datcollate WHERE datname = 'template0'", NULL, 0);
-    WAIT_FOR(b, (b->local->locales_ms = 0, b->facts.locale_fault[0] == '\0'));
+    WAIT_FOR(b, (b->local->locales_ms = 0, b->facts.problems[PG_PROBLEM_LOCALE][0] == '\0'));
 }
 
 static void test_an_archive_is_out_of_the_files_before_a_promotion(void **state)
@@ -2665,7 +2672,7 @@ static void test_a_database_that_is_closed_is_replaced(void **state)
     assert_int_equal(b->local->template_ms, 0);
     sql(b, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(b, b->local->template_ms != 0);
-    assert_string_equal(b->facts.login_fault, "");
+    assert_string_equal(b->facts.problems[PG_PROBLEM_LOGIN], "");
     sql(b, "DROP DATABASE shut WITH (FORCE)", NULL, 0);
     reload_with(b, "{}");
 }
@@ -2931,11 +2938,11 @@ static void test_a_session_that_does_not_end_holds_up_a_promotion_once(void **st
     WAIT_FOR(b, b->facts.run == PG_RUN_STOPPED && has_ended(reader, &result));
     assert_false(b->facts.crashed);
     do_simple(b, PG_ACTION_START_STANDBY, 0);
-    WAIT_FOR(b, strstr(b->facts.login_fault, "until it has caught up") != NULL);
+    WAIT_FOR(b, strstr(b->facts.problems[PG_PROBLEM_LOGIN], "until it has caught up") != NULL);
     assert_true(b->facts.keeps_clients_out);
     do_towards(b, PG_ACTION_FOLLOW, a);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
-    WAIT_FOR(b, b->facts.login_fault[0] == '\0');
+    WAIT_FOR(b, b->facts.problems[PG_PROBLEM_LOGIN][0] == '\0');
     assert_sql(b, "SELECT 1", "1");
 }
 
@@ -3020,12 +3027,13 @@ static void test_a_start_that_fails_is_followed_by_one_with_the_settings_of_befo
     assert_false(file_has(a, "postgresql.conf", "/nowhere/at/all"));
     WAIT_FOR(a, a->facts.sql_ok);
     assert_sql(a, "SHOW logging_collector", "off");
-    assert_non_null(strstr(a->facts.settings_refused, "the settings of its last start"));
+    assert_non_null(
+        strstr(a->facts.problems[PG_PROBLEM_SETTINGS], "the settings of its last start"));
     local_ask_reload(a->local); /* What was missing may be there by now. */
     reload_settings(a);
     do_simple(a, PG_ACTION_RELOAD, 0);
     assert_true(file_has(a, "postgresql.conf", "/nowhere/at/all"));
-    assert_string_equal(a->facts.settings_refused, "");
+    assert_string_equal(a->facts.problems[PG_PROBLEM_SETTINGS], "");
     reload_with(a, "{}");
     do_towards(a, PG_ACTION_FOLLOW, b);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
@@ -3058,7 +3066,8 @@ static void test_a_start_that_alter_system_prevents_is_followed_by_one_without(v
     do_towards(a, PG_ACTION_FOLLOW, b);
     await_copies(a);
     assert_sql(a, "SHOW work_mem", "5MB");
-    assert_non_null(strstr(a->facts.auto_refused, "what ALTER SYSTEM set last"));
+    assert_non_null(
+        strstr(a->facts.problems[PG_PROBLEM_ALTER_SYSTEM], "what ALTER SYSTEM set last"));
     assert_true(file_has(a, "postgresql.auto.conf.refused", "nowhere"));
     /* What was not the reason comes back. */
     sql(a, "ALTER SYSTEM SET work_mem = '6MB'", NULL, 0);
@@ -3078,7 +3087,7 @@ static void test_a_start_that_alter_system_prevents_is_followed_by_one_without(v
     do_towards(a, PG_ACTION_FOLLOW, b);
     await_copies(a);
     WAIT_SQL(a, "SHOW work_mem", "6MB");
-    assert_string_equal(a->facts.auto_refused, "");
+    assert_string_equal(a->facts.problems[PG_PROBLEM_ALTER_SYSTEM], "");
     sql(a, "ALTER SYSTEM RESET ALL", NULL, 0);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
 }
@@ -3160,22 +3169,25 @@ static void test_a_library_that_is_not_there_locks_nobody_out(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
         sql(b, settings[i], NULL, 0);
         sql_without_libraries(b, "SELECT pg_reload_conf()");
-        WAIT_FOR(b, strstr(b->facts.auto_refused, "nobody could log in: ") != NULL);
+        WAIT_FOR(
+            b, strstr(b->facts.problems[PG_PROBLEM_ALTER_SYSTEM], "nobody could log in: ") != NULL);
         assert_true(file_has(b, "postgresql.auto.conf.refused", "nowhere"));
         WAIT_FOR(b, !b->local->libraries.took_back);
         assert_sql(b, "SHOW local_preload_libraries", "");
         assert_sql(b, "SHOW session_preload_libraries", "");
         /* It is told until somebody changes the settings. */
-        assert_non_null(strstr(b->facts.auto_refused, "nowhere"));
+        assert_non_null(strstr(b->facts.problems[PG_PROBLEM_ALTER_SYSTEM], "nowhere"));
         sql(b, "SELECT pg_reload_conf()", NULL, 0);
-        WAIT_FOR(b, b->facts.auto_refused[0] == '\0');
+        WAIT_FOR(b, b->facts.problems[PG_PROBLEM_ALTER_SYSTEM][0] == '\0');
     }
     sql(b, "ALTER ROLE ALL SET session_preload_libraries = 'nowhere'", NULL, 0);
     sql_without_libraries(b, "SELECT pg_reload_conf()");
-    WAIT_FOR(b, strstr(b->facts.login_fault, "correct session_preload_libraries") != NULL);
+    WAIT_FOR(
+        b,
+        strstr(b->facts.problems[PG_PROBLEM_LOGIN], "correct session_preload_libraries") != NULL);
     sql_without_libraries(b, "ALTER ROLE ALL RESET session_preload_libraries");
     sql_without_libraries(b, "SELECT pg_reload_conf()");
-    WAIT_FOR(b, b->facts.login_fault[0] == '\0');
+    WAIT_FOR(b, b->facts.problems[PG_PROBLEM_LOGIN][0] == '\0');
 }
 
 /* A dump of another cluster changes roles, too. The stream lasts, and there would be no other. */
@@ -3184,12 +3196,14 @@ static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **st
     (void)state;
     sql(b, "ALTER ROLE repl NOLOGIN", NULL, 0);
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
-    WAIT_FOR(a, strstr(a->facts.login_fault, "a new stream would fail: role \"repl\"") != NULL);
+    WAIT_FOR(
+        a, strstr(a->facts.problems[PG_PROBLEM_LOGIN], "a new stream would fail: role \"repl\"") !=
+               NULL);
     assert_string_equal(a->facts.receiver_state, "streaming");
     assert_true(a->facts.stream_refused);
     sql(b, "ALTER ROLE repl LOGIN", NULL, 0);
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
-    WAIT_FOR(a, a->facts.login_fault[0] == '\0');
+    WAIT_FOR(a, a->facts.problems[PG_PROBLEM_LOGIN][0] == '\0');
     assert_false(a->facts.stream_refused);
 }
 
@@ -3215,7 +3229,7 @@ static void test_that_wal_is_not_archived_is_told(void **state)
     struct err err;
 
     (void)state;
-    assert_string_equal(a->facts.archive_fault, "");
+    assert_string_equal(a->facts.problems[PG_PROBLEM_ARCHIVE], "");
     configure(
         a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"always\","
            " \"archive_command\": \"no-such-archiver %p\"}}}");
@@ -3225,26 +3239,29 @@ static void test_that_wal_is_not_archived_is_told(void **state)
     sql(b, "INSERT INTO t VALUES (1)", NULL, 0);
     sql(b, "SELECT pg_switch_wal()", NULL, 0);
     sql(b, "INSERT INTO t VALUES (1)", NULL, 0);
-    WAIT_FOR(a, strstr(a->facts.archive_fault, "the program \"no-such-archiver\"") != NULL);
+    WAIT_FOR(
+        a,
+        strstr(a->facts.problems[PG_PROBLEM_ARCHIVE], "the program \"no-such-archiver\"") != NULL);
     reload_with(
         a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"always\","
            " \"archive_command\": \"false\"}}}");
     /* The postmaster starts the archiver again when a client wakes it, or after a minute. */
     WAIT_FOR(
         a, (sql(a, "SELECT 1", NULL, 0),
-            strstr(a->facts.archive_fault, "PostgreSQL's log says why") != NULL));
+            strstr(a->facts.problems[PG_PROBLEM_ARCHIVE], "PostgreSQL's log says why") != NULL));
     reload_with(
         a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"always\","
            " \"archive_command\": \"true\"}}}");
-    WAIT_FOR(a, a->facts.archive_fault[0] == '\0');
+    WAIT_FOR(a, a->facts.problems[PG_PROBLEM_ARCHIVE][0] == '\0');
     configure(a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"on\"}}}");
     do_stop(a, PG_STOP_FAST);
     test_path(path, a->data, "pg_wal/archive_status/000000010000000000000001.ready");
     test_ok(file_replace(path, "", 0, 0600, &err), &err);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
-    WAIT_FOR(a, strstr(a->facts.archive_fault, "waits for the next primary") != NULL);
+    WAIT_FOR(
+        a, strstr(a->facts.problems[PG_PROBLEM_ARCHIVE], "waits for the next primary") != NULL);
     do_towards(a, PG_ACTION_FOLLOW, b); /* That one tells of no backlog. */
-    WAIT_FOR(a, strstr(a->facts.archive_fault, "make a new backup") != NULL);
+    WAIT_FOR(a, strstr(a->facts.problems[PG_PROBLEM_ARCHIVE], "make a new backup") != NULL);
     configure(a, "{}");
     do_stop(a, PG_STOP_FAST);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
@@ -4238,7 +4255,10 @@ static void test_a_promotion_skips_wal_that_subscribers_may_have_read(void **sta
     assert_int_equal(b->done.result, PG_RESULT_OK);
     assert_true(b->done.position.lsn > promote.passed_lsn);
     /* Nobody knows here whether the old primary had the slot, and whether anybody used it. */
-    WAIT_FOR(b, strstr(b->facts.slots_fault, "if a subscriber used it, it lacks changes") != NULL);
+    WAIT_FOR(
+        b,
+        strstr(b->facts.problems[PG_PROBLEM_SLOTS], "if a subscriber used it, it lacks changes") !=
+            NULL);
     assert_false(file_has(b, "postgresql.conf", "default_transaction_read_only"));
     configure(b, "{}");
 }
@@ -4349,7 +4369,7 @@ static void test_a_restore_command_that_ends_a_standby_is_left_out(void **state)
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     assert_false(file_has(a, "postgresql.conf", "no-such"));
-    assert_non_null(strstr(a->facts.program_fault, "it ends PostgreSQL"));
+    assert_non_null(strstr(a->facts.problems[PG_PROBLEM_PROGRAM], "it ends PostgreSQL"));
     do_stop(a, PG_STOP_FAST);
     configure(a, "{}");
 }

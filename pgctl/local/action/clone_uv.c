@@ -27,6 +27,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "conf/method.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/record.h"
@@ -346,7 +347,7 @@ static void refuse_for_room(struct local *local)
 
     (void)snprintf(
         local->facts.why_not_kept, sizeof local->facts.why_not_kept,
-        "no room for a clone beside the old data: run `" CTL_NAME " reinit`, or "
+        "no room for a clone beside the old data: run `" WORDS_REINIT "`, or "
         "have %" PRIu64 " MB free in %.56s",
         needed->bytes / MEGABYTE + 1, needed->dir);
     refuse(local);
@@ -703,8 +704,8 @@ static void skip_method(struct local *local)
     } else {
         (void)snprintf(
             local->facts.why_not_kept, sizeof local->facts.why_not_kept,
-            "replica method \"%.24s\" cannot clone beside the old data: run `" CTL_NAME
-            " reinit` to give them up, or add the method basebackup",
+            "replica method \"%.24s\" cannot clone beside the old data: run `" WORDS_REINIT
+            "` to give them up, or add the method basebackup",
             method);
         refuse(local);
     }

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/problem_uv.h"
 
 static enum status work_read_traces(struct job *job, struct err *err)
 {
@@ -35,10 +36,10 @@ static void after_auto(struct local *local, struct job *job)
         log_warning("%s", job->err.text);
     }
     local->auto_is_old = job->took_back;
-    local->facts.auto_refused[0] = '\0';
+    (void)problem_forget(local, PG_PROBLEM_ALTER_SYSTEM);
     if (job->took_back) {
-        (void)snprintf(
-            local->facts.auto_refused, sizeof local->facts.auto_refused,
+        (void)problem_set(
+            local, PG_PROBLEM_ALTER_SYSTEM,
             "what ALTER SYSTEM set last, because PostgreSQL did not start with it: %.80s", why);
         log_warning(
             "PostgreSQL did not start; it is started again without what ALTER SYSTEM has set since "
@@ -47,8 +48,8 @@ static void after_auto(struct local *local, struct job *job)
     }
     if (!local->went_back && ended_by_itself(local) && check_go_back(local, &job->text)) {
         local->went_back = true;
-        (void)snprintf(
-            local->facts.settings_refused, sizeof local->facts.settings_refused,
+        (void)problem_set(
+            local, PG_PROBLEM_SETTINGS,
             "it has the settings of its last start until a reload, because it did not start with "
             "the new ones: %.60s",
             why);
@@ -162,7 +163,7 @@ void start_watch(struct local *local)
     }
     local->comes_up = false;
     if (!local->auto_is_old && !local->was_observed) {
-        local->facts.auto_refused[0] = '\0';
+        (void)problem_forget(local, PG_PROBLEM_ALTER_SYSTEM);
     }
     local->was_observed = local->facts.observed;
     local->auto_is_old = false;

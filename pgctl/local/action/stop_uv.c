@@ -646,7 +646,7 @@ static const char *find_lockout(const struct local *local)
     const struct pg_facts *facts = &local->facts;
 
     if (facts->sql_ok) {
-        return local->libraries.locked_out ? facts->login_fault : NULL;
+        return local->libraries.locked_out ? facts->problems[PG_PROBLEM_LOGIN] : NULL;
     }
     return facts->progress[0] != '\0' && (local->locked_out || local->template_ms != 0)
                ? facts->progress
@@ -659,7 +659,7 @@ static void look_at_files(struct local *local)
     /* The next primary has the same roles. With a session, the query below tells more. */
     const bool lacks_rights =
         local->libraries.locked_out && !local->facts.sql_ok && local->watch_up;
-    const char *lockout = lacks_rights ? local->facts.login_fault
+    const char *lockout = lacks_rights ? local->facts.problems[PG_PROBLEM_LOGIN]
                           : restarts   ? find_lockout(local)
                                        : NULL;
     char data[8192];

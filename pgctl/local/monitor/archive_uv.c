@@ -20,6 +20,7 @@
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/os/programs_sys.h"
 
@@ -82,16 +83,6 @@ static void explain(bool fails, const char *command, char fault[PG_TEXT_SIZE])
     }
 }
 
-static void tell(struct local *local, const char *fault)
-{
-    if (!text_equal(fault, local->facts.archive_fault)) {
-        text_copy_cut(local->facts.archive_fault, sizeof local->facts.archive_fault, fault);
-        log_warning(
-            "%s", fault[0] != '\0' ? fault : "nothing waits in vain for the archive any more");
-        local_flush(local);
-    }
-}
-
 static enum status work_give_up(struct job *job, struct err *err)
 {
     return files_give_up_archiving(&job->files, UINT32_MAX, err);
@@ -138,7 +129,7 @@ static void on_archiver(void *owner, const struct sql_result *result)
             "older ones cannot be recovered past a gap",
             local->backlog.gap);
     }
-    tell(local, fault);
+    (void)problem_set(local, PG_PROBLEM_ARCHIVE, "%s", fault);
 }
 
 static void ask_archiver(struct local *local)
@@ -201,7 +192,7 @@ static void after_compare(struct local *local, struct job *job)
             "its WAL diverged from timeline %u in the archive, so it gets nothing of that: set "
             "standby_cluster.host for a rewind, or restore a new backup",
             job->timelines.next);
-        tell(local, fault);
+        (void)problem_set(local, PG_PROBLEM_ARCHIVE, "%s", fault);
     } else if (job->is_missing && stands_still && !remote_has_server(local)) {
         /* A primary of the other site was lost before it had archived all. */
         (void)snprintf(
@@ -209,7 +200,7 @@ static void after_compare(struct local *local, struct job *job)
             "the archive lacks WAL before timeline %u, so a promotion here loses commits; if this "
             "lasts, set standby_cluster.host, or restore a new backup",
             job->timelines.next);
-        tell(local, fault);
+        (void)problem_set(local, PG_PROBLEM_ARCHIVE, "%s", fault);
     } else if (watch_is_up(local)) {
         ask_archiver(local);
     }
@@ -372,9 +363,10 @@ void archive_watch(struct local *local)
     }
     local->archive_ms = clock_boot_ms();
     if (restoring_ms(local) >= EVERY_MS) {
-        tell(
-            local, "its restore_command hangs, so it gets no WAL: repair the way to the archive, "
-                   "or remove the command and restart this node");
+        (void)problem_set(
+            local, PG_PROBLEM_ARCHIVE, "%s",
+            "its restore_command hangs, so it gets no WAL: repair the way to the archive, "
+            "or remove the command and restart this node");
         return;
     }
     if (!reads_archive) {

@@ -20,6 +20,7 @@
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/sql/hostaddr_sys.h"
 
 #define EVERY_MS 5000
@@ -67,15 +68,10 @@ static const char *base_name(const char *path)
     return slash == NULL ? path : &slash[1];
 }
 
-static void set_fault(struct local *local, const char *fault)
+static void set_problem(struct local *local, const char *fault)
 {
-    if (!text_equal(fault, local->facts.edit_fault)) {
-        text_copy_cut(local->facts.edit_fault, sizeof local->facts.edit_fault, fault);
-        if (fault[0] != '\0') {
-            log_warning("%s", fault);
-            sync_check_again(local); /* Our session may have refused a reload that others took. */
-        }
-        local_flush(local);
+    if (problem_set(local, PG_PROBLEM_EDIT, "%s", fault) && fault[0] != '\0') {
+        sync_check_again(local); /* Our session may have refused a reload that others took. */
     }
 }
 
@@ -99,7 +95,7 @@ static void after_comment(struct local *local, struct job *job)
         edits->mended, sizeof edits->mended,
         "%.40s:%u: %.50s; the line is a comment now: correct it, then run reload",
         base_name(job->text), job->line.number, job->why);
-    set_fault(local, edits->mended);
+    set_problem(local, edits->mended);
     edits_reload(local); /* There may be another one. */
 }
 
@@ -125,16 +121,16 @@ static void tell_line(struct local *local, const struct sql_result *result)
     char fault[PG_TEXT_SIZE];
 
     if (why == NULL) {
-        set_fault(
+        set_problem(
             local,
             local->edits.wrong_access[0] != '\0' ? local->edits.wrong_access : local->edits.mended);
     } else if (file == NULL) {
-        set_fault(local, why); /* It names the file, which is missing. */
+        set_problem(local, why); /* It names the file, which is missing. */
     } else {
         (void)snprintf(
             fault, sizeof fault, "%.40s:%.8s: %.80s; correct this line", base_name(file),
             sql_cell(result, 0, COLUMN_LINE), why);
-        set_fault(local, fault);
+        set_problem(local, fault);
     }
 }
 

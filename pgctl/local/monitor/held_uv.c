@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/local/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
 
@@ -329,13 +330,16 @@ void held_watch_primary(struct local *local)
         held->busy_ms = held->busy_ms == 0 ? clock_boot_ms() : held->busy_ms;
         is_suspect = time_since(clock_boot_ms(), held->busy_ms) < IN_VAIN_MS ? may_want_lock : NULL;
     }
-    if (!sessions_end_suspects(local, is_suspect, &obstacle) && local->facts.blockers[0] == '\0') {
+    if (!sessions_end_suspects(local, is_suspect, &obstacle) &&
+        !problem_stands(local, PG_PROBLEM_BLOCKERS)) {
         sessions_tell(
             local, "a lock on the catalogue holds up log-ins, and the daemon cannot ask who has "
                    "it: look at pg_locks in a session that is still open");
     }
-    if (local->facts.blockers[0] != '\0') {
-        sessions_tell(local, local->facts.blockers); /* It stays true while the lock lasts. */
+    if (problem_stands(local, PG_PROBLEM_BLOCKERS)) {
+        sessions_tell(
+            local,
+            local->facts.problems[PG_PROBLEM_BLOCKERS]); /* It stays true while the lock lasts. */
     }
 }
 

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 #define EVERY_MS  60000
@@ -26,8 +27,14 @@
 #define LET_IN_MS 3000
 #define TIMEOUTS  3 /* In a row. A busy machine may cause one. */
 
-#define NEW_STREAM "a new stream"
 #define NO_CLIENTS "clients cannot log in"
+
+enum refused {
+    REFUSED_NOBODY,
+    REFUSED_CLIENTS,
+    REFUSED_STREAM,
+    REFUSED_OTHERS, /* The daemon, pg_rewind, or a replica of this primary. */
+};
 
 static void hang_up(struct local *local)
 {
@@ -37,23 +44,11 @@ static void hang_up(struct local *local)
     sql_close(sql);
 }
 
-/* False if nothing has changed. */
-static bool keep_fault(struct local *local, const char *fault)
+static void set_problem(struct local *local, enum refused whom, const char *sentence)
 {
-    if (text_equal(fault, local->facts.login_fault)) {
-        return false;
-    }
-    local->facts.stream_refused = text_starts_with(fault, NEW_STREAM);
-    text_copy_cut(local->facts.login_fault, sizeof local->facts.login_fault, fault);
-    local_flush(local);
-    return true;
-}
-
-static void set_fault(struct local *local, const char *fault)
-{
-    if (keep_fault(local, fault)) {
-        log_warning("%s", fault[0] != '\0' ? fault : "log-ins succeed again");
-    }
+    local->libraries.refuses_clients = whom == REFUSED_CLIENTS;
+    local->facts.stream_refused = whom == REFUSED_STREAM;
+    (void)problem_set(local, PG_PROBLEM_LOGIN, "%s", sentence);
 }
 
 /* --- Nobody can log in. --- */
@@ -84,15 +79,15 @@ static void after_take(struct local *local, struct job *job)
             strstr(job->why, "init file") != NULL
                 ? "its disk may be full"
                 : "correct session_preload_libraries or local_preload_libraries");
-        set_fault(local, fault);
+        set_problem(local, REFUSED_CLIENTS, fault);
         return;
     }
     log_warning(
         "nobody could log in, so the libraries that ALTER SYSTEM has set are taken back, and "
         "postgresql.auto.conf.refused keeps them: %s",
         job->why);
-    (void)snprintf(
-        local->facts.auto_refused, sizeof local->facts.auto_refused,
+    (void)problem_set(
+        local, PG_PROBLEM_ALTER_SYSTEM,
         "the libraries that ALTER SYSTEM has set, because nobody could log in: %.70s", job->why);
     local->libraries.took_back = true;
     local_signal_reload(local);
@@ -116,7 +111,7 @@ static void tell_lockout(struct local *local, const char *why, const char *setti
         fault, sizeof fault, "the daemon could not log in again: %.60s; see %s",
         watch_words_of_server(why), setting);
     local->libraries.locked_out = true;
-    set_fault(local, fault);
+    set_problem(local, REFUSED_OTHERS, fault);
 }
 
 void libraries_tell_no_superuser(struct local *local)
@@ -128,7 +123,7 @@ void libraries_tell_no_superuser(struct local *local)
         "\"%.40s\" is no superuser, and the daemon needs one; see authentication.superuser",
         local_superuser(local));
     local->libraries.locked_out = true;
-    set_fault(local, fault);
+    set_problem(local, REFUSED_OTHERS, fault);
 }
 
 /* A first line in pg_hba.conf may be all that is missing, and was just written. */
@@ -166,7 +161,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     local->libraries.timeouts = failure == SQL_FAILURE_TIMEOUT ? local->libraries.timeouts + 1 : 0;
     /* Replay keeps a lock until its transaction ends, even if the primary has released it. */
     if (local->libraries.timeouts >= TIMEOUTS && local->facts.in_recovery && local->following) {
-        set_fault(local, explain_timeouts(local));
+        set_problem(local, REFUSED_CLIENTS, explain_timeouts(local));
         return;
     }
     if (tries_again || !watch_is_up(local) || (is_locked_out && waits_for_line(local)) ||
@@ -184,16 +179,18 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
             keep_out_take_over(local);
         }
         if (local->facts.keeps_clients_out) {
-            set_fault(
-                local, NO_CLIENTS " until it has caught up, because one held up its replay; "
-                                  "its log names the pid");
+            set_problem(
+                local, REFUSED_CLIENTS,
+                NO_CLIENTS " until it has caught up, because one held up its replay; "
+                           "its log names the pid");
         }
         return;
     }
     if (strstr(err->text, "could not fork") != NULL) {
-        set_fault(
-            local, NO_CLIENTS ": PostgreSQL may start no more processes; raise TasksMax of the "
-                              "service, or end sessions");
+        set_problem(
+            local, REFUSED_CLIENTS,
+            NO_CLIENTS ": PostgreSQL may start no more processes; raise TasksMax of the "
+                       "service, or end sessions");
         return;
     }
     job = job_new(local, local->dynamic.pause ? work_take_nothing : work_take, after_take);
@@ -213,7 +210,7 @@ static void on_role(void *owner, const struct sql_result *result)
             fault, sizeof fault, "a replica that connects again will be refused: %.110s", why);
     }
     hang_up(owner);
-    set_fault(owner, fault);
+    set_problem(owner, REFUSED_OTHERS, fault);
 }
 
 /* A stream lasts until its end. So nobody notices before the next change of primary. False if it
@@ -261,7 +258,7 @@ static void on_let_in(void *owner)
 
     hang_up(local);
     if (is_last) {
-        set_fault(local, "");
+        set_problem(local, REFUSED_NOBODY, "");
     } else {
         try_upstream(local, rewinds);
     }
@@ -278,9 +275,9 @@ static void on_kept_out(void *owner, enum sql_failure failure, const struct err 
     if (failure == SQL_FAILURE_AUTH) {
         (void)snprintf(
             fault, sizeof fault, "%s would fail: %.75s; see authentication.%s",
-            replicates ? NEW_STREAM : "pg_rewind", watch_words_of_server(err->text),
+            replicates ? "a new stream" : "pg_rewind", watch_words_of_server(err->text),
             replicates ? "replication" : rewinder);
-        set_fault(local, fault);
+        set_problem(local, replicates ? REFUSED_STREAM : REFUSED_OTHERS, fault);
     }
 }
 
@@ -309,8 +306,7 @@ static void on_connected(void *owner)
 {
     struct local *local = owner;
     struct libraries *libraries = &local->libraries;
-    const bool failed_here =
-        libraries->locked_out || text_starts_with(local->facts.login_fault, NO_CLIENTS);
+    const bool failed_here = libraries->locked_out || libraries->refuses_clients;
 
     libraries->locked_out = false;
     libraries->timeouts = 0;
@@ -320,7 +316,8 @@ static void on_connected(void *owner)
     } else if (!local->facts.writable || local->facts.replica_count == 0 || !ask_role(local)) {
         hang_up(local);
         /* Without a stream the replica tells why it has none. Its log-in was not tried now. */
-        if (keep_fault(local, "") && failed_here) {
+        libraries->refuses_clients = local->facts.stream_refused = false;
+        if (problem_forget(local, PG_PROBLEM_LOGIN) && failed_here) {
             log_warning("log-ins succeed again");
         }
     }
@@ -330,7 +327,7 @@ static void on_connected(void *owner)
     } else if (libraries->told_wall_ms != 0 && libraries->told_wall_ms != libraries->conf_wall_ms) {
         /* Somebody has changed settings since then. */
         libraries->told_wall_ms = 0;
-        local->facts.auto_refused[0] = '\0';
+        (void)problem_forget(local, PG_PROBLEM_ALTER_SYSTEM);
         local_flush(local);
     }
 }
@@ -347,7 +344,7 @@ void libraries_watch(struct local *local)
     struct libraries *libraries = &local->libraries;
     const uint64_t passed_ms = time_since(clock_boot_ms(), libraries->asked_ms);
     const uint64_t every_ms = libraries->locked_out || local->facts.stream_refused ? LOCKED_MS
-                              : local->facts.login_fault[0] != '\0'                ? FAULTY_MS
+                              : problem_stands(local, PG_PROBLEM_LOGIN)            ? FAULTY_MS
                                                                                    : EVERY_MS;
     struct err err;
 
@@ -368,6 +365,6 @@ void libraries_forget(struct local *local)
         hang_up(local);
     }
     local->libraries = (struct libraries){.sql = NULL};
-    local->facts.login_fault[0] = '\0';
+    (void)problem_forget(local, PG_PROBLEM_LOGIN);
     local->facts.stream_refused = false;
 }

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/problem_uv.h"
 
 #define EVERY_MS      30000
 #define INVALID_VALUE "22023"
@@ -39,13 +40,7 @@ static void on_answer(void *owner, const struct sql_result *result)
         log_debug("it is not known whether all locales are there: %s", result->text);
         return;
     }
-    if (!text_equal(fault, local->facts.locale_fault)) {
-        text_copy_cut(local->facts.locale_fault, sizeof local->facts.locale_fault, fault);
-        if (fault[0] != '\0') {
-            log_warning("%s", fault);
-        }
-        local_flush(local);
-    }
+    (void)problem_set(local, PG_PROBLEM_LOCALE, "%s", fault);
 }
 
 void locales_watch(struct local *local)

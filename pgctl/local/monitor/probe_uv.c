@@ -20,6 +20,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/local/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
 
@@ -45,7 +46,7 @@ static bool is_blocked(const struct local *local)
     const struct probe *probe = &local->probe;
 
     if (probe->last == SQL_FAILURE_FULL && !is_silent(probe)) {
-        return local->facts.blockers[0] != '\0';
+        return problem_stands(local, PG_PROBLEM_BLOCKERS);
     }
     if (!is_silent(probe) || local->facts.waits_for_disk ||
         proc_is_stopped((pid_t)local->status.server_pid)) {

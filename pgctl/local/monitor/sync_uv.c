@@ -25,6 +25,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/position.h"
@@ -681,8 +682,8 @@ const char *sync_explain(struct local *local)
     }
     if (lacks_users_standbys(local)) {
         local->facts.commits_wait = true;
-        return "every commit waits, because too few standbys of synchronous_standby_names in "
-               "postgresql.parameters get WAL: repair them, or change it";
+        return WORDS_COMMITS_WAIT ", because too few standbys of synchronous_standby_names in "
+                                  "postgresql.parameters get WAL: repair them, or change it";
     }
     if (waits_in_vain(local)) {
         return explain_wait(local);
@@ -695,10 +696,10 @@ const char *sync_explain(struct local *local)
                    : "";
     }
     return rule->strict
-               ? "every commit waits, because too few synchronous standbys get WAL: repair them, "
-                 "or "
-                 "run edit-config -s synchronous_mode_strict=false"
-               : "every commit waits, because too few synchronous standbys get WAL: repair them";
+               ? WORDS_COMMITS_WAIT ", because too few synchronous standbys get WAL: repair them, "
+                                    "or "
+                                    "run edit-config -s synchronous_mode_strict=false"
+               : WORDS_COMMITS_WAIT ", because too few synchronous standbys get WAL: repair them";
 }
 
 /*

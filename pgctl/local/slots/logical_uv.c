@@ -36,6 +36,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/version.h"
@@ -290,15 +291,6 @@ static bool explain_trouble(const struct local *local, char fault[PG_TEXT_SIZE])
     return true;
 }
 
-static void set_fault(struct local *local, const char *fault)
-{
-    if (!text_equal(fault, local->facts.slots_fault)) {
-        text_copy_cut(local->facts.slots_fault, sizeof local->facts.slots_fault, fault);
-        log_warning("%s", fault[0] != '\0' ? fault : "the logical slots are in order again");
-    }
-    local_flush(local);
-}
-
 /* The round stands still meanwhile, for as long as the oldest transaction lasts. */
 static void explain_making(struct local *local)
 {
@@ -311,7 +303,8 @@ static void explain_making(struct local *local)
             "no logical slot \"%.36s\" yet: it waits for the end of open transactions; see "
             "pg_stat_activity and pg_prepared_xacts",
             logical->slots[logical->at].name);
-        set_fault(local, fault);
+        (void)problem_set(local, PG_PROBLEM_SLOTS, "%s", fault);
+        local_flush(local);
     }
 }
 
@@ -347,7 +340,8 @@ static void tell(struct local *local)
             logical->working_pid);
     }
     facts->slots_ready = facts->slots_ready && !facts->slots_unready;
-    set_fault(local, fault);
+    (void)problem_set(local, PG_PROBLEM_SLOTS, "%s", fault);
+    local_flush(local);
 }
 
 void logical_end_round(struct local *local)
@@ -678,7 +672,7 @@ void logical_forget(struct local *local)
     forget_barriers(&local->logical);
     local->facts.slots_wait = local->facts.slots_ready = false;
     local->facts.slots_unready = local->logical.count > 0; /* As long as nobody has looked. */
-    local->facts.slots_fault[0] = '\0';
+    (void)problem_forget(local, PG_PROBLEM_SLOTS);
 }
 
 void logical_free(struct local *local)

@@ -1,0 +1,24 @@
+/*
+ * base/words.h - parts of sentences by which a program decides.
+ *
+ * Where only a sentence crosses the wire, its writer and its reader share these words. They stay as
+ * they are, because the two may be of different versions.
+ */
+#ifndef PGBATON_BASE_WORDS_H
+#define PGBATON_BASE_WORDS_H
+
+#include "base/name.h"
+
+/* The problem of a member begins with these. */
+#define WORDS_COMMITS_WAIT     "every commit waits"
+#define WORDS_NO_WAL_FROM_SITE "gets no WAL from the other site"
+
+/* It contains these. */
+#define WORDS_SYNC_COMMIT "synchronous_commit"
+#define WORDS_REINIT      CTL_NAME " reinit"
+
+/* The reason why a peer is not connected begins with these. */
+#define WORDS_PEER_IS_WRONG    "wrong "
+#define WORDS_PEER_CERTIFICATE "its certificate"
+
+#endif
