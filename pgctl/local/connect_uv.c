@@ -169,3 +169,18 @@ enum status connect_there(
     }
     return open_target(local, &settings, &target, events, sql, err);
 }
+
+void connect_close(struct sql **sql)
+{
+    struct sql *open = *sql;
+
+    *sql = NULL;
+    if (open != NULL) {
+        sql_close(open);
+    }
+}
+
+void connect_on_closed(void *owner)
+{
+    local_unhold(owner);
+}

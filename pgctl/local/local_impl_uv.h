@@ -458,6 +458,16 @@ struct callback_run {
 
 #define LOCAL_DONES_MAX 4
 
+/*
+ * The files with state of their own. Each defines its struct and writes LOCAL_STATE(name) below it.
+ * local_open() makes the struct, filled with zeros, and it lives as long as the daemon.
+ */
+#define LOCAL_STATES(X)   X(monitors) X(sessions)
+#define LOCAL_STATE(name) const size_t name##_state_bytes = sizeof(struct name)
+#define X(name)           extern const size_t name##_state_bytes;
+LOCAL_STATES(X)
+#undef X
+
 struct local {
     uv_loop_t *loop;
     const struct conf *conf;
@@ -554,7 +564,9 @@ struct local {
     uint64_t query_ms;      /* When the last status query succeeded. */
     struct missing missing;
     struct held held;
-    struct sessions *sessions; /* Private to sessions_uv.c. */
+#define X(name) struct name *name;
+    LOCAL_STATES(X)
+#undef X
     struct clone *clone; /* Private to clone_uv.c, on the heap; NULL before the first clone. */
     struct replay replay;
     struct keep_out keep_out;
@@ -578,7 +590,6 @@ struct local {
     struct told restore;                  /* The restore_command that runs, and since when. */
     char *archive_command;                /* The one that archive_last_wal() runs. */
     char archived[WAL_SEGMENT_NAME_SIZE]; /* It runs for this file. */
-    uint64_t locales_ms; /* When we last looked whether a locale is missing; 0: not yet. */
     struct {
         struct pg_high_water written; /* What the file has. */
         bool is_running;              /* The file is being written. */
@@ -860,8 +871,8 @@ struct connect_limits {
 };
 
 /*
- * These open connections like those above. `events` gets `local` as its owner, and must call
- * local_unhold() when the connection is closed. After a failure `sql` is NULL.
+ * These open connections like those above. `events` gets `local` as its owner, and its `closed` is
+ * connect_on_closed(). After a failure `sql` is NULL.
  */
 MUST_CHECK enum status connect_here(
     struct local *local, struct connect_limits limits, const struct sql_events *events,
@@ -881,6 +892,11 @@ void connect_note_success(struct local *local);
 MUST_CHECK enum status connect_there(
     struct local *local, const struct pg_upstream *upstream, const struct conf_user *user,
     const struct sql_events *events, struct sql **sql, struct err *err);
+
+/* Closes the connection, if there is one, and sets `*sql` to NULL. */
+void connect_close(struct sql **sql);
+/* The event `closed` of each of these connections. */
+void connect_on_closed(void *owner);
 
 /* --- let_in_uv.c --- */
 
@@ -979,6 +995,9 @@ void local_spec_login(
 void watch_open(struct local *local);
 void watch_close(struct local *local);
 void watch_soon(struct local *local);
+/* Sends the query of a monitor in the session of the watch. `answer` gets `local` as its owner.
+ * False if the query could not be sent: the monitor asks again with a later status. */
+bool watch_ask(struct local *local, const char *query, sql_callback *answer);
 /* The same, and again every few milliseconds for a moment: all clients wait for what it shows. */
 void watch_eagerly(struct local *local);
 /* A query or a log-in has failed. This may set is_locked. */
@@ -986,6 +1005,10 @@ void watch_note_failure(struct local *local, enum sql_failure failure);
 /* If is_locked is set, it closes the session. No step of an action may wait for an answer. */
 void watch_leave_locked(struct local *local);
 void watch_guard_status(struct local *local, const struct guard_status *status);
+/* Monitors: parameters that wait for a restart, replay during a start, and a broken directory. */
+void watch_ask_settings(struct local *local);
+void watch_show_replay(struct local *local);
+void watch_look_again(struct local *local);
 void watch_adopt(struct local *local); /* For a server that the guard does not know. */
 void watch_adoption_answered(struct local *local, const struct guard_refused *refused);
 void watch_look(struct local *local);
@@ -1118,6 +1141,8 @@ void replay_free(struct local *local, local_step *next);
 /* Ends sessions that hold up replay for longer than the settings allow. It is called with each
  * answer to the status query. */
 void replay_watch(struct local *local);
+/* Call this when the server is gone. */
+void replay_forget(struct local *local);
 /* With each tick: it ends log-ins that replay waits for. It needs no session. */
 void replay_end_logins(struct local *local);
 /* With each tick: it ends all clients if they hold up replay for seconds, and a change of the
@@ -1171,6 +1196,8 @@ void archive_make_spec(
  * status query. */
 void libraries_watch(struct local *local);
 void archive_watch(struct local *local);
+/* Call this when the server is gone. */
+void archive_forget(struct local *local);
 /* True if the settings have a restore_command, even if it is not in effect. */
 bool archive_has_restore(const struct local *local);
 /* That command, which the caller frees; NULL: there is none. */
@@ -1195,6 +1222,8 @@ void libraries_forget(struct local *local);
 /* Keeps PG_PROBLEM_EDIT, and the parameters of the daemon in effect. It is called with each answer
  * to the status query. */
 void edits_watch(struct local *local);
+/* Call this when the server is gone. */
+void edits_forget(struct local *local);
 /* A reload that has to take effect, even if people have left an error in a file. */
 void edits_reload(struct local *local);
 /* Call this when `conf` has become the generated postgresql.conf. */
@@ -1211,6 +1240,8 @@ void rights_check(struct local *local);
 
 /* Sets PG_PROBLEM_LOCALE from time to time. It is called after each status query. */
 void locales_watch(struct local *local);
+/* Call this when the server is gone. */
+void locales_forget(struct local *local);
 
 /* --- measure_uv.c --- */
 
@@ -1234,6 +1265,8 @@ void mute_watch(struct local *local);
 bool mute_read_replay(const struct local *local, struct pg_position *position);
 /* Call this before it gets another upstream, or none. */
 void mute_forget(struct local *local);
+/* Call this when the server is gone. */
+void mute_forget_replay(struct local *local);
 /* True if its WAL is to be measured, although the server runs. */
 bool mute_wants_end(const struct local *local);
 /* Call this when the end of WAL was found. */
@@ -1253,6 +1286,8 @@ void missing_forget(struct local *local);
  * query, and the second one when the control file was read. */
 void pause_watch(struct local *local);
 void pause_control_is_read(struct local *local);
+/* Call this when the server is gone. */
+void pause_forget(struct local *local);
 
 /* Resumes replay, which is paused, and continues the action with `next`. The action fails if this
  * would end the server. */
@@ -1449,6 +1484,8 @@ void checkpoint_take_over(struct local *local);
 /* Keeps facts.checkpoint_stuck, and lets no stop wait for such a checkpoint. It is called after
  * each status query. */
 void checkpoint_watch(struct local *local);
+/* Call this when the server is gone. */
+void checkpoint_forget(struct local *local);
 
 /* --- slots_uv.c --- */
 

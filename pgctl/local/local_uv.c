@@ -15,6 +15,34 @@
 
 #define TREE_BYTES ((size_t)512 * 1024)
 
+static void *new_zeroed(size_t bytes)
+{
+    void *memory = calloc(1, bytes);
+
+    ASSERT(memory != NULL);
+    return memory;
+}
+
+static struct local *create(void)
+{
+    struct local *local = new_zeroed(sizeof *local);
+
+    local->tree_memory = new_zeroed(TREE_BYTES);
+#define X(name) local->name = new_zeroed(name##_state_bytes);
+    LOCAL_STATES(X)
+#undef X
+    return local;
+}
+
+static void destroy(struct local *local)
+{
+#define X(name) free(local->name);
+    LOCAL_STATES(X)
+#undef X
+    free(local->tree_memory);
+    free(local);
+}
+
 /* --- Counting what must come back. --- */
 
 static void finish_close(struct local *local)
@@ -28,8 +56,7 @@ static void finish_close(struct local *local)
     free(local->rest_command);
     free(local->archive_command);
     free(local->backlog.command);
-    free(local->tree_memory);
-    free(local);
+    destroy(local);
     events->closed(owner);
 }
 
@@ -383,23 +410,14 @@ static void init_timer(struct local *local, uv_timer_t *timer)
     local_hold(local);
 }
 
-static void destroy_unopened(struct local *local)
-{
-    free(local->tree_memory);
-    free(local);
-}
-
 enum status local_open(
     struct local **local_out, uv_loop_t *loop, const struct conf *conf,
     const struct conf_effective *effective, const char *guard_path,
     const struct local_events *events, void *owner, struct err *err)
 {
-    struct local *local = calloc(1, sizeof *local);
+    struct local *local = create();
     enum status status;
 
-    ASSERT(local != NULL);
-    local->tree_memory = calloc(1, TREE_BYTES);
-    ASSERT(local->tree_memory != NULL);
     local->loop = loop;
     local->events = events;
     local->owner = owner;
@@ -419,7 +437,7 @@ enum status local_open(
         status = local_guard_open(local, err);
     }
     if (status != STATUS_OK) {
-        destroy_unopened(local);
+        destroy(local);
         return status;
     }
     init_timer(local, &local->flush);

@@ -54,6 +54,7 @@ struct sessions {
     pid_t spared;          /* The log has said why this session stays. */
     pid_t ended;           /* The log has said why this one is ended. */
 };
+LOCAL_STATE(sessions);
 
 /* --- The roles. --- */
 
@@ -101,23 +102,20 @@ void sessions_watch(struct local *local)
     struct sessions *sessions = local->sessions;
     char query[sizeof roles_query + 2 * sizeof sessions->stamp + 8];
     struct text text;
-    struct err err;
 
-    if (clock_boot_ms() < sessions->roles_due_ms || local_is_in_haste(local) || local->is_locked) {
+    if (clock_boot_ms() < sessions->roles_due_ms) {
         return;
     }
     sessions->roles_due_ms = clock_boot_ms() + ROLES_EVERY_MS;
     text_init(&text, query, sizeof query);
     text_add(&text, roles_query);
     sql_add_literal(&text, sessions->stamp);
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_roles, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text); /* Asked again with the next answer. */
-    }
+    (void)watch_ask(local, query, on_roles);
 }
 
 bool sessions_have_no_titles(const struct local *local)
 {
-    return local->sessions != NULL && text_ends_with(local->sessions->stamp, "/off");
+    return text_ends_with(local->sessions->stamp, "/off");
 }
 
 static bool has_role(const struct proc_session *session, const char *role)
@@ -465,22 +463,7 @@ void sessions_tick(struct local *local)
 
 void sessions_forget(struct local *local)
 {
-    if (local->sessions != NULL) {
-        free(local->sessions->roles);
-        *local->sessions = (struct sessions){.roles = NULL};
-    }
+    free(local->sessions->roles);
+    *local->sessions = (struct sessions){.roles = NULL};
     (void)problem_forget(local, PG_PROBLEM_BLOCKERS);
-}
-
-void sessions_open(struct local *local)
-{
-    local->sessions = calloc(1, sizeof *local->sessions);
-    ASSERT(local->sessions != NULL);
-}
-
-void sessions_close(struct local *local)
-{
-    sessions_forget(local);
-    free(local->sessions);
-    local->sessions = NULL;
 }

@@ -18,8 +18,6 @@ struct obstacle {
     struct told *told;
 };
 
-void sessions_open(struct local *local);
-void sessions_close(struct local *local);
 /* Call this when the server is gone. */
 void sessions_forget(struct local *local);
 /* Call this with each answer to the status query. It keeps the list of roles up to date. */

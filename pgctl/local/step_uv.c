@@ -311,16 +311,11 @@ static void on_work_failed(void *owner, enum sql_failure failure, const struct e
     }
 }
 
-static void on_connection_closed(void *owner)
-{
-    local_unhold(owner);
-}
-
 /* Its only event: the struct local may have another connection by now. */
 static const struct sql_events work_events = {
     .connected = on_work_connected,
     .failed = on_work_failed,
-    .closed = on_connection_closed,
+    .closed = connect_on_closed,
 };
 
 static void await_connection(
@@ -403,7 +398,7 @@ static void on_here_failed(void *owner, enum sql_failure failure, const struct e
 static const struct sql_events here_events = {
     .connected = on_here_connected,
     .failed = on_here_failed,
-    .closed = on_connection_closed,
+    .closed = connect_on_closed,
 };
 
 static void connect_again(struct local *local)

@@ -20,7 +20,7 @@
 #include "pgctl/format/trial.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/monitors_uv.h"
 #include "pgctl/local/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
 
@@ -197,15 +197,10 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     watch_guard_status(local, &local->status);
 }
 
-static void on_connection_closed(void *owner)
-{
-    local_unhold(owner);
-}
-
 static const struct sql_events watch_events = {
     .connected = on_connected,
     .failed = on_failed,
-    .closed = on_connection_closed,
+    .closed = connect_on_closed,
 };
 
 static void open_connection(struct local *local)
@@ -260,6 +255,17 @@ void watch_leave_locked(struct local *local)
     }
 }
 
+bool watch_ask(struct local *local, const char *query, sql_callback *answer)
+{
+    struct err err;
+
+    if (sql_query(local->watch, query, LOCAL_QUERY_MS, answer, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+        return false;
+    }
+    return true;
+}
+
 /* --- The status query. --- */
 
 static void on_settings(void *owner, const struct sql_result *result)
@@ -278,11 +284,10 @@ static void on_settings(void *owner, const struct sql_result *result)
     local_flush(local);
 }
 
-static void ask_settings(struct local *local)
+void watch_ask_settings(struct local *local)
 {
     char query[FACTS_PQ_SETTINGS_SIZE];
     struct text text;
-    struct err err;
 
     /* The first answer also tells of the command line, on which synchronous commits depend. */
     if (local_is_in_haste(local) && local->memory.settings_wall_ms != 0) {
@@ -297,9 +302,7 @@ static void ask_settings(struct local *local)
     }
     text_init(&text, query, sizeof query);
     facts_pq_settings_query(local->wanted, &text);
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_settings, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text); /* Asked again with the next row. */
-    }
+    (void)watch_ask(local, query, on_settings);
 }
 
 /* A receiver says so before the upstream has refused it. The next one has another pid. */
@@ -380,31 +383,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
             local,
             (struct pg_position){.timeline = facts->position.timeline, .lsn = facts->received_lsn});
     }
-    watch_keep_signals(local);
-    high_water_watch(local);
-    old_copy_watch(local);
-    ask_settings(local);
-    pause_watch(local);
-    sessions_watch(local);
-    held_watch(local);
-    replay_watch(local);
-    keep_out_watch(local);
-    missing_watch(local);
-    edits_watch(local);
-    backlog_watch(local);
-    archive_watch(local);
-    if (!local_is_in_haste(local)) {
-        libraries_watch(local);
-        locales_watch(local);
-    }
-    checkpoint_after_promotion(local);
-    checkpoint_watch(local);
-    promote_archive_skipped(local);
-    slots_tend(local);
-    logical_tend(local);
-    sync_watch(local);
-    sync_tend(local);
-    unconfirmed_watch(local);
+    monitors_run(local, MONITOR_AFTER_STATUS);
     step_poll_now(local);
     local_flush(local);
 }
@@ -439,7 +418,7 @@ static void enforce_cut(struct local *local)
 }
 
 /* Replay at the start has no other voice than its process title, or the segment that it reads. */
-static void show_replay(struct local *local)
+void watch_show_replay(struct local *local)
 {
     char title[PROC_TITLE_SIZE];
     char segment[PROC_SEGMENT_SIZE];
@@ -530,20 +509,16 @@ static bool stays_away(const struct local *local)
            time_since(clock_boot_ms(), local->left_ms) < AWAY_MS;
 }
 
-static void tend_server(struct local *local)
+void watch_look_again(struct local *local)
 {
-    show_replay(local);
-    missing_watch_start(local);
-    probe_tick(local);
-    archive_tick(local);
-    if (local->facts.data == PG_DATA_BROKEN && local->facts.in_recovery && !local->busy) {
+    if (local->facts.data == PG_DATA_BROKEN && local->facts.in_recovery) {
         watch_look(local); /* People may have repaired it, and no action would look again. */
     }
-    replay_end_logins(local);
-    replay_end_clients(local);
-    held_watch_standby(local);
-    held_watch_primary(local);
-    sessions_tick(local);
+}
+
+static void tend_server(struct local *local)
+{
+    monitors_run(local, MONITOR_EACH_TICK);
     if (local->is_locked && !local->busy) {
         watch_leave_locked(local);
         mute_watch(local);
@@ -727,35 +702,21 @@ static void forget_server(struct local *local)
 
     close_connection(local);
     checkpoint_cancel(local);
-    sync_forget(local);
-    probe_forget(local);
-    held_forget(local);
-    sessions_forget(local);
-    missing_forget(local);
-    libraries_forget(local);
-    logical_forget(local);
+    monitors_forget(local);
+    mute_forget_replay(local);
     local->memory = (struct facts_pq){0};
     local->trouble[0] = '\0';
     local->was_up = local->is_locked = facts->mute = false;
-    local->mute_ms = local->mute_lsn = 0;
     facts->in_recovery = facts->writable = facts->receiver_running = false;
     facts->in_production = false;
     facts->pending_restart = facts->replay_paused = facts->replay_blocked = false;
     facts->replay_idle = false;
     facts->former_port = 0;
-    local->paused_ms = 0;
-    local->replay.held_ms = 0;
     facts->pending_restart_reason[0] = facts->receiver_state[0] = '\0';
     facts->position = (struct pg_position){0};
     facts->received_lsn = facts->replayed_lsn = facts->whole_lsn = facts->marker_lsn = 0;
     facts->replica_count = 0;
     facts->progress[0] = '\0';
-    (void)problem_forget(local, PG_PROBLEM_ARCHIVE);
-    (void)problem_forget(local, PG_PROBLEM_EDIT);
-    (void)problem_forget(local, PG_PROBLEM_LOCALE);
-    local->archive_ms = local->locales_ms = 0;
-    local->checkpoint_waits = 0;
-    facts->checkpoint_stuck = false;
     /* What the control file says of a server that runs is what it was before the start. */
     facts->shut_down_cleanly = facts->was_primary = facts->is_minimal = facts->was_reset = false;
     facts->control_end = facts->wal_end = (struct pg_position){0};
@@ -921,7 +882,6 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
 
 void watch_open(struct local *local)
 {
-    sessions_open(local);
     watch_look(local);
     watch_soon(local);
 }
@@ -930,10 +890,5 @@ void watch_close(struct local *local)
 {
     close_connection(local);
     checkpoint_cancel(local);
-    sync_forget(local);
-    probe_forget(local);
-    sessions_close(local);
-    missing_forget(local);
-    libraries_forget(local);
-    logical_forget(local);
+    monitors_forget(local);
 }

@@ -2186,15 +2186,26 @@ static void test_a_primary_without_standbys_doubts_its_disk_until_it_has_written
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
+/* By itself the daemon looks only twice a minute. */
+static void look_at_locales(struct node_under_test *node)
+{
+    static uint64_t query_ms;
+
+    if (watch_is_up(node->local) && query_ms != node->local->query_ms) {
+        query_ms = node->local->query_ms;
+        locales_watch(node->local);
+    }
+}
+
 static void test_a_locale_of_a_database_that_this_machine_lacks_is_told(void **state)
 {
     (void)state;
     sql(a, "UPDATE pg_database SET datctype = 'xx_YY.UTF-8' WHERE datname = 'template0'", NULL, 0);
-    WAIT_FOR(b, (b->local->locales_ms = 0, b->facts.problems[PG_PROBLEM_LOCALE][0] != '\0'));
+    WAIT_FOR(b, (look_at_locales(b), b->facts.problems[PG_PROBLEM_LOCALE][0] != '\0'));
     assert_non_null(
         strstr(b->facts.problems[PG_PROBLEM_LOCALE], "lacks its locale \"xx_YY.UTF-8\"; install"));
     sql(a, "UPDATE pg_database SET datctype = datcollate WHERE datname = 'template0'", NULL, 0);
-    WAIT_FOR(b, (b->local->locales_ms = 0, b->facts.problems[PG_PROBLEM_LOCALE][0] == '\0'));
+    WAIT_FOR(b, (look_at_locales(b), b->facts.problems[PG_PROBLEM_LOCALE][0] == '\0'));
 }
 
 static void test_an_archive_is_out_of_the_files_before_a_promotion(void **state)

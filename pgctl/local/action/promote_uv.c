@@ -300,7 +300,7 @@ void promote_archive_skipped(struct local *local)
     const uint64_t now_ms = clock_boot_ms();
     struct job *job;
 
-    if (!local->facts.writable || local->busy ||
+    if (!local->facts.writable ||
         (local->skipped_ms != 0 && time_since(now_ms, local->skipped_ms) < ARCHIVE_MS)) {
         return;
     }

@@ -68,12 +68,8 @@ static void on_senders(void *owner, const struct sql_result *result)
 
 bool readers_ask(struct local *local)
 {
-    struct err err;
-
     local->step_ms = clock_boot_ms();
-    return watch_is_up(local) &&
-           sql_query(local->watch, ask_senders, LOCAL_QUERY_MS, on_senders, local, &err) ==
-               STATUS_OK;
+    return watch_is_up(local) && watch_ask(local, ask_senders, on_senders);
 }
 
 bool readers_await_answer(const struct local *local)

@@ -134,11 +134,7 @@ static void on_archiver(void *owner, const struct sql_result *result)
 
 static void ask_archiver(struct local *local)
 {
-    struct err err;
-
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_archiver, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, query, on_archiver);
 }
 
 /* --- The other site has gone on without the last WAL of this one. --- */
@@ -520,4 +516,10 @@ void archive_last_wal(struct local *local, local_step *next)
         "SELECT pg_catalog.current_setting('archive_command')"
         " WHERE pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.<>) 'off'",
         LOCAL_QUERY_MS, on_command);
+}
+
+void archive_forget(struct local *local)
+{
+    local->archive_ms = 0;
+    (void)problem_forget(local, PG_PROBLEM_ARCHIVE);
 }

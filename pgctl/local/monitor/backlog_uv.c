@@ -328,7 +328,6 @@ static void try_archive(struct local *local, const struct sql_result *result)
     struct backlog *backlog = &local->backlog;
     const char *cell = sql_cell(result, 0, 2);
     const uint64_t count = cell == NULL ? 0 : strtoull(cell, NULL, 10);
-    struct err err;
 
     if (backlog->refusal == BACKLOG_NO_REFUSAL) {
         return;
@@ -340,13 +339,12 @@ static void try_archive(struct local *local, const struct sql_result *result)
     backlog->refusal = BACKLOG_TRYING;
     backlog->archived_count = count;
     /* An idle primary would give its archiver nothing to do. */
-    if (sql_cell(result, 0, 1) == NULL &&
-        sql_query(
-            local->watch,
+    if (sql_cell(result, 0, 1) == NULL) {
+        (void)watch_ask(
+            local,
             "SELECT pg_catalog.pg_logical_emit_message(false, 'pgbaton', 'archive'),"
             " pg_catalog.pg_switch_wal()",
-            LOCAL_QUERY_MS, on_switched, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
+            on_switched);
     }
 }
 
@@ -429,15 +427,13 @@ static void ask_archiver(struct local *local)
 {
     struct backlog *backlog = &local->backlog;
     const struct pg_position flushed = local->facts.position;
-    struct err err;
 
     /* If no file waits, the archive has all that was whole before this question. */
     backlog->own_oldest = (struct pg_position){
         .timeline = flushed.timeline,
         .lsn = flushed.lsn - flushed.lsn % local->control.segment_bytes};
     backlog->asked_ms = clock_boot_ms();
-    backlog->is_running =
-        sql_query(local->watch, query, LOCAL_QUERY_MS, on_archiver, local, &err) == STATUS_OK;
+    backlog->is_running = watch_ask(local, query, on_archiver);
 }
 
 /* --- When. --- */

@@ -31,10 +31,7 @@ static void end(struct local *local)
 
 static void drop(struct local *local)
 {
-    struct sql *sql = local->checkpoint;
-
-    local->checkpoint = NULL;
-    sql_close(sql);
+    connect_close(&local->checkpoint);
     end(local);
 }
 
@@ -100,15 +97,10 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     drop(local);
 }
 
-static void on_closed(void *owner)
-{
-    local_unhold(owner);
-}
-
 static const struct sql_events checkpoint_events = {
     .connected = on_connected,
     .failed = on_failed,
-    .closed = on_closed,
+    .closed = connect_on_closed,
 };
 
 static void open_connection(struct local *local)
@@ -167,12 +159,8 @@ static void on_timeline(void *owner, const struct sql_result *result)
 
 void checkpoint_take_over(struct local *local)
 {
-    struct err err;
-
-    if (sql_query(
-            local->watch, "SELECT timeline_id FROM pg_catalog.pg_control_checkpoint()",
-            LOCAL_QUERY_MS, on_timeline, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
+    if (!watch_ask(
+            local, "SELECT timeline_id FROM pg_catalog.pg_control_checkpoint()", on_timeline)) {
         local->checkpoint_due = true;
     }
 }
@@ -211,17 +199,13 @@ static void on_looked(void *owner, const struct sql_result *result)
 void checkpoint_watch(struct local *local)
 {
     const bool is_urgent = local->checkpointed != NULL || local->checkpoint_waits > 0;
-    struct err err;
 
     if (!local->facts.writable || time_since(clock_boot_ms(), local->checkpoint_look_ms) <
                                       (is_urgent ? LOOK_AGAIN_MS : LOOK_EVERY_MS)) {
         return;
     }
     local->checkpoint_look_ms = clock_boot_ms();
-    if (sql_query(local->watch, waits_for_page, LOCAL_QUERY_MS, on_looked, local, &err) !=
-        STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, waits_for_page, on_looked);
 }
 
 void checkpoint_cancel(struct local *local)
@@ -229,4 +213,10 @@ void checkpoint_cancel(struct local *local)
     if (local->checkpoint != NULL) {
         drop(local);
     }
+}
+
+void checkpoint_forget(struct local *local)
+{
+    local->checkpoint_waits = 0;
+    local->facts.checkpoint_stuck = false;
 }

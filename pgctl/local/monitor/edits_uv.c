@@ -277,7 +277,6 @@ void edits_watch(struct local *local)
     const bool is_due =
         edits->needs_reload || time_since(clock_boot_ms(), edits->asked_ms) >= EVERY_MS ||
         (edits->conf_wall_ms != local->memory.conf_load_wall_ms && is_settled(local));
-    struct err err;
 
     if (edits->running || watch_is_recovered_by_hand(local)) {
         return;
@@ -291,13 +290,10 @@ void edits_watch(struct local *local)
     if (!is_due || local->is_locked) {
         return;
     }
-    if (!local->closely && !local->busy &&
-        sql_query(local->watch, access_query, LOCAL_QUERY_MS, on_access, local, &err) !=
-            STATUS_OK) {
-        log_debug("%s", err.text);
+    if (!local->closely && !local->busy) {
+        (void)watch_ask(local, access_query, on_access);
     }
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_answer, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text); /* Asked again with the next status. */
+    if (!watch_ask(local, query, on_answer)) { /* Asked again with the next status. */
         return;
     }
     edits->running = true;
@@ -326,4 +322,9 @@ void edits_forget_mended(struct local *local)
 {
     local->edits.mended[0] = '\0';
     local->edits.asked_ms = 0;
+}
+
+void edits_forget(struct local *local)
+{
+    (void)problem_forget(local, PG_PROBLEM_EDIT);
 }

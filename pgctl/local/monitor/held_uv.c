@@ -267,7 +267,6 @@ void held_watch(struct local *local)
 {
     /* The status does not show who waits for a lock before he is logged in. */
     const bool is_silent = login_hangs(local);
-    struct err err;
 
     /* A standby refuses such statements at once. */
     if (local->facts.in_recovery || (!local->memory.lock_waits && !is_silent)) {
@@ -277,11 +276,7 @@ void held_watch(struct local *local)
     if (local->held.asked_ms == 0) {
         local->held.asked_ms = clock_boot_ms();
     }
-    if (sql_query(
-            local->watch, is_silent ? lockers_query : waiters_query, LOCAL_QUERY_MS, on_waiters,
-            local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, is_silent ? lockers_query : waiters_query, on_waiters);
 }
 
 /* Our question reads the catalogue, too. The status query does so only after many changes of it. */

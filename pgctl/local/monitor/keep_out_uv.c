@@ -66,7 +66,7 @@ void keep_out_watch(struct local *local)
     const uint64_t now_ms = clock_boot_ms();
 
     /* Until it is told an upstream or a rule, a new daemon lacks the settings of the cluster. */
-    if (!local->facts.keeps_clients_out || local->busy || keep_out_has_killed(local) ||
+    if (!local->facts.keeps_clients_out || keep_out_has_killed(local) ||
         (!local->following && local->sync.wanted.id == 0)) {
         return;
     }

@@ -36,14 +36,6 @@ enum refused {
     REFUSED_OTHERS, /* The daemon, pg_rewind, or a replica of this primary. */
 };
 
-static void hang_up(struct local *local)
-{
-    struct sql *sql = local->libraries.sql;
-
-    local->libraries.sql = NULL;
-    sql_close(sql);
-}
-
 static void set_problem(struct local *local, enum refused whom, const char *sentence)
 {
     local->libraries.refuses_clients = whom == REFUSED_CLIENTS;
@@ -157,7 +149,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     if (is_locked_out || failure == SQL_FAILURE_DATABASE) {
         tries_again = connect_other_way(local, local->libraries.sql, failure, err->text);
     }
-    hang_up(local);
+    connect_close(&local->libraries.sql);
     local->libraries.timeouts = failure == SQL_FAILURE_TIMEOUT ? local->libraries.timeouts + 1 : 0;
     /* Replay keeps a lock until its transaction ends, even if the primary has released it. */
     if (local->libraries.timeouts >= TIMEOUTS && local->facts.in_recovery && local->following) {
@@ -202,6 +194,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
 
 static void on_role(void *owner, const struct sql_result *result)
 {
+    struct local *local = owner;
     const char *why = result->failure == SQL_FAILURE_NONE ? sql_cell(result, 0, 0) : NULL;
     char fault[PG_TEXT_SIZE] = "";
 
@@ -209,8 +202,8 @@ static void on_role(void *owner, const struct sql_result *result)
         (void)snprintf(
             fault, sizeof fault, "a replica that connects again will be refused: %.110s", why);
     }
-    hang_up(owner);
-    set_problem(owner, REFUSED_OTHERS, fault);
+    connect_close(&local->libraries.sql);
+    set_problem(local, REFUSED_OTHERS, fault);
 }
 
 /* A stream lasts until its end. So nobody notices before the next change of primary. False if it
@@ -243,11 +236,6 @@ static bool ask_role(struct local *local)
 
 /* --- A replica logs in at the primary. --- */
 
-static void on_closed(void *owner)
-{
-    local_unhold(owner);
-}
-
 static void try_upstream(struct local *local, const struct conf_user *user);
 
 static void on_let_in(void *owner)
@@ -256,7 +244,7 @@ static void on_let_in(void *owner)
     const struct conf_user *rewinds = action_rewind_user(local);
     const bool is_last = local->libraries.user == rewinds || !local->pg.use_pg_rewind;
 
-    hang_up(local);
+    connect_close(&local->libraries.sql);
     if (is_last) {
         set_problem(local, REFUSED_NOBODY, "");
     } else {
@@ -271,7 +259,7 @@ static void on_kept_out(void *owner, enum sql_failure failure, const struct err 
     const char *rewinder = local->pg.rewind_user.username != NULL ? "rewind" : "superuser";
     char fault[PG_TEXT_SIZE];
 
-    hang_up(local);
+    connect_close(&local->libraries.sql);
     if (failure == SQL_FAILURE_AUTH) {
         (void)snprintf(
             fault, sizeof fault, "%s would fail: %.75s; see authentication.%s",
@@ -284,7 +272,7 @@ static void on_kept_out(void *owner, enum sql_failure failure, const struct err 
 static void try_upstream(struct local *local, const struct conf_user *user)
 {
     static const struct sql_events events = {
-        .connected = on_let_in, .failed = on_kept_out, .closed = on_closed};
+        .connected = on_let_in, .failed = on_kept_out, .closed = connect_on_closed};
     struct err err;
 
     local->libraries.user = user;
@@ -311,10 +299,10 @@ static void on_connected(void *owner)
     libraries->locked_out = false;
     libraries->timeouts = 0;
     if (streams_here(local)) {
-        hang_up(local);
+        connect_close(&local->libraries.sql);
         try_upstream(local, &local->pg.replication);
     } else if (!local->facts.writable || local->facts.replica_count == 0 || !ask_role(local)) {
-        hang_up(local);
+        connect_close(&local->libraries.sql);
         /* Without a stream the replica tells why it has none. Its log-in was not tried now. */
         libraries->refuses_clients = local->facts.stream_refused = false;
         if (problem_forget(local, PG_PROBLEM_LOGIN) && failed_here) {
@@ -335,7 +323,7 @@ static void on_connected(void *owner)
 static const struct sql_events events = {
     .connected = on_connected,
     .failed = on_failed,
-    .closed = on_closed,
+    .closed = connect_on_closed,
 };
 
 void libraries_watch(struct local *local)
@@ -348,7 +336,7 @@ void libraries_watch(struct local *local)
                                                                                    : EVERY_MS;
     struct err err;
 
-    if (libraries->sql != NULL || local->busy || passed_ms < AGAIN_MS ||
+    if (libraries->sql != NULL || passed_ms < AGAIN_MS ||
         (libraries->conf_wall_ms == local->memory.conf_load_wall_ms && passed_ms < every_ms)) {
         return;
     }
@@ -361,9 +349,7 @@ void libraries_watch(struct local *local)
 
 void libraries_forget(struct local *local)
 {
-    if (local->libraries.sql != NULL) {
-        hang_up(local);
-    }
+    connect_close(&local->libraries.sql);
     local->libraries = (struct libraries){.sql = NULL};
     (void)problem_forget(local, PG_PROBLEM_LOGIN);
     local->facts.stream_refused = false;

@@ -7,14 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/problem_uv.h"
 
-#define EVERY_MS      30000
 #define INVALID_VALUE "22023"
 
 /* PostgreSQL checks a locale when it becomes a setting. This one ends with the transaction. */
@@ -45,14 +42,10 @@ static void on_answer(void *owner, const struct sql_result *result)
 
 void locales_watch(struct local *local)
 {
-    struct err err;
+    (void)watch_ask(local, query, on_answer);
+}
 
-    if (local->busy || local->is_locked ||
-        (local->locales_ms != 0 && time_since(clock_boot_ms(), local->locales_ms) < EVERY_MS)) {
-        return;
-    }
-    local->locales_ms = clock_boot_ms();
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_answer, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+void locales_forget(struct local *local)
+{
+    (void)problem_forget(local, PG_PROBLEM_LOCALE);
 }

@@ -35,14 +35,6 @@ static const char removed[] = "58P01";
 
 /* --- The end. --- */
 
-static void hang_up(struct local *local)
-{
-    struct sql *sql = local->missing.sql;
-
-    local->missing.sql = NULL;
-    sql_close(sql);
-}
-
 static void note_removed(struct local *local, const char *what)
 {
     struct missing *missing = &local->missing;
@@ -69,7 +61,7 @@ static void note_ahead(struct local *local)
     } else {
         watch_mark_forked(local, "its WAL ends behind that of the primary");
     }
-    hang_up(local);
+    connect_close(&local->missing.sql);
 }
 
 /* Replay waits for more, as it did at the last look, although more was received. */
@@ -95,14 +87,14 @@ static void give_up(struct local *local, const char *why)
         log_warning("%s", text);
     }
     missing->answers = 0;
-    hang_up(local);
+    connect_close(&local->missing.sql);
 }
 
 static void judge(struct local *local, const struct sql_result *result)
 {
     if (text_equal(result->sqlstate, removed)) {
         note_removed(local, result->text);
-        hang_up(local);
+        connect_close(&local->missing.sql);
     } else {
         give_up(local, result->text);
     }
@@ -131,7 +123,7 @@ static void on_stream(void *owner, const struct sql_result *result)
             : "");
     local->missing.answers = 0;
     local->missing.idle_pid = local->memory.receiver_pid;
-    hang_up(local);
+    connect_close(&local->missing.sql);
 }
 
 static void ask(struct local *local, const char *command, sql_callback *callback)
@@ -244,7 +236,7 @@ static void on_system(void *owner, const struct sql_result *result)
     missing->idle_pid = 0;
     if (pg_lsn_parse(sql_cell(result, 0, 2), &missing->end_lsn) && is_ahead(local)) {
         if (local->upstream.is_standby) {
-            hang_up(local); /* The primary has it. */
+            connect_close(&local->missing.sql); /* The primary has it. */
         } else if (local->upstream.remote) {
             ask(local, remote_standby_question(local), on_role);
         } else {
@@ -280,16 +272,11 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     }
 }
 
-static void on_closed(void *owner)
-{
-    local_unhold(owner);
-}
-
 /* `lsn` is what it needs next. */
 static void begin(struct local *local, uint64_t lsn)
 {
     static const struct sql_events events = {
-        .connected = on_connected, .failed = on_failed, .closed = on_closed};
+        .connected = on_connected, .failed = on_failed, .closed = connect_on_closed};
     struct missing *missing = &local->missing;
     struct err err;
 
@@ -314,9 +301,7 @@ void missing_forget(struct local *local)
 {
     struct missing *missing = &local->missing;
 
-    if (missing->sql != NULL) {
-        hang_up(local);
-    }
+    connect_close(&local->missing.sql);
     missing->answers = 0;
     missing->since_ms = 0;
     missing->why[0] = '\0';

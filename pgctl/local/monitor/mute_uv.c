@@ -302,3 +302,8 @@ void mute_forget(struct local *local)
         watch_guard_status(local, &local->status);
     }
 }
+
+void mute_forget_replay(struct local *local)
+{
+    local->mute_ms = local->mute_lsn = 0;
+}

@@ -42,7 +42,6 @@ static void on_answer(void *owner, const struct sql_result *result)
 void old_copy_watch(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
-    struct err err;
 
     /* A copy from before the pause has standby.signal, so it may come up as a standby first. */
     if (watch_is_recovered_by_hand(local)) {
@@ -54,8 +53,7 @@ void old_copy_watch(struct local *local)
         facts->record.data_dir_id != local->last_primary.data_dir_id ||
         facts->position.timeline != local->last_primary.flushed.timeline) {
         remember(local);
-    } else if (
-        sql_query(local->watch, query, LOCAL_QUERY_MS, on_answer, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
+    } else {
+        (void)watch_ask(local, query, on_answer);
     }
 }

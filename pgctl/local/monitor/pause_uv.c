@@ -66,15 +66,12 @@ static void on_cause(void *owner, const struct sql_result *result)
 void pause_control_is_read(struct local *local)
 {
     char query[QUERY_BYTES];
-    struct err err;
 
     if (!local->control_known || !local->facts.replay_paused || !watch_is_up(local)) {
         return;
     }
     write_query(&local->control, query);
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_cause, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, query, on_cause);
 }
 
 void pause_watch(struct local *local)
@@ -138,4 +135,9 @@ void pause_end(struct local *local, local_step *next)
     local->resumed = next;
     local->measured = ask_cause;
     measure_start(local);
+}
+
+void pause_forget(struct local *local)
+{
+    local->paused_ms = 0;
 }

@@ -137,15 +137,11 @@ static void tell(struct local *local)
 static void end(struct local *local, enum sql_failure failure, const char *why)
 {
     struct probe *probe = &local->probe;
-    struct sql *sql = probe->sql;
 
-    probe->sql = NULL;
     probe->last = failure;
     text_copy_cut(probe->why, sizeof probe->why, why);
     probe->ended_ms = clock_boot_ms();
-    if (sql != NULL) {
-        sql_close(sql);
-    }
+    connect_close(&probe->sql);
     if (failure == SQL_FAILURE_FULL) {
         held_make_room(local);
     }
@@ -187,15 +183,10 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     }
 }
 
-static void on_closed(void *owner)
-{
-    local_unhold(owner);
-}
-
 static const struct sql_events probe_events = {
     .connected = on_connected,
     .failed = on_failed,
-    .closed = on_closed,
+    .closed = connect_on_closed,
 };
 
 static void begin(struct local *local, bool writes)
@@ -415,9 +406,7 @@ void probe_forget(struct local *local)
 {
     struct probe *probe = &local->probe;
 
-    if (probe->sql != NULL) {
-        sql_close(probe->sql);
-    }
+    connect_close(&probe->sql);
     *probe = (struct probe){
         .look_running = probe->look_running,
         .look_ms = probe->look_ms,

@@ -104,12 +104,7 @@ static void on_waits_for_all(void *owner, const struct sql_result *result)
 
 static void end_unfinished_logins(struct local *local)
 {
-    struct err err;
-
-    if (sql_query(local->watch, WAITS_FOR_ALL, LOCAL_QUERY_MS, on_waits_for_all, local, &err) !=
-        STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, WAITS_FOR_ALL, on_waits_for_all);
 }
 
 static void end_rows(struct local *local, const struct sql_result *result, bool holds_change)
@@ -197,7 +192,6 @@ void replay_watch(struct local *local)
     struct replay *replay = &local->replay;
     const uint64_t now_ms = clock_boot_ms();
     char query[2000];
-    struct err err;
 
     if (local->facts.receiver_running || replay->streamed_ms == 0) {
         replay->streamed_ms = now_ms;
@@ -212,10 +206,7 @@ void replay_watch(struct local *local)
     }
     end_unfinished_logins(local);
     if (keeps_pledge(local) || keeps_commits(local)) {
-        if (sql_query(local->watch, BLOCKERS, LOCAL_QUERY_MS, on_pledge_held, local, &err) !=
-            STATUS_OK) {
-            log_debug("%s", err.text);
-        }
+        (void)watch_ask(local, BLOCKERS, on_pledge_held);
         return;
     }
     if (time_since(now_ms, replay->since_ms) < PATIENCE_MS) {
@@ -235,9 +226,7 @@ void replay_watch(struct local *local)
         " ORDER BY backend_start, pid",
         local->facts.receiver_running ? "false" : "true",
         time_since(now_ms, replay->since_ms) - PATIENCE_MS);
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_stalled, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, query, on_stalled);
 }
 
 /*
@@ -334,4 +323,9 @@ void replay_end_clients(struct local *local)
 
         (void)sessions_end_suspects(local, NULL, &obstacle);
     }
+}
+
+void replay_forget(struct local *local)
+{
+    local->replay.held_ms = 0;
 }

@@ -25,17 +25,13 @@ static void on_right(void *owner, const struct sql_result *result)
 
 void rights_check(struct local *local)
 {
-    struct err err;
-
     if (local->rights_checked || pg_refuses_long_records(local->data_version)) {
         return;
     }
     local->rights_checked = true; /* People read it once. */
-    if (sql_query(
-            local->watch,
-            "SELECT pg_catalog.has_function_privilege('public',"
-            " 'pg_catalog.pg_logical_emit_message(boolean, text, text)', 'EXECUTE')",
-            LOCAL_QUERY_MS, on_right, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(
+        local,
+        "SELECT pg_catalog.has_function_privilege('public',"
+        " 'pg_catalog.pg_logical_emit_message(boolean, text, text)', 'EXECUTE')",
+        on_right);
 }

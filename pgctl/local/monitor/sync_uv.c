@@ -85,14 +85,6 @@ static uint32_t count_users_standbys(struct local *local)
                : 1;
 }
 
-static void drop(struct local *local)
-{
-    struct sql *sql = local->sync.sql;
-
-    local->sync.sql = NULL;
-    sql_close(sql);
-}
-
 /* While names of somebody else may be in effect, no commit is known to be on a standby. */
 static void note_bypassed(struct local *local, uint64_t lsn)
 {
@@ -185,7 +177,7 @@ static void on_checkpoint(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
 
-    drop(local);
+    connect_close(&local->sync.sql);
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning(
             "synchronous commits need a checkpoint to begin, and it failed: %s", result->text);
@@ -203,7 +195,7 @@ static void on_released(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning("commits that wait now may have to wait for the next commit: %s", result->text);
     }
-    drop(local);
+    connect_close(&local->sync.sql);
 }
 
 /* PostgreSQL goes through the commits that wait when a standby answers. One that has everything
@@ -265,7 +257,7 @@ static void on_names(void *owner, const struct sql_result *result)
         log_warning("synchronous_standby_names could not be read: %s", result->text);
         /* The session of the status query may be older than the access lines. */
         (void)connect_other_way(local, local->sync.sql, result->failure, result->text);
-        drop(local);
+        connect_close(&local->sync.sql);
         if (result->failure == SQL_FAILURE_FULL) {
             held_make_room(local);
         }
@@ -293,7 +285,7 @@ static void on_names(void *owner, const struct sql_result *result)
     if (!are_same_names(names, wanted)) {
         /* The files may have had no names for a moment, between the user's and ours. */
         local->sync.was_off = local->sync.was_off || is_none_of_ours(local, names);
-        drop(local);
+        connect_close(&local->sync.sql);
         if (local->sync.tries % TRIES_MAX == 1) {
             write_files(local);
         } else if (local->sync.tries % TRIES_MAX != 0) {
@@ -303,20 +295,20 @@ static void on_names(void *owner, const struct sql_result *result)
     }
     if (has_own_names(local) && sql_cell(result, 0, 1) != NULL) {
         end_if_it_hangs(local, (pid_t)strtol(sql_cell(result, 0, 1), NULL, 10));
-        drop(local); /* Asked again soon. */
+        connect_close(&local->sync.sql); /* Asked again soon. */
         return;
     }
     local->sync.stale = (struct told){.pid = 0};
     if (needs_checkpoint(local) && has_own_names(local)) {
         if (sql_query(local->sync.sql, "CHECKPOINT", 0, on_checkpoint, local, &err) != STATUS_OK) {
             log_warning("%s", err.text);
-            drop(local);
+            connect_close(&local->sync.sql);
         }
         return;
     }
     finish(local, lsn);
     if (lsn == 0 || wanted[0] == '\0' || !release(local)) {
-        drop(local);
+        connect_close(&local->sync.sql);
     }
 }
 
@@ -332,19 +324,14 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     (void)failure;
     if (local->sync.sql != NULL) { /* Else its query has failed, which said so. */
         log_debug("synchronous_standby_names: %s", err->text);
-        drop(local);
+        connect_close(&local->sync.sql);
     }
-}
-
-static void on_closed(void *owner)
-{
-    local_unhold(owner);
 }
 
 static const struct sql_events events = {
     .connected = on_connected,
     .failed = on_failed,
-    .closed = on_closed,
+    .closed = connect_on_closed,
 };
 
 /* The names, the pid of a WAL sender that goes by other names, and then the position. Such a sender
@@ -387,7 +374,7 @@ static void ask(struct local *local)
     }
     if (sql_query(local->sync.sql, question, LOCAL_QUERY_MS, on_names, local, &err) != STATUS_OK) {
         log_warning("%s", err.text);
-        drop(local);
+        connect_close(&local->sync.sql);
     }
 }
 
@@ -409,13 +396,7 @@ static void on_shown(void *owner, const struct sql_result *result)
  * open shows well enough that PostgreSQL does not ignore the reload. */
 static void ask_open_session(struct local *local)
 {
-    struct err err;
-
-    if (sql_query(
-            local->watch, "SHOW synchronous_standby_names", LOCAL_QUERY_MS, on_shown, local,
-            &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, "SHOW synchronous_standby_names", on_shown);
 }
 
 /* While a server starts or is promoted its files are being written anyway. */
@@ -784,16 +765,11 @@ static void on_roles(void *owner, const struct sql_result *result)
 
 static void ask_roles(struct local *local)
 {
-    struct err err;
-
     if (local->busy || time_since(clock_boot_ms(), local->sync.roles_ms) < LOCAL_TICK_MS / 2) {
         return;
     }
     local->sync.roles_ms = clock_boot_ms();
-    if (sql_query(local->watch, facts_pq_roles_query(), LOCAL_QUERY_MS, on_roles, local, &err) !=
-        STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, facts_pq_roles_query(), on_roles);
 }
 
 /* A script that frees waiting commits may empty the names, and have them back before we look. */
@@ -859,7 +835,5 @@ void sync_forget(struct local *local)
     local->facts.sync_failed = false;
     local->sync.has_checkpointed = false;
     local->sync.was_off = false; /* The next server reads the names when it starts. */
-    if (local->sync.sql != NULL) {
-        drop(local);
-    }
+    connect_close(&local->sync.sql);
 }

@@ -90,7 +90,6 @@ void unconfirmed_watch(struct local *local)
     struct unconfirmed *seen = &local->unconfirmed;
     char query[sizeof question + 40];
     char first[24] = "NULL";
-    struct err err;
 
     if (local->sync.alone_ms == 0 || local->facts.sync_id == 0 || local->busy) {
         seen->answers = 0;
@@ -106,7 +105,5 @@ void unconfirmed_watch(struct local *local)
         (void)snprintf(first, sizeof first, "%" PRIu64, seen->first_xid);
     }
     (void)snprintf(query, sizeof query, question, first, local->sync.wanted.wanted);
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, on_answer, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-    }
+    (void)watch_ask(local, query, on_answer);
 }

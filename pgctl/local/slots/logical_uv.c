@@ -183,24 +183,14 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     (void)err;
 }
 
-static void on_closed(void *owner)
-{
-    local_unhold(owner);
-}
-
 const struct sql_events logical_events = {
-    .connected = on_connected, .failed = on_failed, .closed = on_closed};
+    .connected = on_connected, .failed = on_failed, .closed = connect_on_closed};
 
 void logical_hang_up(struct local *local)
 {
-    struct sql *sql = local->logical.sql;
-
-    local->logical.sql = NULL;
     local->logical.making_ms = 0;
     local->logical.database[0] = '\0';
-    if (sql != NULL) {
-        sql_close(sql);
-    }
+    connect_close(&local->logical.sql);
 }
 
 /* --- The end of a round. --- */

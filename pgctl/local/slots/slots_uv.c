@@ -562,7 +562,6 @@ void slots_tend(struct local *local)
     const uint64_t now_ms = clock_boot_ms();
     char data[1024];
     struct text sql;
-    struct err err;
 
     if (!local->slots_known || local->slots_running || local->busy || !watch_is_up(local) ||
         (!local->facts.in_recovery && !local->facts.writable)) {
@@ -576,8 +575,7 @@ void slots_tend(struct local *local)
     add_look(local, &sql);
     ASSERT(!text_overflowed(&sql));
     local->slots_ms = now_ms;
-    local->slots_running =
-        sql_query(local->watch, data, LOCAL_QUERY_MS, on_look, local, &err) == STATUS_OK;
+    local->slots_running = watch_ask(local, data, on_look);
 }
 
 /* --- What ha/ tells. --- */

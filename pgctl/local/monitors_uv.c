@@ -1,0 +1,105 @@
+#include "pgctl/local/monitors_uv.h"
+
+#include "base/clock_sys.h"
+#include "base/time.h"
+#include "pgctl/local/sessions_uv.h"
+
+#define LOCALES_MS 30000
+
+/* States in which a monitor may have to wait. */
+enum {
+    BUSY = 1,     /* An action runs. */
+    IN_HASTE = 2, /* The primary changes, and what only informs people waits. */
+    LOCKED = 4,   /* Queries that read the catalogue would hang. */
+};
+
+struct monitor {
+    enum monitor_moment moment; /* After the status, unless the row says otherwise. */
+    unsigned waits;
+    uint64_t every_ms; /* 0: each time. A monitor whose pace depends on what it finds keeps it. */
+    local_step *run;
+    local_step *forget; /* NULL: it knows nothing that ends with the server. */
+};
+
+static const struct monitor table[] = {
+    {.run = watch_keep_signals  },
+    {                                                .run = high_water_watch                          },
+    {                            .run = old_copy_watch  },
+    {                                              .run = watch_ask_settings    },
+    {                                                   .run = pause_watch,  .forget = pause_forget},
+    {             .run = sessions_watch,           .forget = sessions_forget, .waits = IN_HASTE | LOCKED},
+    {                             .run = held_watch,         .forget = held_forget},
+    {                           .run = replay_watch,       .forget = replay_forget},
+    {                                  .run = keep_out_watch,        .waits = BUSY},
+    {                      .run = missing_watch,          .forget = missing_forget},
+    {                            .run = edits_watch,        .forget = edits_forget},
+    {                                                     .run = backlog_watch  },
+    {                                                  .run = archive_watch, .forget = archive_forget},
+    {                 .run = libraries_watch,        .forget = libraries_forget, .waits = IN_HASTE | BUSY},
+    {                                                     .run = locales_watch,
+     .forget = locales_forget,
+     .waits = IN_HASTE | BUSY | LOCKED,
+     .every_ms = LOCALES_MS},
+    {                                                     .run = checkpoint_after_promotion                          },
+    {                          .run = checkpoint_watch,                           .forget = checkpoint_forget},
+    {                                             .run = promote_archive_skipped,                           .waits = BUSY},
+    {                                                          .run = slots_tend        },
+    {                      .run = logical_tend,           .forget = logical_forget},
+    {                                                     .run = sync_watch     },
+    {                           .run = sync_tend,                           .forget = sync_forget},
+    {                      .run = unconfirmed_watch                          },
+
+    {                                                .moment = MONITOR_EACH_TICK,                           .run = watch_show_replay},
+    {                                                .moment = MONITOR_EACH_TICK,     .run = missing_watch_start},
+    {                                                    .moment = MONITOR_EACH_TICK,        .run = probe_tick, .forget = probe_forget},
+    {                                                    .moment = MONITOR_EACH_TICK,    .run = archive_tick},
+    {                                      .moment = MONITOR_EACH_TICK, .run = watch_look_again, .waits = BUSY},
+    {                        .moment = MONITOR_EACH_TICK, .run = replay_end_logins},
+    {                       .moment = MONITOR_EACH_TICK, .run = replay_end_clients},
+    {                       .moment = MONITOR_EACH_TICK, .run = held_watch_standby},
+    {                       .moment = MONITOR_EACH_TICK, .run = held_watch_primary},
+    { .moment = MONITOR_EACH_TICK,                            .run = sessions_tick},
+};
+
+struct monitors {
+    uint64_t ran_ms[ARRAY_SIZE(table)]; /* 0: not yet with this server. */
+};
+LOCAL_STATE(monitors);
+
+static bool must_wait(const struct local *local, unsigned waits)
+{
+    return ((waits & BUSY) != 0 && local->busy) || ((waits & LOCKED) != 0 && local->is_locked) ||
+           ((waits & IN_HASTE) != 0 && local_is_in_haste(local));
+}
+
+static bool takes_turn(uint64_t *ran_ms, uint64_t every_ms)
+{
+    if (every_ms == 0) {
+        return true;
+    }
+    if (*ran_ms != 0 && time_since(clock_boot_ms(), *ran_ms) < every_ms) {
+        return false;
+    }
+    *ran_ms = clock_boot_ms();
+    return true;
+}
+
+void monitors_run(struct local *local, enum monitor_moment moment)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+        if (table[i].moment == moment && !must_wait(local, table[i].waits) &&
+            takes_turn(&local->monitors->ran_ms[i], table[i].every_ms)) {
+            table[i].run(local);
+        }
+    }
+}
+
+void monitors_forget(struct local *local)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+        local->monitors->ran_ms[i] = 0;
+        if (table[i].forget != NULL) {
+            table[i].forget(local);
+        }
+    }
+}
