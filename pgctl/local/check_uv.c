@@ -556,13 +556,18 @@ static void add_overrides(const struct check *check, const struct job *job, stru
     run_spec_arg(spec, "--lc_messages=C");
 }
 
+struct make_args {
+    char why[PG_TEXT_SIZE];
+};
+
 static void run_postgres(struct local *local, struct job *job)
 {
+    struct make_args *args = job_args(job, sizeof *args);
     static const struct run_events events = {.done = on_run_done};
     struct check *check = local->checks;
     struct run_spec spec;
 
-    text_copy_cut(check->no_log, sizeof check->no_log, job->why);
+    text_copy_cut(check->no_log, sizeof check->no_log, args->why);
     if (check->found.live == NULL && job->text != NULL && settings_is_generated(job->text)) {
         check->found.live = job->text;
         job->text = NULL;
@@ -595,13 +600,14 @@ static void run_postgres(struct local *local, struct job *job)
 /* A trial writes no log. A relative path is in the data directory, which may not be there yet. */
 static void try_log_dir(struct job *job)
 {
+    struct make_args *args = job_args(job, sizeof *args);
     char dir[FILES_PATH_SIZE];
     struct text text;
 
     text_init(&text, dir, sizeof dir);
     if (is_on(job->settings.conf, "logging_collector") &&
         settings_get(job->settings.conf, "log_directory", &text) && dir[0] == '/') {
-        files_try_log_dir(&job->files, dir, job->why, sizeof job->why);
+        files_try_log_dir(&job->files, dir, args->why, sizeof args->why);
     }
 }
 

@@ -759,20 +759,28 @@ static char *print_passfile(const struct local *local, bool *failed)
     return end(&text, failed);
 }
 
+struct keep_passfile_args {
+    bool is_missing; /* The file that the job keeps was missing. */
+};
+
 static enum status work_keep_passfile(struct job *job, struct err *err)
 {
-    job->is_missing = !file_exists(job->files.passfile_path);
-    return job->is_missing ? files_write_passfile(&job->files, job->settings.passfile, err)
-                           : STATUS_OK;
+    struct keep_passfile_args *args = job_args(job, sizeof *args);
+
+    args->is_missing = !file_exists(job->files.passfile_path);
+    return args->is_missing ? files_write_passfile(&job->files, job->settings.passfile, err)
+                            : STATUS_OK;
 }
 
 static void after_keep_passfile(struct local *local, struct job *job)
 {
+    struct keep_passfile_args *args = job_args(job, sizeof *args);
+
     local->keeps_passfile = false;
     local->passfile_ms = clock_boot_ms();
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
-    } else if (job->is_missing) {
+    } else if (args->is_missing) {
         log_warning(
             "the password file \"%s\" was missing and is written again; a directory that is "
             "cleaned up regularly is no place for postgresql.pgpass",

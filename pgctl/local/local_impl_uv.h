@@ -40,7 +40,7 @@
 
 /*
  * Work on files, which a worker thread does. Jobs run one after the other, so two of them never
- * write the same file. The fields are inputs and outputs of the work function.
+ * write the same file. Each kind of work has a struct of its own for its inputs and outputs.
  */
 struct job;
 typedef enum status job_work(struct job *job, struct err *err);
@@ -69,58 +69,15 @@ struct job {
     job_work *work;
     job_next *next;
     struct files files;
-    uint64_t mount_id;      /* Of the last look; see files_check_mount(). */
-    uint64_t start_wall_ms; /* Of the server. */
+    uint64_t mount_id; /* Of the last look; see files_check_mount(). */
     struct files_settings settings;
     struct pg_record record;
-    struct files_look look;
-    struct controldata control;
-    struct files_wal wal;
-    pid_t pid;
-    pid_t receiver_pid;
-    uint16_t port;
-    struct wal_shape shape;
-    struct pg_position record_at;
-    uint32_t record_bytes;
-    uint64_t whole_lsn; /* See files_find_whole_end(). */
-    uint32_t set_aside; /* See files_set_aside_wal(). */
-    struct files_timelines timelines;
-    struct files_history history;
-    struct pg_origin origin;
-    char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
-    enum files_wal_file wal_file;
-    bool is_refused; /* See files_archive_skipped(). */
-    char *text;      /* Freed with the job. */
-    char why[PG_TEXT_SIZE];
-    struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
-    bool writes_record;      /* record_begin() sets it. */
-    bool writes_conf;        /* local_conf_job() sets it. */
-    bool fresh;              /* A new data_dir_id is to be drawn. */
-    bool is_foreign;         /* The source of a copy is of another cluster. */
-    bool is_covered;         /* See files_are_covered(). */
-    bool is_spoilt;          /* See files_end_covered(). */
-    bool keeps_data;         /* The next method makes use of what is in the data directory. */
-    bool protects;           /* Make sure that nobody else can write in the directory. */
-    bool leaves_open;        /* PostgreSQL is left to its users. */
-    bool unprotected;        /* files_protect() has failed; see `err`. */
-    bool is_missing;         /* The file that the job keeps was missing. */
-    bool lacks_room;         /* See files_wal_lacks_room(). */
-    bool has_backlog;        /* The daemon archives what earlier primaries have left. */
-    bool base_has_changed;   /* See files_base_has_changed(). */
-    enum auto_step auto_step;
-    bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
-    bool cleaned;   /* See files_clean_auto(). */
-    struct files_line line;
-    struct files_piece piece;
-    uint8_t *message; /* With the WAL of the piece. Freed with the job. */
-    uint64_t peer;    /* The node that has asked for it. */
-    enum files_server server;
-    char lost[PG_NAME_SIZE]; /* See files_find_lost(). */
-    struct files_lost lost_wal;
-    struct pg_lost_wal lost_reports[PG_LOST_MAX];
-    uint32_t lost_count;
-    struct slot_copy *copies; /* Freed with the job. */
-    uint32_t copy_count;
+    char *text;         /* Freed with the job. */
+    bool writes_record; /* record_begin() sets it. */
+    bool writes_conf;   /* local_conf_job() sets it. */
+    void *memory;       /* Whatever else is freed with it. */
+    void *args;         /* See job_args(). */
+    size_t args_bytes;
     enum status status;
     struct err err;
 };
@@ -789,6 +746,8 @@ void local_unhold(struct local *local);
 /* --- step_uv.c --- */
 
 struct job *job_new(struct local *local, job_work *work, job_next *next);
+/* The struct of this kind of work. The first call makes it, filled with zeros. */
+void *job_args(struct job *job, size_t bytes);
 /* The action goes on with `next`. If the work fails, the action fails; see job.may_fail. */
 void job_submit_action(struct job *job);
 /* Beside the action: `next` is called whatever the action does, and even if the work has failed. */
@@ -1128,11 +1087,12 @@ bool held_is_deaf(struct told *told, pid_t first);
 /*
  * Where the last whole record ends that a standby has received. A primary sends whole records or
  * whole pages, so the rest may be half a record, which is never replayed. If the result is NULL,
- * `whole_lsn` has the answer. Otherwise the files have to tell: submit this job, and `next` finds
- * the answer in job->whole_lsn.
+ * `whole_lsn` has the answer. Otherwise the files have to tell: submit this job, and `next` gets
+ * the answer from replay_found_whole().
  */
 struct job *replay_find_whole(
     struct local *local, uint64_t received, uint64_t replayed, uint64_t *whole_lsn, job_next *next);
+uint64_t replay_found_whole(struct job *job);
 
 /* A step of a promotion: if replay is held up, the sessions that may do so are ended. Then comes
  * `next`, which has to look again. */
@@ -1185,8 +1145,6 @@ void backlog_close(struct local *local);
 /* --- libraries_uv.c, archive_uv.c --- */
 
 struct wal_shape archive_shape(const struct local *local);
-/* Tells PostgreSQL that the archive has job->segment. */
-enum status archive_work_mark(struct job *job, struct err *err);
 /* To run a command as PostgreSQL would, but with a time limit. See quote_archive_command(). */
 void archive_make_spec(
     struct local *local, const char *command, const char *name, const char *target,
@@ -1507,8 +1465,8 @@ void logical_free(struct local *local);
 
 /* --- logical_promote_uv.c --- */
 
-/* Before a start: adds the copies that PostgreSQL shall find. */
-void logical_add_copies(struct local *local, struct job *job);
+/* Before a start: the copies that PostgreSQL shall find. The caller frees them. */
+struct slot_copy *logical_take_copies(struct local *local, uint32_t *count);
 
 /* Before a promotion: takes care that no subscriber can use a slot that lacks something. Then the
  * action goes on with `next`, whether this has succeeded or not. */

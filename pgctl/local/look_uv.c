@@ -140,23 +140,30 @@ void watch_mark_left_behind(struct local *local)
 
 /* --- Who has begun the timeline. --- */
 
+struct read_origin_args {
+    struct pg_origin origin;
+};
+
 static enum status work_read_origin(struct job *job, struct err *err)
 {
+    struct read_origin_args *args = job_args(job, sizeof *args);
     const enum status status =
-        files_read_history(&job->files, job->origin.timeline, &job->text, err);
+        files_read_history(&job->files, args->origin.timeline, &job->text, err);
 
     if (status == STATUS_OK) {
-        job->origin.cluster = history_cluster(job->text);
+        args->origin.cluster = history_cluster(job->text);
     }
     return status;
 }
 
 static void after_read_origin(struct local *local, struct job *job)
 {
+    struct read_origin_args *args = job_args(job, sizeof *args);
+
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
-    } else if (job->origin.timeline == local->origin_asked) {
-        local->facts.origin = job->origin;
+    } else if (args->origin.timeline == local->origin_asked) {
+        local->facts.origin = args->origin;
         local_flush(local);
     }
 }
@@ -165,6 +172,7 @@ void watch_read_origin(struct local *local)
 {
     const uint32_t timeline = pg_facts_timeline(&local->facts);
     struct job *job;
+    struct read_origin_args *args;
 
     if (timeline == local->origin_asked) {
         return;
@@ -173,7 +181,8 @@ void watch_read_origin(struct local *local)
     local->facts.origin = (struct pg_origin){.timeline = 0};
     if (timeline != 0) {
         job = job_new(local, work_read_origin, after_read_origin);
-        job->origin.timeline = timeline;
+        args = job_args(job, sizeof *args);
+        args->origin.timeline = timeline;
         job_submit(job);
     }
 }
@@ -185,13 +194,18 @@ bool watch_is_managed(const struct local *local)
     return local->record.marker_epoch != 0 || local->record.follow_epoch != 0;
 }
 
+struct protect_args {
+    struct files_look look;
+};
+
 static enum status work_protect(struct job *job, struct err *err)
 {
+    struct protect_args *args = job_args(job, sizeof *args);
     const enum status status = files_protect(&job->files, err);
 
-    files_look_at(&job->files, &job->look);
-    return status == STATUS_OK && !job->look.wants_recovery ? files_close(&job->files, false, err)
-                                                            : status;
+    files_look_at(&job->files, &args->look);
+    return status == STATUS_OK && !args->look.wants_recovery ? files_close(&job->files, false, err)
+                                                             : status;
 }
 
 static void after_protect(struct local *local, struct job *job)
@@ -224,59 +238,73 @@ static void keep_protected(struct local *local, const struct files_look *look)
     }
 }
 
+struct keep_signals_args {
+    pid_t pid;
+    struct files_history history;
+    bool protects;    /* Make sure that nobody else can write in the directory. */
+    bool leaves_open; /* PostgreSQL is left to its users. */
+    bool unprotected; /* files_protect() has failed; see `err`. */
+    bool is_missing;  /* The file that the job keeps was missing. */
+    bool cleaned;     /* See files_clean_auto(). */
+};
+
 /* After a stop somebody may start the server by hand. It must not find a recovery target then. */
 static enum status keep_signals(struct job *job, struct err *err)
 {
-    const enum status status = job->leaves_open
-                                   ? files_clean_auto_in_pause(&job->files, &job->cleaned, err)
-                                   : files_clean_auto(&job->files, &job->cleaned, err);
+    struct keep_signals_args *args = job_args(job, sizeof *args);
+    const enum status status = args->leaves_open
+                                   ? files_clean_auto_in_pause(&job->files, &args->cleaned, err)
+                                   : files_clean_auto(&job->files, &args->cleaned, err);
 
     if (status != STATUS_OK) {
         return status;
     }
-    if (!job->protects) {
+    if (!args->protects) {
         return files_block_promotion(&job->files, err);
     }
-    if (job->leaves_open) {
+    if (args->leaves_open) {
         return STATUS_OK;
     }
-    job->unprotected = !files_is_protected(&job->files);
-    return job->unprotected ? files_protect(&job->files, err) : STATUS_OK;
+    args->unprotected = !files_is_protected(&job->files);
+    return args->unprotected ? files_protect(&job->files, err) : STATUS_OK;
 }
 
 static enum status work_keep_signals(struct job *job, struct err *err)
 {
+    struct keep_signals_args *args = job_args(job, sizeof *args);
     enum status status = keep_signals(job, err);
 
     /* People are told to delete a record with one of these marks. */
     if (status == STATUS_OK && !job->record.forked && !job->record.left_behind) {
-        status = files_keep_record(&job->files, job->pid, &job->record, &job->is_missing, err);
+        status = files_keep_record(&job->files, args->pid, &job->record, &args->is_missing, err);
     }
-    return status == STATUS_OK ? files_keep_history(&job->files, &job->history, err) : status;
+    return status == STATUS_OK ? files_keep_history(&job->files, &args->history, err) : status;
 }
 
 static void after_keep_signals(struct local *local, struct job *job)
 {
+    struct keep_signals_args *args = job_args(job, sizeof *args);
+
     local->keeps_signals = false;
-    if (job->unprotected) {
+    if (args->unprotected) {
         log_warning(
             "standby.signal was missing in the data directory of the primary. It keeps others from "
             "starting a second primary there");
         local->unprotected = true; /* Somebody may have done so meanwhile. */
     }
-    if (job->is_missing && job->status == STATUS_OK) {
+    if (args->is_missing && job->status == STATUS_OK) {
         log_warning(
             RECORD_FILE_NAME
             " was removed from the data directory. A failover needs it, so it is written again");
     }
-    local->history_copied = job->history.copied;
-    if (job->history.is_restored) {
+    local->history_copied = args->history.copied;
+    if (args->history.is_restored) {
         log_warning(
             "%08" PRIX32 ".history in pg_wal was removed or emptied. Replicas need it, so it is "
             "restored. Do not remove files there",
-            job->history.timeline);
+            args->history.timeline);
     }
-    if (job->cleaned) {
+    if (args->cleaned) {
         log_warning(
             "ALTER SYSTEM has set parameters that only the daemon sets, and they are removed "
             "from postgresql.auto.conf. Put recovery_min_apply_delay or restore_command into "
@@ -294,6 +322,7 @@ void watch_keep_signals(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
     struct job *job;
+    struct keep_signals_args *args;
 
     clone_watch(local);
     /* A promotion needs the name that is blocked, and removes the file of a standby. */
@@ -304,28 +333,38 @@ void watch_keep_signals(struct local *local)
     }
     local->keeps_signals = true;
     job = job_new(local, work_keep_signals, after_keep_signals);
-    job->protects = !facts->in_recovery;
-    job->leaves_open = local->is_free;
-    job->pid = (pid_t)local->status.server_pid;
+    args = job_args(job, sizeof *args);
+    args->protects = !facts->in_recovery;
+    args->leaves_open = local->is_free;
+    args->pid = (pid_t)local->status.server_pid;
     job->record = local->record;
-    job->history = (struct files_history){
+    args->history = (struct files_history){
         .timeline = facts->position.timeline, .copied = local->history_copied};
     job_submit(job);
 }
 
 /* --- Other files in the place of those of a server that runs. --- */
 
+struct end_covered_args {
+    uint64_t start_wall_ms; /* Of the server. */
+    bool is_spoilt;         /* See files_end_covered(). */
+};
+
 static enum status work_end_covered(struct job *job, struct err *err)
 {
-    return files_end_covered(&job->files, job->text, job->start_wall_ms, &job->is_spoilt, err);
+    struct end_covered_args *args = job_args(job, sizeof *args);
+
+    return files_end_covered(&job->files, job->text, args->start_wall_ms, &args->is_spoilt, err);
 }
 
 static void after_end_covered(struct local *local, struct job *job)
 {
+    struct end_covered_args *args = job_args(job, sizeof *args);
+
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
     }
-    if (job->is_spoilt) {
+    if (args->is_spoilt) {
         log_error(
             "global/pg_control of the database that has appeared is from the server that ran, "
             "so this one must not be started: `pgbatonctl reinit` replaces it");
@@ -340,6 +379,7 @@ void watch_end_covered(struct local *local)
     const pid_t server = (pid_t)local->status.server_pid;
     char used_dir[PATH_MAX];
     struct job *job;
+    struct end_covered_args *args;
 
     if (!proc_read_link(server, "cwd", used_dir) || !proc_signal(server, SIGKILL)) {
         return;
@@ -349,9 +389,10 @@ void watch_end_covered(struct local *local)
         "PostgreSQL would write into it, and is killed",
         local->files.data_dir);
     job = job_new(local, work_end_covered, after_end_covered);
+    args = job_args(job, sizeof *args);
     job->text = strdup(used_dir);
     ASSERT(job->text != NULL);
-    job->start_wall_ms = local->facts.postmaster_start_wall_ms; /* 0 counts as spoilt. */
+    args->start_wall_ms = local->facts.postmaster_start_wall_ms; /* 0 counts as spoilt. */
     job_submit(job);
 }
 
@@ -365,23 +406,31 @@ static bool has_just_died(const struct local *local)
            time_since(clock_boot_ms(), local->facts.stopped_since_ms) < LOCAL_TICK_MS;
 }
 
+struct look_args {
+    struct files_look look;
+    pid_t pid;
+};
+
 static enum status work_look(struct job *job, struct err *err)
 {
-    files_look_at(&job->files, &job->look);
-    return job->look.data == PG_DATA_VALID ? files_keep_places(&job->files, err) : STATUS_OK;
+    struct look_args *args = job_args(job, sizeof *args);
+
+    files_look_at(&job->files, &args->look);
+    return args->look.data == PG_DATA_VALID ? files_keep_places(&job->files, err) : STATUS_OK;
 }
 
 /* A rewind or clone that did not end may have left files outside of the data directory. */
 static enum status work_restore_and_look(struct job *job, struct err *err)
 {
-    const struct files_look *look = &job->look;
+    struct look_args *args = job_args(job, sizeof *args);
+    const struct files_look *look = &args->look;
     enum status status = files_put_back_old(&job->files, false, err);
 
-    files_look_at(&job->files, &job->look);
+    files_look_at(&job->files, &args->look);
     if (status == STATUS_OK && files_own_is_away(&job->files) && !look->server_runs &&
         (look->data == PG_DATA_VALID || look->lost == PG_LOST_FILES)) {
         status = files_return_own(&job->files, err);
-        files_look_at(&job->files, &job->look);
+        files_look_at(&job->files, &args->look);
     }
     return status == STATUS_OK && look->data == PG_DATA_VALID ? files_keep_places(&job->files, err)
                                                               : status;
@@ -451,26 +500,29 @@ bool watch_makes_directory(const struct local *local)
 
 static void after_look(struct local *local, struct job *job)
 {
+    struct look_args *args = job_args(job, sizeof *args);
+
     local->look_running = false;
     watch_note_places(local, job);
     if (watch_makes_directory(local)) {
         return; /* It looks by itself when it is done. */
     }
-    watch_look_done(local, &job->look);
+    watch_look_done(local, &args->look);
     /* A look that began beside our own server may have seen that one. */
-    if (job->look.server_runs && job->pid == 0 && watch_is_gone(local) && !local->busy) {
+    if (args->look.server_runs && args->pid == 0 && watch_is_gone(local) && !local->busy) {
         watch_adopt(local);
     }
-    if (job->look.data == PG_DATA_VALID && !local->has_record && !local->busy) {
-        adopt_directory(local, &job->look);
+    if (args->look.data == PG_DATA_VALID && !local->has_record && !local->busy) {
+        adopt_directory(local, &args->look);
     }
-    keep_protected(local, &job->look);
+    keep_protected(local, &args->look);
     clone_note_look(local);
 }
 
 void watch_look(struct local *local)
 {
     struct job *job;
+    struct look_args *args;
 
     if (local->look_running || local->closing) {
         return;
@@ -478,6 +530,7 @@ void watch_look(struct local *local)
     local->look_running = true;
     job = job_new(
         local, watch_makes_directory(local) ? work_look : work_restore_and_look, after_look);
-    job->pid = (pid_t)local->status.server_pid;
+    args = job_args(job, sizeof *args);
+    args->pid = (pid_t)local->status.server_pid;
     job_submit(job);
 }

@@ -107,16 +107,26 @@ static void publish_end(struct local *local, uint64_t lsn)
     finish(local);
 }
 
+struct read_record_args {
+    struct wal_shape shape;
+    struct pg_position record_at;
+    uint32_t record_bytes;
+};
+
 static enum status work_read_record(struct job *job, struct err *err)
 {
+    struct read_record_args *args = job_args(job, sizeof *args);
+
     return files_read_record_bytes(
-        &job->files, job->record_at, job->shape, &job->record_bytes, err);
+        &job->files, args->record_at, args->shape, &args->record_bytes, err);
 }
 
 static void after_record(struct local *local, struct job *job)
 {
+    struct read_record_args *args = job_args(job, sizeof *args);
+
     if (job->status == STATUS_OK) {
-        publish_end(local, wal_record_next(job->record_at.lsn, job->record_bytes, job->shape));
+        publish_end(local, wal_record_next(args->record_at.lsn, args->record_bytes, args->shape));
     } else if (!scan_again(local)) {
         log_warning("the end of WAL could not be found: %s", job->err.text);
         finish(local);
@@ -126,24 +136,34 @@ static void after_record(struct local *local, struct job *job)
 static void read_last_record(struct local *local, uint64_t lsn)
 {
     struct job *job = job_new(local, work_read_record, after_record);
+    struct read_record_args *args = job_args(job, sizeof *args);
 
-    job->shape = local->measure.shape;
-    job->record_at = (struct pg_position){.timeline = local->measure.start.timeline, .lsn = lsn};
+    args->shape = local->measure.shape;
+    args->record_at = (struct pg_position){.timeline = local->measure.start.timeline, .lsn = lsn};
     job_submit(job);
 }
 
+struct find_whole_end_args {
+    struct files_wal wal;
+    struct wal_shape shape;
+    struct pg_position record_at;
+};
+
 static enum status work_find_whole_end(struct job *job, struct err *err)
 {
+    struct find_whole_end_args *args = job_args(job, sizeof *args);
+
     return files_find_whole_end(
-        &job->files, job->record_at, job->shape, job->wal.start_lsn, &job->wal.end_lsn, err);
+        &job->files, args->record_at, args->shape, args->wal.start_lsn, &args->wal.end_lsn, err);
 }
 
 /* Without a whole record the files are damaged, and their end is that of the segments. */
 static void after_whole_end(struct local *local, struct job *job)
 {
-    const uint64_t lsn = job->status == STATUS_OK ? job->wal.end_lsn : job->record_at.lsn;
+    struct find_whole_end_args *args = job_args(job, sizeof *args);
+    const uint64_t lsn = job->status == STATUS_OK ? args->wal.end_lsn : args->record_at.lsn;
 
-    local->measure.cut_off_lsn = lsn < job->record_at.lsn ? lsn : 0;
+    local->measure.cut_off_lsn = lsn < args->record_at.lsn ? lsn : 0;
     publish_end(local, lsn);
 }
 
@@ -151,10 +171,11 @@ static void after_whole_end(struct local *local, struct job *job)
 static void find_whole_end(struct local *local, uint64_t lsn)
 {
     struct job *job = job_new(local, work_find_whole_end, after_whole_end);
+    struct find_whole_end_args *args = job_args(job, sizeof *args);
 
-    job->shape = local->measure.shape;
-    job->record_at = (struct pg_position){.timeline = local->measure.start.timeline, .lsn = lsn};
-    job->wal.start_lsn = local->measure.start.lsn;
+    args->shape = local->measure.shape;
+    args->record_at = (struct pg_position){.timeline = local->measure.start.timeline, .lsn = lsn};
+    args->wal.start_lsn = local->measure.start.lsn;
     job_submit(job);
 }
 
@@ -225,16 +246,26 @@ static void scan(struct local *local)
     run(local, &spec, &events);
 }
 
+struct find_timeline_args {
+    struct controldata control;
+    struct files_wal wal;
+    pid_t pid;
+    struct wal_shape shape;
+};
+
 static enum status work_find_timeline(struct job *job, struct err *err)
 {
-    if (job->pid == 0) { /* pg_waldump would not say where such WAL ends. */
-        files_pad_wal(&job->files, job->shape);
+    struct find_timeline_args *args = job_args(job, sizeof *args);
+
+    if (args->pid == 0) { /* pg_waldump would not say where such WAL ends. */
+        files_pad_wal(&job->files, args->shape);
     }
-    return files_find_wal(&job->files, &job->control, &job->wal, err);
+    return files_find_wal(&job->files, &args->control, &args->wal, err);
 }
 
 static void after_timeline(struct local *local, struct job *job)
 {
+    struct find_timeline_args *args = job_args(job, sizeof *args);
     struct measure *measure = &local->measure;
     const struct controldata *control = &measure->control;
     const struct pg_position flushed = measure->flushed;
@@ -245,13 +276,13 @@ static void after_timeline(struct local *local, struct job *job)
         finish(local);
         return;
     }
-    measure->end_lsn = job->wal.end_lsn;
+    measure->end_lsn = args->wal.end_lsn;
     /* The control file names the old timeline until the first checkpoint on the new one. */
-    if (job->wal.timeline > control->timeline) {
+    if (args->wal.timeline > control->timeline) {
         measure->start =
-            (struct pg_position){.timeline = job->wal.timeline, .lsn = job->wal.start_lsn};
+            (struct pg_position){.timeline = args->wal.timeline, .lsn = args->wal.start_lsn};
     }
-    if (job->wal.is_whole && flushed.timeline == measure->start.timeline &&
+    if (args->wal.is_whole && flushed.timeline == measure->start.timeline &&
         flushed.lsn > measure->start.lsn + NEAR_BYTES && flushed.lsn <= measure->end_lsn) {
         measure->least_lsn = flushed.lsn;
     }
@@ -263,6 +294,7 @@ static void find_end(struct local *local)
     struct measure *measure = &local->measure;
     const struct controldata *control = &measure->control;
     struct job *job;
+    struct find_timeline_args *args;
 
     measure->shape = (struct wal_shape){
         .segment_bytes = control->segment_bytes, .page_bytes = control->page_bytes};
@@ -273,23 +305,32 @@ static void find_end(struct local *local)
         return;
     }
     job = job_new(local, work_find_timeline, after_timeline);
-    job->control = *control;
-    job->shape = measure->shape;
-    job->pid = (pid_t)local->status.server_pid;
+    args = job_args(job, sizeof *args);
+    args->control = *control;
+    args->shape = measure->shape;
+    args->pid = (pid_t)local->status.server_pid;
     job_submit(job);
 }
 
+struct look_at_archive_args {
+    bool is_missing; /* The file that the job keeps was missing. */
+};
+
 static enum status work_look_at_archive(struct job *job, struct err *err)
 {
-    return files_find_waiting_segment(&job->files, &job->is_missing, err);
+    struct look_at_archive_args *args = job_args(job, sizeof *args);
+
+    return files_find_waiting_segment(&job->files, &args->is_missing, err);
 }
 
 static void after_look_at_archive(struct local *local, struct job *job)
 {
+    struct look_at_archive_args *args = job_args(job, sizeof *args);
+
     if (job->status != STATUS_OK) {
         log_warning("it is not known whether WAL waits for the archive: %s", job->err.text);
     }
-    local->facts.wal_waits = job->is_missing;
+    local->facts.wal_waits = args->is_missing;
     find_end(local);
 }
 

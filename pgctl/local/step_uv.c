@@ -38,6 +38,16 @@ struct job *job_new(struct local *local, job_work *work, job_next *next)
     return job;
 }
 
+void *job_args(struct job *job, size_t bytes)
+{
+    if (job->args == NULL) {
+        job->args = calloc(1, bytes);
+        job->args_bytes = bytes;
+    }
+    ASSERT(job->args != NULL && job->args_bytes == bytes);
+    return job->args;
+}
+
 static void job_free(struct job *job)
 {
     free(job->settings.conf);
@@ -45,8 +55,8 @@ static void job_free(struct job *job)
     free(job->settings.ident);
     free(job->settings.passfile);
     free(job->text);
-    free(job->message);
-    free(job->copies);
+    free(job->memory);
+    free(job->args);
     free(job);
 }
 

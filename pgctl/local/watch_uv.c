@@ -596,8 +596,15 @@ void watch_eagerly(struct local *local)
 
 /* --- What the guard says. --- */
 
+struct find_server_args {
+    pid_t pid;
+    bool protects;    /* Make sure that nobody else can write in the directory. */
+    bool unprotected; /* files_protect() has failed; see `err`. */
+};
+
 static enum status work_find_server(struct job *job, struct err *err)
 {
+    struct find_server_args *args = job_args(job, sizeof *args);
     pid_t pid = 0;
 
     job->text = realpath(job->files.data_dir, NULL);
@@ -609,11 +616,11 @@ static enum status work_find_server(struct job *job, struct err *err)
      * read it before is found below. If the disk is full, what keeps others from starting
      * PostgreSQL is still there.
      */
-    if (job->protects) {
-        job->unprotected = files_protect(&job->files, err) != STATUS_OK;
+    if (args->protects) {
+        args->unprotected = files_protect(&job->files, err) != STATUS_OK;
     }
     if (files_running_postmaster(&job->files, &pid)) {
-        job->pid = pid;
+        args->pid = pid;
         return STATUS_OK;
     }
     return files_clean_up(&job->files, err);
@@ -621,13 +628,14 @@ static enum status work_find_server(struct job *job, struct err *err)
 
 static void after_find_server(struct local *local, struct job *job)
 {
-    struct guard_adopt adopt = {.pid = (uint32_t)job->pid};
+    struct find_server_args *args = job_args(job, sizeof *args);
+    struct guard_adopt adopt = {.pid = (uint32_t)args->pid};
 
     local->find_running = false;
     if (local->closing) {
         return;
     }
-    if (job->unprotected) {
+    if (args->unprotected) {
         log_error("%s", job->err.text);
     }
     if (job->status != STATUS_OK) {
@@ -673,9 +681,10 @@ static bool may_find_server(const struct local *local)
 static void find_server(struct local *local)
 {
     struct job *job = job_new(local, work_find_server, after_find_server);
+    struct find_server_args *args = job_args(job, sizeof *args);
 
     local->find_running = true;
-    job->protects = local->unprotected;
+    args->protects = local->unprotected;
     job_submit(job);
 }
 
@@ -750,14 +759,21 @@ static void note_new_start(struct local *local)
     local->unprotected = local->busy && local->action.kind == PG_ACTION_START_PRIMARY;
 }
 
+struct read_observed_args {
+    bool base_has_changed; /* See files_base_has_changed(). */
+};
+
 static enum status work_read_observed(struct job *job, struct err *err)
 {
-    job->base_has_changed = files_base_has_changed(&job->files);
+    struct read_observed_args *args = job_args(job, sizeof *args);
+
+    args->base_has_changed = files_base_has_changed(&job->files);
     return files_read_observed(&job->files, &job->text, err);
 }
 
 static void after_read_observed(struct local *local, struct job *job)
 {
+    struct read_observed_args *args = job_args(job, sizeof *args);
     struct pg_facts *facts = &local->facts;
     char why[PG_TEXT_SIZE];
 
@@ -773,7 +789,7 @@ static void after_read_observed(struct local *local, struct job *job)
     }
     trial_explain_listen(job->text, local->pg.listen.port, why);
     /* Lines that people add to postgresql.conf are moved there, and they would look in vain. */
-    if (why[0] == '\0' && job->base_has_changed && !facts->files_at_fault &&
+    if (why[0] == '\0' && args->base_has_changed && !facts->files_at_fault &&
         facts->why_ended[0] != '\0') {
         (void)snprintf(
             why, sizeof why, "%.90s; %.20s.base.conf has changed since its last start",

@@ -79,21 +79,29 @@ static bool has_source(const struct local *local)
 
 /* --- 4. The record, the files, the mark taken away. --- */
 
+struct look_args {
+    struct files_look look;
+};
+
 static enum status work_look(struct job *job, struct err *err)
 {
+    struct look_args *args = job_args(job, sizeof *args);
+
     (void)err;
-    files_look_at(&job->files, &job->look);
+    files_look_at(&job->files, &args->look);
     return STATUS_OK;
 }
 
 static void after_last_look(struct local *local, struct job *job)
 {
-    watch_look_done(local, &job->look);
-    if (job->look.data != PG_DATA_VALID) {
-        local_fail(local, "the new data directory is %s", pg_data_name(job->look.data));
+    struct look_args *args = job_args(job, sizeof *args);
+
+    watch_look_done(local, &args->look);
+    if (args->look.data != PG_DATA_VALID) {
+        local_fail(local, "the new data directory is %s", pg_data_name(args->look.data));
         return;
     }
-    local->control_mtime_ns = job->look.control_mtime_ns;
+    local->control_mtime_ns = args->look.control_mtime_ns;
     local->measured = local_ok;
     measure_start(local);
 }
@@ -117,23 +125,32 @@ void action_end_with_look(struct local *local)
     job_submit_action(job_new(local, work_look, after_last_look));
 }
 
+struct finish_args {
+    struct files_look look;
+    struct pg_position record_at;
+    bool is_foreign; /* The source of a copy is of another cluster. */
+};
+
 /* What came from the archive is of the epochs whose WAL it has, up to the one that served last. */
 static void note_archive(struct job *job, const struct pg_record *archive)
 {
-    job->record.marker_epoch = record_epoch_at(&job->look.record, job->record_at);
+    struct finish_args *args = job_args(job, sizeof *args);
+
+    job->record.marker_epoch = record_epoch_at(&args->look.record, args->record_at);
     job->record.follow_epoch = archive->follow_epoch;
     job->record.follow_timeline = archive->follow_timeline;
     job->record.follow_lsn = archive->follow_lsn;
-    job->record.marker_epoch = record_epoch_at(&job->record, job->record_at);
+    job->record.marker_epoch = record_epoch_at(&job->record, args->record_at);
 }
 
 /* The cluster may have been begun anew since this backup, and have counted its epochs from 1 again.
  * Then the backup knows more of them than there have been, or lacks the WAL of the newest one. */
-static bool is_of_another_life(const struct job *job, const struct pg_record *archive)
+static bool is_of_another_life(struct job *job, const struct pg_record *archive)
 {
-    const uint64_t epoch = job->look.record.marker_epoch;
-    const bool has_newest = job->record_at.timeline == archive->follow_timeline &&
-                            job->record_at.lsn >= archive->follow_lsn;
+    struct finish_args *args = job_args(job, sizeof *args);
+    const uint64_t epoch = args->look.record.marker_epoch;
+    const bool has_newest = args->record_at.timeline == archive->follow_timeline &&
+                            args->record_at.lsn >= archive->follow_lsn;
 
     return !archive->restored && archive->follow_epoch != 0 &&
            (epoch > archive->follow_epoch || (epoch == archive->follow_epoch && !has_newest));
@@ -141,6 +158,7 @@ static bool is_of_another_life(const struct job *job, const struct pg_record *ar
 
 static enum status work_finish(struct job *job, struct err *err)
 {
+    struct finish_args *args = job_args(job, sizeof *args);
     const struct pg_record archive = job->record;
     enum status status = files_check_mount(&job->files, job->mount_id, err);
 
@@ -156,14 +174,14 @@ static enum status work_finish(struct job *job, struct err *err)
             files_restore_backups(&job->files, job->settings.hba == NULL ? job->text : NULL, err);
     }
     /* The copy of the source's record says what its WAL contains; the directory is a new one. */
-    files_look_at(&job->files, &job->look);
-    job->record = job->look.record;
-    if (job->is_foreign || is_of_another_life(job, &archive)) {
+    files_look_at(&job->files, &args->look);
+    job->record = args->look.record;
+    if (args->is_foreign || is_of_another_life(job, &archive)) {
         job->record = (struct pg_record){.data_dir_id = 0}; /* Its epochs are of another cluster. */
     } else if (archive.restored) {
         note_archive(job, &archive);
     }
-    job->record.restored = archive.restored && !job->is_foreign;
+    job->record.restored = archive.restored && !args->is_foreign;
     job->record.data_dir_id = clock_random_u64();
     job->record.partial = false;
     job->record.free_epoch = 0;
@@ -203,17 +221,19 @@ static void finish_clone(struct local *local)
 {
     struct err err;
     struct job *job;
+    struct finish_args *args;
 
     local->following = false;
     local->cut = true;
     job = local_conf_job(local, after_finish, &err);
+    args = job_args(job, sizeof *args);
     job->work = work_finish;
     job->text = strdup(local->conf->postgresql.replication.username);
     ASSERT(job->text != NULL);
-    job->is_foreign = local->action.upstream.remote;
+    args->is_foreign = local->action.upstream.remote;
     if (local->next_method != 0) { /* It was made by a method that may bring a backup. */
         job->mount_id = 0;         /* It may have mounted a snapshot. */
-        job->record_at =
+        args->record_at =
             local->facts.wal_end.lsn != 0 ? local->facts.wal_end : local->facts.control_end;
         job->record.restored = !has_source(local);
         job->record.follow_epoch = local->action.upstream.epoch;
@@ -248,23 +268,30 @@ static void judge_backup(struct local *local)
     }
 }
 
+struct settle_args {
+    struct files_look look;
+};
+
 static enum status work_settle(struct job *job, struct err *err)
 {
+    struct settle_args *args = job_args(job, sizeof *args);
     const enum status status = files_settle(&job->files, err);
 
-    files_look_at(&job->files, &job->look);
+    files_look_at(&job->files, &args->look);
     return status;
 }
 
 static void look_at_backup(struct local *local, struct job *done)
 {
-    local_set_version(local, done->look.version);
+    struct settle_args *args = job_args(done, sizeof *args);
+
+    local_set_version(local, args->look.version);
     forget_files(local);
     if (has_source(local)) {
         local->measured = judge_backup;
         measure_start(local);
     } else {
-        recover_all(local, done->look.restores_wal, judge_backup);
+        recover_all(local, args->look.restores_wal, judge_backup);
     }
 }
 
@@ -603,27 +630,36 @@ static bool is_worth_keeping(const struct files *files, const struct files_look 
     return has_database(look) || (look->control_mtime_ns != 0 && !look->is_backup);
 }
 
+struct prepare_args {
+    struct files_look look;
+    bool is_refused;         /* See files_archive_skipped(). */
+    struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
+    bool keeps_data;         /* The next method makes use of what is in the data directory. */
+};
+
 /* The status is FULL or REFUSED if they cannot be kept. Then they are still in their place. */
 static enum status try_to_keep(struct job *job, struct clone *clone, struct err *err)
 {
+    struct prepare_args *args = job_args(job, sizeof *args);
     enum status status;
 
     if (clone->needed.bytes != 0 && !files_has_room(&clone->needed)) {
         return ERR(err, FULL, "\"%s\" has no room for a second copy", clone->needed.dir);
     }
-    status = files_check_room(&job->files, job->plan, &clone->had, err);
+    status = files_check_room(&job->files, args->plan, &clone->had, err);
     clone->needed = clone->had;
     clone->needed.bytes = status == STATUS_FULL ? clone->had.bytes : 0;
-    if (status == STATUS_OK && has_database(&job->look)) {
+    if (status == STATUS_OK && has_database(&args->look)) {
         status = files_stash_own(&job->files, job->text, true, err);
     }
-    return status == STATUS_OK ? files_keep_old(&job->files, job->plan, clone->is_custom, err)
+    return status == STATUS_OK ? files_keep_old(&job->files, args->plan, clone->is_custom, err)
                                : status;
 }
 
 static enum status give_up_old(struct job *job, struct clone *clone, struct err *err)
 {
-    const enum status status = has_database(&job->look)
+    struct prepare_args *args = job_args(job, sizeof *args);
+    const enum status status = has_database(&args->look)
                                    ? files_stash_own(&job->files, job->text, !clone->is_reinit, err)
                                    : STATUS_OK;
 
@@ -634,10 +670,11 @@ static enum status give_up_old(struct job *job, struct clone *clone, struct err 
 /* Before the first method. `is_refused` becomes true if it must not run. */
 static enum status clear_way(struct job *job, struct clone *clone, struct err *err)
 {
-    const struct files_look *look = &job->look;
+    struct prepare_args *args = job_args(job, sizeof *args);
+    const struct files_look *look = &args->look;
     enum status status = clone->is_reinit ? STATUS_OK : files_put_back_old(&job->files, false, err);
 
-    files_look_at(&job->files, &job->look);
+    files_look_at(&job->files, &args->look);
     if (status != STATUS_OK) {
         return status;
     }
@@ -649,13 +686,14 @@ static enum status clear_way(struct job *job, struct clone *clone, struct err *e
     if (status == STATUS_OK) {
         log_info("the old files are kept until the clone is whole");
         clone->old = OLD_KEPT;
-        return job->keeps_data ? files_lend_old(&job->files, &clone->is_cancelled, err) : STATUS_OK;
+        return args->keeps_data ? files_lend_old(&job->files, &clone->is_cancelled, err)
+                                : STATUS_OK;
     }
     if (status != STATUS_REFUSED && clone->needed.bytes == 0) {
         return status;
     }
-    job->is_refused = !clone->may_discard && has_database(look);
-    if (job->is_refused) {
+    args->is_refused = !clone->may_discard && has_database(look);
+    if (args->is_refused) {
         return STATUS_OK;
     }
     log_warning(
@@ -666,23 +704,24 @@ static enum status clear_way(struct job *job, struct clone *clone, struct err *e
 
 static enum status work_prepare(struct job *job, struct err *err)
 {
+    struct prepare_args *args = job_args(job, sizeof *args);
     struct clone *clone = job->local->clone;
     enum status status = files_check_mount(&job->files, job->mount_id, err);
 
     if (status == STATUS_OK && clone->old == OLD_IN_PLACE) {
         status = clear_way(job, clone, err);
     } else if (status == STATUS_OK && clone->old == OLD_KEPT && clone->is_custom) {
-        job->is_refused = files_old_is_inside(&job->files);
+        args->is_refused = files_old_is_inside(&job->files);
     }
-    if (status != STATUS_OK || job->is_refused) {
+    if (status != STATUS_OK || args->is_refused) {
         return status;
     }
     status = files_make_dir(&job->files, err);
     if (status == STATUS_OK) {
-        status =
-            job->keeps_data ? keep_data(&job->files, err) : files_wipe(&job->files, job->plan, err);
+        status = args->keeps_data ? keep_data(&job->files, err)
+                                  : files_wipe(&job->files, args->plan, err);
     }
-    if (status == STATUS_OK && (job->keeps_data || !clone->is_custom)) {
+    if (status == STATUS_OK && (args->keeps_data || !clone->is_custom)) {
         status = files_lend_own(&job->files, err);
     }
     /* Only the password file, which a method of the user's may need. */
@@ -713,13 +752,15 @@ static void skip_method(struct local *local)
 
 static void after_prepare(struct local *local, struct job *job)
 {
+    struct prepare_args *args = job_args(job, sizeof *args);
+
     if (job->status == STATUS_FULL && local->clone->old == OLD_KEPT) {
         note_full_disk(local);
     } else if (job->status != STATUS_OK) {
         local_fail(local, "%s", job->err.text);
-    } else if (job->is_refused && local->clone->needed.bytes != 0) {
+    } else if (args->is_refused && local->clone->needed.bytes != 0) {
         refuse_for_room(local);
-    } else if (job->is_refused) {
+    } else if (args->is_refused) {
         skip_method(local);
     } else {
         local->clone->has_run_method = true;
@@ -736,6 +777,7 @@ static void wipe_again(struct local *local)
     struct clone *clone = local->clone;
     struct err err;
     struct job *job;
+    struct prepare_args *args;
 
     if (method == NULL) {
         local_fail(local, "there is no method to make a replica");
@@ -744,12 +786,13 @@ static void wipe_again(struct local *local)
     clone->is_custom = !text_equal(method, "basebackup");
     clone->has_to_restore = clone->has_to_restore || local->facts.data != PG_DATA_EMPTY;
     job = local_conf_job(local, after_prepare, &err);
+    args = job_args(job, sizeof *args);
     job->work = work_prepare;
     job->writes_conf = false;
     job->may_fail = true;
-    job->plan = &local->plan;
+    args->plan = &local->plan;
     job->text = clone_list_paths(local);
-    job->keeps_data = method_says(&local->pg, method, "keep_data");
+    args->keeps_data = method_says(&local->pg, method, "keep_data");
     step_files(local, job, &err);
 }
 
@@ -955,17 +998,25 @@ void clone_note_look(struct local *local)
     clone_watch(local);
 }
 
+struct find_room_args {
+    bool lacks_room; /* See files_wal_lacks_room(). */
+};
+
 static enum status work_find_room(struct job *job, struct err *err)
 {
+    struct find_room_args *args = job_args(job, sizeof *args);
+
     (void)err;
-    job->lacks_room = !files_has_room(&job->local->clone->needed);
+    args->lacks_room = !files_has_room(&job->local->clone->needed);
     return STATUS_OK;
 }
 
 static void after_find_room(struct local *local, struct job *job)
 {
+    struct find_room_args *args = job_args(job, sizeof *args);
+
     local->clone->looked_ms = clock_boot_ms();
-    if (!job->lacks_room) {
+    if (!args->lacks_room) {
         local->facts.why_not_kept[0] = '\0';
         local_flush(local);
     }

@@ -13,9 +13,15 @@
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/problem_uv.h"
 
+struct read_traces_args {
+    char why[PG_TEXT_SIZE];
+};
+
 static enum status work_read_traces(struct job *job, struct err *err)
 {
-    files_explain_start(&job->files, job->why, sizeof job->why);
+    struct read_traces_args *args = job_args(job, sizeof *args);
+
+    files_explain_start(&job->files, args->why, sizeof args->why);
     return files_read_copy(&job->files, &job->text, err);
 }
 
@@ -28,16 +34,23 @@ static bool ended_by_itself(const struct local *local)
            WEXITSTATUS(status->exit_status) != 0;
 }
 
+struct auto_args {
+    char why[PG_TEXT_SIZE];
+    enum auto_step auto_step;
+    bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
+};
+
 static void after_auto(struct local *local, struct job *job)
 {
-    const char *why = job->why;
+    struct auto_args *args = job_args(job, sizeof *args);
+    const char *why = args->why;
 
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
     }
-    local->auto_is_old = job->took_back;
+    local->auto_is_old = args->took_back;
     (void)problem_forget(local, PG_PROBLEM_ALTER_SYSTEM);
-    if (job->took_back) {
+    if (args->took_back) {
         (void)problem_set(
             local, PG_PROBLEM_ALTER_SYSTEM,
             "what ALTER SYSTEM set last, because PostgreSQL did not start with it: %.80s", why);
@@ -65,11 +78,13 @@ static void after_auto(struct local *local, struct job *job)
 
 static enum status work_auto(struct job *job, struct err *err)
 {
-    switch (job->auto_step) {
+    struct auto_args *args = job_args(job, sizeof *args);
+
+    switch (args->auto_step) {
     case AUTO_STAYS:
         return STATUS_OK;
     case AUTO_TAKE_BACK:
-        return files_take_back_auto(&job->files, &job->took_back, err);
+        return files_take_back_auto(&job->files, &args->took_back, err);
     case AUTO_GIVE_BACK:
         return files_give_back_auto(&job->files, err);
     }
@@ -104,16 +119,18 @@ static enum auto_step choose_auto_step(struct local *local, const char *why)
 
 static void after_traces(struct local *local, struct job *job)
 {
+    struct read_traces_args *done = job_args(job, sizeof *done);
     struct job *next = job_new(local, work_auto, after_auto);
+    struct auto_args *args = job_args(next, sizeof *args);
 
     next->may_fail = true;
     if (job->status != STATUS_OK && job->status != STATUS_NOT_FOUND) {
         log_warning("%s", job->err.text);
     }
-    text_copy_cut(next->why, sizeof next->why, find_reason(local, job->why));
+    text_copy_cut(args->why, sizeof args->why, find_reason(local, done->why));
     next->text = job->text;
     job->text = NULL;
-    next->auto_step = choose_auto_step(local, next->why);
+    args->auto_step = choose_auto_step(local, args->why);
     job_submit_action(next);
 }
 

@@ -44,9 +44,14 @@ static void write_follow_files(struct local *local, struct job *done)
     step_files(local, job, &err);
 }
 
+struct record_args {
+    struct files_timelines timelines;
+};
+
 static enum status work_record(struct job *job, struct err *err)
 {
-    const enum status status = files_forget_skipped(&job->files, job->timelines.own, err);
+    struct record_args *args = job_args(job, sizeof *args);
+    const enum status status = files_forget_skipped(&job->files, args->timelines.own, err);
 
     return status == STATUS_OK ? files_write_record(&job->files, &job->record, err) : status;
 }
@@ -92,6 +97,7 @@ static void follow(struct local *local)
 {
     const struct pg_upstream *upstream = &local->action.upstream;
     struct job *job;
+    struct record_args *args;
 
     /*
      * A receiver that runs now brings WAL of the server that we followed before. If that is the
@@ -107,9 +113,10 @@ static void follow(struct local *local)
     local->upstream = *upstream;
     archive_put_off(local);
     job = job_new(local, work_record, write_follow_files);
+    args = job_args(job, sizeof *args);
     job->record = local->record;
     record_follow(&job->record, upstream, local->facts.position);
-    job->timelines.own = upstream->timeline - 1; /* Its own history may be one that we skipped. */
+    args->timelines.own = upstream->timeline - 1; /* Its own history may be one that we skipped. */
     if (job->record.data_dir_id == 0) {
         job->record.data_dir_id = clock_random_u64();
     }

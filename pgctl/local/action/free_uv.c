@@ -134,10 +134,16 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
     end_free(local);
 }
 
+struct check_port_args {
+    uint16_t port;
+};
+
 /* Users may have started it from a copy of its directory. No guard would end that one. */
 static enum status work_check_port(struct job *job, struct err *err)
 {
-    return listen_check_free(job->text, job->port, err);
+    struct check_port_args *args = job_args(job, sizeof *args);
+
+    return listen_check_free(job->text, args->port, err);
 }
 
 static void after_check_port(struct local *local, struct job *job)
@@ -149,10 +155,11 @@ static void after_check_port(struct local *local, struct job *job)
 static void check_port(struct local *local)
 {
     struct job *job = job_new(local, work_check_port, after_check_port);
+    struct check_port_args *args = job_args(job, sizeof *args);
 
     job->text = strdup(local->pg.listen.host);
     ASSERT(job->text != NULL);
-    job->port = local->pg.listen.port;
+    args->port = local->pg.listen.port;
     job_submit_action(job);
 }
 

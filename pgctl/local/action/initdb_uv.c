@@ -188,16 +188,21 @@ static void finish_initdb(struct local *local)
     }
 }
 
+struct after_initdb_args {
+    struct files_look look;
+};
+
 /* A method of the settings may have restored a backup, which says itself to which target it is to
  * be recovered, or the settings do. */
 static void recover(struct local *local, struct job *done)
 {
+    struct after_initdb_args *args = job_args(done, sizeof *args);
     const struct node *custom = local->conf->bootstrap.custom;
     const struct node *settings = tree_child(custom, "recovery_conf");
     const bool keeps = says(custom, "keep_existing_recovery_conf");
 
-    local_set_version(local, done->look.version);
-    if (keeps ? done->look.wants_recovery : settings != NULL) {
+    local_set_version(local, args->look.version);
+    if (keeps ? args->look.wants_recovery : settings != NULL) {
         recover_begin(local, keeps ? NULL : settings, finish_initdb);
     } else {
         finish_initdb(local);
@@ -221,12 +226,13 @@ static enum status work_forget_password(struct job *job, struct err *err)
 
 static enum status work_after_initdb(struct job *job, struct err *err)
 {
+    struct after_initdb_args *args = job_args(job, sizeof *args);
     enum status status = work_forget_password(job, err);
 
     if (status == STATUS_OK) {
         status = files_settle(&job->files, err);
     }
-    files_look_at(&job->files, &job->look);
+    files_look_at(&job->files, &args->look);
     return status;
 }
 
@@ -402,8 +408,13 @@ static void run_initdb(struct local *local, struct job *job)
 
 /* --- 1. An empty directory. --- */
 
+struct prepare_args {
+    struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
+};
+
 static enum status work_prepare(struct job *job, struct err *err)
 {
+    struct prepare_args *args = job_args(job, sizeof *args);
     enum status status = files_check_mount(&job->files, job->mount_id, err);
     char path[FILES_PATH_SIZE];
 
@@ -411,7 +422,7 @@ static enum status work_prepare(struct job *job, struct err *err)
         status = files_make_dir(&job->files, err);
     }
     if (status == STATUS_OK) {
-        status = files_wipe(&job->files, job->plan, err); /* Of a broken-off initdb. */
+        status = files_wipe(&job->files, args->plan, err); /* Of a broken-off initdb. */
     }
     if (status == STATUS_OK && job->text != NULL) {
         password_path(&job->files, path);
@@ -424,6 +435,7 @@ void action_initdb(struct local *local)
 {
     const char *password = local->pg.superuser.password;
     struct job *job;
+    struct prepare_args *args;
 
     if (!watch_is_gone(local) ||
         (local->facts.data != PG_DATA_EMPTY && local->facts.data != PG_DATA_PARTIAL)) {
@@ -441,7 +453,8 @@ void action_initdb(struct local *local)
     }
     action_plan(local, local->conf->bootstrap.initdb);
     job = job_new(local, work_prepare, run_initdb);
-    job->plan = &local->plan;
+    args = job_args(job, sizeof *args);
+    args->plan = &local->plan;
     if (password != NULL) {
         job->text = strdup(password);
         ASSERT(job->text != NULL);

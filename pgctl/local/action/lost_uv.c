@@ -35,16 +35,25 @@ static void give_up(struct local *local, const char *why)
     go_on(local);
 }
 
+struct list_args {
+    struct pg_lost_wal lost_reports[PG_LOST_MAX];
+    uint32_t lost_count;
+};
+
 static void after_list(struct local *local, struct job *job)
 {
-    local->lost_count = job->lost_count;
-    memcpy(local->lost, job->lost_reports, sizeof local->lost);
+    struct list_args *args = job_args(job, sizeof *args);
+
+    local->lost_count = args->lost_count;
+    memcpy(local->lost, args->lost_reports, sizeof local->lost);
 }
 
 static enum status work_list(struct job *job, struct err *err)
 {
+    struct list_args *args = job_args(job, sizeof *args);
+
     (void)err;
-    job->lost_count = files_list_lost(&job->files, job->lost_reports);
+    args->lost_count = files_list_lost(&job->files, args->lost_reports);
     return STATUS_OK;
 }
 
@@ -57,14 +66,21 @@ void lost_read(struct local *local)
 
 static void copy_up_to(struct local *local, struct pg_position end);
 
+struct finish_args {
+    struct files_lost lost_wal;
+};
+
 static enum status work_finish(struct job *job, struct err *err)
 {
-    return files_finish_lost(&job->files, &job->lost_wal, err);
+    struct finish_args *args = job_args(job, sizeof *args);
+
+    return files_finish_lost(&job->files, &args->lost_wal, err);
 }
 
 static void after_finish(struct local *local, struct job *job)
 {
-    const struct pg_lost_wal *report = &job->lost_wal.report;
+    struct finish_args *args = job_args(job, sizeof *args);
+    const struct pg_lost_wal *report = &args->lost_wal.report;
 
     if (job->status != STATUS_OK) {
         give_up(local, job->err.text);
@@ -74,14 +90,14 @@ static void after_finish(struct local *local, struct job *job)
         log_warning(
             "%" PRIu64 " transactions are only on this node and are lost, from %s to %s: see "
             "`pgbatonctl lost` and \"%s\"",
-            report->transactions, report->first_commit, report->last_commit, job->lost_wal.dir);
+            report->transactions, report->first_commit, report->last_commit, args->lost_wal.dir);
         lost_read(local);
     }
-    if (job->lost_wal.first_lsn > report->from_lsn && report->timeline > 1) {
+    if (args->lost_wal.first_lsn > report->from_lsn && report->timeline > 1) {
         /* The segments before these are of an earlier timeline, which gets its own report. */
         copy_up_to(
-            local,
-            (struct pg_position){.timeline = report->timeline - 1, .lsn = job->lost_wal.first_lsn});
+            local, (struct pg_position){
+                       .timeline = report->timeline - 1, .lsn = args->lost_wal.first_lsn});
     } else {
         go_on(local);
     }
@@ -106,6 +122,7 @@ static void after_dump(struct local *local, const struct run_result *result)
     const bool has_failed = !run_succeeded(result);
     const bool is_first = !local->lost_wal.is_unlisted;
     struct job *job;
+    struct finish_args *args;
 
     local->lost_wal.is_unlisted = has_failed;
     if (has_failed && is_first && !result->timed_out) {
@@ -116,8 +133,9 @@ static void after_dump(struct local *local, const struct run_result *result)
         log_warning("pg_waldump did not list all transactions that only this node has");
     }
     job = job_new(local, work_finish, after_finish);
+    args = job_args(job, sizeof *args);
     job->may_fail = true;
-    job->lost_wal = local->lost_wal;
+    args->lost_wal = local->lost_wal;
     job_submit_action(job);
 }
 
@@ -148,16 +166,23 @@ static void dump(struct local *local)
 
 /* --- 1. A copy of the WAL. --- */
 
+struct begin_args {
+    struct files_lost lost_wal;
+};
+
 static enum status work_begin(struct job *job, struct err *err)
 {
-    return files_begin_lost(&job->files, &job->lost_wal, err);
+    struct begin_args *args = job_args(job, sizeof *args);
+
+    return files_begin_lost(&job->files, &args->lost_wal, err);
 }
 
 static void after_begin(struct local *local, struct job *job)
 {
-    const struct pg_lost_wal *report = &job->lost_wal.report;
+    struct begin_args *args = job_args(job, sizeof *args);
+    const struct pg_lost_wal *report = &args->lost_wal.report;
 
-    local->lost_wal = job->lost_wal;
+    local->lost_wal = args->lost_wal;
     if (job->status == STATUS_NOT_FOUND && report->timeline > 1) { /* Some numbers are skipped. */
         copy_up_to(
             local, (struct pg_position){.timeline = report->timeline - 1, .lsn = report->to_lsn});
@@ -182,6 +207,7 @@ static bool is_reported(const struct local *local, uint32_t timeline, uint64_t f
 static void copy_up_to(struct local *local, struct pg_position end)
 {
     struct job *job;
+    struct begin_args *args;
 
     if (local->action.shared_lsn == 0 || !local->control_known ||
         end.lsn <= local->action.shared_lsn ||
@@ -191,8 +217,9 @@ static void copy_up_to(struct local *local, struct pg_position end)
     }
     step_tell(local, "it copies WAL that only it has to <data_dir>.lost");
     job = job_new(local, work_begin, after_begin);
+    args = job_args(job, sizeof *args);
     job->may_fail = true;
-    job->lost_wal = (struct files_lost){
+    args->lost_wal = (struct files_lost){
         .shape =
             {.segment_bytes = local->control.segment_bytes,
                     .page_bytes = local->control.page_bytes},
@@ -210,9 +237,15 @@ static void copy_up_to(struct local *local, struct pg_position end)
 
 /* --- 0. A timeline of which no grant tells. --- */
 
+struct history_args {
+    struct files_timelines timelines;
+};
+
 static enum status work_history(struct job *job, struct err *err)
 {
-    return files_read_history(&job->files, job->timelines.own, &job->text, err);
+    struct history_args *args = job_args(job, sizeof *args);
+
+    return files_read_history(&job->files, args->timelines.own, &job->text, err);
 }
 
 static void after_history(struct local *local, struct job *job)
@@ -242,6 +275,7 @@ static bool was_promoted(const struct local *local)
 void lost_keep(struct local *local, local_step *next)
 {
     struct job *job;
+    struct history_args *args;
 
     ASSERT(local->busy && local->lost_next == NULL);
     local->lost_next = next;
@@ -250,8 +284,9 @@ void lost_keep(struct local *local, local_step *next)
         return;
     }
     job = job_new(local, work_history, after_history);
+    args = job_args(job, sizeof *args);
     job->may_fail = true;
-    job->timelines.own = local->facts.wal_end.timeline;
+    args->timelines.own = local->facts.wal_end.timeline;
     job_submit_action(job);
 }
 

@@ -275,21 +275,31 @@ void action_write_marker(struct local *local)
 
 /* --- The archive. --- */
 
+struct archive_args {
+    struct wal_shape shape;
+    struct files_timelines timelines;
+    bool is_refused; /* See files_archive_skipped(). */
+};
+
 static enum status work_archive(struct job *job, struct err *err)
 {
-    if (job->shape.segment_bytes != 0 &&
-        files_restore_partial(&job->files, job->timelines.own, job->shape, err) != STATUS_OK) {
+    struct archive_args *args = job_args(job, sizeof *args);
+
+    if (args->shape.segment_bytes != 0 &&
+        files_restore_partial(&job->files, args->timelines.own, args->shape, err) != STATUS_OK) {
         log_warning("a replica that was away may have to be cloned: %s", err->text);
     }
-    return files_archive_skipped(&job->files, job->timelines.own, &job->is_refused, err);
+    return files_archive_skipped(&job->files, args->timelines.own, &args->is_refused, err);
 }
 
 static void after_archive(struct local *local, struct job *job)
 {
+    struct archive_args *args = job_args(job, sizeof *args);
+
     (void)local;
     if (job->status != STATUS_OK) {
         log_warning("the archive may lack the history of a timeline: %s", job->err.text);
-    } else if (job->is_refused) {
+    } else if (args->is_refused) {
         log_warning("archive_command does not take the history file of a timeline that no server"
                     " uses. If the archive has no such file, make a new base backup");
     }
@@ -299,6 +309,7 @@ void promote_archive_skipped(struct local *local)
 {
     const uint64_t now_ms = clock_boot_ms();
     struct job *job;
+    struct archive_args *args;
 
     if (!local->facts.writable ||
         (local->skipped_ms != 0 && time_since(now_ms, local->skipped_ms) < ARCHIVE_MS)) {
@@ -306,8 +317,9 @@ void promote_archive_skipped(struct local *local)
     }
     local->skipped_ms = now_ms;
     job = job_new(local, work_archive, after_archive);
-    job->timelines.own = local->facts.position.timeline;
-    job->shape = (struct wal_shape){
+    args = job_args(job, sizeof *args);
+    args->timelines.own = local->facts.position.timeline;
+    args->shape = (struct wal_shape){
         .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
     job_submit_aside(job);
 }
@@ -404,18 +416,25 @@ static void ask_recovery(struct local *local)
 
 /* --- 4. Armed, then promoted: never the other way round. --- */
 
+struct promote_args {
+    struct files_timelines timelines;
+    struct pg_origin origin;
+    bool has_backlog; /* The daemon archives what earlier primaries have left. */
+};
+
 static enum status work_promote(struct job *job, struct err *err)
 {
-    const uint64_t name = history_name(job->origin.cluster, clock_random_u64());
-    enum status status = files_name_timeline(&job->files, job->timelines.own, name, err);
+    struct promote_args *args = job_args(job, sizeof *args);
+    const uint64_t name = history_name(args->origin.cluster, clock_random_u64());
+    enum status status = files_name_timeline(&job->files, args->timelines.own, name, err);
 
     if (status == STATUS_OK) {
-        status = files_skip_timelines(&job->files, &job->timelines, err);
+        status = files_skip_timelines(&job->files, &args->timelines, err);
     }
     /* The primary in between may have archived these files, and a refusal would stop the archiver.
      * The backlog goes by its note, so nothing is left out. */
-    if (status == STATUS_OK && job->has_backlog) {
-        status = files_give_up_archiving(&job->files, job->timelines.own, err);
+    if (status == STATUS_OK && args->has_backlog) {
+        status = files_give_up_archiving(&job->files, args->timelines.own, err);
     }
     if (status == STATUS_OK && job->writes_record) {
         status = files_write_record(&job->files, &job->record, err);
@@ -441,6 +460,7 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
     const uint64_t promised_lsn =
         local->last_replayed < local->promised_lsn ? local->promised_lsn : 0;
     struct job *job;
+    struct promote_args *args;
 
     if (refused != NULL) {
         local_finish(
@@ -459,9 +479,10 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
         return;
     }
     job = job_new(local, work_promote, signal_promote);
-    job->has_backlog = local->facts.unarchived.timeline != 0;
-    job->origin.cluster = local->action.cluster;
-    job->timelines = (struct files_timelines){
+    args = job_args(job, sizeof *args);
+    args->has_backlog = local->facts.unarchived.timeline != 0;
+    args->origin.cluster = local->action.cluster;
+    args->timelines = (struct files_timelines){
         .own = local->facts.position.timeline,
         .served = local->action.served_timeline,
         .next = local->action.timeline,
@@ -542,7 +563,7 @@ static void after_find_whole(struct local *local, struct job *job)
     if (job->status != STATUS_OK) {
         log_warning("the last WAL that this node has received cannot be read: %s", job->err.text);
     }
-    local->promised_lsn = job->status == STATUS_OK ? job->whole_lsn : job->piece.at.lsn;
+    local->promised_lsn = replay_found_whole(job);
     ask_replay(local);
 }
 

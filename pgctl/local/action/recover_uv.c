@@ -33,17 +33,25 @@ static const char *const targets[] = {"recovery_target",      "recovery_target_l
                                       "recovery_target_name", "recovery_target_time",
                                       "recovery_target_xid",  "recovery_target_timeline"};
 
+struct look_args {
+    struct files_look look;
+};
+
 static enum status work_look(struct job *job, struct err *err)
 {
+    struct look_args *args = job_args(job, sizeof *args);
+
     (void)err;
-    files_look_at(&job->files, &job->look);
+    files_look_at(&job->files, &args->look);
     return STATUS_OK;
 }
 
 static void after_look(struct local *local, struct job *job)
 {
-    watch_look_done(local, &job->look);
-    local->control_mtime_ns = job->look.control_mtime_ns;
+    struct look_args *args = job_args(job, sizeof *args);
+
+    watch_look_done(local, &args->look);
+    local->control_mtime_ns = args->look.control_mtime_ns;
     local->measured = local->recovered;
     measure_start(local);
 }

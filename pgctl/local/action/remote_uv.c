@@ -82,16 +82,24 @@ static void ask_if_standby(struct local *local, sql_next *next)
 
 /* --- Whether its WAL goes on from ours. --- */
 
+struct compare_args {
+    struct pg_position record_at;
+    struct files_timelines timelines;
+    bool is_refused; /* See files_archive_skipped(). */
+};
+
 static enum status work_compare(struct job *job, struct err *err)
 {
-    const struct pg_position end = job->record_at;
+    struct compare_args *args = job_args(job, sizeof *args);
+    const struct pg_position end = args->record_at;
     char *ours = NULL;
     uint64_t fork_lsn = 0;
     enum status status = files_read_history(&job->files, end.timeline, &ours, err);
 
     if (status == STATUS_OK) {
-        job->is_refused = !history_continues(job->text, job->timelines.next, ours, end, &fork_lsn);
-        job->record_at.lsn = fork_lsn;
+        args->is_refused =
+            !history_continues(job->text, args->timelines.next, ours, end, &fork_lsn);
+        args->record_at.lsn = fork_lsn;
     }
     free(ours);
     return status;
@@ -139,16 +147,17 @@ static bool lacks_last_wal(const struct local *local, uint64_t its_lsn)
  * come to the newest timeline yet, so only the word of the primary counts. */
 static void after_compare(struct local *local, struct job *job)
 {
+    struct compare_args *args = job_args(job, sizeof *args);
     const uint64_t its_lsn = local->remote_lsn;
 
-    local->remote_lsn = job->record_at.lsn;
-    if (!job->is_refused && lacks_last_wal(local, its_lsn)) {
+    local->remote_lsn = args->record_at.lsn;
+    if (!args->is_refused && lacks_last_wal(local, its_lsn)) {
         local_fail(
             local,
             "%.40s lacks the last %" PRIu64
             " bytes of WAL from here, so a promotion there would lose commits",
             local->action.upstream.host, local->action.end.lsn - its_lsn);
-    } else if (!job->is_refused) {
+    } else if (!args->is_refused) {
         local->remote_next(local);
     } else if (
         local->action.upstream.remote && remote_has_server(local) &&
@@ -163,9 +172,10 @@ static void after_compare(struct local *local, struct job *job)
 static void compare(struct local *local, uint32_t timeline, const char *text)
 {
     struct job *job = job_new(local, work_compare, after_compare);
+    struct compare_args *args = job_args(job, sizeof *args);
 
-    job->record_at = local->action.end;
-    job->timelines.next = timeline;
+    args->record_at = local->action.end;
+    args->timelines.next = timeline;
     job->text = strdup(text);
     ASSERT(job->text != NULL);
     job_submit_action(job);

@@ -36,19 +36,28 @@ const struct conf_user *action_rewind_user(const struct local *local)
 
 /* --- 6. Afterwards. --- */
 
+struct finish_args {
+    struct files_look look;
+    struct wal_shape shape;
+    struct files_timelines timelines;
+    bool fresh;      /* A new data_dir_id is to be drawn. */
+    bool is_foreign; /* The source of a copy is of another cluster. */
+};
+
 /* The rewound directory has the source's WAL, so the source's record says what is in it. */
 static enum status work_finish(struct job *job, struct err *err)
 {
+    struct finish_args *args = job_args(job, sizeof *args);
     struct pg_record *record = &job->record;           /* As it was before. */
     enum status status = files_sync(&job->files, err); /* Also what recovery before it wrote. */
 
     if (status != STATUS_OK) {
         return status;
     }
-    if (job->fresh) {
-        files_look_at(&job->files, &job->look);
-        if (job->look.record.data_dir_id != 0 && !job->is_foreign) {
-            *record = job->look.record;
+    if (args->fresh) {
+        files_look_at(&job->files, &args->look);
+        if (args->look.record.data_dir_id != 0 && !args->is_foreign) {
+            *record = args->look.record;
         } else {
             /* The source has no record, or one with the epochs of another cluster. */
             record->marker_epoch = 0;
@@ -58,7 +67,7 @@ static enum status work_finish(struct job *job, struct err *err)
         record->follow_epoch = 0;
         status = files_clean_copied(&job->files, err);
         if (status == STATUS_OK) {
-            status = files_end_at_forks(&job->files, job->shape, job->timelines.next, err);
+            status = files_end_at_forks(&job->files, args->shape, args->timelines.next, err);
         }
         if (status != STATUS_OK) {
             return status;
@@ -79,7 +88,9 @@ static enum status work_finish(struct job *job, struct err *err)
 
 static void after_finish(struct local *local, struct job *job)
 {
-    if (job->fresh) {
+    struct finish_args *args = job_args(job, sizeof *args);
+
+    if (args->fresh) {
         log_info(
             "data directory has a new identity, %016" PRIx64 ", with the WAL of epoch %" PRIu64,
             job->record.data_dir_id, job->record.marker_epoch);
@@ -91,14 +102,16 @@ static void finish_rewind(struct local *local, bool has_rewound)
 {
     struct err err;
     struct job *job;
+    struct finish_args *args;
 
     local->rewind_restores = false;
     job = local_conf_job(local, after_finish, &err);
+    args = job_args(job, sizeof *args);
     job->work = work_finish;
-    job->fresh = has_rewound;
-    job->shape = archive_shape(local);
-    job->timelines.next = local->remote_timeline;
-    job->is_foreign = local->action.upstream.remote;
+    args->fresh = has_rewound;
+    args->shape = archive_shape(local);
+    args->timelines.next = local->remote_timeline;
+    args->is_foreign = local->action.upstream.remote;
     job->record = local->old_record;
     /* The checkpoint of the recovery before it is still there, and nobody else has it. */
     job->record.forked = job->record.forked || (local->rewind_recovered && !has_rewound);
@@ -107,9 +120,16 @@ static void finish_rewind(struct local *local, bool has_rewound)
     step_files(local, job, &err);
 }
 
+struct check_args {
+    struct wal_shape shape;
+    struct pg_position record_at;
+};
+
 static enum status work_check(struct job *job, struct err *err)
 {
-    return files_check_file_copies(&job->files, job->shape, job->record_at.lsn, err);
+    struct check_args *args = job_args(job, sizeof *args);
+
+    return files_check_file_copies(&job->files, args->shape, args->record_at.lsn, err);
 }
 
 static void run_rewind(struct local *local);
@@ -124,7 +144,8 @@ static void give_up_for_clone(struct local *local, const char *why)
 
 static void after_check(struct local *local, struct job *job)
 {
-    const bool is_before = job->record_at.lsn != 0;
+    struct check_args *args = job_args(job, sizeof *args);
+    const bool is_before = args->record_at.lsn != 0;
 
     if (job->status == STATUS_OK && is_before) {
         run_rewind(local);
@@ -143,10 +164,11 @@ static void after_check(struct local *local, struct job *job)
 static void check_file_copies(struct local *local, uint64_t from_lsn)
 {
     struct job *job = job_new(local, work_check, after_check);
+    struct check_args *args = job_args(job, sizeof *args);
 
-    job->record_at.lsn = from_lsn;
+    args->record_at.lsn = from_lsn;
     job->may_fail = true;
-    job->shape = archive_shape(local);
+    args->shape = archive_shape(local);
     job_submit_action(job);
 }
 
@@ -307,12 +329,17 @@ static void run_rewind(struct local *local)
     step_run_line(local, &spec, after_rewind);
 }
 
+struct prepare_args {
+    struct files_look look;
+};
+
 static enum status work_prepare(struct job *job, struct err *err)
 {
+    struct prepare_args *args = job_args(job, sizeof *args);
     enum status status = files_write_settings(&job->files, &job->settings, err);
 
     if (status == STATUS_OK) {
-        status = files_empty_unlogged(&job->files, job->look.version, err);
+        status = files_empty_unlogged(&job->files, args->look.version, err);
     }
     if (status == STATUS_OK) {
         status = files_stash_own(&job->files, job->text, true, err);
@@ -339,17 +366,19 @@ static void prepare(struct local *local)
 {
     struct err err;
     struct job *job;
+    struct prepare_args *args;
 
     local->following = false;
     local->cut = true;
     local->old_record = local->record;
     local->rewind_restores = true; /* So the command is in the files, where pg_rewind looks. */
     job = local_conf_job(local, after_prepare, &err);
+    args = job_args(job, sizeof *args);
     local->rewind_restores =
         job->settings.conf != NULL && settings_has_value(job->settings.conf, "restore_command");
     job->work = work_prepare;
     job->text = clone_list_paths(local);
-    job->look.version = local->data_version;
+    args->look.version = local->data_version;
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_STANDBY;
     step_files(local, job, &err);
@@ -473,20 +502,29 @@ static void recover(struct local *local)
 
 /* --- 3. Whether pg_rewind can see where the WAL parts (rule 32). --- */
 
+struct compare_args {
+    struct files_timelines timelines;
+    bool is_refused; /* See files_archive_skipped(). */
+};
+
 static enum status work_compare(struct job *job, struct err *err)
 {
+    struct compare_args *args = job_args(job, sizeof *args);
     char *ours = NULL;
-    const enum status status = files_read_history(&job->files, job->timelines.own, &ours, err);
+    const enum status status = files_read_history(&job->files, args->timelines.own, &ours, err);
 
-    job->is_refused = status == STATUS_OK &&
-                      history_has_twins(job->text, job->timelines.next, ours, job->timelines.own);
+    args->is_refused =
+        status == STATUS_OK &&
+        history_has_twins(job->text, args->timelines.next, ours, args->timelines.own);
     free(ours);
     return status;
 }
 
 static void after_compare(struct local *local, struct job *job)
 {
-    if (job->is_refused) {
+    struct compare_args *args = job_args(job, sizeof *args);
+
+    if (args->is_refused) {
         refuse(local, "pg_rewind", "it cannot tell apart two timelines with one number");
     } else {
         recover(local);
@@ -496,6 +534,7 @@ static void after_compare(struct local *local, struct job *job)
 static void on_history(struct local *local, const struct sql_result *result)
 {
     struct job *job;
+    struct compare_args *args;
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
         /* pg_rewind reads this file in the same way. */
@@ -504,8 +543,9 @@ static void on_history(struct local *local, const struct sql_result *result)
         return;
     }
     job = job_new(local, work_compare, after_compare);
-    job->timelines.own = own_timeline(local);
-    job->timelines.next = local->remote_timeline;
+    args = job_args(job, sizeof *args);
+    args->timelines.own = own_timeline(local);
+    args->timelines.next = local->remote_timeline;
     job->text = strdup(sql_cell(result, 0, 0));
     ASSERT(job->text != NULL);
     job_submit_action(job);

@@ -235,19 +235,31 @@ static bool fill_start(struct local *local, const char *program, struct guard_st
     return add_environment(local, start);
 }
 
+struct prepare_args {
+    pid_t pid;
+    struct wal_shape shape;
+    uint32_t set_aside; /* See files_set_aside_wal(). */
+    struct files_timelines timelines;
+    bool protects; /* Make sure that nobody else can write in the directory. */
+    struct files_piece piece;
+    struct slot_copy *copies;
+    uint32_t copy_count;
+};
+
 static void ask_guard(struct local *local, struct job *job)
 {
+    struct prepare_args *args = job_args(job, sizeof *args);
     struct guard_start *start;
     struct run_spec spec;
     uint32_t request;
 
-    if (job->pid != 0) {
-        log_warning("somebody else had started PostgreSQL here, pid=%ld", (long)job->pid);
+    if (args->pid != 0) {
+        log_warning("somebody else had started PostgreSQL here, pid=%ld", (long)args->pid);
     }
-    if (job->set_aside != 0) {
+    if (args->set_aside != 0) {
         log_info(
             "%" PRIu32 " WAL segments have nothing of their timeline; they are now named .partial",
-            job->set_aside);
+            args->set_aside);
     }
     if (job->status != STATUS_OK) {
         local_fail(local, "%s", job->err.text);
@@ -297,6 +309,7 @@ static void look_up_listen(const char *conf)
  */
 static enum status work_prepare(struct job *job, struct err *err)
 {
+    struct prepare_args *args = job_args(job, sizeof *args);
     enum status status = job->text == NULL ? STATUS_OK : listen_check(job->text, err);
 
     if (status == STATUS_OK) {
@@ -314,29 +327,29 @@ static enum status work_prepare(struct job *job, struct err *err)
         status = files_refill_history(&job->files, err);
     }
     if (status == STATUS_OK) {
-        status = files_forget_skipped(&job->files, job->timelines.own, err);
+        status = files_forget_skipped(&job->files, args->timelines.own, err);
     }
     if (status != STATUS_OK ||
-        (files_running_postmaster(&job->files, &job->pid) && !job->protects)) {
+        (files_running_postmaster(&job->files, &args->pid) && !args->protects)) {
         return status;
     }
     status = files_clean_up(&job->files, err);
     if (status == STATUS_OK) {
-        files_pad_wal(&job->files, job->shape);
+        files_pad_wal(&job->files, args->shape);
     }
-    for (uint32_t i = 0; i < job->copy_count && status == STATUS_OK; i++) {
-        status = files_copy_slot(&job->files, job->copies[i].name, &job->copies[i].state, err);
+    for (uint32_t i = 0; i < args->copy_count && status == STATUS_OK; i++) {
+        status = files_copy_slot(&job->files, args->copies[i].name, &args->copies[i].state, err);
     }
-    if (status == STATUS_OK && job->piece.size_bytes != 0) {
+    if (status == STATUS_OK && args->piece.size_bytes != 0) {
         uint8_t no_length[sizeof(uint32_t)] = {0};
 
-        status = files_write_piece(&job->files, &job->piece, no_length, err);
+        status = files_write_piece(&job->files, &args->piece, no_length, err);
     }
     if (status == STATUS_OK) {
-        status =
-            files_set_aside_wal(&job->files, job->shape, job->timelines.own, &job->set_aside, err);
+        status = files_set_aside_wal(
+            &job->files, args->shape, args->timelines.own, &args->set_aside, err);
     }
-    return status == STATUS_OK ? files_forget_unreached(&job->files, job->timelines.own, err)
+    return status == STATUS_OK ? files_forget_unreached(&job->files, args->timelines.own, err)
                                : status;
 }
 
@@ -347,13 +360,14 @@ static enum status work_prepare(struct job *job, struct err *err)
  */
 static void plan_cut_record(const struct local *local, struct job *job)
 {
+    struct prepare_args *args = job_args(job, sizeof *args);
     const struct pg_position end = local->facts.wal_end;
 
     if (!is_writable_start(local) && end.lsn != 0 && end.lsn == local->measure.cut_off_lsn &&
         local->record.follow_timeline > end.timeline) {
-        job->piece = (struct files_piece){
-            .at = {.timeline = end.timeline, .lsn = wal_record_begin(end.lsn, job->shape)},
-            .shape = job->shape,
+        args->piece = (struct files_piece){
+            .at = {.timeline = end.timeline, .lsn = wal_record_begin(end.lsn, args->shape)},
+            .shape = args->shape,
             .size_bytes = sizeof(uint32_t),
         };
     }
@@ -363,6 +377,7 @@ static void write_files(struct local *local)
 {
     struct err err;
     struct job *job;
+    struct prepare_args *args;
 
     if (!local->control_known) {
         local_fail(local, "the control file could not be read");
@@ -382,21 +397,22 @@ static void write_files(struct local *local)
         (void)promote_hold_writes(local);
     }
     job = local_conf_job(local, ask_guard, &err);
+    args = job_args(job, sizeof *args);
     job->work = work_prepare;
     job->may_fail = true;
     /* PostgreSQL starts if it gets any of its addresses. It would stream and seem healthy, and
      * nobody could reach it. */
     job->text = listen_find_needed(local->pg.listen.host, local->pg.connect_address.host);
-    job->protects = watch_is_managed(local);
-    job->timelines.own =
+    args->protects = watch_is_managed(local);
+    args->timelines.own =
         (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);
-    job->shape = (struct wal_shape){
+    args->shape = (struct wal_shape){
         .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
     plan_cut_record(local, job);
     job->settings.keep_signal = false;
     job->settings.signal = is_writable_start(local) ? FILES_SIGNAL_NONE : FILES_SIGNAL_STANDBY;
     if (!is_writable_start(local)) {
-        logical_add_copies(local, job);
+        job->memory = args->copies = logical_take_copies(local, &args->copy_count);
     }
     job->settings.closed = true; /* Opened again when the server is up, see keep_protected(). */
     step_files(local, job, &err);

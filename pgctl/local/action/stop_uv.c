@@ -586,17 +586,25 @@ static void after_trial(struct local *local)
     }
 }
 
+struct log_dir_args {
+    char why[PG_TEXT_SIZE];
+};
+
 static enum status work_log_dir(struct job *job, struct err *err)
 {
+    struct log_dir_args *args = job_args(job, sizeof *args);
+
     (void)err;
-    files_try_log_dir(&job->files, job->text, job->why, sizeof job->why);
+    files_try_log_dir(&job->files, job->text, args->why, sizeof args->why);
     return STATUS_OK;
 }
 
 static void after_log_dir(struct local *local, struct job *job)
 {
-    if (job->why[0] != '\0') {
-        refuse_restart(local, job->why);
+    struct log_dir_args *args = job_args(job, sizeof *args);
+
+    if (args->why[0] != '\0') {
+        refuse_restart(local, args->why);
     } else {
         check_restart(local, after_trial);
     }

@@ -27,20 +27,27 @@
 
 #define STANDSTILL_MS 5000 /* Replay that is not asleep, but does not get on either. */
 
+struct read_args {
+    struct files_piece piece;
+    uint8_t *message; /* With the WAL of the piece. */
+    uint64_t peer;    /* The node that has asked for it. */
+};
+
 /* The job gets a message with room for the piece that this question asks for. */
 static struct job *new_piece_job(
     struct local *local, const struct tail_message *question, job_work *work, job_next *next)
 {
     struct job *job = job_new(local, work, next);
+    struct read_args *args = job_args(job, sizeof *args);
     const struct controldata *control = &local->control;
 
-    job->piece = (struct files_piece){
+    args->piece = (struct files_piece){
         .at = {.timeline = question->end.timeline,      .lsn = question->from_lsn        },
         .shape = {.segment_bytes = control->segment_bytes, .page_bytes = control->page_bytes},
         .size_bytes = tail_piece_bytes(question, control->segment_bytes),
     };
-    job->message = malloc(TAIL_HEADER_BYTES + job->piece.size_bytes);
-    ASSERT(job->message != NULL);
+    job->memory = args->message = malloc(TAIL_HEADER_BYTES + args->piece.size_bytes);
+    ASSERT(args->message != NULL);
     return job;
 }
 
@@ -53,18 +60,21 @@ static bool is_same_end(struct pg_position a, struct pg_position b)
 
 static enum status work_read(struct job *job, struct err *err)
 {
-    return files_read_piece(&job->files, &job->piece, &job->message[TAIL_HEADER_BYTES], err);
+    struct read_args *args = job_args(job, sizeof *args);
+
+    return files_read_piece(&job->files, &args->piece, &args->message[TAIL_HEADER_BYTES], err);
 }
 
 static void after_read(struct local *local, struct job *job)
 {
-    const uint32_t wal_bytes = job->status == STATUS_OK ? job->piece.size_bytes : 0;
+    struct read_args *args = job_args(job, sizeof *args);
+    const uint32_t wal_bytes = job->status == STATUS_OK ? args->piece.size_bytes : 0;
 
     if (job->status != STATUS_OK) {
         log_warning("a standby does not get the last WAL: %s", job->err.text);
     }
     if (!local->closing) {
-        local->events->send(local->owner, job->peer, job->message, TAIL_HEADER_BYTES + wal_bytes);
+        local->events->send(local->owner, args->peer, args->message, TAIL_HEADER_BYTES + wal_bytes);
     }
 }
 
@@ -80,6 +90,7 @@ static void answer(struct local *local, uint64_t peer, struct tail_message messa
 {
     uint8_t refusal[TAIL_HEADER_BYTES];
     struct job *job;
+    struct read_args *args;
 
     message.kind = TAIL_ANSWER;
     if (!may_answer(local, &message)) {
@@ -88,8 +99,9 @@ static void answer(struct local *local, uint64_t peer, struct tail_message messa
         return;
     }
     job = new_piece_job(local, &message, work_read, after_read);
-    job->peer = peer;
-    tail_put_header(&message, job->message);
+    args = job_args(job, sizeof *args);
+    args->peer = peer;
+    tail_put_header(&message, args->message);
     job_submit(job);
 }
 
@@ -112,7 +124,9 @@ static void ask(struct local *local)
 
 static enum status work_write(struct job *job, struct err *err)
 {
-    return files_write_piece(&job->files, &job->piece, job->message, err);
+    struct read_args *args = job_args(job, sizeof *args);
+
+    return files_write_piece(&job->files, &args->piece, args->message, err);
 }
 
 static void note_progress(struct local *local)
@@ -123,8 +137,10 @@ static void note_progress(struct local *local)
 
 static void after_write(struct local *local, struct job *job)
 {
+    struct read_args *args = job_args(job, sizeof *args);
+
     note_progress(local);
-    local->tail.next_lsn += job->piece.size_bytes;
+    local->tail.next_lsn += args->piece.size_bytes;
     local->tail.has_written = true;
     if (local->tail.next_lsn < local->action.end.lsn) {
         ask(local);
@@ -146,6 +162,7 @@ static bool is_awaited(const struct local *local, uint64_t peer, const struct ta
 static void take(struct local *local, const struct tail_message *message)
 {
     struct job *job;
+    struct read_args *args;
 
     local->tail.waits = false;
     if (message->size_bytes != tail_piece_bytes(message, local->control.segment_bytes)) {
@@ -153,7 +170,8 @@ static void take(struct local *local, const struct tail_message *message)
         return;
     }
     job = new_piece_job(local, message, work_write, after_write);
-    memcpy(job->message, message->wal, message->size_bytes);
+    args = job_args(job, sizeof *args);
+    memcpy(args->message, message->wal, message->size_bytes);
     job_submit_action(job);
 }
 

@@ -139,10 +139,18 @@ static void ask_archiver(struct local *local)
 
 /* --- The other site has gone on without the last WAL of this one. --- */
 
+struct compare_args {
+    struct pg_position record_at;
+    struct files_timelines timelines;
+    bool is_refused; /* See files_archive_skipped(). */
+    bool is_missing; /* The file that the job keeps was missing. */
+};
+
 /* PostgreSQL keeps the newest history that it has found in the archive, even if it is of no use. */
 static enum status work_compare(struct job *job, struct err *err)
 {
-    const struct pg_position end = job->record_at;
+    struct compare_args *args = job_args(job, sizeof *args);
+    const struct pg_position end = args->record_at;
     enum status status = files_read_history(&job->files, end.timeline, &job->text, err);
 
     for (uint32_t i = 1; i <= NEWER_MAX && status == STATUS_OK; i++) {
@@ -150,10 +158,10 @@ static enum status work_compare(struct job *job, struct err *err)
 
         status = files_read_history(&job->files, end.timeline + i, &newer, err);
         if (status == STATUS_OK && history_begin(newer) != 0) {
-            job->timelines.next = end.timeline + i;
-            job->is_missing = history_begin(newer) > end.lsn + WAL_HEADER_BYTES_MAX;
-            job->is_refused =
-                !history_continues(newer, end.timeline + i, job->text, end, &job->record_at.lsn);
+            args->timelines.next = end.timeline + i;
+            args->is_missing = history_begin(newer) > end.lsn + WAL_HEADER_BYTES_MAX;
+            args->is_refused =
+                !history_continues(newer, end.timeline + i, job->text, end, &args->record_at.lsn);
         }
         free(newer);
     }
@@ -176,26 +184,27 @@ static bool gets_nothing(struct local *local)
 
 static void after_compare(struct local *local, struct job *job)
 {
+    struct compare_args *args = job_args(job, sizeof *args);
     const bool stands_still = gets_nothing(local);
     char fault[PG_TEXT_SIZE];
 
-    local->facts.archive_diverged = job->is_refused;
+    local->facts.archive_diverged = args->is_refused;
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
-    } else if (job->is_refused && !remote_has_server(local)) {
+    } else if (args->is_refused && !remote_has_server(local)) {
         (void)snprintf(
             fault, sizeof fault,
             "its WAL diverged from timeline %u in the archive, so it gets nothing of that: set "
             "standby_cluster.host for a rewind, or restore a new backup",
-            job->timelines.next);
+            args->timelines.next);
         (void)problem_set(local, PG_PROBLEM_ARCHIVE, "%s", fault);
-    } else if (job->is_missing && stands_still && !remote_has_server(local)) {
+    } else if (args->is_missing && stands_still && !remote_has_server(local)) {
         /* A primary of the other site was lost before it had archived all. */
         (void)snprintf(
             fault, sizeof fault,
             "the archive lacks WAL before timeline %u, so a promotion here loses commits; if this "
             "lasts, set standby_cluster.host, or restore a new backup",
-            job->timelines.next);
+            args->timelines.next);
         (void)problem_set(local, PG_PROBLEM_ARCHIVE, "%s", fault);
     } else if (watch_is_up(local)) {
         ask_archiver(local);
@@ -353,6 +362,7 @@ void archive_watch(struct local *local)
     const bool reads_archive =
         local->following && local->upstream.remote && local->facts.restores_wal;
     struct job *job;
+    struct compare_args *args;
 
     if (time_since(clock_boot_ms(), local->archive_ms) < (reads_archive ? FOLLOWS_MS : EVERY_MS)) {
         return;
@@ -371,7 +381,8 @@ void archive_watch(struct local *local)
         return;
     }
     job = job_new(local, work_compare, after_compare);
-    job->record_at = end;
+    args = job_args(job, sizeof *args);
+    args->record_at = end;
     job_submit_aside(job);
 }
 
@@ -379,9 +390,15 @@ void archive_watch(struct local *local)
 
 static void find_waiting(struct local *local);
 
-enum status archive_work_mark(struct job *job, struct err *err)
+struct mark_args {
+    char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
+};
+
+static enum status work_mark(struct job *job, struct err *err)
 {
-    return files_mark_archived(&job->files, job->segment, err);
+    struct mark_args *args = job_args(job, sizeof *args);
+
+    return files_mark_archived(&job->files, args->segment, err);
 }
 
 static void after_mark(struct local *local, struct job *job)
@@ -395,6 +412,7 @@ static void after_command(struct local *local, const struct run_result *result)
 {
     char why[PG_TEXT_SIZE];
     struct job *job;
+    struct mark_args *args;
 
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
@@ -402,8 +420,9 @@ static void after_command(struct local *local, const struct run_result *result)
             local, "archive_command fails, so a promotion there would lose commits: %.90s", why);
         return;
     }
-    job = job_new(local, archive_work_mark, after_mark);
-    memcpy(job->segment, local->archived, sizeof job->segment);
+    job = job_new(local, work_mark, after_mark);
+    args = job_args(job, sizeof *args);
+    memcpy(args->segment, local->archived, sizeof args->segment);
     job_submit_action(job);
 }
 
@@ -431,14 +450,22 @@ static void run_command(struct local *local)
     step_run(local, &spec, after_command);
 }
 
+struct find_args {
+    char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
+};
+
 static enum status work_find(struct job *job, struct err *err)
 {
-    return files_find_unarchived(&job->files, job->segment, err);
+    struct find_args *args = job_args(job, sizeof *args);
+
+    return files_find_unarchived(&job->files, args->segment, err);
 }
 
 static void after_find(struct local *local, struct job *job)
 {
-    memcpy(local->archived, job->segment, sizeof local->archived);
+    struct find_args *args = job_args(job, sizeof *args);
+
+    memcpy(local->archived, args->segment, sizeof local->archived);
     if (local->archived[0] != '\0') {
         run_command(local);
     } else {
@@ -450,8 +477,9 @@ static void find_waiting(struct local *local)
 {
     const struct pg_position end = local->action.end;
     struct job *job = job_new(local, work_find, after_find);
+    struct find_args *args = job_args(job, sizeof *args);
 
-    wal_segment_print(end.timeline, end.lsn - 1, archive_shape(local), job->segment);
+    wal_segment_print(end.timeline, end.lsn - 1, archive_shape(local), args->segment);
     job_submit_action(job);
 }
 

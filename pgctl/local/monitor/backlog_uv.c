@@ -64,13 +64,24 @@ static void set_oldest(struct local *local, struct pg_position oldest)
 
 /* --- The note on disk. --- */
 
+struct read_args {
+    struct wal_shape shape;
+    struct pg_position record_at;
+    struct files_timelines timelines;
+    char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
+    enum files_wal_file wal_file;
+};
+
 static enum status work_read(struct job *job, struct err *err)
 {
-    return files_read_unarchived(&job->files, job->record.data_dir_id, &job->record_at, err);
+    struct read_args *args = job_args(job, sizeof *args);
+
+    return files_read_unarchived(&job->files, job->record.data_dir_id, &args->record_at, err);
 }
 
 static void after_read(struct local *local, struct job *job)
 {
+    struct read_args *args = job_args(job, sizeof *args);
     struct backlog *backlog = &local->backlog;
 
     backlog->is_running = false;
@@ -79,21 +90,25 @@ static void after_read(struct local *local, struct job *job)
     }
     if (backlog->data_dir_id != local->facts.record.data_dir_id &&
         job->record.data_dir_id == local->facts.record.data_dir_id) {
-        backlog->written = job->record_at;
-        set_oldest(local, job->record_at);
+        backlog->written = args->record_at;
+        set_oldest(local, args->record_at);
     }
 }
 
 static enum status work_write(struct job *job, struct err *err)
 {
-    return files_write_unarchived(&job->files, job->record.data_dir_id, job->record_at, err);
+    struct read_args *args = job_args(job, sizeof *args);
+
+    return files_write_unarchived(&job->files, job->record.data_dir_id, args->record_at, err);
 }
 
 /* An older note does no harm, so the next one is the next attempt. */
 static void after_write(struct local *local, struct job *job)
 {
+    struct read_args *args = job_args(job, sizeof *args);
+
     local->backlog.is_running = false;
-    local->backlog.written = job->record_at;
+    local->backlog.written = args->record_at;
     if (job->status != STATUS_OK) {
         log_debug("%s", job->err.text);
     }
@@ -101,8 +116,10 @@ static void after_write(struct local *local, struct job *job)
 
 static void submit(struct local *local, struct job *job)
 {
+    struct read_args *args = job_args(job, sizeof *args);
+
     job->record.data_dir_id = local->facts.record.data_dir_id;
-    job->record_at = local->facts.unarchived;
+    args->record_at = local->facts.unarchived;
     local->backlog.is_running = true;
     job_submit_aside(job);
 }
@@ -117,6 +134,13 @@ static void pass_file(struct local *local)
     next.lsn += local->control.segment_bytes;
     set_oldest(local, next);
     find_next(local, work_find);
+}
+
+static enum status work_mark(struct job *job, struct err *err)
+{
+    struct read_args *args = job_args(job, sizeof *args);
+
+    return files_mark_archived(&job->files, args->segment, err);
 }
 
 static void after_mark(struct local *local, struct job *job)
@@ -157,9 +181,10 @@ static void note_gap(struct local *local, const char *why)
 static void submit_for_file(struct local *local, job_work *work, job_next *next)
 {
     struct job *job = job_new(local, work, next);
+    struct read_args *args = job_args(job, sizeof *args);
 
     local->backlog.has_failed = false;
-    memcpy(job->segment, local->backlog.name, sizeof job->segment);
+    memcpy(args->segment, local->backlog.name, sizeof args->segment);
     submit(local, job);
 }
 
@@ -178,7 +203,9 @@ static void run_command(
 
 static enum status work_compare(struct job *job, struct err *err)
 {
-    return files_compare_restored(&job->files, job->segment, err);
+    struct read_args *args = job_args(job, sizeof *args);
+
+    return files_compare_restored(&job->files, args->segment, err);
 }
 
 static void after_compare(struct local *local, struct job *job)
@@ -188,7 +215,7 @@ static void after_compare(struct local *local, struct job *job)
     } else {
         note_gap(local, job->err.text);
     }
-    submit_for_file(local, archive_work_mark, after_mark);
+    submit_for_file(local, work_mark, after_mark);
 }
 
 /* The archive may have gone down a moment ago. Then the file is offered again later. */
@@ -206,7 +233,7 @@ static void on_restored(void *owner, const struct run_result *result)
         backlog->refusal = BACKLOG_NO_REFUSAL;
     } else {
         note_gap(local, "archive_command refuses it, and restore_command does not bring it");
-        submit_for_file(local, archive_work_mark, after_mark);
+        submit_for_file(local, work_mark, after_mark);
     }
     local_unhold(local);
 }
@@ -224,7 +251,7 @@ static void check_refused(struct local *local, const char *why)
             "the archive refuses %s, so it should have this file; with a restore_command the "
             "daemon could check that: %s",
             local->backlog.name, why);
-        submit_for_file(local, archive_work_mark, after_mark);
+        submit_for_file(local, work_mark, after_mark);
     }
     free(command);
 }
@@ -242,7 +269,7 @@ static void on_offered(void *owner, const struct run_result *result)
         log_info("archived %s for an earlier primary", backlog->name);
         backlog->refusal = BACKLOG_NO_REFUSAL;
         backlog->misses = 0;
-        submit_for_file(local, archive_work_mark, after_mark);
+        submit_for_file(local, work_mark, after_mark);
     } else if (has_it_already(backlog, result)) {
         check_refused(local, why);
     } else if (backlog->refusal == BACKLOG_NO_REFUSAL && !backlog->has_failed) {
@@ -255,13 +282,14 @@ static void on_offered(void *owner, const struct run_result *result)
 
 static enum status work_find(struct job *job, struct err *err)
 {
-    enum status status = files_read_history(&job->files, job->timelines.own, &job->text, err);
+    struct read_args *args = job_args(job, sizeof *args);
+    enum status status = files_read_history(&job->files, args->timelines.own, &job->text, err);
 
-    job->segment[0] = '\0';
+    args->segment[0] = '\0';
     if (status == STATUS_OK &&
-        history_next_file(job->text, job->shape.segment_bytes, &job->record_at)) {
-        wal_file_print(job->record_at.timeline, job->record_at.lsn, job->shape, job->segment);
-        status = files_look_at_wal(&job->files, job->segment, &job->wal_file, err);
+        history_next_file(job->text, args->shape.segment_bytes, &args->record_at)) {
+        wal_file_print(args->record_at.timeline, args->record_at.lsn, args->shape, args->segment);
+        status = files_look_at_wal(&job->files, args->segment, &args->wal_file, err);
     }
     return status;
 }
@@ -270,15 +298,17 @@ static enum status work_find(struct job *job, struct err *err)
  * again, and if the archive refuses it, PostgreSQL archives nothing more. */
 static enum status work_find_first(struct job *job, struct err *err)
 {
+    struct read_args *args = job_args(job, sizeof *args);
     enum status status;
 
-    wal_file_print(job->record_at.timeline, job->record_at.lsn, job->shape, job->segment);
-    status = files_mark_archived_before(&job->files, job->segment, err);
+    wal_file_print(args->record_at.timeline, args->record_at.lsn, args->shape, args->segment);
+    status = files_mark_archived_before(&job->files, args->segment, err);
     return status == STATUS_OK ? work_find(job, err) : status;
 }
 
 static void after_find(struct local *local, struct job *job)
 {
+    struct read_args *args = job_args(job, sizeof *args);
     static const struct run_events events = {.done = on_offered};
     struct backlog *backlog = &local->backlog;
 
@@ -289,16 +319,16 @@ static void after_find(struct local *local, struct job *job)
     if (job->status != STATUS_OK || !is_primary(local)) {
         return;
     }
-    backlog->file = job->record_at;
-    memcpy(backlog->name, job->segment, sizeof backlog->name);
-    if (job->segment[0] == '\0') {
-        backlog->done_timeline = job->timelines.own;
+    backlog->file = args->record_at;
+    memcpy(backlog->name, args->segment, sizeof backlog->name);
+    if (args->segment[0] == '\0') {
+        backlog->done_timeline = args->timelines.own;
         set_oldest(local, backlog->own_oldest);
-    } else if (job->wal_file == FILES_WAL_REMOVED) {
+    } else if (args->wal_file == FILES_WAL_REMOVED) {
         /* The replicas remove WAL whether it is archived or not. */
         note_gap(local, "this node has removed it");
         pass_file(local);
-    } else if (job->wal_file == FILES_WAL_THERE && backlog->command[0] != '\0') {
+    } else if (args->wal_file == FILES_WAL_THERE && backlog->command[0] != '\0') {
         /* Otherwise PostgreSQL is at it, or somebody has paused the archiving. */
         run_command(local, backlog->command, NULL, &events);
     }
@@ -307,9 +337,10 @@ static void after_find(struct local *local, struct job *job)
 static void find_next(struct local *local, job_work *work)
 {
     struct job *job = job_new(local, work, after_find);
+    struct read_args *args = job_args(job, sizeof *args);
 
-    job->timelines.own = local->facts.position.timeline;
-    job->shape = archive_shape(local);
+    args->timelines.own = local->facts.position.timeline;
+    args->shape = archive_shape(local);
     submit(local, job);
 }
 

@@ -77,13 +77,21 @@ static void set_problem(struct local *local, const char *fault)
 
 /* --- A line that is in the way. --- */
 
+struct comment_args {
+    char why[PG_TEXT_SIZE];
+    struct files_line line;
+};
+
 static enum status work_comment(struct job *job, struct err *err)
 {
-    return files_comment_out(&job->files, job->text, job->line, err);
+    struct comment_args *args = job_args(job, sizeof *args);
+
+    return files_comment_out(&job->files, job->text, args->line, err);
 }
 
 static void after_comment(struct local *local, struct job *job)
 {
+    struct comment_args *args = job_args(job, sizeof *args);
     struct edits *edits = &local->edits;
 
     edits->running = false;
@@ -94,7 +102,7 @@ static void after_comment(struct local *local, struct job *job)
     (void)snprintf(
         edits->mended, sizeof edits->mended,
         "%.40s:%u: %.50s; the line is a comment now: correct it, then run reload",
-        base_name(job->text), job->line.number, job->why);
+        base_name(job->text), args->line.number, args->why);
     set_problem(local, edits->mended);
     edits_reload(local); /* There may be another one. */
 }
@@ -102,14 +110,15 @@ static void after_comment(struct local *local, struct job *job)
 static void comment_out(struct local *local, const struct sql_result *result)
 {
     struct job *job = job_new(local, work_comment, after_comment);
+    struct comment_args *args = job_args(job, sizeof *args);
 
     job->text = strdup(sql_cell(result, 0, COLUMN_FILE));
     ASSERT(job->text != NULL);
-    job->line = (struct files_line){
+    args->line = (struct files_line){
         .number = (uint32_t)strtoul(sql_cell(result, 0, COLUMN_LINE), NULL, 10),
         .file_bytes = strtoull(sql_cell(result, 0, COLUMN_FILE_BYTES), NULL, 10),
     };
-    text_copy_cut(job->why, sizeof job->why, sql_cell(result, 0, COLUMN_WHY));
+    text_copy_cut(args->why, sizeof args->why, sql_cell(result, 0, COLUMN_WHY));
     local->edits.running = true;
     job_submit(job);
 }

@@ -138,10 +138,15 @@ static bool stands_still(const struct local *local)
            (sessions_change_is_under_way(local) || !sessions_wait_for_lock(local));
 }
 
+struct find_unread_args {
+    pid_t pid;
+};
+
 /* job->text has the name of the cluster, and then the pids with blanks between them. */
 static enum status work_find_unread(struct job *job, struct err *err)
 {
-    const struct proc_sessions all = proc_list_sessions(job->pid, job->text);
+    struct find_unread_args *args = job_args(job, sizeof *args);
+    const struct proc_sessions all = proc_list_sessions(args->pid, job->text);
     const size_t size = ((size_t)all.count + 1) * PID_TEXT_SIZE;
     struct text pids;
 
@@ -185,6 +190,7 @@ void held_watch_standby(struct local *local)
 {
     struct held *held = &local->held;
     struct job *job;
+    struct find_unread_args *args;
 
     if (held->unread_ms == TIME_NEVER || time_since(clock_boot_ms(), held->unread_ms) < LOOK_MS) {
         return;
@@ -195,7 +201,8 @@ void held_watch_standby(struct local *local)
     }
     held->unread_ms = TIME_NEVER;
     job = job_new(local, work_find_unread, after_find_unread);
-    job->pid = (pid_t)local->status.server_pid;
+    args = job_args(job, sizeof *args);
+    args->pid = (pid_t)local->status.server_pid;
     job->text = strdup(local->conf->scope);
     ASSERT(job->text != NULL);
     job_submit_aside(job);
@@ -365,12 +372,9 @@ static void on_holders(void *owner, const struct sql_result *result)
 
 void held_make_room(struct local *local)
 {
-    struct err err;
-
-    if (watch_is_up(local) &&
-        sql_query(local->watch, holders_query, LOCAL_QUERY_MS, on_holders, local, &err) !=
-            STATUS_OK) {
-        log_debug("%s", err.text); /* The next log-in that fails asks again. */
+    if (watch_is_up(local)) {
+        (void)watch_ask(
+            local, holders_query, on_holders); /* The next log-in that fails asks again. */
     }
 }
 
@@ -394,11 +398,8 @@ static void on_fillers(void *owner, const struct sql_result *result)
 
 void held_free_disk(struct local *local)
 {
-    struct err err;
-
-    if (watch_is_up(local) &&
-        sql_query(local->watch, fillers_query, LOCAL_QUERY_MS, on_fillers, local, &err) !=
-            STATUS_OK) {
-        log_debug("%s", err.text); /* The next write that fails asks again. */
+    if (watch_is_up(local)) {
+        (void)watch_ask(
+            local, fillers_query, on_fillers); /* The next write that fails asks again. */
     }
 }

@@ -11,24 +11,32 @@
 
 #define EVERY_MS 1000
 
+struct write_args {
+    struct files_look look;
+};
+
 static enum status work_write(struct job *job, struct err *err)
 {
-    return files_write_high_water(&job->files, job->look.high_water, err);
+    struct write_args *args = job_args(job, sizeof *args);
+
+    return files_write_high_water(&job->files, args->look.high_water, err);
 }
 
 static void after_write(struct local *local, struct job *job)
 {
+    struct write_args *args = job_args(job, sizeof *args);
+
     if (job->status != STATUS_OK && !local->high_water.has_failed) {
         log_warning("if this node loses WAL, that may stay unnoticed: %s", job->err.text);
     }
     local->high_water.has_failed = job->status != STATUS_OK;
     local->high_water.is_running = false;
     if (job->status == STATUS_OK) {
-        local->high_water.written = job->look.high_water;
+        local->high_water.written = args->look.high_water;
     }
     /* That happened during this write. No status query may come soon, because the server ends. */
     if (local->facts.high_water.lsn == PG_OUT_OF_REACH_LSN &&
-        job->look.high_water.lsn != PG_OUT_OF_REACH_LSN && !local->closing) {
+        args->look.high_water.lsn != PG_OUT_OF_REACH_LSN && !local->closing) {
         high_water_put_out_of_reach(local);
     }
 }
@@ -48,6 +56,7 @@ void high_water_watch(struct local *local)
     struct pg_high_water *mark = &local->facts.high_water;
     const struct pg_high_water *written = &local->high_water.written;
     struct job *job;
+    struct write_args *args;
 
     record_raise_high_water(mark, &local->facts, is_wanted(local));
     if (local->high_water.is_running ||
@@ -60,7 +69,8 @@ void high_water_watch(struct local *local)
     local->high_water.is_running = true;
     local->high_water.written_ms = clock_boot_ms();
     job = job_new(local, work_write, after_write);
-    job->look.high_water = *mark;
+    args = job_args(job, sizeof *args);
+    args->look.high_water = *mark;
     job_submit_aside(job);
 }
 
@@ -75,18 +85,27 @@ void high_water_put_out_of_reach(struct local *local)
     high_water_watch(local);
 }
 
+struct history_args {
+    struct controldata control;
+    struct files_wal wal;
+};
+
 static enum status work_history(struct job *job, struct err *err)
 {
-    const enum status status = files_find_wal(&job->files, &job->control, &job->wal, err);
+    struct history_args *args = job_args(job, sizeof *args);
+    const enum status status = files_find_wal(&job->files, &args->control, &args->wal, err);
 
-    return status == STATUS_OK ? files_read_history(&job->files, job->wal.timeline, &job->text, err)
-                               : status;
+    return status == STATUS_OK
+               ? files_read_history(&job->files, args->wal.timeline, &job->text, err)
+               : status;
 }
 
 /* The new timeline begins where replay has ended. */
 static void after_history(struct local *local, struct job *job)
 {
-    if (job->status == STATUS_OK && job->wal.timeline > local->record.follow_timeline) {
+    struct history_args *args = job_args(job, sizeof *args);
+
+    if (job->status == STATUS_OK && args->wal.timeline > local->record.follow_timeline) {
         local->kept_lsn = history_begin(job->text);
     }
     if (local->record.promised_lsn > local->kept_lsn) {
@@ -99,6 +118,7 @@ static void after_history(struct local *local, struct job *job)
 void high_water_judge_promotion(struct local *local, local_step *next)
 {
     struct job *job;
+    struct history_args *args;
 
     if (local->record.promised_lsn <= local->kept_lsn ||
         !controldata_is_primarys(&local->control) ||
@@ -108,6 +128,7 @@ void high_water_judge_promotion(struct local *local, local_step *next)
     }
     local->high_water.judged = next;
     job = job_new(local, work_history, after_history);
-    job->control = local->control;
+    args = job_args(job, sizeof *args);
+    args->control = local->control;
     job_submit(job);
 }

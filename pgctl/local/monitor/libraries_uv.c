@@ -45,30 +45,40 @@ static void set_problem(struct local *local, enum refused whom, const char *sent
 
 /* --- Nobody can log in. --- */
 
+struct take_args {
+    char why[PG_TEXT_SIZE];
+    bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
+};
+
 static enum status work_take(struct job *job, struct err *err)
 {
-    return files_take_libraries(&job->files, &job->took_back, err);
+    struct take_args *args = job_args(job, sizeof *args);
+
+    return files_take_libraries(&job->files, &args->took_back, err);
 }
 
 static enum status work_take_nothing(struct job *job, struct err *err)
 {
+    struct take_args *args = job_args(job, sizeof *args);
+
     (void)err;
-    job->took_back = false;
+    args->took_back = false;
     return STATUS_OK;
 }
 
 static void after_take(struct local *local, struct job *job)
 {
+    struct take_args *args = job_args(job, sizeof *args);
     char fault[PG_TEXT_SIZE];
 
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
     }
-    if (!job->took_back) {
+    if (!args->took_back) {
         /* "could not write init file" has no SQLSTATE of its own, and is never translated. */
         (void)snprintf(
-            fault, sizeof fault, NO_CLIENTS ": %.60s; %s", job->why,
-            strstr(job->why, "init file") != NULL
+            fault, sizeof fault, NO_CLIENTS ": %.60s; %s", args->why,
+            strstr(args->why, "init file") != NULL
                 ? "its disk may be full"
                 : "correct session_preload_libraries or local_preload_libraries");
         set_problem(local, REFUSED_CLIENTS, fault);
@@ -77,10 +87,10 @@ static void after_take(struct local *local, struct job *job)
     log_warning(
         "nobody could log in, so the libraries that ALTER SYSTEM has set are taken back, and "
         "postgresql.auto.conf.refused keeps them: %s",
-        job->why);
+        args->why);
     (void)problem_set(
         local, PG_PROBLEM_ALTER_SYSTEM,
-        "the libraries that ALTER SYSTEM has set, because nobody could log in: %.70s", job->why);
+        "the libraries that ALTER SYSTEM has set, because nobody could log in: %.70s", args->why);
     local->libraries.took_back = true;
     local_signal_reload(local);
     local_flush(local);
@@ -142,6 +152,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     const bool is_database_gone = strstr(err->text, "  3D000:") != NULL;
     bool tries_again = false;
     struct job *job;
+    struct take_args *args;
 
     if (local->libraries.sql == NULL) {
         return; /* It was let in, and the question has failed. */
@@ -186,7 +197,8 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         return;
     }
     job = job_new(local, local->dynamic.pause ? work_take_nothing : work_take, after_take);
-    text_copy_cut(job->why, sizeof job->why, watch_words_of_server(err->text));
+    args = job_args(job, sizeof *args);
+    text_copy_cut(args->why, sizeof args->why, watch_words_of_server(err->text));
     job_submit(job);
 }
 

@@ -240,13 +240,25 @@ static bool has_sign(const struct local *local)
            proc_is_stopped((pid_t)local->status.server_pid);
 }
 
+struct look_args {
+    pid_t pid;
+    pid_t receiver_pid;
+    struct wal_shape shape;
+    bool is_covered; /* See files_are_covered(). */
+    bool lacks_room; /* See files_wal_lacks_room(). */
+    enum files_server server;
+    char lost[PG_NAME_SIZE]; /* See files_find_lost(). */
+};
+
 /* Somebody has made room in pg_wal. The receiver would go on confirming commits that are in no
  * file, and a promotion would fail. The next receiver gets the segment anew. */
-static void renew_deleted_wal(const struct job *job)
+static void renew_deleted_wal(struct job *job)
 {
-    if (job->receiver_pid != 0 && files_open_wal_is_deleted(&job->files, job->receiver_pid) &&
-        proc_find_child(job->pid, "walreceiver", NULL) == job->receiver_pid &&
-        proc_signal(job->receiver_pid, SIGTERM)) {
+    struct look_args *args = job_args(job, sizeof *args);
+
+    if (args->receiver_pid != 0 && files_open_wal_is_deleted(&job->files, args->receiver_pid) &&
+        proc_find_child(args->pid, "walreceiver", NULL) == args->receiver_pid &&
+        proc_signal(args->receiver_pid, SIGTERM)) {
         log_warning(
             "somebody has deleted the WAL segment that this replica receives; it is fetched "
             "again. Never delete files in pg_wal");
@@ -255,17 +267,18 @@ static void renew_deleted_wal(const struct job *job)
 
 static enum status work_look(struct job *job, struct err *err)
 {
+    struct look_args *args = job_args(job, sizeof *args);
     struct files_socket socket;
 
-    job->is_covered = files_are_covered(&job->files, job->pid);
-    if (job->is_covered) {
+    args->is_covered = files_are_covered(&job->files, args->pid);
+    if (args->is_covered) {
         return STATUS_OK;
     }
     renew_deleted_wal(job);
-    job->lacks_room =
-        files_wal_lacks_room(&job->files, (uint64_t)job->shape.segment_bytes * ROOM_SEGMENTS);
-    job->server = files_ask_server(&job->files, job->pid, &socket);
-    files_find_lost(&job->files, job->pid, job->lost);
+    args->lacks_room =
+        files_wal_lacks_room(&job->files, (uint64_t)args->shape.segment_bytes * ROOM_SEGMENTS);
+    args->server = files_ask_server(&job->files, args->pid, &socket);
+    files_find_lost(&job->files, args->pid, args->lost);
     return files_keep_places(&job->files, err); /* Somebody may have made a tablespace. */
 }
 
@@ -282,18 +295,19 @@ static void note_room(struct local *local, bool lacks_room)
 
 static void after_look(struct local *local, struct job *job)
 {
+    struct look_args *args = job_args(job, sizeof *args);
     struct probe *probe = &local->probe;
 
     probe->look_running = false;
-    if (job->is_covered && job->pid == (pid_t)local->status.server_pid) {
+    if (args->is_covered && args->pid == (pid_t)local->status.server_pid) {
         watch_end_covered(local);
         return;
     }
     watch_note_places(local, job);
-    note_room(local, job->lacks_room);
-    if (local->facts.run == PG_RUN_UP && job->pid == (pid_t)local->status.server_pid) {
-        probe->shuts_down = job->server == FILES_SERVER_ENDING;
-        text_copy_cut(probe->lost, sizeof probe->lost, job->lost);
+    note_room(local, args->lacks_room);
+    if (local->facts.run == PG_RUN_UP && args->pid == (pid_t)local->status.server_pid) {
+        probe->shuts_down = args->server == FILES_SERVER_ENDING;
+        text_copy_cut(probe->lost, sizeof probe->lost, args->lost);
         tell(local);
     }
 }
@@ -301,29 +315,38 @@ static void after_look(struct local *local, struct job *job)
 static void look(struct local *local)
 {
     struct job *job = job_new(local, work_look, after_look);
+    struct look_args *args = job_args(job, sizeof *args);
 
     local->probe.look_running = true;
     local->probe.look_ms = clock_boot_ms();
-    job->pid = (pid_t)local->status.server_pid;
-    job->receiver_pid = local->dynamic.pause ? 0 : local->memory.receiver_pid;
-    job->shape.segment_bytes = local->control.segment_bytes;
+    args->pid = (pid_t)local->status.server_pid;
+    args->receiver_pid = local->dynamic.pause ? 0 : local->memory.receiver_pid;
+    args->shape.segment_bytes = local->control.segment_bytes;
     job_submit(job);
 }
 
+struct sync_args {
+    pid_t pid;
+    char lost[PG_NAME_SIZE]; /* See files_find_lost(). */
+};
+
 static enum status work_sync(struct job *job, struct err *err)
 {
-    files_find_unreadable(&job->files, job->lost);
+    struct sync_args *args = job_args(job, sizeof *args);
+
+    files_find_unreadable(&job->files, args->lost);
     return files_try_tablespaces(&job->files, err);
 }
 
 static void after_sync(struct local *local, struct job *job)
 {
+    struct sync_args *args = job_args(job, sizeof *args);
     struct probe *probe = &local->probe;
-    const bool is_same = local->facts.writable && job->pid == (pid_t)local->status.server_pid;
+    const bool is_same = local->facts.writable && args->pid == (pid_t)local->status.server_pid;
 
     probe->sync_running = false;
-    if (!text_equal(local->facts.unreadable, job->lost)) {
-        text_copy_cut(local->facts.unreadable, sizeof local->facts.unreadable, job->lost);
+    if (!text_equal(local->facts.unreadable, args->lost)) {
+        text_copy_cut(local->facts.unreadable, sizeof local->facts.unreadable, args->lost);
         local_flush(local);
     }
     text_copy_cut(
@@ -335,10 +358,11 @@ static void after_sync(struct local *local, struct job *job)
 static void try_tablespaces(struct local *local)
 {
     struct job *job = job_new(local, work_sync, after_sync);
+    struct sync_args *args = job_args(job, sizeof *args);
 
     local->probe.sync_running = true;
     local->probe.sync_ms = clock_boot_ms();
-    job->pid = (pid_t)local->status.server_pid;
+    args->pid = (pid_t)local->status.server_pid;
     job_submit_aside(job);
 }
 

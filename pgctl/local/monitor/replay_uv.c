@@ -51,10 +51,25 @@
 
 /* --- How far replay has to get. --- */
 
+struct find_whole_args {
+    struct pg_position record_at;
+    uint64_t whole_lsn; /* See files_find_whole_end(). */
+    struct files_piece piece;
+};
+
 static enum status work_find_whole(struct job *job, struct err *err)
 {
+    struct find_whole_args *args = job_args(job, sizeof *args);
+
     return files_find_whole_end(
-        &job->files, job->piece.at, job->piece.shape, job->record_at.lsn, &job->whole_lsn, err);
+        &job->files, args->piece.at, args->piece.shape, args->record_at.lsn, &args->whole_lsn, err);
+}
+
+uint64_t replay_found_whole(struct job *job)
+{
+    struct find_whole_args *args = job_args(job, sizeof *args);
+
+    return job->status == STATUS_OK ? args->whole_lsn : args->piece.at.lsn;
 }
 
 struct job *replay_find_whole(
@@ -64,6 +79,7 @@ struct job *replay_find_whole(
         .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
     uint64_t page_lsn;
     struct job *job;
+    struct find_whole_args *args;
 
     *whole_lsn = replayed;
     if (replayed >= received || !local->control_known) {
@@ -78,11 +94,12 @@ struct job *replay_find_whole(
         return NULL;
     }
     job = job_new(local, work_find_whole, next);
-    job->piece = (struct files_piece){
+    args = job_args(job, sizeof *args);
+    args->piece = (struct files_piece){
         .at = {.timeline = local->facts.position.timeline, .lsn = page_lsn},
           .shape = shape
     };
-    job->record_at.lsn = replayed - replayed % shape.page_bytes;
+    args->record_at.lsn = replayed - replayed % shape.page_bytes;
     return job;
 }
 

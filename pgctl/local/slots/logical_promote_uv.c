@@ -13,34 +13,43 @@
 
 /* --- A start of a standby. --- */
 
-void logical_add_copies(struct local *local, struct job *job)
+struct slot_copy *logical_take_copies(struct local *local, uint32_t *count)
 {
     struct logical *logical = &local->logical;
+    struct slot_copy *copies = calloc(logical->count + 1, sizeof *copies);
 
-    job->copies = calloc(logical->count + 1, sizeof *job->copies);
-    ASSERT(job->copies != NULL);
+    ASSERT(copies != NULL);
+    *count = 0;
     for (uint32_t i = 0; i < logical->count; i++) {
         struct logical_slot *slot = &logical->slots[i];
-        struct slot_copy *copy = &job->copies[job->copy_count];
+        struct slot_copy *copy = &copies[*count];
 
         /* Another primary may not have the WAL to which it refers. */
         if (slot->copy.size != 0 && slot->copy_epoch == local->action.epoch) {
             text_copy_cut(copy->name, sizeof copy->name, slot->name);
             copy->state = slot->copy;
-            job->copy_count++;
+            (*count)++;
         }
         slot->copy.size = 0;
         slot->mark = LOGICAL_MARK_UNKNOWN;
     }
+    return copies;
 }
 
 /* --- A promotion. --- */
 
+struct look_args {
+    struct slot_copy *copies;
+    uint32_t copy_count;
+};
+
 static enum status work_look(struct job *job, struct err *err)
 {
+    struct look_args *args = job_args(job, sizeof *args);
+
     (void)err;
-    for (uint32_t i = 0; i < job->copy_count; i++) {
-        job->copies[i].is_ready = !files_is_slot_unready(&job->files, job->copies[i].name);
+    for (uint32_t i = 0; i < args->copy_count; i++) {
+        args->copies[i].is_ready = !files_is_slot_unready(&job->files, args->copies[i].name);
     }
     return STATUS_OK;
 }
@@ -131,14 +140,15 @@ static void on_found(struct local *local, const struct sql_result *result)
 
 static void settle(struct local *local, struct job *job)
 {
+    struct look_args *args = job_args(job, sizeof *args);
     const bool lacks_much = promote_count_skipped(local) > PROMOTE_SKIPPED_MAX;
 
-    for (uint32_t i = 0; i < job->copy_count; i++) {
-        struct logical_slot *slot = logical_find(&local->logical, job->copies[i].name);
+    for (uint32_t i = 0; i < args->copy_count; i++) {
+        struct logical_slot *slot = logical_find(&local->logical, args->copies[i].name);
 
         if (slot != NULL) {
             slot->mark =
-                job->copies[i].is_ready && !lacks_much ? LOGICAL_MARK_READY : LOGICAL_MARK_UNREADY;
+                args->copies[i].is_ready && !lacks_much ? LOGICAL_MARK_READY : LOGICAL_MARK_UNREADY;
         }
     }
     step_sql(
@@ -151,6 +161,7 @@ static void begin_settle(struct local *local)
 {
     struct logical *logical = &local->logical;
     struct job *job;
+    struct look_args *args;
 
     if (logical->running && logical->sql == NULL) {
         step_poll(local, POLL_MS, begin_settle); /* Its statement on the watch is a short one. */
@@ -164,12 +175,13 @@ static void begin_settle(struct local *local)
         return;
     }
     job = job_new(local, work_look, settle);
-    job->copies = calloc(logical->count, sizeof *job->copies);
-    ASSERT(job->copies != NULL);
+    args = job_args(job, sizeof *args);
+    job->memory = args->copies = calloc(logical->count, sizeof *args->copies);
+    ASSERT(args->copies != NULL);
     for (uint32_t i = 0; i < logical->count; i++) {
-        text_copy_cut(job->copies[i].name, sizeof job->copies[i].name, logical->slots[i].name);
+        text_copy_cut(args->copies[i].name, sizeof args->copies[i].name, logical->slots[i].name);
     }
-    job->copy_count = logical->count;
+    args->copy_count = logical->count;
     job_submit_action(job);
 }
 

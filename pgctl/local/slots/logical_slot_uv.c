@@ -53,21 +53,28 @@ static bool has_room(struct local *local)
     return true;
 }
 
+struct mark_args {
+    struct slot_copy *copies;
+};
+
 static enum status work_mark(struct job *job, struct err *err)
 {
-    return files_mark_slot(&job->files, job->copies->name, job->copies->is_ready, err);
+    struct mark_args *args = job_args(job, sizeof *args);
+
+    return files_mark_slot(&job->files, args->copies->name, args->copies->is_ready, err);
 }
 
 static void after_mark(struct local *local, struct job *job)
 {
-    struct logical_slot *slot = logical_find(&local->logical, job->copies->name);
+    struct mark_args *args = job_args(job, sizeof *args);
+    struct logical_slot *slot = logical_find(&local->logical, args->copies->name);
 
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
     } else if (slot != NULL && slot->mark != LOGICAL_MARK_UNKNOWN) {
         log_info(
             "the copy of the logical slot \"%s\" is %sready for a failover", slot->name,
-            job->copies->is_ready ? "" : "not ");
+            args->copies->is_ready ? "" : "not ");
     }
 }
 
@@ -75,17 +82,18 @@ static void keep_mark(struct local *local, struct logical_slot *slot)
 {
     const enum logical_mark mark = slot->is_ready ? LOGICAL_MARK_READY : LOGICAL_MARK_UNREADY;
     struct job *job;
+    struct mark_args *args;
 
     if (slot->mark == mark) {
         return;
     }
     slot->mark = mark;
     job = job_new(local, work_mark, after_mark);
-    job->copies = calloc(1, sizeof *job->copies);
-    ASSERT(job->copies != NULL);
-    job->copy_count = 1;
-    text_copy_cut(job->copies->name, sizeof job->copies->name, slot->name);
-    job->copies->is_ready = slot->is_ready;
+    args = job_args(job, sizeof *args);
+    job->memory = args->copies = calloc(1, sizeof *args->copies);
+    ASSERT(args->copies != NULL);
+    text_copy_cut(args->copies->name, sizeof args->copies->name, slot->name);
+    args->copies->is_ready = slot->is_ready;
     job_submit(job);
 }
 

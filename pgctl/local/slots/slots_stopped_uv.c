@@ -45,7 +45,7 @@ static enum status work_read(struct job *job, struct err *err)
 
     ASSERT(slots != NULL);
     status = files_each_slot(&job->files, add_slot, &slots, err);
-    job->message = (uint8_t *)slots;
+    job->memory = slots;
     return status;
 }
 
@@ -74,7 +74,7 @@ static bool is_uncopied(struct local *local, const struct stopped_slot *slot)
 
 void slots_stopped_take(struct local *local, const struct job *job)
 {
-    const struct stopped_slots *slots = (const void *)job->message;
+    const struct stopped_slots *slots = job->memory;
     struct pg_facts *facts = &local->facts;
 
     facts->uncopied_slot[0] = '\0';
