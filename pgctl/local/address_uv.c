@@ -2,6 +2,8 @@
  * The addresses that only the primary has (`vip`). The daemon says when this node may have them;
  * the guard sets them, and removes them even if the daemon is dead.
  */
+#include "pgctl/local/address_uv.h"
+
 #include <string.h>
 #include <uv.h>
 
@@ -10,12 +12,24 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "conf/value.h"
-#include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/problem_uv.h"
 
 /* An interface may come up later, or lose its addresses when its link or its settings change. And a
  * neighbour that did not hear of the change still sends to the old primary. */
 #define AGAIN_MS 5000
+
+/* The addresses of the primary. */
+struct addresses {
+    /* For which epoch the guard was told that this node has the addresses of the primary; 0: it has
+     * none. */
+    uint64_t told;
+    uint64_t told_ms;
+    bool missing; /* No interface was found for one of them. */
+    bool done;    /* The guard has done all that it was told. */
+};
+LOCAL_STATE(addresses);
+
+#define ADDRESS_UNTOLD UINT64_MAX /* This guard has not heard of them from us. */
 
 /* Whether it has another address in the same network. */
 static bool is_near(const uv_interface_address_t *interface, const struct guard_address_item *item)
@@ -70,7 +84,7 @@ static void tell_guard(struct local *local, uint64_t epoch)
     const struct node *vip = local->conf->vip;
     struct guard_address wanted = {.epoch = epoch};
 
-    local->address_missing = local->address_done = false;
+    local->addresses->missing = local->addresses->done = false;
     for (const struct node *at = vip == NULL ? NULL : vip->first;
          at != NULL && wanted.count < GUARD_ADDRESSES_MAX; at = at->next) {
         struct guard_address_item *item = &wanted.items[wanted.count];
@@ -82,7 +96,7 @@ static void tell_guard(struct local *local, uint64_t epoch)
             (void)problem_set(
                 local, PG_PROBLEM_ADDRESS,
                 "vip: no interface is in the network of %s; set vip_interface", node_text(at));
-            local->address_missing = true;
+            local->addresses->missing = true;
             continue;
         }
         wanted.count++;
@@ -96,7 +110,7 @@ void address_begin(struct local *local)
 {
     static const struct guard_address none;
 
-    local->address_told = ADDRESS_UNTOLD;
+    local->addresses->told = ADDRESS_UNTOLD;
     if (local->conf->vip == NULL) {
         (void)guard_client_address(&local->guard, &none);
     }
@@ -107,8 +121,8 @@ void address_answered(struct local *local, const struct guard_refused *refused)
     if (local->conf->vip == NULL) {
         return; /* An older guard does not know the request, and has no addresses. */
     }
-    local->address_done = refused == NULL && !local->address_missing;
-    if (local->address_done) {
+    local->addresses->done = refused == NULL && !local->addresses->missing;
+    if (local->addresses->done) {
         (void)problem_set(local, PG_PROBLEM_ADDRESS, "%s", "");
     } else if (refused == NULL) {
         return; /* It was said which one is missing. */
@@ -123,15 +137,15 @@ void local_set_address(struct local *local, uint64_t epoch)
      * removes the addresses by itself when the server ends. */
     const bool may_serve = local->status.armed_epoch != 0 || local->is_free;
     const uint64_t now_ms = clock_boot_ms();
-    const bool is_told =
-        epoch == local->address_told && ((epoch == 0 && local->address_done) ||
-                                         time_since(now_ms, local->address_told_ms) < AGAIN_MS);
+    const bool is_told = epoch == local->addresses->told &&
+                         ((epoch == 0 && local->addresses->done) ||
+                          time_since(now_ms, local->addresses->told_ms) < AGAIN_MS);
 
     if (local->conf->vip == NULL || is_told || !guard_client_is_up(&local->guard) ||
         (epoch == 0 && may_serve)) {
         return;
     }
-    local->address_told = epoch;
-    local->address_told_ms = now_ms;
+    local->addresses->told = epoch;
+    local->addresses->told_ms = now_ms;
     tell_guard(local, epoch);
 }

@@ -3,14 +3,31 @@
  * its own. Nobody waits for them, and what they return is nobody's business. But a daemon that
  * ends lets the last one finish: it may be the one that takes the primary's address away.
  */
+#include "pgctl/local/callback_uv.h"
+
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
 
 #define LEAVE_MS 5000
+
+struct callback_run {
+    struct local *local;
+    struct run *run;
+};
+
+/* The scripts that run. */
+struct callbacks {
+    struct callback_run *running;
+    struct callback_run *reload;
+    bool reload_asked;
+    uint64_t reload_hash; /* Of the settings that the last on_reload was about, see check.hash. */
+};
+LOCAL_STATE(callbacks);
 
 static void on_done(void *owner, const struct run_result *result)
 {
@@ -18,11 +35,11 @@ static void on_done(void *owner, const struct run_result *result)
     struct local *local = callback->local;
 
     log_debug("callback ended, exit code %d", result->exit_code);
-    if (local->callback == callback) {
-        local->callback = NULL;
+    if (local->callbacks->running == callback) {
+        local->callbacks->running = NULL;
     }
-    if (local->callback_reload == callback) {
-        local->callback_reload = NULL;
+    if (local->callbacks->reload == callback) {
+        local->callbacks->reload = NULL;
     }
     free(callback);
     local_unhold(local);
@@ -70,7 +87,7 @@ static const char *action_name(enum pg_callback callback)
 
 void local_ask_reload(struct local *local)
 {
-    local->reload_asked = true;
+    local->callbacks->reload_asked = true;
     if (local->went_back) {
         check_forget(local); /* What kept the server from starting may be gone by now. */
     }
@@ -79,11 +96,12 @@ void local_ask_reload(struct local *local)
 /* Each change of the cluster's configuration ends in a reload, even that of a pause. */
 static bool is_reload_told(struct local *local)
 {
-    const uint64_t hash = local->check.hash;
-    const bool is_told = local->reload_asked || hash == 0 || hash != local->reload_hash;
+    const uint64_t hash = local->check->hash;
+    const bool is_told =
+        local->callbacks->reload_asked || hash == 0 || hash != local->callbacks->reload_hash;
 
-    local->reload_asked = false;
-    local->reload_hash = hash;
+    local->callbacks->reload_asked = false;
+    local->callbacks->reload_hash = hash;
     return is_told;
 }
 
@@ -92,7 +110,7 @@ void local_callback(
 {
     static const struct run_events events = {.done = on_done};
     struct callback_run **place =
-        callback == PG_CALLBACK_RELOAD ? &local->callback_reload : &local->callback;
+        callback == PG_CALLBACK_RELOAD ? &local->callbacks->reload : &local->callbacks->running;
     const char *command = command_of(local, callback);
     struct run_spec spec;
 
@@ -118,10 +136,10 @@ void local_callback(
 
 void callbacks_close(struct local *local)
 {
-    if (local->callback != NULL) {
-        run_limit(local->callback->run, LEAVE_MS);
+    if (local->callbacks->running != NULL) {
+        run_limit(local->callbacks->running->run, LEAVE_MS);
     }
-    if (local->callback_reload != NULL) {
-        run_limit(local->callback_reload->run, LEAVE_MS);
+    if (local->callbacks->reload != NULL) {
+        run_limit(local->callbacks->reload->run, LEAVE_MS);
     }
 }

@@ -12,6 +12,8 @@
  * A trial does not listen where the server does. So when a server has ended while it started, there
  * is another one that does, and tells if this was the reason.
  */
+#include "pgctl/local/check_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,9 +24,12 @@
 #include "base/text.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
 #include "pgctl/local/problem_uv.h"
 #include "pgctl/os/proc_sys.h"
+
+LOCAL_STATE(check); /* Of the settings in effect. */
 
 #define TEXT_BYTES ((size_t)256 * 1024)
 #define ROUNDS_MAX 12
@@ -155,8 +160,8 @@ bool check_go_back(struct local *local, char **live)
 
 void check_forget(struct local *local)
 {
-    local->check.is_due = true;
-    local->check.hash = local->sound = 0;
+    local->check->is_due = true;
+    local->check->hash = local->sound = 0;
 }
 
 /* --- 4. The end. --- */
@@ -164,8 +169,8 @@ void check_forget(struct local *local)
 /* That of the settings in effect: an action may wait for it. */
 static void end_own(struct local *local)
 {
-    struct check *check = &local->check;
-    local_step *checked = local->checked;
+    struct check *check = local->check;
+    local_step *checked = local->awaits.checked;
     /* Only one is shown, and this one may keep the replicas out. */
     const char *lines = strstr(check->reasons, "postgresql.pg_hba");
 
@@ -181,7 +186,7 @@ static void end_own(struct local *local)
     if (check->again && !local->closing) {
         submit(local, check);
     } else if (checked != NULL && local->busy) {
-        local->checked = NULL;
+        local->awaits.checked = NULL;
         checked(local);
     }
 }
@@ -213,7 +218,7 @@ static void end_candidate(struct check *check)
     if (check->was_asked && check->reasons[0] == '\0') {
         local->sound = check->hash;
     }
-    drop_known_reasons(check->reasons, local->check.reasons);
+    drop_known_reasons(check->reasons, local->check->reasons);
     check->answer(check->owner, local->closing ? "" : check->is_void ? NULL : check->reasons);
     free(check->found.live);
     free(check);
@@ -222,12 +227,12 @@ static void end_candidate(struct check *check)
 static void end_once(struct check *check)
 {
     struct local *local = check->local;
-    local_step *tried = local->tried;
+    local_step *tried = local->awaits.tried;
 
     free(check->found.live);
     free(check);
     if (tried != NULL && local->busy && !local->closing) {
-        local->tried = NULL;
+        local->awaits.tried = NULL;
         tried(local);
     }
 }
@@ -244,7 +249,7 @@ static void end(struct check *check)
     check->running = false;
     free(check->params);
     check->params = NULL;
-    if (check == &local->check) {
+    if (check == local->check) {
         end_own(local);
     } else if (check->listens || check->restarts) {
         end_once(check);
@@ -787,28 +792,28 @@ void check_start(struct local *local)
     for (struct check *at = local->checks; at != NULL; at = at->behind) {
         at->is_void = at->candidate != NULL;
     }
-    if (local->check.running) {
-        local->check.again = true;
+    if (local->check->running) {
+        local->check->again = true;
     } else {
-        submit(local, &local->check);
+        submit(local, local->check);
     }
 }
 
 bool check_holds_up(struct local *local, local_step *next)
 {
-    if (local->check.is_due && !local->check.running) {
-        submit(local, &local->check);
+    if (local->check->is_due && !local->check->running) {
+        submit(local, local->check);
     }
-    if (local->check.running) {
-        local->checked = next;
+    if (local->check->running) {
+        local->awaits.checked = next;
     }
-    return local->check.running;
+    return local->check->running;
 }
 
 void check_again(struct local *local)
 {
-    if (local->check.reasons[0] != '\0' && !local->went_back) {
-        local->check.is_due = true;
+    if (local->check->reasons[0] != '\0' && !local->went_back) {
+        local->check->is_due = true;
     }
 }
 
@@ -818,7 +823,7 @@ void check_listen(struct local *local, local_step *next)
 
     ASSERT(check != NULL);
     check->listens = true;
-    local->tried = next;
+    local->awaits.tried = next;
     submit(local, check);
 }
 
@@ -829,7 +834,7 @@ void check_restart(struct local *local, local_step *next)
     ASSERT(check != NULL);
     check->restarts = true;
     local->why_not[0] = '\0';
-    local->tried = next;
+    local->awaits.tried = next;
     submit(local, check);
 }
 
@@ -844,7 +849,7 @@ void local_check(
     check->answer = answer;
     check->owner = owner;
     /* A change of something else does not wait for PostgreSQL or its disk. */
-    if (hash_settings(check) == local->check.hash) {
+    if (hash_settings(check) == local->check->hash) {
         free(check);
         answer(owner, "");
         return;

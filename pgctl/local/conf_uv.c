@@ -1,6 +1,8 @@
 /*
  * Settings in effect, and the texts of the files that are made of them.
  */
+#include "pgctl/local/conf_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +19,14 @@
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/action/remote_uv.h"
+#include "pgctl/local/action/rewind_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/problem_uv.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/sql/hostaddr_sys.h"
@@ -35,6 +44,17 @@
 
 /* How often we look whether the password file is still there. */
 #define PASSFILE_EVERY_MS 10000
+
+/* What only this file needs of the settings. */
+struct conf_files {
+    const struct node *dynamic_parameters;
+    bool warn;            /* The next look at the parameters logs what is wrong with them. */
+    bool keeps_passfile;  /* A look at the password file is under way. */
+    uint64_t passfile_ms; /* When the last one ended. */
+    char bin_dir[FILES_PATH_SIZE]; /* Of its programs; "" if they are not found. */
+    bool keeps_bin_dir;            /* That of newer settings has no programs. */
+};
+LOCAL_STATE(conf_files);
 
 static const char *or_default(const char *value, const char *otherwise)
 {
@@ -121,25 +141,27 @@ static void find_programs(struct local *local)
     const char *postgres = or_default(local->pg.bin_name.postgres, "postgres");
     const char *path = getenv("PATH");
 
-    local->keeps_bin_dir = false;
+    local->conf_files->keeps_bin_dir = false;
     if (local->pg.bin_dir != NULL) {
         if (strchr(postgres, '/') == NULL && !programs_are_in(local->pg.bin_dir, postgres)) {
             log_error(
                 "postgresql.bin_dir: there is no program \"%s\" in %s; give the directory that "
                 "has it",
                 postgres, local->pg.bin_dir);
-            local->keeps_bin_dir =
-                local->bin_dir[0] != '\0' && programs_are_in(local->bin_dir, postgres);
+            local->conf_files->keeps_bin_dir =
+                local->conf_files->bin_dir[0] != '\0' &&
+                programs_are_in(local->conf_files->bin_dir, postgres);
         }
-        if (!local->keeps_bin_dir) {
-            text_copy_cut(local->bin_dir, sizeof local->bin_dir, local->pg.bin_dir);
+        if (!local->conf_files->keeps_bin_dir) {
+            text_copy_cut(
+                local->conf_files->bin_dir, sizeof local->conf_files->bin_dir, local->pg.bin_dir);
         }
         return;
     }
     if (!programs_find(
-            postgres, path == NULL ? "" : path, "", local->data_version, local->bin_dir,
-            sizeof local->bin_dir)) {
-        local->bin_dir[0] = '\0';
+            postgres, path == NULL ? "" : path, "", local->data_version, local->conf_files->bin_dir,
+            sizeof local->conf_files->bin_dir)) {
+        local->conf_files->bin_dir[0] = '\0';
         log_error(
             "postgresql.bin_dir: missing, and there is no program \"%s\" in PATH or where packages "
             "put it; give the directory that has it",
@@ -167,9 +189,9 @@ enum status local_take_settings(
     keep_rest_command(local, &effective->dynamic.standby_cluster);
     local->dynamic = effective->dynamic;
     local->pg = effective->postgresql;
-    local->dynamic_parameters = effective->parameters;
-    local->warn = true;
-    local->let_in_ms = 0;
+    local->conf_files->dynamic_parameters = effective->parameters;
+    local->conf_files->warn = true;
+    local->start.let_in_ms = 0;
     local->restore_ends = local->restore_hangs = false;
     find_programs(local);
     if (local->files.data_dir[0] == '\0') {
@@ -195,7 +217,7 @@ bool local_is_superuser(const struct local *local, const struct conf_user *user)
 
 const char *local_database(const struct local *local)
 {
-    return local->template_ms != 0 ? "template1" : or_default(local->pg.database, "postgres");
+    return local->start.template_ms != 0 ? "template1" : or_default(local->pg.database, "postgres");
 }
 
 bool local_wants_md5(const struct local *local)
@@ -245,8 +267,8 @@ void local_program(
 {
     const char *program = or_default(name, plain);
 
-    if (local->bin_dir[0] != '\0' && strchr(program, '/') == NULL) {
-        run_spec_arg(spec, "%s/%s", local->bin_dir, program);
+    if (local->conf_files->bin_dir[0] != '\0' && strchr(program, '/') == NULL) {
+        run_spec_arg(spec, "%s/%s", local->conf_files->bin_dir, program);
     } else {
         run_spec_arg(spec, "%s", program);
     }
@@ -405,7 +427,8 @@ void local_conf_params(
     struct conf_postgresql pg = candidate != NULL ? candidate->postgresql : local->pg;
     struct pgparams_input input = {
         .postgresql = &pg,
-        .dynamic_parameters = candidate != NULL ? candidate->parameters : local->dynamic_parameters,
+        .dynamic_parameters =
+            candidate != NULL ? candidate->parameters : local->conf_files->dynamic_parameters,
         .standby_cluster = candidate != NULL ? &candidate->dynamic.standby_cluster
                                              : &local->dynamic.standby_cluster,
         .scope = local->conf->scope,
@@ -435,9 +458,9 @@ void local_conf_params(
         };
     }
     pgparams_compute(pgparams, &local->tree, &input, problems);
-    if (local->warn && candidate == NULL) {
+    if (local->conf_files->warn && candidate == NULL) {
         log_problems(problems);
-        local->warn = false;
+        local->conf_files->warn = false;
     }
     free(problems);
 }
@@ -519,7 +542,7 @@ static void add_sync(const struct local *local, const struct pgparams *pgparams,
     struct text text;
 
     text_init(&text, names, sizeof names);
-    pg_sync_names(&local->sync.wanted, &text);
+    pg_sync_names(&local->sync, &text);
     if (text.length > 0 || pgparams_find(pgparams, "synchronous_standby_names") == NULL) {
         settings_add(out, "synchronous_standby_names", names);
     }
@@ -563,7 +586,7 @@ static void find_program_fault(struct local *local, const struct pgparams *pgpar
             "restore_command: it ends PostgreSQL, because it cannot run a program that it needs; "
             "install this program, then run reload");
     }
-    if (local->keeps_bin_dir) {
+    if (local->conf_files->keeps_bin_dir) {
         text_copy_cut(
             fault, sizeof fault,
             "postgresql.bin_dir: PostgreSQL's programs are not there; correct it, then run reload");
@@ -610,7 +633,7 @@ static bool add_recovery(
         char program[PROGRAM_SIZE];
 
         if (lacks_program(param, program) || (is_restore && !may_restore(local, param)) ||
-            (is_delay && local->hurry) || !check_is_known(&local->refused, param->name)) {
+            (is_delay && local->awaits.hurry) || !check_is_known(&local->refused, param->name)) {
             continue;
         }
         has_restore = has_restore || is_restore;
@@ -624,7 +647,7 @@ static bool add_recovery(
     if (!has_restore) {
         settings_add(out, "restore_command", promote_reads_rest(local) ? local->rest_command : "");
     }
-    if (local->hurry) {
+    if (local->awaits.hurry) {
         settings_add(out, "recovery_min_apply_delay", "0");
         settings_add(out, "max_standby_streaming_delay", "0");
         settings_add(out, "max_standby_archive_delay", "0");
@@ -661,7 +684,7 @@ static void add_conf(const struct local *local, const struct pgparams *pgparams,
     restores = add_recovery(local, pgparams, out);
     add_upstream(local, restores, out);
     add_sync(local, pgparams, out);
-    if (local->holds_writes) {
+    if (local->awaits.holds_writes) {
         settings_add(out, "default_transaction_read_only", "on");
     }
     if (local->facts.keeps_clients_out) {
@@ -776,8 +799,8 @@ static void after_keep_passfile(struct local *local, struct job *job)
 {
     struct keep_passfile_args *args = job_args(job, sizeof *args);
 
-    local->keeps_passfile = false;
-    local->passfile_ms = clock_boot_ms();
+    local->conf_files->keeps_passfile = false;
+    local->conf_files->passfile_ms = clock_boot_ms();
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
     } else if (args->is_missing) {
@@ -794,8 +817,8 @@ void local_keep_passfile(struct local *local)
     bool failed = false;
     char *text;
 
-    if (local->keeps_passfile || local->facts.data != PG_DATA_VALID ||
-        time_since(clock_boot_ms(), local->passfile_ms) < PASSFILE_EVERY_MS) {
+    if (local->conf_files->keeps_passfile || local->facts.data != PG_DATA_VALID ||
+        time_since(clock_boot_ms(), local->conf_files->passfile_ms) < PASSFILE_EVERY_MS) {
         return;
     }
     text = print_passfile(local, &failed);
@@ -803,7 +826,7 @@ void local_keep_passfile(struct local *local)
         free(text); /* Whoever writes the settings says so. */
         return;
     }
-    local->keeps_passfile = true;
+    local->conf_files->keeps_passfile = true;
     job = job_new(local, work_keep_passfile, after_keep_passfile);
     job->settings.passfile = text;
     job_submit(job);

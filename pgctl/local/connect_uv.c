@@ -10,12 +10,15 @@
  * If the database of the settings was dropped or takes no session of ours, template1 takes its
  * place.
  */
+#include "pgctl/local/connect_uv.h"
+
 #include <stdio.h>
 
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/let_in_uv.h"
 #include "pgctl/sql/login.h"
 
 /* Settings of a connection, with the texts that some of them point to. */
@@ -87,7 +90,7 @@ enum status connect_here(
     char host[CONF_HOST_MAX];
     struct target target;
 
-    if (has_socket(local) && !local->by_tcp) {
+    if (has_socket(local) && !local->start.by_tcp) {
         set_target(local, local->socket.dir, local_port(local), user, limits.database, &target);
         add(&target, "requirepeer", local->files.user.name);
         settings.user = local->files.change_user ? &local->files.user : NULL;
@@ -102,7 +105,7 @@ enum status connect_here(
 
 void connect_note_success(struct local *local)
 {
-    local->locked_out = false;
+    local->start.locked_out = false;
     local->socket_trouble[0] = '\0';
 }
 
@@ -110,10 +113,10 @@ void connect_note_success(struct local *local)
 static bool switch_way(
     struct local *local, const struct sql *sql, enum sql_failure failure, const char *why)
 {
-    if (failure == SQL_FAILURE_DATABASE && local->template_ms == 0) {
+    if (failure == SQL_FAILURE_DATABASE && local->start.template_ms == 0) {
         log_warning(
             "postgresql.database: %s; the daemon uses template1 until this database is back", why);
-        local->template_ms = clock_boot_ms();
+        local->start.template_ms = clock_boot_ms();
         return true;
     }
     if (!has_socket(local) || (failure != SQL_FAILURE_AUTH && failure != SQL_FAILURE_REFUSED &&
@@ -121,25 +124,25 @@ static bool switch_way(
         return false;
     }
     if (sql_is_by_socket(sql)) {
-        local->by_tcp = true;
+        local->start.by_tcp = true;
         text_copy_cut(local->socket_trouble, sizeof local->socket_trouble, why);
         return true;
     }
-    if (!local->by_tcp) {
+    if (!local->start.by_tcp) {
         return true; /* Nobody knew yet where the socket is, or another connection found it open. */
     }
-    local->by_tcp = false;
+    local->start.by_tcp = false;
     return false;
 }
 
 bool connect_other_way(
     struct local *local, const struct sql *sql, enum sql_failure failure, const char *why)
 {
-    local->locked_out = local->locked_out || failure == SQL_FAILURE_AUTH;
+    local->start.locked_out = local->start.locked_out || failure == SQL_FAILURE_AUTH;
     if (switch_way(local, sql, failure, why)) {
         return true;
     }
-    if (local->locked_out) {
+    if (local->start.locked_out) {
         local_let_in(local);
     }
     return false;

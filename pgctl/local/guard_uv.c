@@ -1,6 +1,8 @@
 /*
  * The guard: found or started, told about the watchdog, asked to adopt a server that runs.
  */
+#include "pgctl/local/guard_uv.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,7 +13,9 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/address_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define RENEW_POLL_MS 20
 #define RENEW_MS      5000
@@ -20,17 +24,27 @@
 #define SPAWNS_AT_ONCE 20
 #define SPAWN_EVERY_MS 1000
 
+/* The connection to the guard, and its starts. */
+struct guard_link {
+    bool is_open;
+    uint32_t spawns;     /* How often one was started since the last one was up, ... */
+    uint64_t spawn_ms;   /* ... and when last. */
+    local_step *renewed; /* What the action does when the guard was replaced. */
+    uint64_t renew_ms;
+};
+LOCAL_STATE(guard_link);
+
 static void spawn(struct local *local)
 {
     const struct guard_spawn how = {.program = local->guard_path, .out_fd = -1, .err_fd = -1};
     struct err err;
 
-    if (local->spawns >= SPAWNS_AT_ONCE &&
-        time_since(clock_boot_ms(), local->spawn_ms) < SPAWN_EVERY_MS) {
+    if (local->guard_link->spawns >= SPAWNS_AT_ONCE &&
+        time_since(clock_boot_ms(), local->guard_link->spawn_ms) < SPAWN_EVERY_MS) {
         return;
     }
-    local->spawns++;
-    local->spawn_ms = clock_boot_ms();
+    local->guard_link->spawns++;
+    local->guard_link->spawn_ms = clock_boot_ms();
     if (guard_client_spawn(&local->guard, &how, &err) != STATUS_OK) {
         log_error("could not start the guard: %s", err.text);
     }
@@ -80,7 +94,7 @@ static void on_up(void *owner)
 
     local->facts.guard_ok = true;
     local->guard_is_old = false;
-    local->spawns = 0;
+    local->guard_link->spawns = 0;
     local->adopt_tried = false;
     local->adopt_request = 0;
     address_begin(local);
@@ -99,8 +113,8 @@ static void on_down(void *owner, const struct err *err)
     if (err->status == STATUS_NOT_FOUND && !local->closing) {
         spawn(local);
     }
-    if (local->guard_request != 0) {
-        local->guard_request = 0;
+    if (local->awaits.guard_request != 0) {
+        local->awaits.guard_request = 0;
         local_fail(local, "the connection to the guard was lost: %s", err->text);
     }
     local_flush(local);
@@ -116,8 +130,8 @@ static void on_answer(
 {
     struct local *local = owner;
 
-    if (local->guard_request == request && local->guard_generation == local->generation) {
-        local->guard_request = 0;
+    if (local->awaits.guard_request == request && local->guard_generation == local->generation) {
+        local->awaits.guard_request = 0;
         local->guard_next(local, refused);
         return;
     }
@@ -174,7 +188,7 @@ enum status local_guard_open(struct local *local, struct err *err)
     }
     status = guard_client_open(&local->guard, local->loop, path, &events, local, err);
     if (status == STATUS_OK) {
-        local->guard_open = true;
+        local->guard_link->is_open = true;
         local_hold(local);
     }
     return status;
@@ -182,8 +196,8 @@ enum status local_guard_open(struct local *local, struct err *err)
 
 void local_guard_close(struct local *local)
 {
-    if (local->guard_open) {
-        local->guard_open = false;
+    if (local->guard_link->is_open) {
+        local->guard_link->is_open = false;
         guard_client_close(&local->guard);
     }
 }
@@ -210,8 +224,8 @@ static bool is_outdated(const struct local *local)
 static void await_guard(struct local *local)
 {
     if ((watch_is_gone(local) && !is_outdated(local)) ||
-        time_since(clock_boot_ms(), local->renew_ms) >= RENEW_MS) {
-        local->renewed(local); /* It says what is wrong, if there is no guard. */
+        time_since(clock_boot_ms(), local->guard_link->renew_ms) >= RENEW_MS) {
+        local->guard_link->renewed(local); /* It says what is wrong, if there is no guard. */
     } else {
         step_poll(local, RENEW_POLL_MS, await_guard);
     }
@@ -223,8 +237,8 @@ bool local_renew_guard(struct local *local, local_step *next)
         return false;
     }
     log_info("the guard is replaced by that of the installed version");
-    local->renewed = next;
-    local->renew_ms = clock_boot_ms();
+    local->guard_link->renewed = next;
+    local->guard_link->renew_ms = clock_boot_ms();
     local_dismiss_guard(local);
     local->facts.guard_ok = false; /* It is not lost. */
     step_poll(local, RENEW_POLL_MS, await_guard);

@@ -8,6 +8,8 @@
  * that the daemon uses, because it replaces the other lines for this superuser there. In a pause
  * nothing is written: people may have closed the server on purpose.
  */
+#include "pgctl/local/let_in_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +20,10 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/format/quote.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/start_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define MAP_NAME     "pgbaton"
 #define LINE_SIZE    512
@@ -102,11 +107,12 @@ void local_let_in(struct local *local)
     struct job *job;
 
     if (local->closing || local->dynamic.pause || local->socket.dir[0] == '\0' ||
-        (local->let_in_ms != 0 && time_since(clock_boot_ms(), local->let_in_ms) < TRY_AGAIN_MS) ||
+        (local->start.let_in_ms != 0 &&
+         time_since(clock_boot_ms(), local->start.let_in_ms) < TRY_AGAIN_MS) ||
         !is_our_file(local)) {
         return;
     }
-    local->let_in_ms = clock_boot_ms();
+    local->start.let_in_ms = clock_boot_ms();
     job = job_new(local, work_let_in, after_let_in);
     add_lines(local, &job->settings);
     job_submit(job);

@@ -9,11 +9,46 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/action/bootstrap_uv.h"
 #include "pgctl/local/action/clone_uv.h"
+#include "pgctl/local/action/follow_uv.h"
+#include "pgctl/local/action/free_uv.h"
+#include "pgctl/local/action/initdb_uv.h"
+#include "pgctl/local/action/lost_uv.h"
+#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/action/remote_uv.h"
+#include "pgctl/local/action/rewind_uv.h"
+#include "pgctl/local/action/start_uv.h"
+#include "pgctl/local/action/stop_uv.h"
+#include "pgctl/local/action/tail_uv.h"
+#include "pgctl/local/callback_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/guard_uv.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
+#include "pgctl/local/monitor/backlog_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/priority_uv.h"
+#include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define TREE_BYTES ((size_t)512 * 1024)
+
+#define LOCAL_DONES_MAX 4
+
+/* What waits to be told to the owner. */
+struct reports {
+    struct pg_facts pushed;
+    bool pushed_once;
+    uint32_t done_count;
+    struct pg_action_done dones[LOCAL_DONES_MAX];
+};
+LOCAL_STATE(reports);
 
 static void *new_zeroed(size_t bytes)
 {
@@ -54,8 +89,8 @@ static void finish_close(struct local *local)
     logical_free(local);
     free(local->clone);
     free(local->rest_command);
-    free(local->archive_command);
-    free(local->backlog.command);
+    archive_free(local);
+    free(local->backlog->command);
     destroy(local);
     events->closed(owner);
 }
@@ -104,11 +139,12 @@ static bool push_facts(struct local *local)
 {
     /* Padding may differ: then the owner is told once more than it needs to be. */
     /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c) */
-    if (local->pushed_once && memcmp(&local->facts, &local->pushed, sizeof local->facts) == 0) {
+    if (local->reports->pushed_once &&
+        memcmp(&local->facts, &local->reports->pushed, sizeof local->facts) == 0) {
         return false;
     }
-    local->pushed_once = true;
-    memcpy(&local->pushed, &local->facts, sizeof local->pushed);
+    local->reports->pushed_once = true;
+    memcpy(&local->reports->pushed, &local->facts, sizeof local->reports->pushed);
     return true;
 }
 
@@ -120,12 +156,12 @@ static void on_flush(uv_timer_t *timer)
 
     begin_next(local); /* May be done at once. */
     watch_read_origin(local);
-    count = clone_is_restoring(local) ? 0 : local->done_count;
-    memcpy(dones, local->dones, sizeof dones);
-    local->done_count -= count;
+    count = clone_is_restoring(local) ? 0 : local->reports->done_count;
+    memcpy(dones, local->reports->dones, sizeof dones);
+    local->reports->done_count -= count;
     local_hold(local); /* The owner may close us from its callback. */
     if (push_facts(local)) {
-        local->events->facts(local->owner, &local->pushed);
+        local->events->facts(local->owner, &local->reports->pushed);
     }
     /* After the facts that led to it. */
     for (uint32_t i = 0; i < count && !local->closing; i++) {
@@ -142,8 +178,8 @@ static void add_done(
 {
     struct pg_action_done *done;
 
-    ASSERT(local->done_count < LOCAL_DONES_MAX);
-    done = &local->dones[local->done_count++];
+    ASSERT(local->reports->done_count < LOCAL_DONES_MAX);
+    done = &local->reports->dones[local->reports->done_count++];
     *done = (struct pg_action_done){
         .id = action->id, .kind = action->kind, .result = result, .position = position};
     text_copy_cut(done->text, sizeof done->text, text);
@@ -179,7 +215,6 @@ void local_finish(
     local->remote_turn += result == PG_RESULT_FAILED ? 1 : 0;
     step_cancel(local);
     local->busy = false;
-    local->hurry = local->holds_writes = false;
     local->facts.progress[0] = '\0';
     add_done(local, &local->action, result, position, text);
     clone_note_end(local);
@@ -319,7 +354,6 @@ void local_start(struct local *local, const struct pg_action *action)
         }
         clone_cancel(local);
         step_cancel(local);
-        local->hurry = local->holds_writes = false;
         local->facts.progress[0] = '\0';
     }
     local->next = *action;
@@ -337,8 +371,8 @@ void local_renew(struct local *local, uint64_t epoch, uint64_t fence_at_ms, uint
         (action->kind == PG_ACTION_START_PRIMARY || action->kind == PG_ACTION_PROMOTE ||
          action->kind == PG_ACTION_TAKE_BACK);
     /* Or will be by the time it reads this: that request goes before. */
-    const bool is_armed =
-        local->status.armed_epoch == epoch || (becomes_writable && local->guard_request != 0);
+    const bool is_armed = local->status.armed_epoch == epoch ||
+                          (becomes_writable && local->awaits.guard_request != 0);
 
     /* One that has not armed the guard yet shall arm it with the newest times: it would be
      * refused, or fenced at once, with those it was begun with. */
@@ -443,10 +477,10 @@ enum status local_open(
     init_timer(local, &local->flush);
     init_timer(local, &local->tick);
     init_timer(local, &local->poll);
-    init_timer(local, &local->priority.timer);
+    init_timer(local, &local->priority->timer);
     watch_open(local);
     lost_read(local);
-    local->check.is_due = true; /* Most likely local_configure() follows, and asks for it. */
+    local->check->is_due = true; /* Most likely local_configure() follows, and asks for it. */
     *local_out = local;
     return STATUS_OK;
 }
@@ -460,8 +494,8 @@ void local_close(struct local *local)
     step_cancel(local);
     callbacks_close(local);
     backlog_close(local);
-    if (local->measure.run != NULL) {
-        run_kill(local->measure.run);
+    if (local->measure->run != NULL) {
+        run_kill(local->measure->run);
     }
     if (local->checks != NULL && local->checks->run != NULL) {
         run_kill(local->checks->run);
@@ -472,6 +506,6 @@ void local_close(struct local *local)
     uv_close((uv_handle_t *)&local->flush, on_timer_closed);
     uv_close((uv_handle_t *)&local->tick, on_timer_closed);
     uv_close((uv_handle_t *)&local->poll, on_timer_closed);
-    uv_close((uv_handle_t *)&local->priority.timer, on_timer_closed);
+    uv_close((uv_handle_t *)&local->priority->timer, on_timer_closed);
     local_unhold(local);
 }

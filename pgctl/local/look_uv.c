@@ -1,6 +1,8 @@
 /*
  * Facts from the data directory: its state, and the daemon's own record in it.
  */
+#include "pgctl/local/look_uv.h"
+
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,8 +16,28 @@
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/local/action/clone_uv.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/action/start_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/monitor/high_water_uv.h"
+#include "pgctl/local/monitor/sync_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/record.h"
+
+/* The work on the data directory that is under way, and what it has found. */
+struct look {
+    bool running;
+    bool places_failed; /* The places of its tablespaces could not be written down. */
+    bool has_record;
+    bool is_left_behind;     /* The record is to say so. */
+    bool keeps_signals;      /* watch_keep_signals() is at work. */
+    uint32_t origin_asked;   /* The timeline whose origin was read last, or is being read. */
+    uint32_t history_copied; /* See files_keep_history(). */
+    uint32_t record_jobs;    /* How many jobs write the record. */
+};
+LOCAL_STATE(look);
 
 /* --- The record. --- */
 
@@ -30,24 +52,24 @@ void record_begin(struct job *job)
 
     job->writes_record = true;
     local->record = job->record;
-    local->record_jobs++;
+    local->look->record_jobs++;
 }
 
 static void set_record(struct local *local, const struct pg_record *record)
 {
     local->facts.record = *record;
-    local->has_record = true;
+    local->look->has_record = true;
     local_flush(local);
 }
 
 void record_written(struct local *local, const struct job *job)
 {
-    ASSERT(local->record_jobs > 0);
-    local->record_jobs--;
+    ASSERT(local->look->record_jobs > 0);
+    local->look->record_jobs--;
     if (job->status == STATUS_OK) {
         set_record(local, &job->record);
     }
-    if (local->record_jobs == 0) {
+    if (local->look->record_jobs == 0) {
         local->record = local->facts.record; /* Nothing more is under way: this is what is there. */
     }
 }
@@ -124,15 +146,15 @@ void watch_renew_id(struct local *local, job_next *next)
 
 void local_set_left_behind(struct local *local, bool is_left_behind)
 {
-    local->is_left_behind = is_left_behind;
+    local->look->is_left_behind = is_left_behind;
 }
 
 void watch_mark_left_behind(struct local *local)
 {
     struct pg_record record = local->record;
 
-    if (local->is_left_behind && !local->busy && !record.left_behind && record.data_dir_id != 0 &&
-        !record.partial) {
+    if (local->look->is_left_behind && !local->busy && !record.left_behind &&
+        record.data_dir_id != 0 && !record.partial) {
         record.left_behind = true;
         write_record(local, &record);
     }
@@ -162,7 +184,7 @@ static void after_read_origin(struct local *local, struct job *job)
 
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
-    } else if (args->origin.timeline == local->origin_asked) {
+    } else if (args->origin.timeline == local->look->origin_asked) {
         local->facts.origin = args->origin;
         local_flush(local);
     }
@@ -174,10 +196,10 @@ void watch_read_origin(struct local *local)
     struct job *job;
     struct read_origin_args *args;
 
-    if (timeline == local->origin_asked) {
+    if (timeline == local->look->origin_asked) {
         return;
     }
-    local->origin_asked = timeline;
+    local->look->origin_asked = timeline;
     local->facts.origin = (struct pg_origin){.timeline = 0};
     if (timeline != 0) {
         job = job_new(local, work_read_origin, after_read_origin);
@@ -232,8 +254,8 @@ static void keep_protected(struct local *local, const struct files_look *look)
     /* What a restored backup says about its recovery is still needed. */
     const bool is_closed = look->is_closed && !look->wants_recovery;
 
-    if (look->data == PG_DATA_VALID && !local->busy && !local->is_free && !local->stays_closed &&
-        (is_closed || is_missing)) {
+    if (look->data == PG_DATA_VALID && !local->busy && !local->is_free &&
+        !local->start.stays_closed && (is_closed || is_missing)) {
         watch_protect(local);
     }
 }
@@ -285,7 +307,7 @@ static void after_keep_signals(struct local *local, struct job *job)
 {
     struct keep_signals_args *args = job_args(job, sizeof *args);
 
-    local->keeps_signals = false;
+    local->look->keeps_signals = false;
     if (args->unprotected) {
         log_warning(
             "standby.signal was missing in the data directory of the primary. It keeps others from "
@@ -297,7 +319,7 @@ static void after_keep_signals(struct local *local, struct job *job)
             RECORD_FILE_NAME
             " was removed from the data directory. A failover needs it, so it is written again");
     }
-    local->history_copied = args->history.copied;
+    local->look->history_copied = args->history.copied;
     if (args->history.is_restored) {
         log_warning(
             "%08" PRIX32 ".history in pg_wal was removed or emptied. Replicas need it, so it is "
@@ -326,12 +348,12 @@ void watch_keep_signals(struct local *local)
 
     clone_watch(local);
     /* A promotion needs the name that is blocked, and removes the file of a standby. */
-    if (local->keeps_signals || !watch_is_managed(local) ||
+    if (local->look->keeps_signals || !watch_is_managed(local) ||
         !(facts->in_recovery || facts->writable) || promote_is_under_way(local) ||
         watch_is_recovered_by_hand(local)) {
         return;
     }
-    local->keeps_signals = true;
+    local->look->keeps_signals = true;
     job = job_new(local, work_keep_signals, after_keep_signals);
     args = job_args(job, sizeof *args);
     args->protects = !facts->in_recovery;
@@ -339,7 +361,7 @@ void watch_keep_signals(struct local *local)
     args->pid = (pid_t)local->status.server_pid;
     job->record = local->record;
     args->history = (struct files_history){
-        .timeline = facts->position.timeline, .copied = local->history_copied};
+        .timeline = facts->position.timeline, .copied = local->look->history_copied};
     job_submit(job);
 }
 
@@ -370,7 +392,7 @@ static void after_end_covered(struct local *local, struct job *job)
             "so this one must not be started: `pgbatonctl reinit` replaces it");
     }
     local->control_known = false;
-    local->control_mtime_ns = 0;
+    local->up.control_mtime_ns = 0;
     watch_look(local);
 }
 
@@ -402,7 +424,7 @@ void watch_end_covered(struct local *local)
  * checkpoint, while clients wait for the next primary. */
 static bool has_just_died(const struct local *local)
 {
-    return local->measure.least_lsn != 0 && local->facts.wal_end.lsn != 0 &&
+    return local->measure->least_lsn != 0 && local->facts.wal_end.lsn != 0 &&
            time_since(clock_boot_ms(), local->facts.stopped_since_ms) < LOCAL_TICK_MS;
 }
 
@@ -440,10 +462,10 @@ void watch_note_places(struct local *local, const struct job *job)
 {
     const bool failed = job->status != STATUS_OK;
 
-    if (failed && !local->places_failed) {
+    if (failed && !local->look->places_failed) {
         log_warning("a later clone may fail: %s", job->err.text);
     }
-    local->places_failed = failed;
+    local->look->places_failed = failed;
 }
 
 void watch_look_done(struct local *local, const struct files_look *look)
@@ -457,17 +479,17 @@ void watch_look_done(struct local *local, const struct files_look *look)
     facts->data = look->data;
     facts->lost = look->lost;
     text_copy_cut(facts->why_broken, sizeof facts->why_broken, look->broken);
-    if (local->record_jobs == 0) {
+    if (local->look->record_jobs == 0) {
         facts->record = local->record = look->record;
     }
     if (facts->high_water.data_dir_id == 0) {
         /* From now on our memory is newer. */
-        facts->high_water = local->high_water.written = look->high_water;
+        high_water_take(local, look->high_water);
     }
     local->conninfo_in_files = look->conninfo_set;
     facts->conninfo_set =
-        look->conninfo_set || (facts->run == PG_RUN_UP && local->memory.conninfo_in_effect);
-    local->has_record = look->has_record && look->record.data_dir_id != 0;
+        look->conninfo_set || (facts->run == PG_RUN_UP && local->up.memory.conninfo_in_effect);
+    local->look->has_record = look->has_record && look->record.data_dir_id != 0;
     local->signal = look->signal;
     local->is_backup = look->is_backup;
     local->is_own_backup = local->is_own_backup && look->is_backup;
@@ -480,11 +502,11 @@ void watch_look_done(struct local *local, const struct files_look *look)
         facts->shut_down_cleanly = facts->was_primary = facts->is_minimal = facts->was_reset =
             false;
         local->control_known = false;
-        local->control_mtime_ns = 0;
-    } else if (look->control_mtime_ns != local->control_mtime_ns && !local->busy) {
+        local->up.control_mtime_ns = 0;
+    } else if (look->control_mtime_ns != local->up.control_mtime_ns && !local->busy) {
         /* The control file also changes at each checkpoint of a server that runs. */
         if ((facts->run == PG_RUN_STOPPED && !has_just_died(local)) || !local->control_known) {
-            local->control_mtime_ns = look->control_mtime_ns;
+            local->up.control_mtime_ns = look->control_mtime_ns;
             measure_start(local);
         }
     }
@@ -502,7 +524,7 @@ static void after_look(struct local *local, struct job *job)
 {
     struct look_args *args = job_args(job, sizeof *args);
 
-    local->look_running = false;
+    local->look->running = false;
     watch_note_places(local, job);
     if (watch_makes_directory(local)) {
         return; /* It looks by itself when it is done. */
@@ -512,7 +534,7 @@ static void after_look(struct local *local, struct job *job)
     if (args->look.server_runs && args->pid == 0 && watch_is_gone(local) && !local->busy) {
         watch_adopt(local);
     }
-    if (args->look.data == PG_DATA_VALID && !local->has_record && !local->busy) {
+    if (args->look.data == PG_DATA_VALID && !local->look->has_record && !local->busy) {
         adopt_directory(local, &args->look);
     }
     keep_protected(local, &args->look);
@@ -524,10 +546,10 @@ void watch_look(struct local *local)
     struct job *job;
     struct look_args *args;
 
-    if (local->look_running || local->closing) {
+    if (local->look->running || local->closing) {
         return;
     }
-    local->look_running = true;
+    local->look->running = true;
     job = job_new(
         local, watch_makes_directory(local) ? work_look : work_restore_and_look, after_look);
     args = job_args(job, sizeof *args);

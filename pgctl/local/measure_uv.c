@@ -10,6 +10,8 @@
  * the same time whatever was written since the last checkpoint. If that position lies in a record
  * that was never finished, all of WAL is read after all.
  */
+#include "pgctl/local/measure_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,8 +19,17 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/monitor/high_water_uv.h"
+#include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/monitor/pause_uv.h"
 #include "pgctl/local/problem_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/watch_uv.h"
+
+LOCAL_STATE(measure);
 
 /* Reading WAL goes at some 500 MB/s; whoever has more than this to replay needs not know. */
 #define SCAN_LIMIT_MS 20000
@@ -34,8 +45,8 @@ static void scan(struct local *local);
 
 static void finish(struct local *local)
 {
-    struct measure *measure = &local->measure;
-    local_step *measured = local->measured;
+    struct measure *measure = local->measure;
+    local_step *measured = local->awaits.measured;
 
     if (measure->again && !local->closing) {
         measure->again = false;
@@ -45,7 +56,7 @@ static void finish(struct local *local)
     measure->running = false;
     local_flush(local);
     if (measured != NULL && local->busy) {
-        local->measured = NULL;
+        local->awaits.measured = NULL;
         measured(local);
     }
 }
@@ -60,13 +71,13 @@ static void give_up(struct local *local, const struct run_result *result, const 
     const bool again = result->exit_code == RUN_NOT_STARTED || !local->control_known;
     char why[PG_TEXT_SIZE];
 
-    if (!again || !local->measure.failed) {
+    if (!again || !local->measure->failed) {
         run_explain(result, why, sizeof why);
         log_warning("%s did not find the end of WAL: %s", program, why);
     }
-    local->measure.failed = again;
+    local->measure->failed = again;
     if (again) {
-        local->control_mtime_ns = 0;
+        local->up.control_mtime_ns = 0;
     }
     finish(local);
 }
@@ -74,16 +85,16 @@ static void give_up(struct local *local, const struct run_result *result, const 
 static void run(struct local *local, const struct run_spec *spec, const struct run_events *events)
 {
     local_hold(local);
-    local->measure.run = run_start(local->loop, spec, events, local);
+    local->measure->run = run_start(local->loop, spec, events, local);
 }
 
 /* The search near the end has failed. Returns false if it was the search through all of WAL. */
 static bool scan_again(struct local *local)
 {
-    if (local->measure.least_lsn == 0 || local->closing) {
+    if (local->measure->least_lsn == 0 || local->closing) {
         return false;
     }
-    local->measure.least_lsn = 0;
+    local->measure->least_lsn = 0;
     scan(local);
     return true;
 }
@@ -93,7 +104,7 @@ static bool scan_again(struct local *local)
 static void publish_end(struct local *local, uint64_t lsn)
 {
     struct pg_facts *facts = &local->facts;
-    const struct measure *measure = &local->measure;
+    const struct measure *measure = local->measure;
 
     if (lsn < measure->least_lsn && scan_again(local)) {
         return;
@@ -102,8 +113,8 @@ static void publish_end(struct local *local, uint64_t lsn)
     watch_note_epoch(local, facts->wal_end); /* After a crash the control file knows of less. */
     facts->redo_bytes = lsn > measure->control.redo_lsn ? lsn - measure->control.redo_lsn : 0;
     mute_take_end(local);
-    local->measure.found_lsn = lsn;
-    local->measure.failed = false;
+    local->measure->found_lsn = lsn;
+    local->measure->failed = false;
     finish(local);
 }
 
@@ -138,8 +149,8 @@ static void read_last_record(struct local *local, uint64_t lsn)
     struct job *job = job_new(local, work_read_record, after_record);
     struct read_record_args *args = job_args(job, sizeof *args);
 
-    args->shape = local->measure.shape;
-    args->record_at = (struct pg_position){.timeline = local->measure.start.timeline, .lsn = lsn};
+    args->shape = local->measure->shape;
+    args->record_at = (struct pg_position){.timeline = local->measure->start.timeline, .lsn = lsn};
     job_submit(job);
 }
 
@@ -163,7 +174,7 @@ static void after_whole_end(struct local *local, struct job *job)
     struct find_whole_end_args *args = job_args(job, sizeof *args);
     const uint64_t lsn = job->status == STATUS_OK ? args->wal.end_lsn : args->record_at.lsn;
 
-    local->measure.cut_off_lsn = lsn < args->record_at.lsn ? lsn : 0;
+    local->measure->cut_off_lsn = lsn < args->record_at.lsn ? lsn : 0;
     publish_end(local, lsn);
 }
 
@@ -173,9 +184,9 @@ static void find_whole_end(struct local *local, uint64_t lsn)
     struct job *job = job_new(local, work_find_whole_end, after_whole_end);
     struct find_whole_end_args *args = job_args(job, sizeof *args);
 
-    args->shape = local->measure.shape;
-    args->record_at = (struct pg_position){.timeline = local->measure.start.timeline, .lsn = lsn};
-    args->wal.start_lsn = local->measure.start.lsn;
+    args->shape = local->measure->shape;
+    args->record_at = (struct pg_position){.timeline = local->measure->start.timeline, .lsn = lsn};
+    args->wal.start_lsn = local->measure->start.lsn;
     job_submit(job);
 }
 
@@ -186,19 +197,19 @@ static void on_scanned(void *owner, const struct run_result *result)
     struct local *local = owner;
     uint64_t lsn = 0;
 
-    local->measure.run = NULL;
+    local->measure->run = NULL;
     if (result->timed_out || result->killed) {
         give_up(local, result, "pg_waldump");
         local_unhold(local);
         return;
     }
     if (run_succeeded(result)) {
-        find_whole_end(local, local->measure.end_lsn); /* The last segment is full. */
+        find_whole_end(local, local->measure->end_lsn); /* The last segment is full. */
         local_unhold(local);
         return;
     }
     /* Else it ends in an error: where WAL ends there is no record. */
-    switch (wal_stop_parse(result->errors, local->measure.shape, &lsn)) {
+    switch (wal_stop_parse(result->errors, local->measure->shape, &lsn)) {
     case WAL_STOP_AT_END:
         publish_end(local, lsn);
         break;
@@ -224,7 +235,7 @@ static void on_scanned(void *owner, const struct run_result *result)
 static void scan(struct local *local)
 {
     static const struct run_events events = {.done = on_scanned};
-    const struct measure *measure = &local->measure;
+    const struct measure *measure = local->measure;
     const uint64_t lsn =
         measure->least_lsn != 0 ? measure->least_lsn - NEAR_BYTES : measure->start.lsn;
     const bool rewinds = local->busy && local->action.kind == PG_ACTION_REWIND;
@@ -266,7 +277,7 @@ static enum status work_find_timeline(struct job *job, struct err *err)
 static void after_timeline(struct local *local, struct job *job)
 {
     struct find_timeline_args *args = job_args(job, sizeof *args);
-    struct measure *measure = &local->measure;
+    struct measure *measure = local->measure;
     const struct controldata *control = &measure->control;
     const struct pg_position flushed = measure->flushed;
 
@@ -291,7 +302,7 @@ static void after_timeline(struct local *local, struct job *job)
 
 static void find_end(struct local *local)
 {
-    struct measure *measure = &local->measure;
+    struct measure *measure = local->measure;
     const struct controldata *control = &measure->control;
     struct job *job;
     struct find_timeline_args *args;
@@ -390,7 +401,7 @@ static bool was_made_writable(const struct local *local)
 static void publish_control(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
-    const struct controldata *control = &local->measure.control;
+    const struct controldata *control = &local->measure->control;
 
     local->control = *control;
     local->control_known = true;
@@ -413,7 +424,7 @@ static void publish_control(struct local *local)
 static void on_control(void *owner, const struct run_result *result)
 {
     struct local *local = owner;
-    struct measure *measure = &local->measure;
+    struct measure *measure = local->measure;
     char why[PG_TEXT_SIZE];
     struct err err;
 
@@ -460,27 +471,27 @@ static void read_control(struct local *local)
 
 void measure_start(struct local *local)
 {
-    if (local->measure.running) {
-        local->measure.again = true;
+    if (local->measure->running) {
+        local->measure->again = true;
         return;
     }
-    local->measure.running = true;
+    local->measure->running = true;
     read_control(local);
 }
 
 static void after_whole_search(struct local *local)
 {
-    if (local->measure.found_lsn < local->measure.told_lsn) {
-        local->facts.wal_end.lsn = local->measure.found_lsn;
+    if (local->measure->found_lsn < local->measure->told_lsn) {
+        local->facts.wal_end.lsn = local->measure->found_lsn;
         local_fail(local, "its WAL cannot be read from the last checkpoint to the end");
     } else {
-        local->measure.confirmed(local);
+        local->measure->confirmed(local);
     }
 }
 
 void measure_confirm(struct local *local, local_step *next)
 {
-    struct measure *measure = &local->measure;
+    struct measure *measure = local->measure;
 
     if (measure->least_lsn == 0 && !measure->running) {
         next(local);
@@ -489,6 +500,6 @@ void measure_confirm(struct local *local, local_step *next)
     measure->confirmed = next;
     measure->found_lsn = 0;
     measure->told_lsn = local->facts.wal_end.lsn;
-    local->measured = after_whole_search;
+    local->awaits.measured = after_whole_search;
     measure_start(local);
 }

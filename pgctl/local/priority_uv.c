@@ -3,12 +3,16 @@
  * from the few processes for which they wait. So these go first for a second (decision 0037): the
  * postmaster, replay, both ends of the stream, and the session of the daemon.
  */
+#include "pgctl/local/priority_uv.h"
+
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/promote_uv.h"
 #include "pgctl/os/priority_sys.h"
 #include "pgctl/os/proc_sys.h"
+
+LOCAL_STATE(priority);
 
 #define RAISED_MS 1000
 #define HASTE_MS  300
@@ -21,7 +25,7 @@
 
 static void start_timer(struct local *local, uv_timer_cb next, uint64_t after_ms)
 {
-    const int rc = local->closing ? 0 : uv_timer_start(&local->priority.timer, next, after_ms, 0);
+    const int rc = local->closing ? 0 : uv_timer_start(&local->priority->timer, next, after_ms, 0);
 
     ASSERT(rc == 0); /* It refuses only a timer that is being closed. */
 }
@@ -58,16 +62,16 @@ static void raise_stream(void *context, pid_t pid)
 {
     struct local *local = context;
 
-    if (local->priority.streams < STREAMS_MAX &&
+    if (local->priority->streams < STREAMS_MAX &&
         proc_is_stream(pid, local->pg.replication.username) && priority_raise(pid)) {
-        local->priority.streams++;
+        local->priority->streams++;
     }
 }
 
 static void on_look(uv_timer_t *timer)
 {
     struct local *local = timer->data;
-    const bool is_over = time_since(clock_boot_ms(), local->priority.since_ms) >= RAISED_MS;
+    const bool is_over = time_since(clock_boot_ms(), local->priority->since_ms) >= RAISED_MS;
 
     proc_each_newest((pid_t)local->status.server_pid, NEWEST, raise_stream, local);
     start_timer(local, is_over ? on_over : on_look, LOOK_MS);
@@ -86,7 +90,7 @@ void local_raise_priority(struct local *local)
 {
     const pid_t server = (pid_t)local->status.server_pid;
 
-    local->priority.since_ms = clock_boot_ms();
+    local->priority->since_ms = clock_boot_ms();
     if (!priority_has_own()) {
         return;
     }
@@ -95,18 +99,18 @@ void local_raise_priority(struct local *local)
     }
     (void)priority_raise(server);
     proc_each_newest(server, UINT32_MAX, raise_session, local);
-    local->priority.streams = 0;
+    local->priority->streams = 0;
     start_timer(local, on_look, LOOK_MS);
 }
 
 bool local_is_in_haste(const struct local *local)
 {
-    return time_since(clock_boot_ms(), local->priority.since_ms) < HASTE_MS;
+    return time_since(clock_boot_ms(), local->priority->since_ms) < HASTE_MS;
 }
 
 void local_tidy_priority(struct local *local)
 {
-    if (!uv_is_active((const uv_handle_t *)&local->priority.timer)) {
+    if (!uv_is_active((const uv_handle_t *)&local->priority->timer)) {
         start_timer(local, on_over, 0);
     }
 }

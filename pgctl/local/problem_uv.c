@@ -1,3 +1,4 @@
+
 #include "pgctl/local/problem_uv.h"
 
 #include <stdarg.h>

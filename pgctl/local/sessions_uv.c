@@ -19,6 +19,7 @@
  * hours for one step, such as the distance of two long paths. So does a long error message that the
  * client does not read. Only SIGKILL ends such a session, and PostgreSQL ends all others with it.
  */
+
 #include "pgctl/local/sessions_uv.h"
 
 #include <signal.h>
@@ -31,7 +32,15 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/monitor/checkpoint_uv.h"
+#include "pgctl/local/monitor/held_uv.h"
+#include "pgctl/local/monitor/keep_out_uv.h"
+#include "pgctl/local/monitor/libraries_uv.h"
+#include "pgctl/local/monitor/probe_uv.h"
+#include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/problem_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define DEAF_MS   3000 /* On a busy machine a session may take a while to end. */
 #define ANSWER_MS 5000 /* A status query ends after 2 s, and the next one begins within 1 s. */
@@ -144,8 +153,9 @@ static bool is_ordinary(const struct local *local, const struct proc_session *se
 
 static bool is_own(const struct local *local, pid_t pid)
 {
-    const struct sql *const own[] = {local->watch,    local->work,          local->probe.sql,
-                                     local->sync.sql, local->libraries.sql, local->checkpoint};
+    const struct sql *const own[] = {local->watch,          local->work,
+                                     local->probe->sql,     local->sync_names->sql,
+                                     local->libraries->sql, local->checkpoint->sql};
 
     for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
         if (own[i] != NULL && sql_backend_pid(own[i]) == pid) {
@@ -202,8 +212,8 @@ static bool seems_to_wait_for_lock(const struct local *local, pid_t newest_login
     if (!local->watch_up) {
         return proc_waits_for_event(newest_login);
     }
-    return time_since(clock_boot_ms(), local->held.answered_ms) < ANSWER_MS &&
-           (!local->facts.sql_ok || local->held.asked_ms != 0);
+    return time_since(clock_boot_ms(), local->held->answered_ms) < ANSWER_MS &&
+           (!local->facts.sql_ok || local->held->asked_ms != 0);
 }
 
 bool sessions_wait_for_lock(const struct local *local)
@@ -237,8 +247,8 @@ bool sessions_change_is_under_way(const struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
     /* The daemon before this one may have cut it off. */
-    const bool was_cut = !local->following && !facts->conninfo_set && local->sync.wanted.id != 0;
-    const bool owes_first_commits = local->following && local->sync.wanted.holds &&
+    const bool was_cut = !local->following && !facts->conninfo_set && local->sync.id != 0;
+    const bool owes_first_commits = local->following && local->sync.holds &&
                                     facts->position.timeline < local->upstream.timeline;
     /* The successor of a primary that has stopped may still follow it. */
     const bool has_lost_primary = local->closely && !facts->receiver_running;
@@ -295,7 +305,7 @@ static void spare(
 
 /* --- The signals. --- */
 
-bool held_is_deaf(struct told *told, pid_t first)
+bool sessions_is_deaf(struct told *told, pid_t first)
 {
     /* One that waits for a disk is only slow, and no signal would make it faster. */
     if (first != told->pid || proc_waits_for_disk(first)) {
@@ -352,7 +362,7 @@ static bool finish(
     } else if (why_not != NULL && named != NULL) {
         spare(local, named, obstacle, why_not);
     }
-    if (obstacle->told != NULL && held_is_deaf(obstacle->told, ends ? some.items[0].pid : 0)) {
+    if (obstacle->told != NULL && sessions_is_deaf(obstacle->told, ends ? some.items[0].pid : 0)) {
         kill_deaf(local, &some.items[0], obstacle);
     }
     free(some.items);

@@ -8,6 +8,16 @@
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/os/proc_sys.h"
 
+/* The first of the sessions that were told to end, and since when it is told so. */
+struct told {
+    pid_t pid;
+    uint64_t since_ms;
+};
+
+/* Some sessions got SIGTERM, and `first` is the first of them; 0: there are none. True if it has
+ * been the same one for seconds: then only SIGKILL ends it. */
+bool sessions_is_deaf(struct told *told, pid_t first);
+
 /* What some sessions are in the way of. */
 struct obstacle {
     const char *who;   /* For the log; NULL: "sessions". */

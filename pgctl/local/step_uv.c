@@ -2,6 +2,8 @@
  * The kinds of steps an action is made of. Each remembers the action's generation: what comes
  * back to another generation is dropped, after it was counted.
  */
+#include "pgctl/local/step_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,164 +12,36 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 /* How long an action waits until PostgreSQL has read the line that lets the daemon in. */
 #define LET_IN_MS      10000
 #define LET_IN_POLL_MS 100
 
+/* A running query, and the function that gets its result. */
+struct ticket {
+    struct local *local;
+    struct sql *sql;
+    uint64_t generation; /* 0: free. */
+    sql_next *next;
+};
+
+/* The steps that are under way. */
+struct steps {
+    run_next *run_next;
+    uint64_t run_generation;
+    local_step *poll_check;
+    uint64_t work_ms;      /* Since when the connection is tried. */
+    local_step *work_else; /* Called if there is no connection; NULL: the action fails. */
+    struct ticket tickets[SQL_QUEUE_MAX * 2];
+};
+LOCAL_STATE(steps);
+
 static void continue_cancelled(struct local *local)
 {
     local_flush(local); /* Sees whether a waiting STOP can begin. */
-}
-
-/* --- Work on files. --- */
-
-struct job *job_new(struct local *local, job_work *work, job_next *next)
-{
-    struct job *job = calloc(1, sizeof *job);
-
-    ASSERT(job != NULL);
-    job->request.data = job;
-    job->local = local;
-    job->work = work;
-    job->next = next;
-    job->files = local->files;
-    job->mount_id = local->mount_id;
-    job->settings.keep_signal = true;
-    return job;
-}
-
-void *job_args(struct job *job, size_t bytes)
-{
-    if (job->args == NULL) {
-        job->args = calloc(1, bytes);
-        job->args_bytes = bytes;
-    }
-    ASSERT(job->args != NULL && job->args_bytes == bytes);
-    return job->args;
-}
-
-static void job_free(struct job *job)
-{
-    free(job->settings.conf);
-    free(job->settings.hba);
-    free(job->settings.ident);
-    free(job->settings.passfile);
-    free(job->text);
-    free(job->memory);
-    free(job->args);
-    free(job);
-}
-
-static void do_work(uv_work_t *request)
-{
-    struct job *job = request->data;
-
-    job->status = job->work(job, &job->err);
-}
-
-static void after_work(uv_work_t *request, int uv_status);
-
-static void start_first(struct local *local)
-{
-    struct job *job = local->job_first;
-    int rc;
-
-    if (job != NULL) {
-        rc = uv_queue_work(local->loop, &job->request, do_work, after_work);
-        ASSERT(rc == 0); /* It refuses only a missing work function. */
-    }
-}
-
-static void after_work(uv_work_t *request, int uv_status)
-{
-    struct job *job = request->data;
-    struct local *local = job->local;
-
-    ASSERT(uv_status == 0); /* Jobs are never cancelled. */
-    ASSERT(local->job_first == job);
-    local->job_first = job->behind;
-    start_first(local);
-    if (job->writes_record) {
-        record_written(local, job);
-    }
-    if (job->writes_conf && job->status == STATUS_OK) {
-        edits_note_written(local, job->settings.conf);
-    } else if (job->status == STATUS_FULL && (job->writes_conf || job->writes_record)) {
-        held_free_disk(local);
-    }
-    if (job->generation != 0) {
-        ASSERT(local->jobs_in_flight > 0);
-        local->jobs_in_flight--;
-    }
-    if (job->generation != 0 && job->generation != local->generation) {
-        continue_cancelled(local);
-    } else if (job->generation != 0 && job->status != STATUS_OK && !job->may_fail) {
-        local_fail(local, "%s", job->err.text);
-    } else {
-        job->next(local, job);
-    }
-    job_free(job);
-    local_unhold(local);
-}
-
-void job_submit(struct job *job)
-{
-    struct local *local = job->local;
-
-    local_hold(local);
-    if (local->job_first == NULL) {
-        local->job_first = local->job_last = job;
-        start_first(local);
-        return;
-    }
-    local->job_last->behind = job;
-    local->job_last = job;
-}
-
-static void after_work_aside(uv_work_t *request, int uv_status)
-{
-    struct job *job = request->data;
-    struct local *local = job->local;
-
-    ASSERT(uv_status == 0);
-    job->next(local, job);
-    job_free(job);
-    local_unhold(local);
-}
-
-void job_submit_aside(struct job *job)
-{
-    int rc;
-
-    local_hold(job->local);
-    rc = uv_queue_work(job->local->loop, &job->request, do_work, after_work_aside);
-    ASSERT(rc == 0);
-}
-
-void job_submit_action(struct job *job)
-{
-    ASSERT(job->local->busy);
-    job->generation = job->local->generation;
-    job->local->jobs_in_flight++;
-    job_submit(job);
-}
-
-enum status job_keep_error(struct job *job, struct err *err)
-{
-    (void)err;
-    return job->err.status;
-}
-
-void step_files(struct local *local, struct job *job, const struct err *err)
-{
-    if (job->next != NULL) {
-        job_submit_action(job);
-        return;
-    }
-    job_free(job);
-    local_fail(local, "%s", err->text);
 }
 
 /* --- Child programs. --- */
@@ -177,8 +51,8 @@ static void on_run_done(void *owner, const struct run_result *result)
     struct local *local = owner;
 
     local->run = NULL;
-    if (local->run_generation == local->generation) {
-        local->run_next(local, result);
+    if (local->steps->run_generation == local->generation) {
+        local->steps->run_next(local, result);
     } else {
         continue_cancelled(local);
     }
@@ -197,7 +71,7 @@ static void on_run_line(void *owner, const char *line)
 {
     struct local *local = owner;
 
-    if (local->run_generation != local->generation) {
+    if (local->steps->run_generation != local->generation) {
         return;
     }
     if (strstr(line, "need to copy") != NULL) {
@@ -215,8 +89,8 @@ static void start_run(
     }
     ASSERT(local->busy);
     ASSERT(local->run == NULL);
-    local->run_generation = local->generation;
-    local->run_next = next;
+    local->steps->run_generation = local->generation;
+    local->steps->run_next = next;
     local_hold(local);
     local->run = run_start(local->loop, spec, events, local);
 }
@@ -252,9 +126,9 @@ static void on_result(void *owner, const struct sql_result *result)
 
 static struct ticket *take_ticket(struct local *local)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(local->tickets); i++) {
-        if (local->tickets[i].generation == 0) {
-            return &local->tickets[i];
+    for (size_t i = 0; i < ARRAY_SIZE(local->steps->tickets); i++) {
+        if (local->steps->tickets[i].generation == 0) {
+            return &local->steps->tickets[i];
         }
     }
     return NULL;
@@ -280,9 +154,9 @@ void step_sql(
 
 void tickets_drop(struct local *local, const struct sql *sql)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(local->tickets); i++) {
-        if (local->tickets[i].sql == sql) {
-            local->tickets[i] = (struct ticket){0};
+    for (size_t i = 0; i < ARRAY_SIZE(local->steps->tickets); i++) {
+        if (local->steps->tickets[i].sql == sql) {
+            local->steps->tickets[i] = (struct ticket){0};
         }
     }
 }
@@ -292,9 +166,9 @@ void tickets_drop(struct local *local, const struct sql *sql)
 static void on_work_connected(void *owner)
 {
     struct local *local = owner;
-    local_step *next = local->work_next;
+    local_step *next = local->awaits.work_next;
 
-    local->work_next = NULL;
+    local->awaits.work_next = NULL;
     if (next != NULL) {
         next(local);
     }
@@ -303,13 +177,13 @@ static void on_work_connected(void *owner)
 static void on_work_failed(void *owner, enum sql_failure failure, const struct err *err)
 {
     struct local *local = owner;
-    const bool waits = local->work_next != NULL;
+    const bool waits = local->awaits.work_next != NULL;
 
     (void)failure;
-    local->work_next = NULL;
-    if (waits && local->work_else != NULL) {
+    local->awaits.work_next = NULL;
+    if (waits && local->steps->work_else != NULL) {
         log_warning("could not connect to \"%s\": %s", local->action.upstream.name, err->text);
-        local->work_else(local);
+        local->steps->work_else(local);
     } else if (
         waits && local->action.kind == PG_ACTION_PREPARE_STOP && !local->action.upstream.remote) {
         local_fail(
@@ -335,8 +209,8 @@ static void await_connection(
         local_fail(local, "%s", why);
         return;
     }
-    local->work_next = next;
-    local->work_else = NULL;
+    local->awaits.work_next = next;
+    local->steps->work_else = NULL;
 }
 
 void step_connect_there(struct local *local, const struct conf_user *user, local_step *next)
@@ -371,8 +245,8 @@ void step_try_there(
         otherwise(local);
         return;
     }
-    local->work_next = next;
-    local->work_else = otherwise;
+    local->awaits.work_next = next;
+    local->steps->work_else = otherwise;
 }
 
 /* --- The same, to the server of this node. --- */
@@ -394,10 +268,10 @@ static void on_here_failed(void *owner, enum sql_failure failure, const struct e
     struct local *local = owner;
     bool has_other;
 
-    if (local->work_next != NULL) {
+    if (local->awaits.work_next != NULL) {
         has_other = connect_other_way(local, local->work, failure, err->text);
-        if (has_other ||
-            (local->let_in_ms != 0 && time_since(clock_boot_ms(), local->work_ms) < LET_IN_MS)) {
+        if (has_other || (local->start.let_in_ms != 0 &&
+                          time_since(clock_boot_ms(), local->steps->work_ms) < LET_IN_MS)) {
             step_poll(local, has_other ? 0 : LET_IN_POLL_MS, connect_again);
             return;
         }
@@ -414,7 +288,7 @@ static const struct sql_events here_events = {
 static void connect_again(struct local *local)
 {
     const struct connect_limits limits = {.connect_ms = LOCAL_QUERY_MS};
-    local_step *next = local->work_next;
+    local_step *next = local->awaits.work_next;
     struct err err;
 
     disconnect(local);
@@ -425,8 +299,8 @@ static void connect_again(struct local *local)
 void step_connect_here(struct local *local, local_step *next)
 {
     ASSERT(local->work == NULL);
-    local->work_ms = clock_boot_ms();
-    local->work_next = next;
+    local->steps->work_ms = clock_boot_ms();
+    local->awaits.work_next = next;
     connect_again(local);
 }
 
@@ -438,7 +312,7 @@ void step_guard(struct local *local, uint32_t request, guard_next *next)
         local_fail(local, "the guard does not answer");
         return;
     }
-    local->guard_request = request;
+    local->awaits.guard_request = request;
     local->guard_generation = local->generation;
     local->guard_next = next;
 }
@@ -449,7 +323,7 @@ static void on_poll(uv_timer_t *timer)
 {
     struct local *local = timer->data;
 
-    local->poll_check(local);
+    local->steps->poll_check(local);
 }
 
 void step_poll(struct local *local, uint64_t every_ms, local_step *check)
@@ -457,13 +331,13 @@ void step_poll(struct local *local, uint64_t every_ms, local_step *check)
     const int rc = uv_timer_start(&local->poll, on_poll, every_ms, 0);
 
     ASSERT(rc == 0); /* It refuses only a timer that is being closed. */
-    local->poll_check = check;
+    local->steps->poll_check = check;
 }
 
 void step_poll_now(struct local *local)
 {
     if (uv_is_active((const uv_handle_t *)&local->poll)) {
-        step_poll(local, 0, local->poll_check);
+        step_poll(local, 0, local->steps->poll_check);
     }
 }
 
@@ -477,13 +351,7 @@ bool step_is_idle(const struct local *local)
 void step_cancel(struct local *local)
 {
     local->generation++;
-    local->measured = NULL;
-    local->checked = NULL;
-    local->tried = NULL;
-    local->checkpointed = NULL;
-    local->lost_next = NULL;
-    local->guard_request = 0;
-    local->work_next = NULL;
+    local->awaits = (struct local_awaits){.measured = NULL};
     (void)uv_timer_stop(&local->poll);
     if (local->run != NULL) {
         run_kill(local->run);

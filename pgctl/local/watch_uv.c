@@ -4,6 +4,8 @@
  * The tick is slow in peace, quick while a change is under way. Events of the guard come by
  * themselves; a postmaster that dies is known at once.
  */
+#include "pgctl/local/watch_uv.h"
+
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,11 +20,31 @@
 #include "base/time.h"
 #include "pgctl/format/ended.h"
 #include "pgctl/format/trial.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/drain_uv.h"
+#include "pgctl/local/action/failed_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/guard_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/monitor/checkpoint_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/held_uv.h"
+#include "pgctl/local/monitor/keep_out_uv.h"
+#include "pgctl/local/monitor/libraries_uv.h"
+#include "pgctl/local/monitor/missing_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/monitor/probe_uv.h"
+#include "pgctl/local/monitor/rights_uv.h"
+#include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/monitors_uv.h"
+#include "pgctl/local/priority_uv.h"
 #include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/step_uv.h"
 #include "pgctl/os/proc_sys.h"
+
+LOCAL_STATE(watcher);
 
 #define STATEMENT_TIMEOUT_MS 2000
 #define SQL_STALE_MS         3000
@@ -32,6 +54,9 @@
 #define STREAMS_MS           5000
 #define AWAY_MS              5000 /* Enough for a pledge and a grant without a session. */
 #define FATAL_LENGTH         strlen("FATAL:  28000: ")
+
+#define LOCAL_TICK_CLOSE_MS 30 /* While the primary changes. */
+#define LOCAL_TICK_START_MS 20 /* While a server starts. */
 
 bool watch_is_up(const struct local *local)
 {
@@ -54,22 +79,22 @@ bool watch_is_gone(const struct local *local)
 /* The same words once a minute: what is wrong with an answer is wrong with the next, too. */
 static void note_trouble(struct local *local, const char *what, const char *why)
 {
-    char trouble[sizeof local->trouble];
+    char trouble[sizeof local->watcher->trouble];
 
     (void)snprintf(trouble, sizeof trouble, "%s: %s", what, why);
-    if (text_equal(trouble, local->trouble) &&
-        time_since(clock_boot_ms(), local->trouble_ms) < WARN_AGAIN_MS) {
+    if (text_equal(trouble, local->watcher->trouble) &&
+        time_since(clock_boot_ms(), local->watcher->trouble_ms) < WARN_AGAIN_MS) {
         return;
     }
-    text_copy_cut(local->trouble, sizeof local->trouble, trouble);
-    local->trouble_ms = clock_boot_ms();
+    text_copy_cut(local->watcher->trouble, sizeof local->watcher->trouble, trouble);
+    local->watcher->trouble_ms = clock_boot_ms();
     log_warning("%s", trouble);
 }
 
 static void note_end_of_trouble(struct local *local)
 {
-    if (local->trouble[0] != '\0') {
-        local->trouble[0] = '\0';
+    if (local->watcher->trouble[0] != '\0') {
+        local->watcher->trouble[0] = '\0';
         log_info("the state of PostgreSQL is known again");
     }
 }
@@ -101,7 +126,7 @@ static void note_waits(struct local *local)
     } else if (drain_waits(local)) {
         why = "its planned stop waits until the archiver has caught up; clients can write";
     }
-    set_progress(&local->facts, why[0] != '\0' ? why : local->missing.why);
+    set_progress(&local->facts, why[0] != '\0' ? why : missing_explain(local));
 }
 
 static void note_refusal(struct local *local, enum sql_failure failure, const char *why)
@@ -119,7 +144,7 @@ static void note_refusal(struct local *local, enum sql_failure failure, const ch
     if (!local->busy || local->comes_up) {
         (void)snprintf(
             text, sizeof text, "the daemon cannot log in: %.90s%s", watch_words_of_server(first),
-            local->locked_out                 ? "; see authentication.superuser"
+            local->start.locked_out           ? "; see authentication.superuser"
             : failure == SQL_FAILURE_DATABASE ? "; see postgresql.database"
                                               : "");
         set_progress(facts, text);
@@ -141,11 +166,11 @@ static void on_connected(void *owner)
 
     local->watch_up = true;
     local->facts.mute = false;
-    local->is_locked = false;
-    local->watch_refused = local->watch_switches = false;
+    local->up.is_locked = false;
+    local->watch_refused = local->watcher->switches = false;
     connect_note_success(local);
-    local->was_up = true;
-    local->memory = (struct facts_pq){0};
+    local->up.was_up = true;
+    local->up.memory = (struct facts_pq){0};
     local->facts.in_production = false; /* It will tell. */
     watch_guard_status(local, &local->status);
     rights_check(local);
@@ -173,20 +198,20 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     struct local *local = owner;
 
     local->watch_up = false;
-    local->watch_failed = true;
-    local->query_running = false;
+    local->watcher->failed = true;
+    local->watcher->query_running = false;
     local->facts.sql_ok = false;
     local->facts.in_production = files_is_in_production(&local->files);
     /* Log-ins that wait for a lock may have all connections. Other answers have passed the lock. */
-    if (is_up_without_us(failure) && !(local->is_locked && failure == SQL_FAILURE_TOO_MANY)) {
-        local->was_up = true;
-        local->is_locked = false;
+    if (is_up_without_us(failure) && !(local->up.is_locked && failure == SQL_FAILURE_TOO_MANY)) {
+        local->up.was_up = true;
+        local->up.is_locked = false;
     }
-    local->watch_switches = connect_other_way(local, local->watch, failure, err->text);
+    local->watcher->switches = connect_other_way(local, local->watch, failure, err->text);
     local->watch_refused =
-        !local->watch_switches &&
-        (is_up_without_us(failure) || local->locked_out || failure == SQL_FAILURE_OTHER);
-    if (local->watch_switches) {
+        !local->watcher->switches &&
+        (is_up_without_us(failure) || local->start.locked_out || failure == SQL_FAILURE_OTHER);
+    if (local->watcher->switches) {
         watch_soon(local);
     } else if (local->watch_refused) {
         live_without_session(local, failure, err->text);
@@ -225,32 +250,32 @@ static void close_connection(struct local *local)
         local->watch = NULL;
     }
     local->watch_up = false;
-    local->watch_failed = false;
-    local->watch_refused = local->watch_switches = false;
-    local->query_running = false;
-    local->slots_running = local->edits.running = false;
+    local->watcher->failed = false;
+    local->watch_refused = local->watcher->switches = false;
+    local->watcher->query_running = false;
+    local->slots_running = local->edits->running = false;
     local->facts.sql_ok = false;
 }
 
 void watch_note_failure(struct local *local, enum sql_failure failure)
 {
-    if (may_be_locked(local, failure) && !local->is_locked) {
+    if (may_be_locked(local, failure) && !local->up.is_locked) {
         log_warning("PostgreSQL does not answer, perhaps because the old primary had locked the "
                     "catalogue; the daemon goes on without a session");
-        local->is_locked = true;
+        local->up.is_locked = true;
         watch_soon(local);
     }
 }
 
 void watch_leave_locked(struct local *local)
 {
-    if (local->was_up && (!local->cut || local->facts.writable_start)) {
-        local->is_locked = false; /* It has a primary again, or is one. */
-    } else if (local->was_up && local->is_locked) {
+    if (local->up.was_up && (!local->cut || local->facts.writable_start)) {
+        local->up.is_locked = false; /* It has a primary again, or is one. */
+    } else if (local->up.was_up && local->up.is_locked) {
         close_connection(local);
-        local->was_up = false;
+        local->up.was_up = false;
         local->query_ms = 0; /* Its WAL may have grown since then. */
-        local->left_ms = clock_boot_ms();
+        local->watcher->left_ms = clock_boot_ms();
         watch_guard_status(local, &local->status);
     }
 }
@@ -276,7 +301,7 @@ static void on_settings(void *owner, const struct sql_result *result)
     watch_note_failure(local, result->failure);
     /* For people to see: nothing else depends on it. */
     if (result->failure != SQL_FAILURE_NONE ||
-        facts_pq_read_settings(&local->memory, result, &local->facts, &err) != STATUS_OK) {
+        facts_pq_read_settings(&local->up.memory, result, &local->facts, &err) != STATUS_OK) {
         note_trouble(
             local, "could not look for parameters that need a restart",
             result->failure != SQL_FAILURE_NONE ? result->text : err.text);
@@ -290,14 +315,14 @@ void watch_ask_settings(struct local *local)
     struct text text;
 
     /* The first answer also tells of the command line, on which synchronous commits depend. */
-    if (local_is_in_haste(local) && local->memory.settings_wall_ms != 0) {
+    if (local_is_in_haste(local) && local->up.memory.settings_wall_ms != 0) {
         return;
     }
     if (local->wanted_changed) {
         local->wanted_changed = false;
-        local->memory.settings_wall_ms = 0;
+        local->up.memory.settings_wall_ms = 0;
     }
-    if (!facts_pq_wants_settings(&local->memory) || local->is_locked) {
+    if (!facts_pq_wants_settings(&local->up.memory) || local->up.is_locked) {
         return;
     }
     text_init(&text, query, sizeof query);
@@ -309,12 +334,12 @@ void watch_ask_settings(struct local *local)
 static void note_stream(struct local *local)
 {
     const bool streams = pg_is_streaming(&local->facts);
-    const int32_t pid = streams ? local->memory.receiver_pid : 0;
+    const int32_t pid = streams ? local->up.memory.receiver_pid : 0;
 
-    if (pid != local->streaming_pid) {
-        local->streaming_pid = pid;
-        local->streaming_ms = clock_boot_ms();
-    } else if (streams && time_since(clock_boot_ms(), local->streaming_ms) >= STREAMS_MS) {
+    if (pid != local->watcher->streaming_pid) {
+        local->watcher->streaming_pid = pid;
+        local->watcher->streaming_ms = clock_boot_ms();
+    } else if (streams && time_since(clock_boot_ms(), local->watcher->streaming_ms) >= STREAMS_MS) {
         local->next_method = 0;
     }
 }
@@ -325,12 +350,12 @@ static void on_status_row(void *owner, const struct sql_result *result)
     struct pg_facts *facts = &local->facts;
     struct err err = {0};
 
-    local->query_running = false;
+    local->watcher->query_running = false;
     if (result->failure == SQL_FAILURE_NONE || result->sqlstate[0] != '\0') {
-        local->held.answered_ms = clock_boot_ms();
+        held_note_answer(local);
     }
     if (result->failure != SQL_FAILURE_NONE ||
-        facts_pq_read(&local->memory, result, facts, &err) != STATUS_OK) {
+        facts_pq_read(&local->up.memory, result, facts, &err) != STATUS_OK) {
         note_trouble(
             local, "status query failed",
             result->failure != SQL_FAILURE_NONE ? result->text : err.text);
@@ -345,10 +370,10 @@ static void on_status_row(void *owner, const struct sql_result *result)
         }
         /* After a VACUUM FULL on the primary, a session may look for the old files of the catalogue
          * for ever. A new one finds them. */
-        local->watch_switches =
-            local->watch_switches ||
+        local->watcher->switches =
+            local->watcher->switches ||
             (result->failure == SQL_FAILURE_DAMAGE && facts->in_recovery && !local->busy &&
-             time_since(clock_boot_ms(), local->tried_ms) >= LOCAL_TICK_MS);
+             time_since(clock_boot_ms(), local->watcher->tried_ms) >= LOCAL_TICK_MS);
         facts->sql_ok = time_since(clock_boot_ms(), local->query_ms) < SQL_STALE_MS;
         if (!facts->sql_ok && facts->in_recovery) { /* For a primary see probe_uv.c. */
             set_progress(facts, "its PostgreSQL does not answer; if this lasts: look at its log");
@@ -363,10 +388,10 @@ static void on_status_row(void *owner, const struct sql_result *result)
     facts->in_production = false;
     start_watch(local);
     probe_note_status(local);
-    facts->conninfo_set = local->conninfo_in_files || local->memory.conninfo_in_effect;
+    facts->conninfo_set = local->conninfo_in_files || local->up.memory.conninfo_in_effect;
     note_stream(local);
     note_waits(local);
-    local->measure.flushed = facts->in_recovery ? (struct pg_position){0} : facts->position;
+    local->measure->flushed = facts->in_recovery ? (struct pg_position){0} : facts->position;
     /* After a restart of the daemon: the record went to disk just before the marker did. */
     if (!facts->in_recovery && !local->busy && facts->start_epoch != 0 &&
         facts->record.marker_epoch == facts->start_epoch && !facts->writable) {
@@ -378,7 +403,7 @@ static void on_status_row(void *owner, const struct sql_result *result)
     local->unprotected =
         local->unprotected || (!local->is_free && !facts->in_recovery && !facts->writable);
     if (facts->in_recovery && !local->busy && pg_is_streaming(facts) &&
-        local->memory.receiver_pid != local->stale_receiver) {
+        local->up.memory.receiver_pid != local->start.stale_receiver) {
         watch_note_epoch(
             local,
             (struct pg_position){.timeline = facts->position.timeline, .lsn = facts->received_lsn});
@@ -393,9 +418,9 @@ static void send_query(struct local *local)
     struct err err;
 
     if (sql_query(
-            local->watch, facts_pq_query(&local->memory), LOCAL_QUERY_MS, on_status_row, local,
+            local->watch, facts_pq_query(&local->up.memory), LOCAL_QUERY_MS, on_status_row, local,
             &err) == STATUS_OK) {
-        local->query_running = true;
+        local->watcher->query_running = true;
     }
 }
 
@@ -455,7 +480,7 @@ static void note_former_port(struct local *local)
 
 static bool may_connect(struct local *local)
 {
-    const bool overdue = time_since(clock_boot_ms(), local->tried_ms) >= LOCAL_TICK_MS;
+    const bool overdue = time_since(clock_boot_ms(), local->watcher->tried_ms) >= LOCAL_TICK_MS;
     enum files_server server;
 
     /* Sessions set what only some versions know. */
@@ -484,8 +509,9 @@ static bool leaves_template(struct local *local)
 {
     const bool sql_ok = local->facts.sql_ok;
 
-    if (local->template_ms == 0 || !local->watch_up || local->busy || local->query_running ||
-        local->slots_running || local->closely || local->query_ms < local->tried_ms) {
+    if (local->start.template_ms == 0 || !local->watch_up || local->busy ||
+        local->watcher->query_running || local->slots_running || local->closely ||
+        local->query_ms < local->watcher->tried_ms) {
         return false;
     }
     close_connection(local);
@@ -497,16 +523,16 @@ static bool leaves_template(struct local *local)
  * that. */
 static void return_from_template(struct local *local)
 {
-    if (time_since(clock_boot_ms(), local->template_ms) >= WARN_AGAIN_MS) {
-        local->template_ms = 0;
+    if (time_since(clock_boot_ms(), local->start.template_ms) >= WARN_AGAIN_MS) {
+        local->start.template_ms = 0;
     }
 }
 
 /* The lock may let us log in, and then hold up each query. That would keep it from being mute. */
 static bool stays_away(const struct local *local)
 {
-    return local->is_locked && !local->was_up && local->cut && !local->facts.writable_start &&
-           time_since(clock_boot_ms(), local->left_ms) < AWAY_MS;
+    return local->up.is_locked && !local->up.was_up && local->cut && !local->facts.writable_start &&
+           time_since(clock_boot_ms(), local->watcher->left_ms) < AWAY_MS;
 }
 
 void watch_look_again(struct local *local)
@@ -519,7 +545,7 @@ void watch_look_again(struct local *local)
 static void tend_server(struct local *local)
 {
     monitors_run(local, MONITOR_EACH_TICK);
-    if (local->is_locked && !local->busy) {
+    if (local->up.is_locked && !local->busy) {
         watch_leave_locked(local);
         mute_watch(local);
         watch_guard_status(local, &local->status);
@@ -531,21 +557,21 @@ static void tend_server(struct local *local)
         enforce_cut(local);
     }
     /* A step of an action may wait for an answer of a session that is up. */
-    if (local->watch_refused || (local->watch_switches && !(local->watch_up && local->busy))) {
+    if (local->watch_refused || (local->watcher->switches && !(local->watch_up && local->busy))) {
         close_connection(local); /* The settings may have been corrected meanwhile. */
     }
     if (leaves_template(local) || stays_away(local)) {
         return;
     }
     if (local->watch == NULL) {
-        local->tried_ms = clock_boot_ms();
+        local->watcher->tried_ms = clock_boot_ms();
         return_from_template(local);
         open_connection(local);
-    } else if (local->watch_up && !local->query_running) {
+    } else if (local->watch_up && !local->watcher->query_running) {
         send_query(local);
-    } else if (!local->watch_up && !local->query_running && local->watch_failed) {
-        local->watch_failed = false;
-        local->tried_ms = clock_boot_ms();
+    } else if (!local->watch_up && !local->watcher->query_running && local->watcher->failed) {
+        local->watcher->failed = false;
+        local->watcher->tried_ms = clock_boot_ms();
         sql_reconnect(local->watch);
     }
 }
@@ -556,7 +582,7 @@ static uint64_t tick_period(const struct local *local)
         /* A server on its way up is asked often, one that is long in recovery less so. */
         return local->busy || local->closely ? LOCAL_TICK_START_MS : LOCAL_TICK_CLOSE_MS;
     }
-    if (time_since(clock_boot_ms(), local->eager_ms) < EAGER_MS) {
+    if (time_since(clock_boot_ms(), local->watcher->eager_ms) < EAGER_MS) {
         return EAGER_TICK_MS;
     }
     return local->closely || local->busy ? LOCAL_TICK_CLOSE_MS : LOCAL_TICK_MS;
@@ -590,7 +616,7 @@ void watch_soon(struct local *local)
 
 void watch_eagerly(struct local *local)
 {
-    local->eager_ms = clock_boot_ms();
+    local->watcher->eager_ms = clock_boot_ms();
     watch_soon(local);
 }
 
@@ -631,7 +657,7 @@ static void after_find_server(struct local *local, struct job *job)
     struct find_server_args *args = job_args(job, sizeof *args);
     struct guard_adopt adopt = {.pid = (uint32_t)args->pid};
 
-    local->find_running = false;
+    local->watcher->find_running = false;
     if (local->closing) {
         return;
     }
@@ -647,8 +673,8 @@ static void after_find_server(struct local *local, struct job *job)
     if (adopt.pid != 0 && local->status.tree_count == 0) {
         log_info("PostgreSQL runs already, pid=%lu: taking it over", (unsigned long)adopt.pid);
         text_copy_cut(adopt.data_dir, sizeof adopt.data_dir, job->text);
-        local->adopt_ms = clock_boot_ms();
-        local->adopts_foreign = watch_is_managed(local);
+        local->watcher->adopt_ms = clock_boot_ms();
+        local->watcher->adopts_foreign = watch_is_managed(local);
         local->adopt_request = guard_client_adopt(&local->guard, &adopt);
         return; /* Without a connection, all begins anew with the next. */
     }
@@ -674,8 +700,8 @@ void watch_adopt(struct local *local)
 
 static bool may_find_server(const struct local *local)
 {
-    return !local->find_running && local->adopt_request == 0 &&
-           time_since(clock_boot_ms(), local->adopt_ms) >= LOCAL_TICK_MS;
+    return !local->watcher->find_running && local->adopt_request == 0 &&
+           time_since(clock_boot_ms(), local->watcher->adopt_ms) >= LOCAL_TICK_MS;
 }
 
 static void find_server(struct local *local)
@@ -683,7 +709,7 @@ static void find_server(struct local *local)
     struct job *job = job_new(local, work_find_server, after_find_server);
     struct find_server_args *args = job_args(job, sizeof *args);
 
-    local->find_running = true;
+    local->watcher->find_running = true;
     args->protects = local->unprotected;
     job_submit(job);
 }
@@ -698,11 +724,11 @@ static enum pg_run judge_run(const struct local *local)
         }
         return local->adopt_tried ? PG_RUN_STOPPED : PG_RUN_UNKNOWN;
     }
-    if (local->stop_asked || status->phase == GUARD_PHASE_FENCING ||
+    if (local->start.stop_asked || status->phase == GUARD_PHASE_FENCING ||
         status->phase == GUARD_PHASE_KILLING) {
         return PG_RUN_STOPPING;
     }
-    return local->was_up || local->facts.mute ? PG_RUN_UP : PG_RUN_STARTING;
+    return local->up.was_up || local->facts.mute ? PG_RUN_UP : PG_RUN_STARTING;
 }
 
 static void forget_server(struct local *local)
@@ -713,9 +739,9 @@ static void forget_server(struct local *local)
     checkpoint_cancel(local);
     monitors_forget(local);
     mute_forget_replay(local);
-    local->memory = (struct facts_pq){0};
-    local->trouble[0] = '\0';
-    local->was_up = local->is_locked = facts->mute = false;
+    local->up = (struct local_up){.was_up = false};
+    local->watcher->trouble[0] = '\0';
+    facts->mute = false;
     facts->in_recovery = facts->writable = facts->receiver_running = false;
     facts->in_production = false;
     facts->pending_restart = facts->replay_paused = facts->replay_blocked = false;
@@ -730,18 +756,13 @@ static void forget_server(struct local *local)
     facts->shut_down_cleanly = facts->was_primary = facts->is_minimal = facts->was_reset = false;
     facts->control_end = facts->wal_end = (struct pg_position){0};
     facts->redo_bytes = 0;
-    local->control_mtime_ns = 0;
 }
 
 static void note_new_start(struct local *local)
 {
-    local->checkpoint_due = false;
-    local->measure.flushed = (struct pg_position){0};
-    local->seen_start_id = local->status.start_id;
-    local->by_tcp = local->locked_out = false;
-    local->template_ms = local->let_in_ms = 0;
-    local->stop_asked = false;
-    local->stale_receiver = 0;
+    local->start = (struct local_start){.stop_asked = false};
+    local->measure->flushed = (struct pg_position){0};
+    local->watcher->seen_start_id = local->status.start_id;
     forget_server(local);
     local->facts.start_id = local->status.start_id;
     local->facts.crashed = local->facts.stopped_by_hand = false;
@@ -753,9 +774,8 @@ static void note_new_start(struct local *local)
     local->facts.why_ended[0] = '\0';
     local->facts.writable_start = false;
     local->facts.start_epoch = 0;
-    local->facts.foreign = local->status.adopted && local->adopts_foreign;
-    local->adopts_foreign = false;
-    local->stays_closed = false;
+    local->facts.foreign = local->status.adopted && local->watcher->adopts_foreign;
+    local->watcher->adopts_foreign = false;
     local->unprotected = local->busy && local->action.kind == PG_ACTION_START_PRIMARY;
 }
 
@@ -846,8 +866,8 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
     /* Even if this is another guard now, which knows of no start: the old guard took the server
      * along. */
     const bool was_running =
-        !local->stop_asked && (before == PG_RUN_STARTING || before == PG_RUN_UP ||
-                               before == PG_RUN_DYING || before == PG_RUN_STOPPING);
+        !local->start.stop_asked && (before == PG_RUN_STARTING || before == PG_RUN_UP ||
+                                     before == PG_RUN_DYING || before == PG_RUN_STOPPING);
 
     if (status != &local->status) {
         /* Somebody has removed the file and may have started another server at once. */
@@ -858,7 +878,7 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
         local->status = *status;
     }
     if (local->unprotected && status->server_pid == 0 && status->tree_count == 0 &&
-        status->start_id == local->seen_start_id) {
+        status->start_id == local->watcher->seen_start_id) {
         local->adopt_tried = false; /* Somebody may have started a primary in this moment. */
     }
     if (!local->adopt_tried && status->tree_count == 0) {
@@ -868,7 +888,7 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
         return;
     }
     local->adopt_tried = true;
-    if (status->start_id != local->seen_start_id) {
+    if (status->start_id != local->watcher->seen_start_id) {
         note_new_start(local);
     }
     if (status->armed_epoch != 0) {

@@ -27,7 +27,21 @@
 #include "pgctl/format/history.h"
 #include "pgctl/format/tail.h"
 #include "pgctl/format/wal.h"
+#include "pgctl/local/check_uv.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/monitor/checkpoint_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/libraries_uv.h"
+#include "pgctl/local/monitor/locales_uv.h"
+#include "pgctl/local/monitor/missing_uv.h"
+#include "pgctl/local/monitor/probe_uv.h"
+#include "pgctl/local/monitor/rights_uv.h"
+#include "pgctl/local/monitor/sync_uv.h"
+#include "pgctl/local/monitor/unconfirmed_uv.h"
+#include "pgctl/local/priority_uv.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/priority_sys.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/os/run_uv.h"
@@ -703,7 +717,7 @@ static void test_that_everybody_may_write_such_messages_is_told(void **state)
     sql(a, "GRANT EXECUTE ON FUNCTION pg_logical_emit_message(boolean, text, text) TO PUBLIC", NULL,
         0);
     log_text[0] = '\0';
-    a->local->rights_checked = false;
+    a->local->rights->checked = false;
     sql(a,
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pgbaton'",
         NULL, 0);
@@ -1095,14 +1109,14 @@ static void test_a_refused_connection_is_tried_again_in_peace(void **state)
         " WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()",
         NULL, 0);
     WAIT_FOR(a, count_in_log(refusal) == 1);
-    tried_ms = a->local->tried_ms;
+    tried_ms = a->local->watcher->tried_ms;
     assert_false(a->facts.sql_ok);
     assert_int_equal(a->facts.run, PG_RUN_UP);
     WAIT_FOR(a, a->facts.in_production);
     change_superuser(a, "boss");
     WAIT_FOR(a, a->facts.sql_ok);
     in_production = a->facts.in_production;
-    tried_ms = a->local->tried_ms - tried_ms;
+    tried_ms = a->local->watcher->tried_ms - tried_ms;
     /* Not the connection that was begun while the others were ended. */
     refusals = count_in_log(refusal);
     ends = count_in_log("the state of PostgreSQL is known again");
@@ -1172,7 +1186,7 @@ static void test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk(void
     assert_int_equal(kill((pid_t)atoi(pid), SIGSTOP), 0);
     sql(a, "SET synchronous_commit = off; SELECT pg_logical_emit_message(true, 'test', 'late')",
         NULL, 0);
-    WAIT_FOR(a, a->local->memory.wal_waits);
+    WAIT_FOR(a, a->local->up.memory.wal_waits);
     wait_for_status_queries(a, 1);
     assert_int_equal(kill((pid_t)atoi(pid), SIGCONT), 0);
     assert_int_equal(a->facts.wal_stood_ms, 0);
@@ -1192,8 +1206,8 @@ static void test_wal_that_stands_still_is_noticed(void **state)
     (void)state;
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'", "2");
     /* The daemon makes no log-in, as if all connections were in use. */
-    WAIT_FOR(a, a->local->probe.sql == NULL);
-    a->local->probe.ended_ms = clock_boot_ms() + PATIENCE_MS;
+    WAIT_FOR(a, a->local->probe->sql == NULL);
+    a->local->probe->ended_ms = clock_boot_ms() + PATIENCE_MS;
     for (uint32_t tries = 0; tries < 20 && a->facts.wal_stood_ms == 0; tries++) {
         sql(a,
             "SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'"
@@ -1210,7 +1224,7 @@ static void test_wal_that_stands_still_is_noticed(void **state)
     assert_string_equal(a->facts.why_unfit, "no WAL gets to its disk");
     assert_int_equal(kill((pid_t)atoi(pid), SIGCONT), 0);
     WAIT_FOR(a, a->facts.wal_stood_ms == 0 && a->facts.unfit == PG_FIT);
-    a->local->probe.ended_ms = 0;
+    a->local->probe->ended_ms = 0;
     sql(a,
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
         " WHERE query LIKE 'DO $$ BEGIN SET%'",
@@ -1235,7 +1249,7 @@ static void assert_that_waiting_for_it_is_ended(const char *table)
     reader = query_start("tenant", a->port, read);
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'", "1");
     waiter = query_start("tenant", a->port, wait);
-    WAIT_FOR(a, a->local->memory.lock_waits);
+    WAIT_FOR(a, a->local->up.memory.lock_waits);
     other = query_start("postgres", a->port, "SELECT 1");
     WAIT_FOR(a, has_ended(other, &result));
     assert_int_equal(result, 0);
@@ -1308,11 +1322,11 @@ static void test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_f
     (void)state;
     locker = start_tenant_with_lock(a, "PERFORM pg_sleep(600)");
     /* The next log-in is due at once, until one does not come back. */
-    WAIT_FOR(a, (a->local->probe.ended_ms = 0, a->local->probe.is_blocked));
+    WAIT_FOR(a, (a->local->probe->ended_ms = 0, a->local->probe->is_blocked));
     assert_int_equal(a->facts.unfit, PG_FIT);
     WAIT_FOR(a, has_ended(locker, &result));
     assert_int_not_equal(result, 0);
-    WAIT_FOR(a, !a->local->probe.is_blocked);
+    WAIT_FOR(a, !a->local->probe->is_blocked);
 }
 
 static void test_a_tenant_who_takes_all_locks_is_thrown_out(void **state)
@@ -1324,7 +1338,7 @@ static void test_a_tenant_who_takes_all_locks_is_thrown_out(void **state)
     /* The next log-in of the daemon is due at once, until one fails. */
     WAIT_FOR(
         a, a->facts.unfit == PG_UNFIT_BROKEN ||
-               (keep_tenant(a, &tenant), a->local->probe.ended_ms = 0, false));
+               (keep_tenant(a, &tenant), a->local->probe->ended_ms = 0, false));
     WAIT_FOR(a, has_ended(tenant, &result));
     WAIT_FOR(a, a->facts.unfit == PG_FIT);
     assert_sql(a, "SELECT 1", "1");
@@ -1352,8 +1366,8 @@ static void test_so_is_a_worker_that_has_many_for_him(void **state)
     tenant = take_all_locks(a);
     WAIT_FOR(
         a, has_ended(owner, &result) ||
-               (keep_tenant(a, &tenant), a->local->probe.ended_ms = 0, false));
-    WAIT_FOR(a, has_ended(tenant, &result) || (a->local->probe.ended_ms = 0, false));
+               (keep_tenant(a, &tenant), a->local->probe->ended_ms = 0, false));
+    WAIT_FOR(a, has_ended(tenant, &result) || (a->local->probe->ended_ms = 0, false));
     WAIT_FOR(a, a->facts.unfit == PG_FIT);
 }
 
@@ -1754,7 +1768,7 @@ static void promote_in_vain(void)
 /* PostgreSQL asks it for more when it is promoted, and the old primary may have put more there. */
 static void set_sync(struct node_under_test *node, struct pg_sync sync, const char *names)
 {
-    sync.id = node->local->sync.wanted.id + 1;
+    sync.id = node->local->sync.id + 1;
     local_set_sync(node->local, &sync);
     WAIT_FOR(node, node->facts.sync_id == sync.id);
     assert_sql(node, "SHOW synchronous_standby_names", names);
@@ -1820,7 +1834,7 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
     assert_sql(a, "SHOW synchronous_standby_names", "\"b\"");
 
     /* This file is read after all that the daemon writes. */
-    WAIT_FOR(a, !a->local->edits.needs_reload && !a->local->edits.running);
+    WAIT_FOR(a, !a->local->edits->needs_reload && !a->local->edits->running);
     append(a, "late.conf", "synchronous_standby_names = ''\n");
     append(a, "postgresql.auto.conf", "include 'late.conf'\n");
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
@@ -1849,7 +1863,8 @@ static void test_names_that_the_session_of_the_daemon_never_sees_are_set_back(vo
     (void)state;
     set_sync(a, wait_for_standby("b"), "\"b\"");
     WAIT_FOR(
-        a, !a->local->edits.needs_reload && !a->local->edits.running && !a->local->query_running);
+        a, !a->local->edits->needs_reload && !a->local->edits->running &&
+               !a->local->watcher->query_running);
     append(a, "postgresql.conf", "synchronous_standby_names = ''\n");
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     while (!text_equal(answer, "0")) {
@@ -1866,8 +1881,8 @@ static void test_an_upstream_that_somebody_sets_in_a_file_is_set_back(void **sta
     (void)state;
     log_text[0] = '\0';
     /* The reload alone has to cause this, and not the question that comes every few seconds. */
-    WAIT_FOR(b, !b->local->edits.needs_reload && !b->local->edits.running);
-    b->local->edits.asked_ms = clock_boot_ms() + PATIENCE_MS;
+    WAIT_FOR(b, !b->local->edits->needs_reload && !b->local->edits->running);
+    b->local->edits->asked_ms = clock_boot_ms() + PATIENCE_MS;
     append(b, "postgresql.conf", "primary_conninfo = ''\n");
     sql(b, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(b, count_in_log("somebody has changed primary_conninfo") == 1);
@@ -1878,7 +1893,7 @@ static void test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut(void **
 {
     (void)state;
     /* If the last reload of the daemon met these lines, they would be comments at once. */
-    WAIT_FOR(b, !b->local->edits.needs_reload && !b->local->edits.running);
+    WAIT_FOR(b, !b->local->edits->needs_reload && !b->local->edits->running);
     append(b, "postgresql.base.conf", "work_mem = 64 MB\nwrok_mem = 64MB\n");
     WAIT_FOR(
         b, strstr(b->facts.problems[PG_PROBLEM_EDIT], "syntax error; correct this line") != NULL);
@@ -1952,7 +1967,7 @@ static void test_commits_that_did_not_wait_are_counted(void **state)
     set_sync(a, wait_for_standby("b"), "\"b\"");
     assert_int_equal(kill(sender, SIGSTOP), 0);
     clients[0] = query_start("postgres", a->port, insert);
-    WAIT_FOR(a, a->local->unconfirmed.answers == 2);
+    WAIT_FOR(a, a->local->unconfirmed->answers == 2);
     clients[1] = query_start("postgres", a->port, insert);
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "2");
     sql(a, "BEGIN; INSERT INTO alone DEFAULT VALUES; ROLLBACK", NULL, 0);
@@ -1964,7 +1979,7 @@ static void test_commits_that_did_not_wait_are_counted(void **state)
     assert_int_equal(kill(sender, SIGCONT), 0);
     WAIT_FOR(a, has_ended(clients[0], &result));
     WAIT_FOR(a, has_ended(clients[1], &result));
-    WAIT_FOR(a, a->local->unconfirmed.answers == 0);
+    WAIT_FOR(a, a->local->unconfirmed->answers == 0);
     assert_int_equal(a->facts.unconfirmed_commits, before + 2);
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
@@ -2002,7 +2017,7 @@ static void test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect(void **st
     sender = (pid_t)strtol(cell, NULL, 10);
     assert_true(sender > 0);
     assert_int_equal(kill(sender, SIGSTOP), 0);
-    sync.id = a->local->sync.wanted.id + 1;
+    sync.id = a->local->sync.id + 1;
     local_set_sync(a->local, &sync);
     WAIT_SQL(a, "SHOW synchronous_standby_names", "\"c\"");
     shown_ms = clock_boot_ms();
@@ -2047,7 +2062,7 @@ static void test_commits_that_wait_are_released_even_if_they_have_all_connection
     client = query_start("postgres", a->port, "SET synchronous_commit = on; CREATE TABLE crowd ()");
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "1");
     query_take_all(a->port);
-    local_set_sync(a->local, &(struct pg_sync){.id = a->local->sync.wanted.id + 1});
+    local_set_sync(a->local, &(struct pg_sync){.id = a->local->sync.id + 1});
     WAIT_FOR(a, has_ended(client, &result));
     assert_int_equal(result, 0);
     query_free_all();
@@ -2088,20 +2103,20 @@ static void test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_
 
     (void)state;
     query_take_all(b->port);
-    sync.id = b->local->sync.wanted.id + 1;
+    sync.id = b->local->sync.id + 1;
     local_set_sync(b->local, &sync);
-    WAIT_FOR(b, b->facts.sync_id == sync.id || b->local->sync.tries > 3);
+    WAIT_FOR(b, b->facts.sync_id == sync.id || b->local->sync_names->tries > 3);
     assert_int_not_equal(b->facts.sync_id, sync.id);
     query_free_all();
     WAIT_FOR(b, b->facts.sync_id == sync.id);
 
     set_sync(b, (struct pg_sync){.holds = true}, "\"not_primary\"");
     query_take_all(b->port);
-    sync.id = b->local->sync.wanted.id + 1;
+    sync.id = b->local->sync.id + 1;
     local_set_sync(b->local, &sync);
     WAIT_FOR(b, b->facts.sync_id == sync.id);
     query_free_all();
-    WAIT_FOR(b, !b->local->sync.writes && b->local->sync.sql == NULL);
+    WAIT_FOR(b, !b->local->sync_names->writes && b->local->sync_names->sql == NULL);
     set_sync(b, (struct pg_sync){.wanted = 0}, "");
 }
 
@@ -2179,7 +2194,7 @@ static void test_a_primary_without_standbys_doubts_its_disk_until_it_has_written
     test_path(path, a->data, "pg_wal/pgbaton.try.new"); /* So the write fails. */
     assert_int_equal(mkdir(path, 0755), 0);
     set_sync(a, wait_for_standby("c"), "\"c\"");
-    WAIT_FOR(a, a->local->sync.has_nobody && !a->local->sync.tries_disk);
+    WAIT_FOR(a, a->local->sync_names->has_nobody && !a->local->sync_names->tries_disk);
     assert_true(a->facts.disk_in_doubt);
     assert_int_equal(rmdir(path), 0);
     WAIT_FOR(a, !a->facts.disk_in_doubt);
@@ -2327,7 +2342,7 @@ static void test_promotion_makes_a_new_timeline_and_the_marker(void **state)
 
     (void)state;
     set_sync(b, wait_for_standby("a"), "\"a\"");
-    assert_int_equal(b->local->sync.alone_lsn, 0); /* A promotion drops half a record. */
+    assert_int_equal(b->local->sync_names->alone_lsn, 0); /* A promotion drops half a record. */
     tenant = take_all_locks(b);
     log_text[0] = '\0';
     /* There is no fence to be moved yet, and the guard would say so. */
@@ -2350,7 +2365,7 @@ static void test_a_promotion_is_followed_by_a_quick_checkpoint(void **state)
 {
     (void)state;
     WAIT_FOR(b, count_in_log("checkpoint done") == 1);
-    assert_true(b->local->checkpoint_ms >= b->local->logical.promoted_ms + 500);
+    assert_true(b->local->checkpoint->began_ms >= b->local->logical->promoted_ms + 500);
     assert_sql(b, "SELECT timeline_id FROM pg_control_checkpoint()", "2");
     set_sync(b, (struct pg_sync){.wanted = 0}, "");
 }
@@ -2680,9 +2695,9 @@ static void test_a_database_that_is_closed_is_replaced(void **state)
     restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"shut\"}}");
     WAIT_FOR(b, b->has_facts && b->facts.sql_ok);
     sql(b, "ALTER DATABASE shut ALLOW_CONNECTIONS false", NULL, 0);
-    assert_int_equal(b->local->template_ms, 0);
+    assert_int_equal(b->local->start.template_ms, 0);
     sql(b, "SELECT pg_reload_conf()", NULL, 0);
-    WAIT_FOR(b, b->local->template_ms != 0);
+    WAIT_FOR(b, b->local->start.template_ms != 0);
     assert_string_equal(b->facts.problems[PG_PROBLEM_LOGIN], "");
     sql(b, "DROP DATABASE shut WITH (FORCE)", NULL, 0);
     reload_with(b, "{}");
@@ -2702,7 +2717,7 @@ static void test_a_database_that_no_session_of_ours_can_use_is_replaced(void **s
         sql(b, query, NULL, 0);
         restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"odd\"}}");
         WAIT_FOR(b, b->has_facts && b->facts.sql_ok);
-        assert_int_not_equal(b->local->template_ms, 0);
+        assert_int_not_equal(b->local->start.template_ms, 0);
         sql(b, "DROP DATABASE odd", NULL, 0);
     }
     reload_with(b, "{}");
@@ -2716,7 +2731,7 @@ static void test_a_database_that_is_open_again_is_used_even_if_template1_is_clos
     restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"shut\"}}");
     WAIT_FOR(b, strstr(b->facts.progress, "\"template1\" is not currently accepting") != NULL);
     sql(b, "ALTER DATABASE shut ALLOW_CONNECTIONS true", NULL, 0);
-    b->local->template_ms = 1; /* A minute has passed. */
+    b->local->start.template_ms = 1; /* A minute has passed. */
     WAIT_FOR(b, b->facts.sql_ok);
     sql(b, "ALTER DATABASE template1 ALLOW_CONNECTIONS true", NULL, 0);
     sql(b, "DROP DATABASE shut WITH (FORCE)", NULL, 0);
@@ -2733,11 +2748,11 @@ static void test_a_database_can_be_made_while_that_of_the_settings_is_gone(void 
     restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"gone\"}}");
     local_watch_closely(b->local, false);
     WAIT_FOR(b, b->has_facts && b->facts.sql_ok);
-    assert_int_not_equal(b->local->template_ms, 0);
+    assert_int_not_equal(b->local->start.template_ms, 0);
     child = query_start("postgres", b->port, "CREATE DATABASE made_meanwhile");
     WAIT_FOR(b, has_ended(child, &result));
     assert_int_equal(result, 0);
-    assert_int_not_equal(b->local->template_ms, 0);
+    assert_int_not_equal(b->local->start.template_ms, 0);
     assert_true(b->facts.sql_ok);
     sql(b, "DROP DATABASE made_meanwhile", NULL, 0);
     local_watch_closely(b->local, true);
@@ -2793,7 +2808,7 @@ static void test_an_old_primary_that_stopped_in_time_needs_no_rewind(void **stat
     /* The next daemon sees to the checkpoint. */
     close_node(a);
     open_node(a);
-    WAIT_FOR(a, a->has_facts && a->facts.writable && a->local->checkpoint != NULL);
+    WAIT_FOR(a, a->has_facts && a->facts.writable && a->local->checkpoint->sql != NULL);
     assert_int_equal(kill(checkpointer, SIGCONT), 0);
     do_simple(b, PG_ACTION_START_STANDBY, 0);
     do_towards(b, PG_ACTION_FOLLOW, a);
@@ -2831,7 +2846,7 @@ static void test_a_crash_is_seen_and_the_end_of_wal_found(void **state)
     assert_true(a->facts.wal_end.lsn >= lsn);
     assert_true(a->facts.redo_bytes > 0);
     assert_true(b->facts.received_lsn <= a->facts.wal_end.lsn);
-    assert_true(a->local->measure.least_lsn >= lsn); /* It has not read all WAL. */
+    assert_true(a->local->measure->least_lsn >= lsn); /* It has not read all WAL. */
 }
 
 /* Returns how many bytes of WAL the answer has. */
@@ -3183,7 +3198,7 @@ static void test_a_library_that_is_not_there_locks_nobody_out(void **state)
         WAIT_FOR(
             b, strstr(b->facts.problems[PG_PROBLEM_ALTER_SYSTEM], "nobody could log in: ") != NULL);
         assert_true(file_has(b, "postgresql.auto.conf.refused", "nowhere"));
-        WAIT_FOR(b, !b->local->libraries.took_back);
+        WAIT_FOR(b, !b->local->libraries->took_back);
         assert_sql(b, "SHOW local_preload_libraries", "");
         assert_sql(b, "SHOW session_preload_libraries", "");
         /* It is told until somebody changes the settings. */
@@ -3965,7 +3980,7 @@ static void test_a_switchover_after_which_no_daemon_could_log_in_is_refused(void
     assert_int_equal(run_action(b, &prepare), PG_RESULT_REFUSED);
     assert_non_null(strstr(b->done.text, "\"postgres\" is no superuser"));
     query_run_as("tester", b->port, "ALTER ROLE postgres SUPERUSER", NULL, 0);
-    WAIT_FOR(b, !b->local->libraries.locked_out);
+    WAIT_FOR(b, !b->local->libraries->locked_out);
     do_simple(b, PG_ACTION_PREPARE_STOP, 0);
 }
 
@@ -4353,7 +4368,7 @@ static void test_a_promotion_does_not_sleep_because_a_stream_has_failed_lately(v
     WAIT_FOR(b, b->local->query_ms != looked_ms && proc_is_asleep(startup));
     promote.epoch = 27;
     local_start(b->local, &promote);
-    WAIT_FOR(b, b->local->checkpoint_due);
+    WAIT_FOR(b, b->local->start.checkpoint_due);
     assert_int_equal(kill(startup, SIGUSR2), 0); /* As the postmaster would. */
     WAIT_FOR(b, !b->facts.in_recovery);
     assert_int_equal(kill(postmaster(b), SIGCONT), 0);
@@ -4468,7 +4483,7 @@ static void write_as_primary(const struct node_under_test *node)
 
 static bool is_at_rest(const struct node_under_test *node)
 {
-    return node->local->job_first == NULL && !node->local->measure.running;
+    return node->local->job_first == NULL && !node->local->measure->running;
 }
 
 static void forget_fork(const struct node_under_test *node)
@@ -4527,8 +4542,8 @@ static void test_a_standby_whose_wal_is_removed_says_so(void **state)
     do_towards(a, PG_ACTION_FOLLOW, b);
     assert_false(a->facts.wal_missing);
     /* As if it had received a part of a huge record. That is no WAL of its own. */
-    WAIT_FOR(a, a->local->missing.sql != NULL);
-    a->local->missing.need.lsn += UINT64_C(1) << 30;
+    WAIT_FOR(a, a->local->missing->sql != NULL);
+    a->local->missing->need.lsn += UINT64_C(1) << 30;
     WAIT_FOR(a, a->facts.wal_missing);
     assert_false(a->facts.record.forked);
     configure(b, "{}");
@@ -4584,7 +4599,7 @@ static void test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed(v
     (void)state;
     do_simple(b, PG_ACTION_START_PRIMARY, 99);
     locker = start_tenant_with_lock(b, "COPY (SELECT) TO PROGRAM 'kill -STOP $PPID'");
-    WAIT_FOR(b, (b->local->probe.ended_ms = 0, b->facts.run == PG_RUN_STOPPED));
+    WAIT_FOR(b, (b->local->probe->ended_ms = 0, b->facts.run == PG_RUN_STOPPED));
     WAIT_FOR(b, has_ended(locker, &result));
 }
 

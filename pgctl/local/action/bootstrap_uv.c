@@ -3,6 +3,8 @@
  *
  * All roles are made in one text, which is one transaction.
  */
+#include "pgctl/local/action/bootstrap_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +13,9 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "conf/role.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define SQL_BYTES ((size_t)64 * 1024)
 
@@ -224,7 +228,7 @@ static void run_command(struct local *local)
         return;
     }
     /* With a password any client can use the address; without one "peer" lets it in. */
-    if (local->socket.dir[0] != '\0' && !local->by_tcp &&
+    if (local->socket.dir[0] != '\0' && !local->start.by_tcp &&
         (local->pg.use_unix_socket || local->pg.superuser.password == NULL)) {
         text_copy_cut(host, sizeof host, local->socket.dir);
     } else {

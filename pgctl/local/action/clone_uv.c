@@ -13,6 +13,7 @@
  * none have a turn: they restore a backup. It is recovered as far as the archive goes, and stays a
  * standby.
  */
+
 #include "pgctl/local/action/clone_uv.h"
 
 #include <inttypes.h>
@@ -29,7 +30,17 @@
 #include "base/time.h"
 #include "base/words.h"
 #include "conf/method.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/lost_uv.h"
+#include "pgctl/local/action/recover_uv.h"
+#include "pgctl/local/action/remote_uv.h"
+#include "pgctl/local/action/rewind_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/record.h"
 
 #define BASEBACKUP_TRIES 2
@@ -101,8 +112,8 @@ static void after_last_look(struct local *local, struct job *job)
         local_fail(local, "the new data directory is %s", pg_data_name(args->look.data));
         return;
     }
-    local->control_mtime_ns = args->look.control_mtime_ns;
-    local->measured = local_ok;
+    local->up.control_mtime_ns = args->look.control_mtime_ns;
+    local->awaits.measured = local_ok;
     measure_start(local);
 }
 
@@ -288,7 +299,7 @@ static void look_at_backup(struct local *local, struct job *done)
     local_set_version(local, args->look.version);
     forget_files(local);
     if (has_source(local)) {
-        local->measured = judge_backup;
+        local->awaits.measured = judge_backup;
         measure_start(local);
     } else {
         recover_all(local, args->look.restores_wal, judge_backup);
@@ -979,7 +990,7 @@ void clone_note_end(struct local *local)
     }
     local->clone->has_to_restore = false;
     local->clone->restoring = RESTORING_FILES;
-    local->control_mtime_ns = 0;
+    local->up.control_mtime_ns = 0;
     forget_files(local);
     job_submit(job_new(local, work_restore, after_restore));
 }

@@ -6,6 +6,30 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
+void action_clone(struct local *local);
+
+/* Ends INITDB, CLONE and REWIND. Before that, the facts get the present state of the directory. */
+void action_end_with_look(struct local *local);
+
+/* PostgreSQL's programs have flags without a value. A script gets the value "true" or "false". */
+enum action_options {
+    ACTION_OPTIONS_PROGRAM,
+    ACTION_OPTIONS_SCRIPT,
+};
+
+/* Adds options of the settings as arguments: flags and {option: value}, except those that `skip`
+ * names. */
+void action_add_options(
+    const struct node *options, bool (*skip)(const char *option), enum action_options kind,
+    struct run_spec *spec);
+
+/* Begins the plan of a new data directory; `options` are those of the program that makes it. */
+void action_plan(struct local *local, const struct node *options);
+
+/* Tells a program that makes a data directory not to sync it, because files_sync() does this
+ * faster. It does nothing on a kernel whose syncfs() reports no errors. */
+void action_leave_sync(struct run_spec *spec);
+
 /* Call this when an action is cancelled. It ends work on files that would take long. */
 void clone_cancel(struct local *local);
 

@@ -5,6 +5,8 @@
  * leaves, the next primary has only as many as wal_keep_size holds. So a switchover that would make
  * a gap in the archive does not begin.
  */
+#include "pgctl/local/action/drain_uv.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -12,11 +14,21 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define FEW_SEGMENTS 2 /* So many may wait under load although the archiver keeps up. */
 #define POLL_MS      200
 #define STALLED_MS   10000 /* For this long their number has not fallen. */
+
+/* See drain_uv.c. */
+struct drain {
+    local_step *next;
+    uint64_t action_id; /* This action waits for the archiver; 0: none does. */
+    uint64_t least;     /* The fewest segments that have waited, ... */
+    uint64_t fallen_ms; /* ... and since when. */
+};
+LOCAL_STATE(drain);
 
 /* One row: how many segments wait, whether the archiver fails, and whether replicas lack some. */
 static const char query[] =
@@ -36,8 +48,8 @@ static void ask(struct local *local);
 
 static void go_on(struct local *local)
 {
-    local->drain.action_id = 0;
-    local->drain.next(local);
+    local->drain->action_id = 0;
+    local->drain->next(local);
 }
 
 /* Only a switchover names its next upstream. A failover or a stop goes ahead. */
@@ -56,7 +68,7 @@ static void give_up(struct local *local, uint64_t waiting, bool makes_gap)
 
 static void on_answer(struct local *local, const struct sql_result *result)
 {
-    struct drain *drain = &local->drain;
+    struct drain *drain = local->drain;
     uint64_t waiting;
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
@@ -95,11 +107,11 @@ static void ask(struct local *local)
 
 void drain_begin(struct local *local, local_step *next)
 {
-    local->drain = (struct drain){.next = next, .least = UINT64_MAX};
+    *local->drain = (struct drain){.next = next, .least = UINT64_MAX};
     ask(local);
 }
 
 bool drain_waits(const struct local *local)
 {
-    return local->busy && local->drain.action_id == local->action.id;
+    return local->busy && local->drain->action_id == local->action.id;
 }

@@ -4,14 +4,32 @@
  * What the trial of the settings did not show may still be their fault. So the next start has those
  * of the last start that came up. If this does not help either, it was not the settings.
  */
+#include "pgctl/local/action/failed_uv.h"
+
 #include <stdio.h>
 #include <sys/wait.h>
 
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/job_uv.h"
 #include "pgctl/local/problem_uv.h"
+
+/* What is done with postgresql.auto.conf after a start that failed, see failed_uv.c. */
+enum auto_step {
+    AUTO_STAYS,
+    AUTO_TAKE_BACK,
+    AUTO_GIVE_BACK, /* It was not the reason. */
+};
+
+/* What is tried after a start that failed. */
+struct failed_start {
+    bool auto_is_old;  /* The next start has what ALTER SYSTEM set before the last one. */
+    bool was_observed; /* The last start that came up was. So the daemon follows it by another. */
+    char why_not_auto[PG_TEXT_SIZE]; /* So a start has failed without the newest ALTER SYSTEM. */
+};
+LOCAL_STATE(failed_start);
 
 struct read_traces_args {
     char why[PG_TEXT_SIZE];
@@ -48,7 +66,7 @@ static void after_auto(struct local *local, struct job *job)
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
     }
-    local->auto_is_old = args->took_back;
+    local->failed_start->auto_is_old = args->took_back;
     (void)problem_forget(local, PG_PROBLEM_ALTER_SYSTEM);
     if (args->took_back) {
         (void)problem_set(
@@ -96,7 +114,7 @@ static const char *find_reason(const struct local *local, const char *logged)
 {
     return logged[0] != '\0'                   ? logged
            : local->facts.why_ended[0] != '\0' ? local->facts.why_ended
-           : local->check.stuck[0] != '\0'     ? local->check.stuck
+           : local->check->stuck[0] != '\0'    ? local->check->stuck
            : local->why_no_trial[0] != '\0'    ? local->why_no_trial
                                                : LOCAL_SEE_LOG;
 }
@@ -105,14 +123,16 @@ static const char *find_reason(const struct local *local, const char *logged)
  * might be missing just when people have repaired the true reason. */
 static enum auto_step choose_auto_step(struct local *local, const char *why)
 {
-    if (local->auto_is_old) {
+    if (local->failed_start->auto_is_old) {
         const bool is_known = ended_by_itself(local) && !text_equal(why, LOCAL_SEE_LOG);
 
-        text_copy_cut(local->why_not_auto, sizeof local->why_not_auto, is_known ? why : "");
+        text_copy_cut(
+            local->failed_start->why_not_auto, sizeof local->failed_start->why_not_auto,
+            is_known ? why : "");
         return AUTO_GIVE_BACK;
     }
     return ended_by_itself(local) && local->why_no_trial[0] == '\0' &&
-                   !text_equal(why, local->why_not_auto)
+                   !text_equal(why, local->failed_start->why_not_auto)
                ? AUTO_TAKE_BACK
                : AUTO_STAYS;
 }
@@ -179,11 +199,11 @@ void start_watch(struct local *local)
         return;
     }
     local->comes_up = false;
-    if (!local->auto_is_old && !local->was_observed) {
+    if (!local->failed_start->auto_is_old && !local->failed_start->was_observed) {
         (void)problem_forget(local, PG_PROBLEM_ALTER_SYSTEM);
     }
-    local->was_observed = local->facts.observed;
-    local->auto_is_old = false;
-    local->why_not_auto[0] = '\0';
+    local->failed_start->was_observed = local->facts.observed;
+    local->failed_start->auto_is_old = false;
+    local->failed_start->why_not_auto[0] = '\0';
     job_submit(job_new(local, work_keep_copies, after_copies));
 }

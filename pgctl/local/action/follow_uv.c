@@ -1,6 +1,8 @@
 /*
  * Where a standby takes its WAL from: follow, cut; and writing the files anew.
  */
+#include "pgctl/local/action/follow_uv.h"
+
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,7 +11,20 @@
 #include "base/clock_sys.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/remote_uv.h"
+#include "pgctl/local/action/start_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/missing_uv.h"
+#include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/monitor/pause_uv.h"
+#include "pgctl/local/priority_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/record.h"
 
@@ -19,6 +34,12 @@
 /* A server that has run for long may ignore reloads because of a typing error. Then a new receiver
  * comes after wal_retrieve_retry_interval, which we set to half a second. */
 #define CUT_QUIET_LOCKED (700 / LOCAL_POLL_MS)
+
+/* The last CUT. */
+struct follow {
+    pid_t cut_receiver; /* The one that ran when the last CUT began. */
+};
+LOCAL_STATE(follow);
 
 /* --- Follow. --- */
 
@@ -104,10 +125,10 @@ static void follow(struct local *local)
      * same server, the receiver may have connected again already, and it stays.
      */
     if (!local->following || !same_server(&local->upstream, upstream)) {
-        local->stale_receiver = local->memory.receiver_pid;
+        local->start.stale_receiver = local->up.memory.receiver_pid;
         missing_forget(local);
     }
-    if (local->sync.wanted.holds) {
+    if (local->sync.holds) {
         local_raise_priority(local); /* Commits may wait for this standby. */
     }
     local->upstream = *upstream;
@@ -152,7 +173,7 @@ static void on_cut_done(struct local *local)
     local->facts.receiver_running = false;
     local->facts.receiver_state[0] = '\0';
     local->conninfo_in_files = false;
-    local->memory.conninfo_in_effect = false;
+    local->up.memory.conninfo_in_effect = false;
     local->facts.conninfo_set = false;
     local_finish(local, PG_RESULT_OK, local->facts.position, "%s", "");
 }
@@ -210,7 +231,7 @@ static bool kill_what_hangs(const struct local *local)
         proc_is_stopped(server) ? server : proc_find_child(server, "walreceiver", NULL);
 
     /* A receiver that ends, and comes back again and again, has another pid by now. */
-    return (pid == server || pid == local->cut_receiver) && !proc_waits_for_disk(pid) &&
+    return (pid == server || pid == local->follow->cut_receiver) && !proc_waits_for_disk(pid) &&
            proc_signal(pid, SIGKILL);
 }
 
@@ -223,9 +244,9 @@ static void give_up_cut(struct local *local, const char *why)
 
 static void look_for_receiver(struct local *local)
 {
-    const uint32_t wanted = watch_is_up(local) ? CUT_QUIET
-                            : local->is_locked ? CUT_QUIET_LOCKED
-                                               : CUT_QUIET_BLIND;
+    const uint32_t wanted = watch_is_up(local)    ? CUT_QUIET
+                            : local->up.is_locked ? CUT_QUIET_LOCKED
+                                                  : CUT_QUIET_BLIND;
 
     if (local->status.server_pid == 0) {
         on_cut_done(local);
@@ -278,7 +299,8 @@ static void after_cut_files(struct local *local, struct job *job)
 {
     (void)job;
     local->step_ms = clock_boot_ms();
-    local->cut_receiver = proc_find_child((pid_t)local->status.server_pid, "walreceiver", NULL);
+    local->follow->cut_receiver =
+        proc_find_child((pid_t)local->status.server_pid, "walreceiver", NULL);
     edits_reload(local);
     if (watch_is_up(local)) {
         ask_settings(local);
@@ -295,7 +317,7 @@ void action_cut(struct local *local)
     mute_forget(local);
     local->following = false;
     local->cut = true;
-    local->hurry = local->action.hurries;
+    local->awaits.hurry = local->action.hurries;
     if (local->facts.data != PG_DATA_VALID) {
         local_ok(local); /* There is nothing that could stream. */
         return;

@@ -4,12 +4,17 @@
  * While it is left to them, the guard has no deadline for it, and the data directory has no
  * standby.signal. So whoever stops PostgreSQL and starts it again has a primary again.
  */
+#include "pgctl/local/action/free_uv.h"
+
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/listen_sys.h"
 
 #define FOUND_POLL_MS 20

@@ -1,6 +1,8 @@
 /*
  * The first data directory of a cluster, and the roles in it.
  */
+#include "pgctl/local/action/initdb_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +13,13 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "conf/hba.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/clone_uv.h"
+#include "pgctl/local/action/recover_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
 
@@ -41,8 +49,8 @@ static void finish_if_it_starts(struct local *local)
     if (check_holds_up(local, finish_if_it_starts)) {
         return;
     }
-    if (local->check.stuck[0] != '\0') {
-        local_fail(local, "the new cluster would not start: %s", local->check.stuck);
+    if (local->check->stuck[0] != '\0') {
+        local_fail(local, "the new cluster would not start: %s", local->check->stuck);
         return;
     }
     job = job_new(local, work_finish, after_finish);

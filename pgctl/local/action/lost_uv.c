@@ -5,6 +5,8 @@
  * Nothing here keeps a node from coming back. What fails is said in the log, and the action goes
  * on.
  */
+#include "pgctl/local/action/lost_uv.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,17 +16,27 @@
 #include "base/log.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/lost.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/step_uv.h"
 
 /* pg_waldump reads some 500 MB/s. */
 #define DUMP_LIMIT_MS 60000
 
+/* The reports of lost transactions. */
+struct lost {
+    struct pg_lost_wal reports[PG_LOST_MAX]; /* See lost_uv.c. */
+    uint32_t count;
+    struct files_lost wal; /* What the running action keeps. */
+};
+LOCAL_STATE(lost);
+
 static void go_on(struct local *local)
 {
-    local_step *next = local->lost_next;
+    local_step *next = local->awaits.lost_next;
 
     ASSERT(next != NULL);
-    local->lost_next = NULL;
+    local->awaits.lost_next = NULL;
     step_tell(local, "");
     next(local);
 }
@@ -44,8 +56,8 @@ static void after_list(struct local *local, struct job *job)
 {
     struct list_args *args = job_args(job, sizeof *args);
 
-    local->lost_count = args->lost_count;
-    memcpy(local->lost, args->lost_reports, sizeof local->lost);
+    local->lost->count = args->lost_count;
+    memcpy(local->lost->reports, args->lost_reports, sizeof local->lost->reports);
 }
 
 static enum status work_list(struct job *job, struct err *err)
@@ -120,11 +132,11 @@ static void dump(struct local *local);
 static void after_dump(struct local *local, const struct run_result *result)
 {
     const bool has_failed = !run_succeeded(result);
-    const bool is_first = !local->lost_wal.is_unlisted;
+    const bool is_first = !local->lost->wal.is_unlisted;
     struct job *job;
     struct finish_args *args;
 
-    local->lost_wal.is_unlisted = has_failed;
+    local->lost->wal.is_unlisted = has_failed;
     if (has_failed && is_first && !result->timed_out) {
         dump(local); /* The kernel may have killed it for want of memory. */
         return;
@@ -135,13 +147,13 @@ static void after_dump(struct local *local, const struct run_result *result)
     job = job_new(local, work_finish, after_finish);
     args = job_args(job, sizeof *args);
     job->may_fail = true;
-    args->lost_wal = local->lost_wal;
+    args->lost_wal = local->lost->wal;
     job_submit_action(job);
 }
 
 static void dump(struct local *local)
 {
-    const struct files_lost *lost = &local->lost_wal;
+    const struct files_lost *lost = &local->lost->wal;
     const uint64_t begin_lsn =
         lost->report.from_lsn > lost->first_lsn ? lost->report.from_lsn : lost->first_lsn;
     char first[WAL_SEGMENT_NAME_SIZE];
@@ -182,7 +194,7 @@ static void after_begin(struct local *local, struct job *job)
     struct begin_args *args = job_args(job, sizeof *args);
     const struct pg_lost_wal *report = &args->lost_wal.report;
 
-    local->lost_wal = args->lost_wal;
+    local->lost->wal = args->lost_wal;
     if (job->status == STATUS_NOT_FOUND && report->timeline > 1) { /* Some numbers are skipped. */
         copy_up_to(
             local, (struct pg_position){.timeline = report->timeline - 1, .lsn = report->to_lsn});
@@ -196,8 +208,9 @@ static void after_begin(struct local *local, struct job *job)
 /* A rewind that failed is tried again, with the same WAL. */
 static bool is_reported(const struct local *local, uint32_t timeline, uint64_t from_lsn)
 {
-    for (uint32_t i = 0; i < local->lost_count; i++) {
-        if (local->lost[i].timeline == timeline && local->lost[i].from_lsn == from_lsn) {
+    for (uint32_t i = 0; i < local->lost->count; i++) {
+        if (local->lost->reports[i].timeline == timeline &&
+            local->lost->reports[i].from_lsn == from_lsn) {
             return true;
         }
     }
@@ -277,8 +290,8 @@ void lost_keep(struct local *local, local_step *next)
     struct job *job;
     struct history_args *args;
 
-    ASSERT(local->busy && local->lost_next == NULL);
-    local->lost_next = next;
+    ASSERT(local->busy && local->awaits.lost_next == NULL);
+    local->awaits.lost_next = next;
     if (!was_promoted(local)) {
         copy_up_to(local, local->facts.wal_end);
         return;
@@ -292,6 +305,6 @@ void lost_keep(struct local *local, local_step *next)
 
 const struct pg_lost_wal *local_lost(const struct local *local, uint32_t *count)
 {
-    *count = local->lost_count;
-    return local->lost;
+    *count = local->lost->count;
+    return local->lost->reports;
 }

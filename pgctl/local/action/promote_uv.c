@@ -6,6 +6,8 @@
  * unless there is replay to be hurried along by them, or an archive, which a promotion would ask
  * for more. An upstream that is still in them ends with the promotion.
  */
+#include "pgctl/local/action/promote_uv.h"
+
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,7 +20,22 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/start_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/monitor/checkpoint_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/held_uv.h"
+#include "pgctl/local/monitor/high_water_uv.h"
+#include "pgctl/local/monitor/keep_out_uv.h"
+#include "pgctl/local/monitor/pause_uv.h"
+#include "pgctl/local/monitor/replay_uv.h"
+#include "pgctl/local/priority_uv.h"
+#include "pgctl/local/slots/logical_promote_uv.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/version.h"
 
@@ -30,6 +47,13 @@
 #define GUARD_MS       5000 /* A guard that has not answered by then hangs. */
 
 #define USUAL_SEGMENT_BYTES (UINT64_C(16) << 20)
+
+/* What a promotion and its aftermath wait for. */
+struct promotion {
+    uint64_t skipped_ms;   /* When skipped timelines were last looked at; 0: not yet. */
+    uint64_t promised_lsn; /* Replay has to get here: to the last whole record that was received. */
+};
+LOCAL_STATE(promotion);
 
 bool promote_is_under_way(const struct local *local)
 {
@@ -53,7 +77,7 @@ static void write_role_files(struct local *local)
     struct err err;
     struct job *job;
 
-    local->hurry = false;
+    local->awaits.hurry = false;
     job = local_conf_job(local, after_role_files, &err);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_PRIMARY;
@@ -91,9 +115,9 @@ static void on_position(struct local *local, const struct sql_result *result)
     local->facts.position = position;
     local_raise_priority(local); /* The standbys come now. */
     write_role_files(local);
-    local->slots_ms = local->logical.ended_ms = 0; /* The others' slots, at once. */
-    local->skipped_ms = 0;
-    local->logical.promoted_ms = clock_boot_ms();
+    local->slots_ms = local->logical->ended_ms = 0; /* The others' slots, at once. */
+    local->promotion->skipped_ms = 0;
+    local->logical->promoted_ms = clock_boot_ms();
     checkpoint_after_promotion(local);
     local_finish(local, PG_RESULT_OK, position, "%s", "");
 }
@@ -188,8 +212,8 @@ static bool may_be_passed(const struct local *local)
 
 bool promote_hold_writes(struct local *local)
 {
-    local->holds_writes = may_be_passed(local);
-    return local->holds_writes;
+    local->awaits.holds_writes = may_be_passed(local);
+    return local->awaits.holds_writes;
 }
 
 /*
@@ -204,7 +228,7 @@ uint32_t promote_count_skipped(const struct local *local)
     const uint64_t own_lsn = local->facts.position.lsn;
     const uint64_t passed_lsn = u64_max(own_lsn, local->action.passed_lsn) + segment_bytes / 4;
     /* The primary of a cluster that has just come to pgbaton only goes on. */
-    const bool goes_on = local->record.marker_epoch == 0 && !local->holds_writes;
+    const bool goes_on = local->record.marker_epoch == 0 && !local->awaits.holds_writes;
 
     return goes_on || !may_be_passed(local)
                ? 0
@@ -233,11 +257,11 @@ static void release_writes(struct local *local)
     struct err err;
     struct job *job;
 
-    if (!keep_out_end(local) && !local->holds_writes) {
+    if (!keep_out_end(local) && !local->awaits.holds_writes) {
         write_marker(local);
         return;
     }
-    local->holds_writes = false;
+    local->awaits.holds_writes = false;
     job = local_conf_job(local, after_release, &err);
     job->work = work_release;
     step_files(local, job, &err);
@@ -311,11 +335,11 @@ void promote_archive_skipped(struct local *local)
     struct job *job;
     struct archive_args *args;
 
-    if (!local->facts.writable ||
-        (local->skipped_ms != 0 && time_since(now_ms, local->skipped_ms) < ARCHIVE_MS)) {
+    if (!local->facts.writable || (local->promotion->skipped_ms != 0 &&
+                                   time_since(now_ms, local->promotion->skipped_ms) < ARCHIVE_MS)) {
         return;
     }
-    local->skipped_ms = now_ms;
+    local->promotion->skipped_ms = now_ms;
     job = job_new(local, work_archive, after_archive);
     args = job_args(job, sizeof *args);
     args->timelines.own = local->facts.position.timeline;
@@ -390,7 +414,7 @@ static void on_recovery(struct local *local, const struct sql_result *result)
         return;
     }
     wake_replay(local);
-    if (time_since(clock_boot_ms(), local->replay.freed_ms) >= STANDSTILL_MS) {
+    if (replay_unfreed_ms(local) >= STANDSTILL_MS) {
         replay_free(local, ask_recovery); /* There may have been more to replay. */
         return;
     }
@@ -445,20 +469,21 @@ static enum status work_promote(struct job *job, struct err *err)
 static void signal_promote(struct local *local, struct job *job)
 {
     (void)job;
-    local->step_ms = local->replay.freed_ms = clock_boot_ms();
+    local->step_ms = clock_boot_ms();
+    replay_begin_promotion(local);
     local->unprotected = true;
     if (!proc_signal((pid_t)local->status.server_pid, SIGUSR1)) {
         local_fail(local, "PostgreSQL is gone");
         return;
     }
-    local->checkpoint_due = true;
+    local->start.checkpoint_due = true;
     step_poll(local, ASK_MS, ask_recovery);
 }
 
 static void on_armed(struct local *local, const struct guard_refused *refused)
 {
     const uint64_t promised_lsn =
-        local->last_replayed < local->promised_lsn ? local->promised_lsn : 0;
+        local->last_replayed < local->promotion->promised_lsn ? local->promotion->promised_lsn : 0;
     struct job *job;
     struct promote_args *args;
 
@@ -503,7 +528,7 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
  * nobody promotes the server any more. */
 static void await_armed(struct local *local)
 {
-    if (local->guard_request == 0) {
+    if (local->awaits.guard_request == 0) {
         return;
     }
     if (time_since(clock_boot_ms(), local->step_ms) < GUARD_MS) {
@@ -563,7 +588,7 @@ static void after_find_whole(struct local *local, struct job *job)
     if (job->status != STATUS_OK) {
         log_warning("the last WAL that this node has received cannot be read: %s", job->err.text);
     }
-    local->promised_lsn = replay_found_whole(job);
+    local->promotion->promised_lsn = replay_found_whole(job);
     ask_replay(local);
 }
 
@@ -576,7 +601,8 @@ static bool find_promised(struct local *local, uint64_t received, uint64_t repla
         return true;
     }
     local->promised_for_lsn = received;
-    job = replay_find_whole(local, received, replayed, &local->promised_lsn, after_find_whole);
+    job = replay_find_whole(
+        local, received, replayed, &local->promotion->promised_lsn, after_find_whole);
     if (job != NULL) {
         job->may_fail = true;
         job_submit_action(job);
@@ -614,12 +640,13 @@ static void on_replay(struct local *local, const struct sql_result *result)
         local->last_replayed = 0; /* Its standstill counts from when it goes on. */
         pause_end(local, ask_replay);
     } else if (
-        !local->hurry && (replayed < received || text_equal(sql_cell(result, 0, 2), "t") ||
-                          promote_reads_rest(local) || local->holds_writes ||
-                          pgparams_primary_is_serializable(&local->pg))) {
+        !local->awaits.hurry && (replayed < received || text_equal(sql_cell(result, 0, 2), "t") ||
+                                 promote_reads_rest(local) || local->awaits.holds_writes ||
+                                 pgparams_primary_is_serializable(&local->pg))) {
         write_hurry_files(local);
     } else if (
-        replayed < local->promised_lsn && time_since(now_ms, local->step_ms) < STANDSTILL_MS) {
+        replayed < local->promotion->promised_lsn &&
+        time_since(now_ms, local->step_ms) < STANDSTILL_MS) {
         step_poll(local, REPLAY_POLL_MS, ask_replay);
     } else if (replayed < received && text_equal(sql_cell(result, 0, 4), "t")) {
         local->step_ms = now_ms;
@@ -665,7 +692,7 @@ static void write_hurry_files(struct local *local)
     struct err err;
     struct job *job;
 
-    local->hurry = true;
+    local->awaits.hurry = true;
     job = local_conf_job(local, after_hurry_files, &err);
     step_files(local, job, &err);
 }
@@ -694,7 +721,7 @@ static void promote_mute(struct local *local)
 void action_promote(struct local *local)
 {
     local_raise_priority(local);
-    local->promised_lsn = local->promised_for_lsn = local->kept_lsn = 0;
+    local->promotion->promised_lsn = local->promised_for_lsn = local->kept_lsn = 0;
     local->was_mute = local->facts.mute;
     if (local->was_mute) {
         promote_mute(local);

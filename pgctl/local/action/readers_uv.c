@@ -13,8 +13,11 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "pgctl/local/action/stop_uv.h"
 #include "pgctl/local/sessions_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 /* The stop looks five times a second, and a sender with full buffers needs two signals. So no
@@ -46,7 +49,7 @@ static bool must_get_all(const struct local *local, const char *name, const char
 static void on_senders(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct stop *stop = &local->stop;
+    struct stop *stop = local->stop;
 
     if (result->failure != SQL_FAILURE_NONE || !local->busy ||
         local->action.kind != PG_ACTION_STOP) {
@@ -74,7 +77,7 @@ bool readers_ask(struct local *local)
 
 bool readers_await_answer(const struct local *local)
 {
-    return !local->stop.knows_senders && watch_is_up(local) &&
+    return !local->stop->knows_senders && watch_is_up(local) &&
            time_since(clock_boot_ms(), local->step_ms) < ANSWER_MS;
 }
 
@@ -106,7 +109,7 @@ static void end_reader(void *context, pid_t pid, const char *title)
 
 void readers_end(struct local *local)
 {
-    struct stop *stop = &local->stop;
+    struct stop *stop = local->stop;
 
     if (stop->mode == GUARD_STOP_FAST && (stop->knows_senders || !sessions_have_no_titles(local)) &&
         time_since(clock_boot_ms(), stop->asked_ms) >= READERS_MS) {

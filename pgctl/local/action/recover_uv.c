@@ -10,6 +10,8 @@
  * stay a standby on the timeline of its WAL. So the target is one that no WAL has, and PostgreSQL
  * ends with an error when it has replayed everything.
  */
+#include "pgctl/local/action/recover_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +19,13 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
+#include "pgctl/local/step_uv.h"
 
 /* Ends the server when it has recovered, and lets us hear how it ended. The shell runs it beside
  * itself, so a signal for the shell has to be passed on. */
@@ -28,6 +36,15 @@
 
 #define NO_TARGET  "pgbaton: the end of the archive"
 #define AT_THE_END "recovery ended before configured recovery target was reached"
+
+/* The recovery of a restored backup. */
+struct recovery {
+    local_step *recovered;   /* The action's; called when a restored backup is recovered. */
+    const struct node *conf; /* Of the settings, for this; NULL: the backup's own. */
+    bool to_end;             /* To the end of the archive, see recover_all(). */
+    bool backup_restores;    /* The files of the backup have a restore_command. */
+};
+LOCAL_STATE(recovery);
 
 static const char *const targets[] = {"recovery_target",      "recovery_target_lsn",
                                       "recovery_target_name", "recovery_target_time",
@@ -51,14 +68,15 @@ static void after_look(struct local *local, struct job *job)
     struct look_args *args = job_args(job, sizeof *args);
 
     watch_look_done(local, &args->look);
-    local->control_mtime_ns = args->look.control_mtime_ns;
-    local->measured = local->recovered;
+    local->up.control_mtime_ns = args->look.control_mtime_ns;
+    local->awaits.measured = local->recovery->recovered;
     measure_start(local);
 }
 
 static bool has_recovered(const struct local *local, const struct run_result *result)
 {
-    return local->recovers_all ? strstr(result->errors, AT_THE_END) != NULL : run_succeeded(result);
+    return local->recovery->to_end ? strstr(result->errors, AT_THE_END) != NULL
+                                   : run_succeeded(result);
 }
 
 static void after_recovery(struct local *local, const struct run_result *result)
@@ -107,7 +125,7 @@ static void add_archive(struct local *local, struct run_spec *spec)
 {
     char *command = archive_find_restore(local);
 
-    if (command != NULL || !local->backup_restores) {
+    if (command != NULL || !local->recovery->backup_restores) {
         run_spec_arg(spec, "--restore_command=%s", command != NULL ? command : "false");
     }
     free(command);
@@ -135,7 +153,7 @@ static void run_server(struct local *local, struct job *job)
     (void)job;
     log_info(
         "recovering the restored backup to %s; this may take long",
-        local->recovers_all ? "the end of the archive" : "its target");
+        local->recovery->to_end ? "the end of the archive" : "its target");
     text_copy_cut(
         local->facts.progress, sizeof local->facts.progress, "recovering the restored backup");
     local_flush(local);
@@ -156,12 +174,12 @@ static void run_server(struct local *local, struct job *job)
     for (size_t i = 0; i < ARRAY_SIZE(fixed); i++) {
         run_spec_arg(&spec, "%s", fixed[i]);
     }
-    if (local->recovers_all) {
+    if (local->recovery->to_end) {
         add_archive(local, &spec);
         clear_targets(NULL, &spec);
         run_spec_arg(&spec, "--recovery_target_name=%s", NO_TARGET);
-    } else if (local->recovery_conf != NULL) {
-        add_settings(local->recovery_conf, &spec);
+    } else if (local->recovery->conf != NULL) {
+        add_settings(local->recovery->conf, &spec);
     }
     step_run(local, &spec, after_recovery);
 }
@@ -175,16 +193,16 @@ static enum status work_prepare(struct job *job, struct err *err)
 
 void recover_begin(struct local *local, const struct node *settings, local_step *next)
 {
-    local->recovers_all = false;
-    local->recovery_conf = settings;
-    local->recovered = next;
+    local->recovery->to_end = false;
+    local->recovery->conf = settings;
+    local->recovery->recovered = next;
     job_submit_action(job_new(local, work_prepare, run_server));
 }
 
 void recover_all(struct local *local, bool restores, local_step *next)
 {
-    local->recovers_all = true;
-    local->backup_restores = restores;
-    local->recovered = next;
+    local->recovery->to_end = true;
+    local->recovery->backup_restores = restores;
+    local->recovery->recovered = next;
     job_submit_action(job_new(local, work_prepare, run_server));
 }

@@ -8,6 +8,8 @@
  * No grant of ours says which WAL that server has. So before a standby follows it, or follows a
  * standby of it, the server is asked for the history of its timeline.
  */
+#include "pgctl/local/action/remote_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +20,8 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/step_uv.h"
 #include "pgctl/version.h"
 
 #define WAL_MS 3000 /* A standby on a busy disk has written some WAL by then. */

@@ -8,6 +8,8 @@
  * cloned. The mark is outside of the directory. The record in it is replaced by that of the source
  * early. The files of this node wait outside too, see files_own_sys.c.
  */
+#include "pgctl/local/action/rewind_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,12 +24,29 @@
 #include "pgctl/format/history.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/local/action/clone_uv.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/lost_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/version.h"
 
 #define CHECKPOINT_WAIT_MS 120000
 #define CHECKPOINT_POLL_MS 250
 #define UNDO_AGAIN_MS      1000
+
+/* The rewind that is under way. */
+struct rewind {
+    struct pg_record old_record; /* Before a rewind or clone. */
+    bool recovered;              /* Recovery before it has written a checkpoint of its own. */
+    uint32_t timeline;           /* That recovery has to end on this timeline. */
+    char failed[256];            /* Why it ended before. */
+};
+LOCAL_STATE(rewind);
 
 const struct conf_user *action_rewind_user(const struct local *local)
 {
@@ -112,9 +131,9 @@ static void finish_rewind(struct local *local, bool has_rewound)
     args->shape = archive_shape(local);
     args->timelines.next = local->remote_timeline;
     args->is_foreign = local->action.upstream.remote;
-    job->record = local->old_record;
+    job->record = local->rewind->old_record;
     /* The checkpoint of the recovery before it is still there, and nobody else has it. */
-    job->record.forked = job->record.forked || (local->rewind_recovered && !has_rewound);
+    job->record.forked = job->record.forked || (local->rewind->recovered && !has_rewound);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_STANDBY;
     step_files(local, job, &err);
@@ -153,7 +172,7 @@ static void after_check(struct local *local, struct job *job)
         finish_rewind(local, true);
     } else if (is_before) { /* The directory is still whole. */
         local->facts.no_rewind_epoch = job->status == STATUS_REFUSED ? local->action.epoch : 0;
-        text_copy_cut(local->rewind_failed, sizeof local->rewind_failed, job->err.text);
+        text_copy_cut(local->rewind->failed, sizeof local->rewind->failed, job->err.text);
         undo(local);
     } else {
         give_up_for_clone(local, job->err.text);
@@ -208,14 +227,14 @@ static void refuse(struct local *local, const char *what, const char *why)
 static void after_question(struct local *local, const struct sql_result *result)
 {
     if (local->facts.no_rewind_epoch != 0) {
-        local_fail(local, "it needs a clone after all: %.120s", local->rewind_failed);
+        local_fail(local, "it needs a clone after all: %.120s", local->rewind->failed);
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {
         local_fail(local, "pg_rewind lost its source: %s", result->text);
         return;
     }
-    refuse(local, "pg_rewind could not begin", local->rewind_failed);
+    refuse(local, "pg_rewind could not begin", local->rewind->failed);
 }
 
 static enum status work_undo(struct job *job, struct err *err)
@@ -234,7 +253,7 @@ static void after_undo(struct local *local, struct job *job)
         return;
     }
     local->rewind_has_marked = false;
-    log_info("pg_rewind wrote nothing: %s", local->rewind_failed);
+    log_info("pg_rewind wrote nothing: %s", local->rewind->failed);
     step_sql(local, local->work, "SELECT 1", LOCAL_QUERY_MS, after_question);
 }
 
@@ -248,7 +267,7 @@ static void undo(struct local *local)
 
 static void after_rewind(struct local *local, const struct run_result *result)
 {
-    char *why = local->rewind_failed;
+    char *why = local->rewind->failed;
 
     if (run_succeeded(result) && strstr(result->errors, "no rewind required") != NULL) {
         finish_rewind(local, false);
@@ -258,7 +277,7 @@ static void after_rewind(struct local *local, const struct run_result *result)
         check_file_copies(local, 0);
         return;
     }
-    run_explain(result, why, sizeof local->rewind_failed);
+    run_explain(result, why, sizeof local->rewind->failed);
     if (local->rewind_writes) {
         local->facts.data = PG_DATA_PARTIAL;
         local_fail(local, "pg_rewind failed: %s", why);
@@ -370,7 +389,7 @@ static void prepare(struct local *local)
 
     local->following = false;
     local->cut = true;
-    local->old_record = local->record;
+    local->rewind->old_record = local->record;
     local->rewind_restores = true; /* So the command is in the files, where pg_rewind looks. */
     job = local_conf_job(local, after_prepare, &err);
     args = job_args(job, sizeof *args);
@@ -416,7 +435,7 @@ static void after_control(struct local *local, const struct run_result *result)
 
     if (!run_succeeded(result) || controldata_parse(result->output, &control, &err) != STATUS_OK) {
         local_fail(local, "pg_controldata does not tell where the recovery before pg_rewind ended");
-    } else if (control.timeline < local->rewind_timeline) {
+    } else if (control.timeline < local->rewind->timeline) {
         job_submit_action(job_new(local, work_spoil, after_spoil));
     } else {
         prepare(local);
@@ -491,8 +510,8 @@ static void recover(struct local *local)
         return;
     }
     local->following = false;
-    local->rewind_recovered = true;
-    local->rewind_timeline = own_timeline(local);
+    local->rewind->recovered = true;
+    local->rewind->timeline = own_timeline(local);
     job = job_new(local, work_record, begin_recovery);
     job->record = local->record;
     job->record.forked = job->record.forked || !measure_was_primary(local);
@@ -538,7 +557,7 @@ static void on_history(struct local *local, const struct sql_result *result)
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
         /* pg_rewind reads this file in the same way. */
-        text_copy_cut(local->rewind_failed, sizeof local->rewind_failed, result->text);
+        text_copy_cut(local->rewind->failed, sizeof local->rewind->failed, result->text);
         step_sql(local, local->work, "SELECT 1", LOCAL_QUERY_MS, after_question);
         return;
     }
@@ -652,7 +671,7 @@ static void keep_lost(struct local *local)
 
 void action_rewind(struct local *local)
 {
-    local->rewind_restores = local->rewind_recovered = local->rewind_has_marked = false;
+    local->rewind_restores = local->rewind->recovered = local->rewind_has_marked = false;
     local->facts.no_rewind_epoch = 0;
     if (!watch_is_gone(local)) {
         local_fail(local, "PostgreSQL is %s, cannot rewind", pg_run_name(local->facts.run));

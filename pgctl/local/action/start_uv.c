@@ -4,6 +4,8 @@
  * Control file known, files written, guard asked, then waiting for connections. A writable
  * start ends with the marker, see promote_uv.c.
  */
+#include "pgctl/local/action/start_uv.h"
+
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,7 +20,20 @@
 #include "base/time.h"
 #include "pgctl/format/ended.h"
 #include "pgctl/format/settings.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/failed_uv.h"
+#include "pgctl/local/action/follow_uv.h"
+#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/action/recover_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/guard_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/slots/logical_promote_uv.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/listen_sys.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/version.h"
@@ -363,7 +378,7 @@ static void plan_cut_record(const struct local *local, struct job *job)
     struct prepare_args *args = job_args(job, sizeof *args);
     const struct pg_position end = local->facts.wal_end;
 
-    if (!is_writable_start(local) && end.lsn != 0 && end.lsn == local->measure.cut_off_lsn &&
+    if (!is_writable_start(local) && end.lsn != 0 && end.lsn == local->measure->cut_off_lsn &&
         local->record.follow_timeline > end.timeline) {
         args->piece = (struct files_piece){
             .at = {.timeline = end.timeline, .lsn = wal_record_begin(end.lsn, args->shape)},
@@ -392,7 +407,7 @@ static void write_files(struct local *local)
     }
     local->following = false;
     local->cut = true;
-    local->first_sync_id = local->sync.wanted.id;
+    local->first_sync_id = local->sync.id;
     if (is_writable_start(local)) {
         (void)promote_hold_writes(local);
     }
@@ -446,7 +461,7 @@ static void begin_start(struct local *local)
     } else if (local->control_known) {
         measure_confirm(local, write_files);
     } else {
-        local->measured = write_files;
+        local->awaits.measured = write_files;
         measure_start(local);
     }
 }

@@ -9,6 +9,8 @@
  * the shutdown checkpoint from beginning, so we end it earlier. We wait for every process that
  * still sends, because its standby must get all WAL. For other readers see readers_uv.c.
  */
+#include "pgctl/local/action/stop_uv.h"
+
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,10 +21,24 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/action/drain_uv.h"
+#include "pgctl/local/action/remote_uv.h"
+#include "pgctl/local/check_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/monitor/backlog_uv.h"
+#include "pgctl/local/monitor/checkpoint_uv.h"
+#include "pgctl/local/monitor/held_uv.h"
+#include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/sessions_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/version.h"
+
+LOCAL_STATE(stop);
 
 #define LOOK_EVERY_MS 200
 
@@ -57,7 +73,7 @@ static void measure_end(struct local *local)
         local_ok(local);
         return;
     }
-    local->measured = report;
+    local->awaits.measured = report;
     measure_start(local);
 }
 
@@ -65,8 +81,8 @@ static void measure_end(struct local *local)
 
 static bool is_shut_down(const struct local *local)
 {
-    return local->stop.state == CONTROL_STATE_SHUT_DOWN ||
-           local->stop.state == CONTROL_STATE_SHUT_DOWN_IN_RECOVERY;
+    return local->stop->state == CONTROL_STATE_SHUT_DOWN ||
+           local->stop->state == CONTROL_STATE_SHUT_DOWN_IN_RECOVERY;
 }
 
 static void hash_title(void *context, pid_t pid, const char *title)
@@ -119,9 +135,9 @@ static void note_movement(struct local *local)
 
     proc_each_child(server, "walsender", no_titles ? hash_work : hash_sender, &progress);
     proc_each_child(server, "archiver", no_titles ? hash_work : hash_title, &progress);
-    if (progress != local->stop.progress) {
-        local->stop.progress = progress;
-        local->stop.moved_ms = clock_boot_ms();
+    if (progress != local->stop->progress) {
+        local->stop->progress = progress;
+        local->stop->moved_ms = clock_boot_ms();
     }
 }
 
@@ -129,7 +145,7 @@ static bool stands_still(const struct local *local, uint64_t usual_ms)
 {
     const bool is_demoted = local->dynamic.standby_cluster.active && local->facts.writable_start;
 
-    return time_since(clock_boot_ms(), local->stop.moved_ms) >=
+    return time_since(clock_boot_ms(), local->stop->moved_ms) >=
            (is_demoted ? STUCK_DEMOTION_MS : usual_ms);
 }
 
@@ -153,7 +169,7 @@ static void end_hung_senders(struct local *local)
 {
     if (!is_shut_down(local) && stands_still(local, STUCK_MS) && !sessions_have_no_titles(local)) {
         proc_each_child((pid_t)local->status.server_pid, "walsender", end_if_behind, local);
-        local->stop.moved_ms = clock_boot_ms();
+        local->stop->moved_ms = clock_boot_ms();
     }
 }
 
@@ -176,7 +192,7 @@ static bool waits_for_session(struct local *local)
             ? 0
             : proc_end_clients((pid_t)local->status.server_pid, local->conf->scope, "");
 
-    return held_is_deaf(&local->held.told, first);
+    return sessions_is_deaf(&local->held->told, first);
 }
 
 static bool is_stuck(const struct local *local)
@@ -191,16 +207,16 @@ static bool is_stuck(const struct local *local)
 static bool is_frozen_standby(const struct local *local)
 {
     return local->facts.in_recovery && proc_is_stopped((pid_t)local->status.server_pid) &&
-           time_since(clock_boot_ms(), local->stop.asked_ms) >= FROZEN_MS;
+           time_since(clock_boot_ms(), local->stop->asked_ms) >= FROZEN_MS;
 }
 
 /* Whether a fast stop is to be made a harder one now. */
 static bool wants_pressing(struct local *local)
 {
-    struct stop *stop = &local->stop;
+    struct stop *stop = local->stop;
 
     /* Before a start is through the control file says what it said before that start. */
-    if (local->action.stop != PG_STOP_FAST || !local->was_up) {
+    if (local->action.stop != PG_STOP_FAST || !local->up.was_up) {
         return false;
     }
     if (stop->mode == GUARD_STOP_FAST && is_stuck(local)) {
@@ -213,7 +229,7 @@ static bool wants_pressing(struct local *local)
     } else if (stop->mode == GUARD_STOP_FAST && waits_for_session(local)) {
         log_warning(
             "a session does not end, so PostgreSQL is ended without it: pid=%ld",
-            (long)local->held.told.pid);
+            (long)local->held->told.pid);
         stop->mode = GUARD_STOP_IMMEDIATE;
     } else if (
         stop->mode == GUARD_STOP_IMMEDIATE &&
@@ -230,9 +246,9 @@ static bool wants_pressing(struct local *local)
 /* The control file was read since the stop began. */
 static void note_state(struct local *local)
 {
-    if (local->control_known && local->control.state != local->stop.state) {
-        local->stop.state = local->control.state;
-        local->stop.moved_ms = clock_boot_ms();
+    if (local->control_known && local->control.state != local->stop->state) {
+        local->stop->state = local->control.state;
+        local->stop->moved_ms = clock_boot_ms();
     }
 }
 
@@ -246,14 +262,14 @@ static void wait_until_gone(struct local *local)
     }
     if (time_since(clock_boot_ms(), local->step_ms) >= LOOK_EVERY_MS) {
         local->step_ms = clock_boot_ms();
-        local->measured = note_state;
+        local->awaits.measured = note_state;
         measure_start(local);
         note_movement(local);
         end_hung_senders(local);
         readers_end(local);
         end_forgotten_writer(local);
         if (wants_pressing(local)) {
-            step_guard(local, guard_client_stop(&local->guard, local->stop.mode), on_stopping);
+            step_guard(local, guard_client_stop(&local->guard, local->stop->mode), on_stopping);
             return;
         }
     }
@@ -297,7 +313,7 @@ static void kill_child(void *context, pid_t pid)
 /* The postmaster may be stopped or dead too. Its sessions then become children of the guard. */
 static void kill_without_guard(struct local *local)
 {
-    if (local->guard_request != 0) {
+    if (local->awaits.guard_request != 0) {
         proc_each_newest((pid_t)local->status.guard_pid, UINT32_MAX, kill_child, NULL);
         step_poll(local, GUARD_PATIENCE_MS, kill_without_guard);
     }
@@ -307,10 +323,10 @@ static void kill_without_guard(struct local *local)
  * is late, and another node is the primary already. */
 static void end_without_guard(struct local *local)
 {
-    if (local->guard_request == 0) {
+    if (local->awaits.guard_request == 0) {
         return;
     }
-    if (time_since(clock_boot_ms(), local->stop.asked_ms) < GUARD_PATIENCE_MS) {
+    if (time_since(clock_boot_ms(), local->stop->asked_ms) < GUARD_PATIENCE_MS) {
         step_poll(local, LOCAL_POLL_MS, end_without_guard);
         return;
     }
@@ -321,15 +337,15 @@ static void end_without_guard(struct local *local)
 
 static void ask_guard(struct local *local)
 {
-    local->stop_asked = true;
-    local->stop.mode = guard_mode(local->action.stop);
-    local->stop.asked_ms = local->stop.moved_ms = clock_boot_ms();
+    local->start.stop_asked = true;
+    local->stop->mode = guard_mode(local->action.stop);
+    local->stop->asked_ms = local->stop->moved_ms = clock_boot_ms();
     local->facts.run = PG_RUN_STOPPING;
     local_flush(local);
-    if (local->stop.mode == GUARD_STOP_KILL && local->facts.writable_start) {
+    if (local->stop->mode == GUARD_STOP_KILL && local->facts.writable_start) {
         step_poll(local, GUARD_PATIENCE_MS, end_without_guard);
     }
-    step_guard(local, guard_client_stop(&local->guard, local->stop.mode), on_stopping);
+    step_guard(local, guard_client_stop(&local->guard, local->stop->mode), on_stopping);
 }
 
 static void wait_for_readers(struct local *local)
@@ -421,12 +437,12 @@ void action_stop(struct local *local)
     struct job *job;
 
     checkpoint_cancel(local);
-    local->stop = (struct stop){.knows_senders = false};
+    *local->stop = (struct stop){.knows_senders = false};
     if (watch_is_gone(local)) {
         measure_end(local);
     } else if (local->facts.foreign && local->facts.data == PG_DATA_VALID) {
         /* A service may start it again whenever it ends. The next start has to be ours. */
-        local->stays_closed = true;
+        local->start.stays_closed = true;
         job = job_new(local, work_close, after_close);
         job->may_fail = true;
         job_submit_action(job);
@@ -465,7 +481,7 @@ static void begin_checkpoint(struct local *local)
     checkpoint_cancel(local); /* That of a promotion knows nothing of what was written since. */
     local->why_not[0] = '\0';
     local->has_checkpointed = false;
-    local->checkpointed = after_checkpoint;
+    local->awaits.checkpointed = after_checkpoint;
     checkpoint_begin(local);
 }
 
@@ -654,9 +670,9 @@ static const char *find_lockout(const struct local *local)
     const struct pg_facts *facts = &local->facts;
 
     if (facts->sql_ok) {
-        return local->libraries.locked_out ? facts->problems[PG_PROBLEM_LOGIN] : NULL;
+        return local->libraries->locked_out ? facts->problems[PG_PROBLEM_LOGIN] : NULL;
     }
-    return facts->progress[0] != '\0' && (local->locked_out || local->template_ms != 0)
+    return facts->progress[0] != '\0' && (local->start.locked_out || local->start.template_ms != 0)
                ? facts->progress
                : NULL;
 }
@@ -666,7 +682,7 @@ static void look_at_files(struct local *local)
     const bool restarts = local->action.restarts;
     /* The next primary has the same roles. With a session, the query below tells more. */
     const bool lacks_rights =
-        local->libraries.locked_out && !local->facts.sql_ok && local->watch_up;
+        local->libraries->locked_out && !local->facts.sql_ok && local->watch_up;
     const char *lockout = lacks_rights ? local->facts.problems[PG_PROBLEM_LOGIN]
                           : restarts   ? find_lockout(local)
                                        : NULL;

@@ -5,6 +5,8 @@
  * A standby that gets nothing from its upstream looks into pg_wal again and again. So it replays
  * the tail as if it had received it, and checks each record as always.
  */
+#include "pgctl/local/action/tail_uv.h"
+
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +16,12 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "pgctl/format/tail.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/priority_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 #define WAKE_MS   50
@@ -26,6 +33,17 @@
 #define IDLE_MS    500
 
 #define STANDSTILL_MS 5000 /* Replay that is not asleep, but does not get on either. */
+
+/* The WAL that a standby fetches from the daemon of a dead primary. */
+struct tail {
+    uint64_t next_lsn; /* The next piece begins here; 0: none was asked for yet. */
+    bool waits;        /* For this piece. */
+    bool has_written;
+    uint64_t woken_ms;   /* When replay was last told to look for more. */
+    uint32_t idle_looks; /* Answers to the status query through which replay has slept, ... */
+    uint64_t looked_ms;  /* ... and when the last one came. */
+};
+LOCAL_STATE(tail);
 
 struct read_args {
     struct files_piece piece;
@@ -113,11 +131,11 @@ static void ask(struct local *local)
         .kind = TAIL_QUESTION,
         .system_identifier = local->facts.system_identifier,
         .end = local->action.end,
-        .from_lsn = local->tail.next_lsn,
+        .from_lsn = local->tail->next_lsn,
     };
     uint8_t bytes[TAIL_HEADER_BYTES];
 
-    local->tail.waits = true;
+    local->tail->waits = true;
     tail_put_header(&question, bytes);
     local->events->send(local->owner, local->action.upstream.node, bytes, sizeof bytes);
 }
@@ -132,7 +150,7 @@ static enum status work_write(struct job *job, struct err *err)
 static void note_progress(struct local *local)
 {
     local->step_ms = clock_boot_ms();
-    local->tail.idle_looks = 0;
+    local->tail->idle_looks = 0;
 }
 
 static void after_write(struct local *local, struct job *job)
@@ -140,12 +158,12 @@ static void after_write(struct local *local, struct job *job)
     struct read_args *args = job_args(job, sizeof *args);
 
     note_progress(local);
-    local->tail.next_lsn += args->piece.size_bytes;
-    local->tail.has_written = true;
-    if (local->tail.next_lsn < local->action.end.lsn) {
+    local->tail->next_lsn += args->piece.size_bytes;
+    local->tail->has_written = true;
+    if (local->tail->next_lsn < local->action.end.lsn) {
         ask(local);
     } else {
-        local->tail.woken_ms = 0;
+        local->tail->woken_ms = 0;
         watch_eagerly(local);
     }
     step_poll_now(local);
@@ -154,9 +172,9 @@ static void after_write(struct local *local, struct job *job)
 static bool is_awaited(const struct local *local, uint64_t peer, const struct tail_message *message)
 {
     return local->busy && !local->next_waits && local->action.kind == PG_ACTION_FETCH &&
-           local->tail.waits && peer == local->action.upstream.node &&
+           local->tail->waits && peer == local->action.upstream.node &&
            is_same_end(message->end, local->action.end) &&
-           message->from_lsn == local->tail.next_lsn;
+           message->from_lsn == local->tail->next_lsn;
 }
 
 static void take(struct local *local, const struct tail_message *message)
@@ -164,7 +182,7 @@ static void take(struct local *local, const struct tail_message *message)
     struct job *job;
     struct read_args *args;
 
-    local->tail.waits = false;
+    local->tail->waits = false;
     if (message->size_bytes != tail_piece_bytes(message, local->control.segment_bytes)) {
         local_fail(local, "\"%s\" does not give its last WAL", local->action.upstream.name);
         return;
@@ -182,7 +200,7 @@ static void wake_replay(struct local *local)
     const pid_t receiver = proc_find_child(server, "walreceiver", NULL);
     const pid_t startup = proc_find_child(server, "startup", NULL);
 
-    local->tail.woken_ms = clock_boot_ms();
+    local->tail->woken_ms = clock_boot_ms();
     if (receiver != 0) {
         (void)proc_signal(receiver, SIGTERM); /* It may have ended by itself. */
     }
@@ -195,7 +213,7 @@ static void wake_replay(struct local *local)
 static const char *why_give_up(struct local *local)
 {
     const uint64_t still_ms = time_since(clock_boot_ms(), local->step_ms);
-    struct tail *tail = &local->tail;
+    struct tail *tail = local->tail;
 
     if (!watch_is_up(local)) {
         return "PostgreSQL of this node does not answer any more";
@@ -219,7 +237,7 @@ static void await_replay(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
     const uint64_t now_ms = clock_boot_ms();
-    struct tail *tail = &local->tail;
+    struct tail *tail = local->tail;
     const char *why;
 
     if (facts->position.lsn >= local->action.end.lsn) {
@@ -246,7 +264,7 @@ static void await_replay(struct local *local)
 
 void action_fetch(struct local *local)
 {
-    local->tail = (struct tail){.next_lsn = 0};
+    *local->tail = (struct tail){.next_lsn = 0};
     local_raise_priority(local);
     watch_eagerly(local);
     await_replay(local);

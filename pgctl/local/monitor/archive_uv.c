@@ -6,6 +6,8 @@
  * Two sites may know each other only by an archive. What that needs is here too, and so is the
  * watch over restore_command. It is left out if it hangs, and limited on the way to a new timeline.
  */
+#include "pgctl/local/monitor/archive_uv.h"
+
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,8 +21,16 @@
 #include "pgctl/format/history.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/action/remote_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/backlog_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/problem_uv.h"
+#include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/os/programs_sys.h"
 
@@ -32,6 +42,19 @@
 #define NEWER_MAX  16   /* So many timelines after ours are looked at. */
 
 #define REFUSAL_SIZE 100 /* Of the words before restore_command, for one fork. */
+
+/* What is known of the archive. */
+struct archive {
+    uint64_t looked_ms; /* When we last looked whether WAL is archived. */
+    uint64_t put_off_sum;
+    struct pg_forks forks;                /* Those that this standby has still to pass. */
+    uint64_t lsn;                         /* The WAL of a standby leader ends here ... */
+    uint64_t moved_ms;                    /* ... since then. */
+    struct told restore;                  /* The restore_command that runs, and since when. */
+    char *command;                        /* The one that archive_last_wal() runs. */
+    char archived[WAL_SEGMENT_NAME_SIZE]; /* It runs for this file. */
+};
+LOCAL_STATE(archive);
 
 /*
  * One row if this server archives: whether it fails, and the command. The archiver counts most
@@ -111,7 +134,7 @@ static void on_archiver(void *owner, const struct sql_result *result)
         text_copy_cut(
             fault, sizeof fault,
             "WAL from when it was the primary is not archived yet, and waits for the next primary");
-    } else if (was_primary && local->backlog.has_successor) {
+    } else if (was_primary && local->backlog->has_successor) {
         /* As a primary it would offer these files again, and the archive might refuse them. */
         job_submit(job_new(local, work_give_up, after_give_up));
     } else if (was_primary) {
@@ -122,12 +145,12 @@ static void on_archiver(void *owner, const struct sql_result *result)
     } else if (result->row_count > 0) {
         explain(text_equal(sql_cell(result, 0, 0), "t"), sql_cell(result, 0, 1), fault);
     }
-    if (fault[0] == '\0' && local->backlog.gap[0] != '\0') {
+    if (fault[0] == '\0' && local->backlog->gap[0] != '\0') {
         (void)snprintf(
             fault, sizeof fault,
             "the archive may lack WAL of an earlier primary up to %s: make a new backup, because "
             "older ones cannot be recovered past a gap",
-            local->backlog.gap);
+            local->backlog->gap);
     }
     (void)problem_set(local, PG_PROBLEM_ARCHIVE, "%s", fault);
 }
@@ -173,13 +196,13 @@ static bool gets_nothing(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
 
-    if (facts->position.lsn != local->archive_lsn || facts->replay_paused ||
+    if (facts->position.lsn != local->archive->lsn || facts->replay_paused ||
         facts->replay_delayed) {
-        local->archive_lsn = facts->position.lsn;
-        local->archive_moved_ms = clock_boot_ms();
+        local->archive->lsn = facts->position.lsn;
+        local->archive->moved_ms = clock_boot_ms();
         return false;
     }
-    return facts->replay_idle || time_since(clock_boot_ms(), local->archive_moved_ms) >= EVERY_MS;
+    return facts->replay_idle || time_since(clock_boot_ms(), local->archive->moved_ms) >= EVERY_MS;
 }
 
 static void after_compare(struct local *local, struct job *job)
@@ -215,7 +238,9 @@ static void after_compare(struct local *local, struct job *job)
 
 static uint64_t restoring_ms(const struct local *local)
 {
-    return local->restore.pid == 0 ? 0 : time_since(clock_boot_ms(), local->restore.since_ms);
+    return local->archive->restore.pid == 0
+               ? 0
+               : time_since(clock_boot_ms(), local->archive->restore.since_ms);
 }
 
 /* Then the cluster waits for replay, and the archive has nothing that it needs. */
@@ -235,8 +260,8 @@ static void end_hung_restore(struct local *local)
                          (local->facts.restores_wal && !local->facts.receiver_running);
     const pid_t command = may_run ? proc_first_child(proc_find_child(server, "startup", NULL)) : 0;
 
-    if (command != local->restore.pid) {
-        local->restore = (struct told){.pid = command, .since_ms = clock_boot_ms()};
+    if (command != local->archive->restore.pid) {
+        local->archive->restore = (struct told){.pid = command, .since_ms = clock_boot_ms()};
     } else if (
         is_done_with_archive(local) && restoring_ms(local) >= HANG_MS &&
         !files_has_left_replay(&local->files)) {
@@ -284,7 +309,8 @@ void archive_put_off(struct local *local)
     const bool is_behind = action->end.timeline < action->upstream.timeline;
 
     local->put_off_ms = archive_has_restore(local) && streams && is_behind ? clock_boot_ms() : 0;
-    local->forks = archive_has_restore(local) ? action->forks : (struct pg_forks){.count = 0};
+    local->archive->forks =
+        archive_has_restore(local) ? action->forks : (struct pg_forks){.count = 0};
 }
 
 /*
@@ -302,8 +328,8 @@ void archive_add_restore(const struct local *local, const char *command, struct 
 
     ASSERT(line != NULL);
     text_init(&text, line, size);
-    for (uint32_t i = 0; is_limited && i < local->forks.count; i++) {
-        const struct pg_position fork = local->forks.items[i];
+    for (uint32_t i = 0; is_limited && i < local->archive->forks.count; i++) {
+        const struct pg_position fork = local->archive->forks.items[i];
         char segment[WAL_SEGMENT_NAME_SIZE];
 
         wal_segment_print(fork.timeline, fork.lsn, shape, segment);
@@ -333,16 +359,16 @@ static void bring_back_restore(struct local *local)
                              facts->position.lsn >= local->upstream.marker_lsn;
     const bool is_put_off = local->put_off_ms != 0;
 
-    if (!local->following || local->busy || (!is_put_off && local->forks.count == 0)) {
+    if (!local->following || local->busy || (!is_put_off && local->archive->forks.count == 0)) {
         return;
     }
-    if (is_put_off && sum != local->put_off_sum) {
-        local->put_off_sum = sum;
+    if (is_put_off && sum != local->archive->put_off_sum) {
+        local->archive->put_off_sum = sum;
         local->put_off_ms = clock_boot_ms();
     }
     if (has_arrived ||
         (is_put_off && time_since(clock_boot_ms(), local->put_off_ms) >= STREAM_MS)) {
-        local->forks.count = has_arrived ? 0 : local->forks.count;
+        local->archive->forks.count = has_arrived ? 0 : local->archive->forks.count;
         local->put_off_ms = 0;
         local_write_files(local, after_files);
     }
@@ -364,10 +390,11 @@ void archive_watch(struct local *local)
     struct job *job;
     struct compare_args *args;
 
-    if (time_since(clock_boot_ms(), local->archive_ms) < (reads_archive ? FOLLOWS_MS : EVERY_MS)) {
+    if (time_since(clock_boot_ms(), local->archive->looked_ms) <
+        (reads_archive ? FOLLOWS_MS : EVERY_MS)) {
         return;
     }
-    local->archive_ms = clock_boot_ms();
+    local->archive->looked_ms = clock_boot_ms();
     if (restoring_ms(local) >= EVERY_MS) {
         (void)problem_set(
             local, PG_PROBLEM_ARCHIVE, "%s",
@@ -422,7 +449,7 @@ static void after_command(struct local *local, const struct run_result *result)
     }
     job = job_new(local, work_mark, after_mark);
     args = job_args(job, sizeof *args);
-    memcpy(args->segment, local->archived, sizeof args->segment);
+    memcpy(args->segment, local->archive->archived, sizeof args->segment);
     job_submit_action(job);
 }
 
@@ -446,7 +473,7 @@ static void run_command(struct local *local)
 {
     struct run_spec spec;
 
-    archive_make_spec(local, local->archive_command, local->archived, NULL, &spec);
+    archive_make_spec(local, local->archive->command, local->archive->archived, NULL, &spec);
     step_run(local, &spec, after_command);
 }
 
@@ -465,8 +492,8 @@ static void after_find(struct local *local, struct job *job)
 {
     struct find_args *args = job_args(job, sizeof *args);
 
-    memcpy(local->archived, args->segment, sizeof local->archived);
-    if (local->archived[0] != '\0') {
+    memcpy(local->archive->archived, args->segment, sizeof local->archive->archived);
+    if (local->archive->archived[0] != '\0') {
         run_command(local);
     } else {
         local->remote_next(local);
@@ -494,9 +521,9 @@ static void take_command(struct local *local, const char *found)
     ASSERT(pgparams != NULL);
     local_conf_params(local, NULL, PGPARAMS_ROLE_PRIMARY, &local->refused, pgparams);
     command = pgparams_find(pgparams, "archive_command");
-    free(local->archive_command);
-    local->archive_command = strdup(command != NULL ? command : found);
-    ASSERT(local->archive_command != NULL);
+    free(local->archive->command);
+    local->archive->command = strdup(command != NULL ? command : found);
+    ASSERT(local->archive->command != NULL);
     free(pgparams);
     local->tree.used = used;
 }
@@ -519,7 +546,7 @@ static void on_command(struct local *local, const struct sql_result *result)
         return;
     }
     take_command(local, sql_cell(result, 0, 0));
-    if (local->archive_command[0] == '\0') {
+    if (local->archive->command[0] == '\0') {
         local->remote_next(local); /* Only PostgreSQL can call an archive_library. */
     } else {
         find_waiting(local);
@@ -548,6 +575,16 @@ void archive_last_wal(struct local *local, local_step *next)
 
 void archive_forget(struct local *local)
 {
-    local->archive_ms = 0;
+    local->archive->looked_ms = 0;
     (void)problem_forget(local, PG_PROBLEM_ARCHIVE);
+}
+
+void archive_look_soon(struct local *local)
+{
+    local->archive->looked_ms = 0;
+}
+
+void archive_free(struct local *local)
+{
+    free(local->archive->command);
 }

@@ -6,6 +6,8 @@
  * The primary tells all nodes the oldest file that the archive may lack, and they note it on disk.
  * This note lags a little. So the archive may have the first files already, and refuse them.
  */
+#include "pgctl/local/monitor/backlog_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +18,13 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
+#include "pgctl/local/priority_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
+
+LOCAL_STATE(backlog);
 
 #define EVERY_MS   1000
 #define UNUSED_MS  60000  /* The same for a server that archives nothing. */
@@ -58,7 +66,7 @@ static bool is_primary(const struct local *local)
 static void set_oldest(struct local *local, struct pg_position oldest)
 {
     local->facts.unarchived = oldest;
-    local->backlog.data_dir_id = local->facts.record.data_dir_id;
+    local->backlog->data_dir_id = local->facts.record.data_dir_id;
     local_flush(local);
 }
 
@@ -82,7 +90,7 @@ static enum status work_read(struct job *job, struct err *err)
 static void after_read(struct local *local, struct job *job)
 {
     struct read_args *args = job_args(job, sizeof *args);
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
 
     backlog->is_running = false;
     if (job->status != STATUS_OK) {
@@ -107,8 +115,8 @@ static void after_write(struct local *local, struct job *job)
 {
     struct read_args *args = job_args(job, sizeof *args);
 
-    local->backlog.is_running = false;
-    local->backlog.written = args->record_at;
+    local->backlog->is_running = false;
+    local->backlog->written = args->record_at;
     if (job->status != STATUS_OK) {
         log_debug("%s", job->err.text);
     }
@@ -120,7 +128,7 @@ static void submit(struct local *local, struct job *job)
 
     job->record.data_dir_id = local->facts.record.data_dir_id;
     args->record_at = local->facts.unarchived;
-    local->backlog.is_running = true;
+    local->backlog->is_running = true;
     job_submit_aside(job);
 }
 
@@ -129,7 +137,7 @@ static void submit(struct local *local, struct job *job)
 /* Its successor in the order of the archiver. It need not exist. */
 static void pass_file(struct local *local)
 {
-    struct pg_position next = local->backlog.file;
+    struct pg_position next = local->backlog->file;
 
     next.lsn += local->control.segment_bytes;
     set_oldest(local, next);
@@ -145,7 +153,7 @@ static enum status work_mark(struct job *job, struct err *err)
 
 static void after_mark(struct local *local, struct job *job)
 {
-    local->backlog.is_running = false;
+    local->backlog->is_running = false;
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
     }
@@ -169,11 +177,11 @@ static bool has_it_already(struct backlog *backlog, const struct run_result *res
 /* The files behind it may still serve a backup that began later. */
 static void note_gap(struct local *local, const char *why)
 {
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
 
     if (backlog->gap[0] == '\0') {
         log_warning("the archive may lack %s: %s", backlog->name, why);
-        local->archive_ms = 0; /* People are told at once. */
+        archive_look_soon(local); /* People are told at once. */
     }
     memcpy(backlog->gap, backlog->name, sizeof backlog->gap);
 }
@@ -183,15 +191,15 @@ static void submit_for_file(struct local *local, job_work *work, job_next *next)
     struct job *job = job_new(local, work, next);
     struct read_args *args = job_args(job, sizeof *args);
 
-    local->backlog.has_failed = false;
-    memcpy(args->segment, local->backlog.name, sizeof args->segment);
+    local->backlog->has_failed = false;
+    memcpy(args->segment, local->backlog->name, sizeof args->segment);
     submit(local, job);
 }
 
 static void run_command(
     struct local *local, const char *command, const char *target, const struct run_events *events)
 {
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
     struct run_spec spec;
 
     archive_make_spec(local, command, backlog->name, target, &spec);
@@ -211,7 +219,7 @@ static enum status work_compare(struct job *job, struct err *err)
 static void after_compare(struct local *local, struct job *job)
 {
     if (job->status == STATUS_OK) {
-        log_info("the archive has %s already", local->backlog.name);
+        log_info("the archive has %s already", local->backlog->name);
     } else {
         note_gap(local, job->err.text);
     }
@@ -222,7 +230,7 @@ static void after_compare(struct local *local, struct job *job)
 static void on_restored(void *owner, const struct run_result *result)
 {
     struct local *local = owner;
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
 
     backlog->run = NULL;
     backlog->is_running = false;
@@ -250,7 +258,7 @@ static void check_refused(struct local *local, const char *why)
         log_warning(
             "the archive refuses %s, so it should have this file; with a restore_command the "
             "daemon could check that: %s",
-            local->backlog.name, why);
+            local->backlog->name, why);
         submit_for_file(local, work_mark, after_mark);
     }
     free(command);
@@ -259,7 +267,7 @@ static void check_refused(struct local *local, const char *why)
 static void on_offered(void *owner, const struct run_result *result)
 {
     struct local *local = owner;
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
     char why[PG_TEXT_SIZE];
 
     backlog->run = NULL;
@@ -310,7 +318,7 @@ static void after_find(struct local *local, struct job *job)
 {
     struct read_args *args = job_args(job, sizeof *args);
     static const struct run_events events = {.done = on_offered};
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
 
     backlog->is_running = false;
     if (job->status != STATUS_OK) {
@@ -356,7 +364,7 @@ static void on_switched(void *owner, const struct sql_result *result)
 
 static void try_archive(struct local *local, const struct sql_result *result)
 {
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
     const char *cell = sql_cell(result, 0, 2);
     const uint64_t count = cell == NULL ? 0 : strtoull(cell, NULL, 10);
 
@@ -408,7 +416,7 @@ static void skip_partial(struct local *local, const char *name)
 
 static void take_row(struct local *local, const struct sql_result *result)
 {
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
     const char *waiting = sql_cell(result, 0, 1);
     const char *backup = sql_cell(result, 0, 3);
     struct pg_position *oldest = &backlog->own_oldest;
@@ -431,7 +439,7 @@ static void take_row(struct local *local, const struct sql_result *result)
 static void on_archiver(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
     const uint32_t own = local->facts.position.timeline;
 
     backlog->is_running = false;
@@ -456,7 +464,7 @@ static void on_archiver(void *owner, const struct sql_result *result)
 
 static void ask_archiver(struct local *local)
 {
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
     const struct pg_position flushed = local->facts.position;
 
     /* If no file waits, the archive has all that was whole before this question. */
@@ -471,15 +479,15 @@ static void ask_archiver(struct local *local)
 
 void backlog_take(struct local *local, struct pg_position oldest)
 {
-    local->backlog.has_successor = oldest.timeline != 0;
-    if (local->backlog.has_successor && !local->facts.writable) {
+    local->backlog->has_successor = oldest.timeline != 0;
+    if (local->backlog->has_successor && !local->facts.writable) {
         set_oldest(local, oldest);
     }
 }
 
 void backlog_watch(struct local *local)
 {
-    struct backlog *backlog = &local->backlog;
+    struct backlog *backlog = local->backlog;
     const struct pg_facts *facts = &local->facts;
 
     if (backlog->is_running || local->control.segment_bytes == 0) {
@@ -512,7 +520,7 @@ void backlog_watch(struct local *local)
 
 static void await_done(struct local *local)
 {
-    const struct backlog *backlog = &local->backlog;
+    const struct backlog *backlog = local->backlog;
 
     if (backlog->gap[0] != '\0') {
         local_fail(
@@ -533,14 +541,14 @@ static void await_done(struct local *local)
 
 void backlog_await(struct local *local, local_step *next)
 {
-    local->backlog.next = next;
+    local->backlog->next = next;
     local->step_ms = clock_boot_ms();
     await_done(local);
 }
 
 void backlog_close(struct local *local)
 {
-    if (local->backlog.run != NULL) {
-        run_limit(local->backlog.run, LOCAL_QUERY_MS); /* It may leave half a file. */
+    if (local->backlog->run != NULL) {
+        run_limit(local->backlog->run, LOCAL_QUERY_MS); /* It may leave half a file. */
     }
 }

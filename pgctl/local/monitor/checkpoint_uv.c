@@ -8,6 +8,8 @@
  * Before a planned stop: what is written then need not be written by the stop, when nobody is
  * served.
  */
+#include "pgctl/local/monitor/checkpoint_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -15,7 +17,12 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
+
+LOCAL_STATE(checkpoint);
 
 #define STANDBYS_MS 500
 
@@ -23,15 +30,15 @@
  * of something, or be that action itself. */
 static void end(struct local *local)
 {
-    if (local->checkpointed != NULL) {
-        step_poll(local, 0, local->checkpointed);
-        local->checkpointed = NULL;
+    if (local->awaits.checkpointed != NULL) {
+        step_poll(local, 0, local->awaits.checkpointed);
+        local->awaits.checkpointed = NULL;
     }
 }
 
 static void drop(struct local *local)
 {
-    connect_close(&local->checkpoint);
+    connect_close(&local->checkpoint->sql);
     end(local);
 }
 
@@ -43,7 +50,7 @@ static void on_checkpoint(void *owner, const struct sql_result *result)
         local->has_checkpointed = true;
         log_info(
             "checkpoint done after %llu ms",
-            (unsigned long long)time_since(clock_boot_ms(), local->checkpoint_ms));
+            (unsigned long long)time_since(clock_boot_ms(), local->checkpoint->began_ms));
     } else {
         log_warning("checkpoint failed: %s", result->text);
     }
@@ -64,11 +71,11 @@ static const char pass_cut_record[] =
 static void on_connected(void *owner)
 {
     struct local *local = owner;
-    const char *query = local->checkpointed == NULL ? pass_cut_record : "CHECKPOINT";
+    const char *query = local->awaits.checkpointed == NULL ? pass_cut_record : "CHECKPOINT";
     struct err err;
 
     connect_note_success(local);
-    if (sql_query(local->checkpoint, query, 0, on_checkpoint, local, &err) != STATUS_OK) {
+    if (sql_query(local->checkpoint->sql, query, 0, on_checkpoint, local, &err) != STATUS_OK) {
         log_warning("no checkpoint: %s", err.text);
         drop(local);
     }
@@ -79,7 +86,7 @@ static void open_connection(struct local *local);
 static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
 {
     struct local *local = owner;
-    struct sql *sql = local->checkpoint;
+    struct sql *sql = local->checkpoint->sql;
 
     if (sql == NULL) {
         return; /* Its query has failed, which said so. */
@@ -90,7 +97,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         return;
     }
     /* After a restart the daemon could not log in either. */
-    if (failure == SQL_FAILURE_AUTH && local->checkpointed != NULL) {
+    if (failure == SQL_FAILURE_AUTH && local->awaits.checkpointed != NULL) {
         text_copy_cut(local->why_not, sizeof local->why_not, err->text);
     }
     log_warning("no checkpoint: %s", err->text);
@@ -108,7 +115,8 @@ static void open_connection(struct local *local)
     const struct connect_limits limits = {.connect_ms = LOCAL_QUERY_MS};
     struct err err;
 
-    if (connect_here(local, limits, &checkpoint_events, &local->checkpoint, &err) != STATUS_OK) {
+    if (connect_here(local, limits, &checkpoint_events, &local->checkpoint->sql, &err) !=
+        STATUS_OK) {
         log_warning("no checkpoint: %s", err.text);
         end(local);
     }
@@ -116,10 +124,10 @@ static void open_connection(struct local *local)
 
 void checkpoint_begin(struct local *local)
 {
-    if (local->checkpoint != NULL) {
+    if (local->checkpoint->sql != NULL) {
         return; /* It is younger than the promotion, or is one of the same server. */
     }
-    local->checkpoint_ms = clock_boot_ms();
+    local->checkpoint->began_ms = clock_boot_ms();
     open_connection(local);
 }
 
@@ -134,14 +142,14 @@ static bool waits_for_standbys(const struct local *local)
     for (uint32_t i = 0; i < facts->replica_count; i++) {
         count += facts->replicas[i].flushed_lsn >= facts->marker_lsn;
     }
-    return count < local->sync.wanted.wanted && !may_have_cut_record &&
-           time_since(clock_boot_ms(), local->logical.promoted_ms) < STANDBYS_MS;
+    return count < local->sync.wanted && !may_have_cut_record &&
+           time_since(clock_boot_ms(), local->logical->promoted_ms) < STANDBYS_MS;
 }
 
 void checkpoint_after_promotion(struct local *local)
 {
-    if (local->checkpoint_due && local->facts.writable && !waits_for_standbys(local)) {
-        local->checkpoint_due = false;
+    if (local->start.checkpoint_due && local->facts.writable && !waits_for_standbys(local)) {
+        local->start.checkpoint_due = false;
         checkpoint_begin(local);
     }
 }
@@ -153,7 +161,7 @@ static void on_timeline(void *owner, const struct sql_result *result)
     /* In doubt, one more checkpoint does no harm. */
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         strtoul(sql_cell(result, 0, 0), NULL, 10) < local->facts.position.timeline) {
-        local->checkpoint_due = true;
+        local->start.checkpoint_due = true;
     }
 }
 
@@ -161,7 +169,7 @@ void checkpoint_take_over(struct local *local)
 {
     if (!watch_ask(
             local, "SELECT timeline_id FROM pg_catalog.pg_control_checkpoint()", on_timeline)) {
-        local->checkpoint_due = true;
+        local->start.checkpoint_due = true;
     }
 }
 
@@ -185,12 +193,12 @@ static void on_looked(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         return; /* It is asked again. */
     }
-    local->checkpoint_waits = result->row_count > 0 ? local->checkpoint_waits + 1 : 0;
-    local->facts.checkpoint_stuck = local->checkpoint_waits >= STUCK_LOOKS;
+    local->checkpoint->waits = result->row_count > 0 ? local->checkpoint->waits + 1 : 0;
+    local->facts.checkpoint_stuck = local->checkpoint->waits >= STUCK_LOOKS;
     if (local->facts.checkpoint_stuck && !was_stuck) {
         log_warning("the checkpoint stands still, because a session keeps a page locked");
     }
-    if (local->facts.checkpoint_stuck && local->checkpointed != NULL) {
+    if (local->facts.checkpoint_stuck && local->awaits.checkpointed != NULL) {
         checkpoint_cancel(local); /* The stop gets rid of that session. */
     }
     local_flush(local);
@@ -198,25 +206,25 @@ static void on_looked(void *owner, const struct sql_result *result)
 
 void checkpoint_watch(struct local *local)
 {
-    const bool is_urgent = local->checkpointed != NULL || local->checkpoint_waits > 0;
+    const bool is_urgent = local->awaits.checkpointed != NULL || local->checkpoint->waits > 0;
 
-    if (!local->facts.writable || time_since(clock_boot_ms(), local->checkpoint_look_ms) <
+    if (!local->facts.writable || time_since(clock_boot_ms(), local->checkpoint->look_ms) <
                                       (is_urgent ? LOOK_AGAIN_MS : LOOK_EVERY_MS)) {
         return;
     }
-    local->checkpoint_look_ms = clock_boot_ms();
+    local->checkpoint->look_ms = clock_boot_ms();
     (void)watch_ask(local, waits_for_page, on_looked);
 }
 
 void checkpoint_cancel(struct local *local)
 {
-    if (local->checkpoint != NULL) {
+    if (local->checkpoint->sql != NULL) {
         drop(local);
     }
 }
 
 void checkpoint_forget(struct local *local)
 {
-    local->checkpoint_waits = 0;
+    local->checkpoint->waits = 0;
     local->facts.checkpoint_stuck = false;
 }

@@ -9,6 +9,8 @@
  * - A line sets a parameter of the daemon, such as synchronous_standby_names. When this has taken
  *   effect, the files are written anew.
  */
+#include "pgctl/local/monitor/edits_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,9 +21,15 @@
 #include "base/time.h"
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/settings.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/start_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/problem_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/sql/hostaddr_sys.h"
+
+LOCAL_STATE(edits);
 
 #define EVERY_MS 5000
 
@@ -92,7 +100,7 @@ static enum status work_comment(struct job *job, struct err *err)
 static void after_comment(struct local *local, struct job *job)
 {
     struct comment_args *args = job_args(job, sizeof *args);
-    struct edits *edits = &local->edits;
+    struct edits *edits = local->edits;
 
     edits->running = false;
     if (job->status != STATUS_OK) {
@@ -119,7 +127,7 @@ static void comment_out(struct local *local, const struct sql_result *result)
         .file_bytes = strtoull(sql_cell(result, 0, COLUMN_FILE_BYTES), NULL, 10),
     };
     text_copy_cut(args->why, sizeof args->why, sql_cell(result, 0, COLUMN_WHY));
-    local->edits.running = true;
+    local->edits->running = true;
     job_submit(job);
 }
 
@@ -131,8 +139,8 @@ static void tell_line(struct local *local, const struct sql_result *result)
 
     if (why == NULL) {
         set_problem(
-            local,
-            local->edits.wrong_access[0] != '\0' ? local->edits.wrong_access : local->edits.mended);
+            local, local->edits->wrong_access[0] != '\0' ? local->edits->wrong_access
+                                                         : local->edits->mended);
     } else if (file == NULL) {
         set_problem(local, why); /* It names the file, which is missing. */
     } else {
@@ -147,7 +155,7 @@ static void tell_line(struct local *local, const struct sql_result *result)
 
 static void after_files(struct local *local, struct job *job)
 {
-    local->edits.running = false;
+    local->edits->running = false;
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
         return;
@@ -168,20 +176,19 @@ static bool writes_files(const struct local *local)
 /* While the daemon changes them itself, the values in effect may still be those of before. */
 static bool is_settled(const struct local *local)
 {
-    return !writes_files(local) && local->sync.wanted.id != 0 &&
-           local->facts.sync_id == local->sync.wanted.id &&
-           time_since(clock_boot_ms(), local->edits.written_ms) >= LOCAL_TICK_MS / 2;
+    return !writes_files(local) && local->sync.id != 0 && local->facts.sync_id == local->sync.id &&
+           time_since(clock_boot_ms(), local->edits->written_ms) >= LOCAL_TICK_MS / 2;
 }
 
 static void take_back(struct local *local, const struct sql_result *result)
 {
     sync_take_back(local, sql_cell(result, 0, COLUMN_NAMES));
     /* Beside a line that is in the way, our own last change may not be in effect. */
-    if (local->facts.in_recovery && local->edits.has_written &&
+    if (local->facts.in_recovery && local->edits->has_written &&
         sql_cell(result, 0, COLUMN_WHY) == NULL &&
-        !text_equal(sql_cell(result, 0, COLUMN_CONNINFO), local->edits.conninfo)) {
+        !text_equal(sql_cell(result, 0, COLUMN_CONNINFO), local->edits->conninfo)) {
         log_warning("somebody has changed primary_conninfo in a file, and it is set back");
-        local->edits.running = true;
+        local->edits->running = true;
         local_write_files(local, after_files);
     }
 }
@@ -230,20 +237,20 @@ static bool has_old_address(const struct local *local)
     char conninfo[LOCAL_CONNINFO_SIZE];
     struct text text;
 
-    if (!local->facts.in_recovery || !local->following || !local->edits.has_written ||
-        local->edits.conninfo[0] == '\0' || pg_is_streaming(&local->facts)) {
+    if (!local->facts.in_recovery || !local->following || !local->edits->has_written ||
+        local->edits->conninfo[0] == '\0' || pg_is_streaming(&local->facts)) {
         return false;
     }
     text_init(&text, conninfo, sizeof conninfo);
     local_conninfo_there(local, &local->upstream, &local->pg.replication, NULL, &text);
-    return !hostaddr_is_same(conninfo, local->edits.conninfo);
+    return !hostaddr_is_same(conninfo, local->edits->conninfo);
 }
 
 /* --- The question. --- */
 
 static void on_access(void *owner, const struct sql_result *result)
 {
-    struct edits *edits = &((struct local *)owner)->edits;
+    struct edits *edits = ((struct local *)owner)->edits;
 
     if (result->failure != SQL_FAILURE_NONE) {
         log_debug("it is not known whether pg_hba.conf has errors: %s", result->text);
@@ -261,7 +268,7 @@ static void on_access(void *owner, const struct sql_result *result)
 static void on_answer(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct edits *edits = &local->edits;
+    struct edits *edits = local->edits;
 
     edits->running = false;
     watch_note_failure(local, result->failure);
@@ -275,17 +282,17 @@ static void on_answer(void *owner, const struct sql_result *result)
     }
     tell_line(local, result);
     if (is_settled(local)) {
-        edits->conf_wall_ms = local->memory.conf_load_wall_ms;
+        edits->conf_wall_ms = local->up.memory.conf_load_wall_ms;
         take_back(local, result);
     }
 }
 
 void edits_watch(struct local *local)
 {
-    struct edits *edits = &local->edits;
+    struct edits *edits = local->edits;
     const bool is_due =
         edits->needs_reload || time_since(clock_boot_ms(), edits->asked_ms) >= EVERY_MS ||
-        (edits->conf_wall_ms != local->memory.conf_load_wall_ms && is_settled(local));
+        (edits->conf_wall_ms != local->up.memory.conf_load_wall_ms && is_settled(local));
 
     if (edits->running || watch_is_recovered_by_hand(local)) {
         return;
@@ -296,7 +303,7 @@ void edits_watch(struct local *local)
         local_write_files(local, after_files);
         return;
     }
-    if (!is_due || local->is_locked) {
+    if (!is_due || local->up.is_locked) {
         return;
     }
     if (!local->closely && !local->busy) {
@@ -314,12 +321,12 @@ void edits_watch(struct local *local)
 void edits_reload(struct local *local)
 {
     local_signal_reload(local);
-    local->edits.needs_reload = true;
+    local->edits->needs_reload = true;
 }
 
 void edits_note_written(struct local *local, const char *conf)
 {
-    struct edits *edits = &local->edits;
+    struct edits *edits = local->edits;
     struct text conninfo;
 
     text_init(&conninfo, edits->conninfo, sizeof edits->conninfo);
@@ -329,8 +336,8 @@ void edits_note_written(struct local *local, const char *conf)
 
 void edits_forget_mended(struct local *local)
 {
-    local->edits.mended[0] = '\0';
-    local->edits.asked_ms = 0;
+    local->edits->mended[0] = '\0';
+    local->edits->asked_ms = 0;
 }
 
 void edits_forget(struct local *local)

@@ -16,6 +16,8 @@
  * is not promoted, or answers nobody, and no view shows who has the lock. So the kernel tells us
  * which sessions wait for their clients.
  */
+#include "pgctl/local/monitor/held_uv.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,9 +27,15 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/problem_uv.h"
 #include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
+
+LOCAL_STATE(held);
 
 #define BORNE_MS 2000 /* An administrator's VACUUM FULL may wait for somebody, too. */
 #define AGAIN_MS 60000
@@ -107,8 +115,8 @@ static const char holders_query[] =
 /* Did we have to do this a short time ago? */
 static bool is_again(const struct local *local)
 {
-    return local->held.signalled_ms != 0 &&
-           time_since(clock_boot_ms(), local->held.signalled_ms) < AGAIN_MS;
+    return local->held->signalled_ms != 0 &&
+           time_since(clock_boot_ms(), local->held->signalled_ms) < AGAIN_MS;
 }
 
 static pid_t read_pid(const struct sql_result *result, uint32_t row)
@@ -133,7 +141,7 @@ static bool stands_still(const struct local *local)
         return proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
     }
     return !local->facts.sql_ok && !local->watch_refused && local->query_ms != 0 &&
-           time_since(now_ms, local->held.answered_ms) >= SILENT_MS &&
+           time_since(now_ms, local->held->answered_ms) >= SILENT_MS &&
            !local->facts.waits_for_disk &&
            (sessions_change_is_under_way(local) || !sessions_wait_for_lock(local));
 }
@@ -169,14 +177,14 @@ static void after_find_unread(struct local *local, struct job *job)
     const struct obstacle obstacle = {
         .what = "all of PostgreSQL while its client reads nothing",
         .holds_change = sessions_change_is_under_way(local),
-        .told = &local->held.unread,
+        .told = &local->held->unread,
     };
     pid_t *pids = calloc(strlen(job->text) + 1, sizeof *pids);
     char *rest = job->text;
     uint32_t count = 0;
 
     ASSERT(pids != NULL);
-    local->held.unread_ms = clock_boot_ms();
+    local->held->unread_ms = clock_boot_ms();
     while ((pids[count] = (pid_t)strtol(rest, &rest, 10)) != 0) {
         count++;
     }
@@ -188,7 +196,7 @@ static void after_find_unread(struct local *local, struct job *job)
 
 void held_watch_standby(struct local *local)
 {
-    struct held *held = &local->held;
+    struct held *held = local->held;
     struct job *job;
     struct find_unread_args *args;
 
@@ -219,7 +227,7 @@ static void end_waiters(struct local *local, const struct sql_result *result)
     const struct obstacle obstacle = {
         .what = what,
         .only_cancel = !is_again(local),
-        .told = is_again(local) ? &local->held.told : NULL,
+        .told = is_again(local) ? &local->held->told : NULL,
     };
 
     if (ahead != NULL && text_equal(ahead, "0")) {
@@ -228,14 +236,14 @@ static void end_waiters(struct local *local, const struct sql_result *result)
         (void)snprintf(what, sizeof what, CATALOGUE ", behind session %s", ahead);
     }
     if (sessions_end_rows(local, result, &obstacle)) {
-        local->held.signalled_ms = clock_boot_ms();
+        local->held->signalled_ms = clock_boot_ms();
     }
 }
 
 static void on_waiters(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct held *held = &local->held;
+    struct held *held = local->held;
 
     if (result->failure != SQL_FAILURE_NONE) {
         log_debug("%s", result->text); /* Asked again with the next answer. */
@@ -261,13 +269,13 @@ static void on_waiters(void *owner, const struct sql_result *result)
 
 void held_forget(struct local *local)
 {
-    local->held.since_ms = local->held.asked_ms = 0;
-    local->held.by_prepared = local->held.has_blocker = false;
+    local->held->since_ms = local->held->asked_ms = 0;
+    local->held->by_prepared = local->held->has_blocker = false;
 }
 
 static bool login_hangs(const struct local *local)
 {
-    return local->facts.unfit == PG_UNFIT_SILENT || local->probe.is_blocked;
+    return local->facts.unfit == PG_UNFIT_SILENT || local->probe->is_blocked;
 }
 
 void held_watch(struct local *local)
@@ -276,12 +284,12 @@ void held_watch(struct local *local)
     const bool is_silent = login_hangs(local);
 
     /* A standby refuses such statements at once. */
-    if (local->facts.in_recovery || (!local->memory.lock_waits && !is_silent)) {
+    if (local->facts.in_recovery || (!local->up.memory.lock_waits && !is_silent)) {
         held_forget(local);
         return;
     }
-    if (local->held.asked_ms == 0) {
-        local->held.asked_ms = clock_boot_ms();
+    if (local->held->asked_ms == 0) {
+        local->held->asked_ms = clock_boot_ms();
     }
     (void)watch_ask(local, is_silent ? lockers_query : waiters_query, on_waiters);
 }
@@ -292,8 +300,8 @@ static bool is_blind_for(const struct local *local, uint64_t span_ms)
     const uint64_t now_ms = clock_boot_ms();
 
     return (local->query_ms != 0 && time_since(now_ms, local->query_ms) >= span_ms) ||
-           (login_hangs(local) && local->held.asked_ms != 0 &&
-            time_since(now_ms, local->held.asked_ms) >= span_ms);
+           (login_hangs(local) && local->held->asked_ms != 0 &&
+            time_since(now_ms, local->held->asked_ms) >= span_ms);
 }
 
 static bool may_want_lock(const struct proc_session *session)
@@ -312,7 +320,7 @@ static bool is_nobody(const struct proc_session *session)
  * take the place of those that were ended. So in the end no ordinary user is spared. */
 void held_watch_primary(struct local *local)
 {
-    struct held *held = &local->held;
+    struct held *held = local->held;
     const struct obstacle obstacle = {
         .what = CATALOGUE ", as far as the daemon can tell", .told = &held->busy};
     const bool is_due = is_blind_for(local, BLIND_MS);
@@ -353,7 +361,7 @@ static void on_holders(void *owner, const struct sql_result *result)
     const struct obstacle obstacle = {
         .what = "log-ins with more locks than max_locks_per_transaction has room for",
         .holds_change = sessions_change_is_under_way(local),
-        .told = &local->held.told,
+        .told = &local->held->told,
     };
 
     /* It has to read the catalogue again, as all sessions do after a promotion, and cannot. */
@@ -366,7 +374,7 @@ static void on_holders(void *owner, const struct sql_result *result)
     } else if (result->failure != SQL_FAILURE_NONE) {
         log_warning("it is not known who has all locks: %s", result->text);
     } else if (sessions_end_rows(local, result, &obstacle)) {
-        local->held.signalled_ms = clock_boot_ms();
+        local->held->signalled_ms = clock_boot_ms();
     }
 }
 
@@ -386,7 +394,7 @@ static void on_fillers(void *owner, const struct sql_result *result)
     const struct obstacle obstacle = {
         .what = "new settings with temporary files that fill the disk",
         .holds_change = sessions_change_is_under_way(local),
-        .told = &local->held.told,
+        .told = &local->held->told,
     };
 
     if (result->failure != SQL_FAILURE_NONE) {
@@ -402,4 +410,9 @@ void held_free_disk(struct local *local)
         (void)watch_ask(
             local, fillers_query, on_fillers); /* The next write that fails asks again. */
     }
+}
+
+void held_note_answer(struct local *local)
+{
+    local->held->answered_ms = clock_boot_ms();
 }

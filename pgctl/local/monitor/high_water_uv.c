@@ -2,14 +2,26 @@
  * The high-water mark: how far the WAL of this node has reached on its disk. A node that has less
  * after a start has lost some (docs/dev/decisions/0036-high-water-mark.md).
  */
+#include "pgctl/local/monitor/high_water_uv.h"
+
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/job_uv.h"
 #include "pgctl/record.h"
 
 #define EVERY_MS 1000
+
+/* The file with the high-water mark. */
+struct high_water {
+    struct pg_high_water written; /* What the file has. */
+    bool is_running;              /* The file is being written. */
+    bool has_failed;
+    uint64_t written_ms;
+    local_step *judged; /* See high_water_judge_promotion(). */
+};
+LOCAL_STATE(high_water);
 
 struct write_args {
     struct files_look look;
@@ -26,13 +38,13 @@ static void after_write(struct local *local, struct job *job)
 {
     struct write_args *args = job_args(job, sizeof *args);
 
-    if (job->status != STATUS_OK && !local->high_water.has_failed) {
+    if (job->status != STATUS_OK && !local->high_water->has_failed) {
         log_warning("if this node loses WAL, that may stay unnoticed: %s", job->err.text);
     }
-    local->high_water.has_failed = job->status != STATUS_OK;
-    local->high_water.is_running = false;
+    local->high_water->has_failed = job->status != STATUS_OK;
+    local->high_water->is_running = false;
     if (job->status == STATUS_OK) {
-        local->high_water.written = args->look.high_water;
+        local->high_water->written = args->look.high_water;
     }
     /* That happened during this write. No status query may come soon, because the server ends. */
     if (local->facts.high_water.lsn == PG_OUT_OF_REACH_LSN &&
@@ -48,26 +60,26 @@ static void after_write(struct local *local, struct job *job)
 static bool is_wanted(const struct local *local)
 {
     return local->dynamic.synchronous_mode != CONF_SYNC_OFF ||
-           (local->sync.wanted.id == 0 && local->facts.high_water.lsn != 0);
+           (local->sync.id == 0 && local->facts.high_water.lsn != 0);
 }
 
 void high_water_watch(struct local *local)
 {
     struct pg_high_water *mark = &local->facts.high_water;
-    const struct pg_high_water *written = &local->high_water.written;
+    const struct pg_high_water *written = &local->high_water->written;
     struct job *job;
     struct write_args *args;
 
     record_raise_high_water(mark, &local->facts, is_wanted(local));
-    if (local->high_water.is_running ||
-        time_since(clock_boot_ms(), local->high_water.written_ms) < EVERY_MS ||
+    if (local->high_water->is_running ||
+        time_since(clock_boot_ms(), local->high_water->written_ms) < EVERY_MS ||
         (mark->lsn == 0 && written->lsn == 0) ||
         (mark->data_dir_id == written->data_dir_id && mark->marker_epoch == written->marker_epoch &&
          mark->lsn == written->lsn)) {
         return;
     }
-    local->high_water.is_running = true;
-    local->high_water.written_ms = clock_boot_ms();
+    local->high_water->is_running = true;
+    local->high_water->written_ms = clock_boot_ms();
     job = job_new(local, work_write, after_write);
     args = job_args(job, sizeof *args);
     args->look.high_water = *mark;
@@ -81,7 +93,7 @@ void high_water_put_out_of_reach(struct local *local)
         .marker_epoch = local->facts.record.marker_epoch,
         .lsn = PG_OUT_OF_REACH_LSN,
     };
-    local->high_water.written_ms = 0;
+    local->high_water->written_ms = 0;
     high_water_watch(local);
 }
 
@@ -112,7 +124,7 @@ static void after_history(struct local *local, struct job *job)
         log_warning("PostgreSQL has ended during its promotion, and may not have replayed all WAL");
         high_water_put_out_of_reach(local);
     }
-    local->high_water.judged(local);
+    local->high_water->judged(local);
 }
 
 void high_water_judge_promotion(struct local *local, local_step *next)
@@ -126,9 +138,14 @@ void high_water_judge_promotion(struct local *local, local_step *next)
         next(local);
         return;
     }
-    local->high_water.judged = next;
+    local->high_water->judged = next;
     job = job_new(local, work_history, after_history);
     args = job_args(job, sizeof *args);
     args->control = local->control;
     job_submit(job);
+}
+
+void high_water_take(struct local *local, struct pg_high_water mark)
+{
+    local->facts.high_water = local->high_water->written = mark;
 }

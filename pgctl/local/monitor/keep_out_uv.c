@@ -9,18 +9,32 @@
  * the user's, while we write this one anew at each change of role and after each start of the
  * daemon.
  */
+#include "pgctl/local/monitor/keep_out_uv.h"
+
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/libraries_uv.h"
+#include "pgctl/local/monitor/replay_uv.h"
 
 /* If no node can be the primary, clients are to read here at last. */
 #define STANDSTILL_MS 30000
 
+/* A standby that lets no clients in. */
+struct keep_out {
+    uint64_t start_id; /* The server of this start was killed. */
+    uint64_t lsn;      /* Replay of the next one stands here ... */
+    uint64_t moved_ms; /* ... since then. */
+};
+LOCAL_STATE(keep_out);
+
 void keep_out_begin(struct local *local)
 {
     if (local->facts.in_recovery) {
-        local->keep_out = (struct keep_out){.start_id = local->facts.start_id};
+        *local->keep_out = (struct keep_out){.start_id = local->facts.start_id};
         local->facts.keeps_clients_out = true;
         log_warning("clients cannot log in here until this standby is promoted or follows again");
     }
@@ -28,7 +42,7 @@ void keep_out_begin(struct local *local)
 
 bool keep_out_has_killed(const struct local *local)
 {
-    return local->facts.keeps_clients_out && local->keep_out.start_id == local->facts.start_id;
+    return local->facts.keeps_clients_out && local->keep_out->start_id == local->facts.start_id;
 }
 
 bool keep_out_end(struct local *local)
@@ -55,19 +69,19 @@ static void after_files(struct local *local, struct job *job)
 void keep_out_take_over(struct local *local)
 {
     if (!local->facts.keeps_clients_out) {
-        local->keep_out = (struct keep_out){.start_id = 0};
+        *local->keep_out = (struct keep_out){.start_id = 0};
         local->facts.keeps_clients_out = true;
     }
 }
 
 void keep_out_watch(struct local *local)
 {
-    struct keep_out *keep_out = &local->keep_out;
+    struct keep_out *keep_out = local->keep_out;
     const uint64_t now_ms = clock_boot_ms();
 
     /* Until it is told an upstream or a rule, a new daemon lacks the settings of the cluster. */
     if (!local->facts.keeps_clients_out || keep_out_has_killed(local) ||
-        (!local->following && local->sync.wanted.id == 0)) {
+        (!local->following && local->sync.id == 0)) {
         return;
     }
     if (keep_out->moved_ms == 0 || keep_out->lsn != local->facts.replayed_lsn) {

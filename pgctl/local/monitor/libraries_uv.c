@@ -9,6 +9,8 @@
  * A replica tries that itself, because a dump from another cluster may have changed the passwords
  * of the roles.
  */
+#include "pgctl/local/monitor/libraries_uv.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -16,9 +18,17 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/rewind_uv.h"
+#include "pgctl/local/action/start_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/problem_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
+
+LOCAL_STATE(libraries);
 
 #define EVERY_MS  60000
 #define LOCKED_MS 5000  /* A restart or a switchover waits for the end of it. */
@@ -38,7 +48,7 @@ enum refused {
 
 static void set_problem(struct local *local, enum refused whom, const char *sentence)
 {
-    local->libraries.refuses_clients = whom == REFUSED_CLIENTS;
+    local->libraries->refuses_clients = whom == REFUSED_CLIENTS;
     local->facts.stream_refused = whom == REFUSED_STREAM;
     (void)problem_set(local, PG_PROBLEM_LOGIN, "%s", sentence);
 }
@@ -91,7 +101,7 @@ static void after_take(struct local *local, struct job *job)
     (void)problem_set(
         local, PG_PROBLEM_ALTER_SYSTEM,
         "the libraries that ALTER SYSTEM has set, because nobody could log in: %.70s", args->why);
-    local->libraries.took_back = true;
+    local->libraries->took_back = true;
     local_signal_reload(local);
     local_flush(local);
 }
@@ -112,7 +122,7 @@ static void tell_lockout(struct local *local, const char *why, const char *setti
     (void)snprintf(
         fault, sizeof fault, "the daemon could not log in again: %.60s; see %s",
         watch_words_of_server(why), setting);
-    local->libraries.locked_out = true;
+    local->libraries->locked_out = true;
     set_problem(local, REFUSED_OTHERS, fault);
 }
 
@@ -124,14 +134,15 @@ void libraries_tell_no_superuser(struct local *local)
         fault, sizeof fault,
         "\"%.40s\" is no superuser, and the daemon needs one; see authentication.superuser",
         local_superuser(local));
-    local->libraries.locked_out = true;
+    local->libraries->locked_out = true;
     set_problem(local, REFUSED_OTHERS, fault);
 }
 
 /* A first line in pg_hba.conf may be all that is missing, and was just written. */
 static bool waits_for_line(const struct local *local)
 {
-    return local->let_in_ms != 0 && time_since(clock_boot_ms(), local->let_in_ms) < LET_IN_MS;
+    return local->start.let_in_ms != 0 &&
+           time_since(clock_boot_ms(), local->start.let_in_ms) < LET_IN_MS;
 }
 
 static const char *explain_timeouts(const struct local *local)
@@ -154,22 +165,23 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     struct job *job;
     struct take_args *args;
 
-    if (local->libraries.sql == NULL) {
+    if (local->libraries->sql == NULL) {
         return; /* It was let in, and the question has failed. */
     }
     if (is_locked_out || failure == SQL_FAILURE_DATABASE) {
-        tries_again = connect_other_way(local, local->libraries.sql, failure, err->text);
+        tries_again = connect_other_way(local, local->libraries->sql, failure, err->text);
     }
-    connect_close(&local->libraries.sql);
-    local->libraries.timeouts = failure == SQL_FAILURE_TIMEOUT ? local->libraries.timeouts + 1 : 0;
+    connect_close(&local->libraries->sql);
+    local->libraries->timeouts =
+        failure == SQL_FAILURE_TIMEOUT ? local->libraries->timeouts + 1 : 0;
     /* Replay keeps a lock until its transaction ends, even if the primary has released it. */
-    if (local->libraries.timeouts >= TIMEOUTS && local->facts.in_recovery && local->following) {
+    if (local->libraries->timeouts >= TIMEOUTS && local->facts.in_recovery && local->following) {
         set_problem(local, REFUSED_CLIENTS, explain_timeouts(local));
         return;
     }
     if (tries_again || !watch_is_up(local) || (is_locked_out && waits_for_line(local)) ||
         (!is_locked_out && !is_about_libraries(failure))) {
-        local->libraries.conf_wall_ms = 0; /* Nothing is known: it is tried again. */
+        local->libraries->conf_wall_ms = 0; /* Nothing is known: it is tried again. */
         return;
     }
     if (is_locked_out || is_database_gone) {
@@ -214,7 +226,7 @@ static void on_role(void *owner, const struct sql_result *result)
         (void)snprintf(
             fault, sizeof fault, "a replica that connects again will be refused: %.110s", why);
     }
-    connect_close(&local->libraries.sql);
+    connect_close(&local->libraries->sql);
     set_problem(local, REFUSED_OTHERS, fault);
 }
 
@@ -243,7 +255,8 @@ static bool ask_role(struct local *local)
         &query, "::pg_catalog.text) AS own (name) LEFT JOIN pg_catalog.pg_authid r"
                 " ON rolname OPERATOR(pg_catalog.=) name");
     ASSERT(!text_overflowed(&query));
-    return sql_query(local->libraries.sql, data, LOCAL_QUERY_MS, on_role, local, &err) == STATUS_OK;
+    return sql_query(local->libraries->sql, data, LOCAL_QUERY_MS, on_role, local, &err) ==
+           STATUS_OK;
 }
 
 /* --- A replica logs in at the primary. --- */
@@ -254,9 +267,9 @@ static void on_let_in(void *owner)
 {
     struct local *local = owner;
     const struct conf_user *rewinds = action_rewind_user(local);
-    const bool is_last = local->libraries.user == rewinds || !local->pg.use_pg_rewind;
+    const bool is_last = local->libraries->user == rewinds || !local->pg.use_pg_rewind;
 
-    connect_close(&local->libraries.sql);
+    connect_close(&local->libraries->sql);
     if (is_last) {
         set_problem(local, REFUSED_NOBODY, "");
     } else {
@@ -267,11 +280,11 @@ static void on_let_in(void *owner)
 static void on_kept_out(void *owner, enum sql_failure failure, const struct err *err)
 {
     struct local *local = owner;
-    const bool replicates = local->libraries.user == &local->pg.replication;
+    const bool replicates = local->libraries->user == &local->pg.replication;
     const char *rewinder = local->pg.rewind_user.username != NULL ? "rewind" : "superuser";
     char fault[PG_TEXT_SIZE];
 
-    connect_close(&local->libraries.sql);
+    connect_close(&local->libraries->sql);
     if (failure == SQL_FAILURE_AUTH) {
         (void)snprintf(
             fault, sizeof fault, "%s would fail: %.75s; see authentication.%s",
@@ -287,8 +300,8 @@ static void try_upstream(struct local *local, const struct conf_user *user)
         .connected = on_let_in, .failed = on_kept_out, .closed = connect_on_closed};
     struct err err;
 
-    local->libraries.user = user;
-    if (connect_there(local, &local->upstream, user, &events, &local->libraries.sql, &err) !=
+    local->libraries->user = user;
+    if (connect_there(local, &local->upstream, user, &events, &local->libraries->sql, &err) !=
         STATUS_OK) {
         log_debug("%s", err.text);
     }
@@ -305,16 +318,16 @@ static bool streams_here(const struct local *local)
 static void on_connected(void *owner)
 {
     struct local *local = owner;
-    struct libraries *libraries = &local->libraries;
+    struct libraries *libraries = local->libraries;
     const bool failed_here = libraries->locked_out || libraries->refuses_clients;
 
     libraries->locked_out = false;
     libraries->timeouts = 0;
     if (streams_here(local)) {
-        connect_close(&local->libraries.sql);
+        connect_close(&local->libraries->sql);
         try_upstream(local, &local->pg.replication);
     } else if (!local->facts.writable || local->facts.replica_count == 0 || !ask_role(local)) {
-        connect_close(&local->libraries.sql);
+        connect_close(&local->libraries->sql);
         /* Without a stream the replica tells why it has none. Its log-in was not tried now. */
         libraries->refuses_clients = local->facts.stream_refused = false;
         if (problem_forget(local, PG_PROBLEM_LOGIN) && failed_here) {
@@ -341,7 +354,7 @@ static const struct sql_events events = {
 void libraries_watch(struct local *local)
 {
     const struct connect_limits limits = {.connect_ms = LOCAL_QUERY_MS, .loads_libraries = true};
-    struct libraries *libraries = &local->libraries;
+    struct libraries *libraries = local->libraries;
     const uint64_t passed_ms = time_since(clock_boot_ms(), libraries->asked_ms);
     const uint64_t every_ms = libraries->locked_out || local->facts.stream_refused ? LOCKED_MS
                               : problem_stands(local, PG_PROBLEM_LOGIN)            ? FAULTY_MS
@@ -349,11 +362,11 @@ void libraries_watch(struct local *local)
     struct err err;
 
     if (libraries->sql != NULL || passed_ms < AGAIN_MS ||
-        (libraries->conf_wall_ms == local->memory.conf_load_wall_ms && passed_ms < every_ms)) {
+        (libraries->conf_wall_ms == local->up.memory.conf_load_wall_ms && passed_ms < every_ms)) {
         return;
     }
     libraries->asked_ms = clock_boot_ms();
-    libraries->conf_wall_ms = local->memory.conf_load_wall_ms;
+    libraries->conf_wall_ms = local->up.memory.conf_load_wall_ms;
     if (connect_here(local, limits, &events, &libraries->sql, &err) != STATUS_OK) {
         log_debug("%s", err.text);
     }
@@ -361,8 +374,13 @@ void libraries_watch(struct local *local)
 
 void libraries_forget(struct local *local)
 {
-    connect_close(&local->libraries.sql);
-    local->libraries = (struct libraries){.sql = NULL};
+    connect_close(&local->libraries->sql);
+    *local->libraries = (struct libraries){.sql = NULL};
     (void)problem_forget(local, PG_PROBLEM_LOGIN);
     local->facts.stream_refused = false;
+}
+
+void libraries_ask_soon(struct local *local)
+{
+    local->libraries->asked_ms = 0;
 }

@@ -4,13 +4,15 @@
  * PostgreSQL runs and replays all the same, but nobody can log in to such a database. People are
  * only told: a user who may create databases must not be able to prevent a failover.
  */
+#include "pgctl/local/monitor/locales_uv.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/problem_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define INVALID_VALUE "22023"
 

@@ -11,6 +11,8 @@
  * The archive comes first. While restore_command runs the standby does not wait for more WAL, and
  * one that fails may succeed a little later.
  */
+#include "pgctl/local/monitor/missing_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,9 +23,15 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/action/remote_uv.h"
+#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
+
+LOCAL_STATE(missing);
 
 #define PATIENCE_MS         3000
 #define ARCHIVE_PATIENCE_MS 60000
@@ -37,7 +45,7 @@ static const char removed[] = "58P01";
 
 static void note_removed(struct local *local, const char *what)
 {
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
 
     missing->why[0] = '\0';
     if (++missing->answers < ANSWERS || local->facts.wal_missing) {
@@ -61,7 +69,7 @@ static void note_ahead(struct local *local)
     } else {
         watch_mark_forked(local, "its WAL ends behind that of the primary");
     }
-    connect_close(&local->missing.sql);
+    connect_close(&local->missing->sql);
 }
 
 /* Replay waits for more, as it did at the last look, although more was received. */
@@ -71,12 +79,12 @@ static bool replay_stands(const struct local *local)
 
     return facts->run == PG_RUN_UP && facts->replay_idle &&
            facts->received_lsn > facts->replayed_lsn &&
-           facts->replayed_lsn == local->missing.replayed_lsn;
+           facts->replayed_lsn == local->missing->replayed_lsn;
 }
 
 static void give_up(struct local *local, const char *why)
 {
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
     char text[sizeof missing->why];
 
     (void)snprintf(
@@ -87,14 +95,14 @@ static void give_up(struct local *local, const char *why)
         log_warning("%s", text);
     }
     missing->answers = 0;
-    connect_close(&local->missing.sql);
+    connect_close(&local->missing->sql);
 }
 
 static void judge(struct local *local, const struct sql_result *result)
 {
     if (text_equal(result->sqlstate, removed)) {
         note_removed(local, result->text);
-        connect_close(&local->missing.sql);
+        connect_close(&local->missing->sql);
     } else {
         give_up(local, result->text);
     }
@@ -115,22 +123,22 @@ static void on_stream(void *owner, const struct sql_result *result)
     /* Either copy of that WAL may be damaged. If it is the primary's, only the replicas have some
      * commits on a disk until its next checkpoint. So nothing is cloned without being asked. */
     text_copy_cut(
-        local->missing.why, sizeof local->missing.why,
+        local->missing->why, sizeof local->missing->why,
         replay_stands(local)
             ? "cannot replay WAL that it has received; if its log calls it invalid, "
               "run CHECKPOINT on the primary, then restart this node, and at last "
               "reinit it"
             : "");
-    local->missing.answers = 0;
-    local->missing.idle_pid = local->memory.receiver_pid;
-    connect_close(&local->missing.sql);
+    local->missing->answers = 0;
+    local->missing->idle_pid = local->up.memory.receiver_pid;
+    connect_close(&local->missing->sql);
 }
 
 static void ask(struct local *local, const char *command, sql_callback *callback)
 {
     struct err err;
 
-    if (sql_query(local->missing.sql, command, LOCAL_QUERY_MS, callback, local, &err) !=
+    if (sql_query(local->missing->sql, command, LOCAL_QUERY_MS, callback, local, &err) !=
         STATUS_OK) {
         give_up(local, err.text);
     }
@@ -139,7 +147,7 @@ static void ask(struct local *local, const char *command, sql_callback *callback
 /* As a WAL receiver does: from the beginning of the segment. */
 static void ask_for_stream(struct local *local)
 {
-    const struct pg_position *need = &local->missing.need;
+    const struct pg_position *need = &local->missing->need;
     char command[96];
     char lsn[PG_LSN_TEXT_SIZE];
 
@@ -158,7 +166,7 @@ static void on_next_history(void *owner, const struct sql_result *result)
     struct local *local = owner;
 
     if (result->failure == SQL_FAILURE_NONE) {
-        local->missing.history++;
+        local->missing->history++;
         ask_for_next_history(local);
     } else {
         judge(local, result);
@@ -168,7 +176,7 @@ static void on_next_history(void *owner, const struct sql_result *result)
 /* A receiver fetches those between its timeline and the newest one first. */
 static void ask_for_next_history(struct local *local)
 {
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
     char command[48];
 
     if (missing->history >= missing->newest) {
@@ -183,7 +191,7 @@ static void ask_for_next_history(struct local *local)
 static void on_newest_history(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 || result->column_count < 2) {
         give_up(local, result->text);
@@ -201,7 +209,7 @@ static void on_newest_history(void *owner, const struct sql_result *result)
  * primary never finished. The standby needs WAL from the beginning of that record. */
 static bool is_ahead(struct local *local)
 {
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
 
     if (missing->need.lsn > missing->end_lsn && local->facts.replayed_lsn != 0) {
         missing->need.lsn = u64_min(missing->need.lsn, local->facts.replayed_lsn);
@@ -226,7 +234,7 @@ static void on_role(void *owner, const struct sql_result *result)
 static void on_system(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
     char command[48];
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 || result->column_count < 3) {
@@ -236,7 +244,7 @@ static void on_system(void *owner, const struct sql_result *result)
     missing->idle_pid = 0;
     if (pg_lsn_parse(sql_cell(result, 0, 2), &missing->end_lsn) && is_ahead(local)) {
         if (local->upstream.is_standby) {
-            connect_close(&local->missing.sql); /* The primary has it. */
+            connect_close(&local->missing->sql); /* The primary has it. */
         } else if (local->upstream.remote) {
             ask(local, remote_standby_question(local), on_role);
         } else {
@@ -264,7 +272,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     struct local *local = owner;
     char why[PG_TEXT_SIZE];
 
-    if (local->missing.sql != NULL) { /* Else the question has failed, which has ended it. */
+    if (local->missing->sql != NULL) { /* Else the question has failed, which has ended it. */
         (void)snprintf(
             why, sizeof why, "%.58s%s", watch_words_of_server(err->text),
             failure == SQL_FAILURE_AUTH ? "; see authentication.replication" : "");
@@ -277,7 +285,7 @@ static void begin(struct local *local, uint64_t lsn)
 {
     static const struct sql_events events = {
         .connected = on_connected, .failed = on_failed, .closed = connect_on_closed};
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
     struct err err;
 
     if ((local->upstream.remote && !remote_has_server(local)) ||
@@ -299,9 +307,9 @@ static void begin(struct local *local, uint64_t lsn)
 
 void missing_forget(struct local *local)
 {
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
 
-    connect_close(&local->missing.sql);
+    connect_close(&local->missing->sql);
     missing->answers = 0;
     missing->since_ms = 0;
     missing->why[0] = '\0';
@@ -313,7 +321,7 @@ void missing_forget(struct local *local)
 static bool gets_wal(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
     /* It begins anew with the segment, and is soon where it was: else the other one has no more. */
     const bool streams = pg_is_streaming(facts) && facts->received_lsn >= facts->replayed_lsn;
     const bool has_streamed = missing->streamed;
@@ -332,7 +340,7 @@ void missing_watch(struct local *local)
     const uint64_t now_ms = clock_boot_ms();
     const uint64_t patience_ms =
         local->facts.restores_wal ? ARCHIVE_PATIENCE_MS : (uint64_t)PATIENCE_MS;
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
 
     if (gets_wal(local) || !local->facts.in_recovery || !local->following ||
         local->put_off_ms != 0) {
@@ -368,7 +376,7 @@ void missing_watch_start(struct local *local)
     const uint64_t now_ms = clock_boot_ms();
     const uint64_t patience_ms =
         archive_has_restore(local) ? ARCHIVE_PATIENCE_MS : (uint64_t)PATIENCE_MS;
-    struct missing *missing = &local->missing;
+    struct missing *missing = local->missing;
     char title[PROC_TITLE_SIZE];
     uint64_t need;
     pid_t startup;
@@ -389,4 +397,9 @@ void missing_watch_start(struct local *local)
         time_since(now_ms, missing->asked_ms) >= ASK_AGAIN_MS) {
         begin(local, need);
     }
+}
+
+const char *missing_explain(const struct local *local)
+{
+    return local->missing->why;
 }

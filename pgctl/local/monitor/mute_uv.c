@@ -17,6 +17,7 @@
  * With update_process_title = off the kernel shows which segments replay and the receiver have
  * open, and the files are measured again and again.
  */
+
 #include "pgctl/local/monitor/mute_uv.h"
 
 #include <string.h>
@@ -26,12 +27,28 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/monitor/missing_uv.h"
+#include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 #define STANDSTILL_MS 1000 /* One that has just started is about to let us in. */
 
 #define MEASURE_CLOSE_MS 100 /* While the primary changes. */
+
+/* A standby that lets nobody in. */
+struct mute {
+    uint64_t idle_ms;     /* Since when nothing is left to replay; 0: something
+                           * is ... */
+    uint64_t lsn;         /* ... and the segment that was replayed last. */
+    pid_t pid;            /* The idle receiver for which its WAL was measured; 0: none. */
+    uint64_t measured_ms; /* When its WAL was last measured because no title tells its end. */
+    bool is_outdated;     /* The measurement that runs began before the last cut. */
+};
+LOCAL_STATE(mute);
 
 static pid_t find_startup(const struct local *local, char title[PROC_TITLE_SIZE])
 {
@@ -101,7 +118,7 @@ static bool is_consistent(const struct local *local, uint64_t lsn)
 
 static bool may_be_mute(const struct local *local)
 {
-    return !local->busy && !local->was_up && !local->facts.writable_start &&
+    return !local->busy && !local->up.was_up && !local->facts.writable_start &&
            local->status.server_pid != 0;
 }
 
@@ -109,7 +126,7 @@ static void tell(struct local *local, struct pg_position position, uint64_t repl
 {
     struct pg_facts *facts = &local->facts;
 
-    if (!facts->mute && local->is_locked) {
+    if (!facts->mute && local->up.is_locked) {
         text_copy_cut(
             facts->progress, sizeof facts->progress,
             "lets nobody in; it may have a lock on the catalogue that only the next primary ends");
@@ -134,8 +151,8 @@ static void tell(struct local *local, struct pg_position position, uint64_t repl
  * nothing, and the server that is followed has told where its WAL ends; see missing_uv.c. */
 static bool is_idle(const struct local *local)
 {
-    return local->following && local->missing.idle_pid != 0 &&
-           local->missing.idle_pid == local->memory.receiver_pid;
+    return local->following && local->missing->idle_pid != 0 &&
+           local->missing->idle_pid == local->up.memory.receiver_pid;
 }
 
 /* True if it gets all WAL that there is. */
@@ -146,24 +163,25 @@ static bool read_stream(struct local *local, uint64_t *received_lsn)
     const pid_t pid = proc_find_child((pid_t)local->status.server_pid, "walreceiver", title);
     const char *at = pid == 0 ? NULL : strstr(title, streaming);
 
-    local->memory.receiver_pid = pid;
+    local->up.memory.receiver_pid = pid;
     local->facts.receiver_running = pid != 0;
     if (mute_has_no_titles(local) && mute_gets_wal(local)) {
         *received_lsn = local->facts.wal_end.lsn;
-        return pid != local->stale_receiver && *received_lsn != 0;
+        return pid != local->start.stale_receiver && *received_lsn != 0;
     }
     if (at != NULL && !mute_has_no_titles(local)) {
-        return pid != local->stale_receiver && pg_lsn_parse(&at[strlen(streaming)], received_lsn);
+        return pid != local->start.stale_receiver &&
+               pg_lsn_parse(&at[strlen(streaming)], received_lsn);
     }
     *received_lsn = local->facts.wal_end.lsn;
-    return is_idle(local) && *received_lsn == local->missing.end_lsn;
+    return is_idle(local) && *received_lsn == local->missing->end_lsn;
 }
 
 /* Its own WAL is measured once for each receiver. If it ends elsewhere, more is on its way. */
 static void measure_idle(struct local *local)
 {
-    if (is_idle(local) && local->mute_pid != local->missing.idle_pid) {
-        local->mute_pid = local->missing.idle_pid;
+    if (is_idle(local) && local->mute->pid != local->missing->idle_pid) {
+        local->mute->pid = local->missing->idle_pid;
         measure_start(local);
     }
 }
@@ -178,12 +196,12 @@ static void measure_stream(struct local *local)
         facts->position = facts->wal_end;
         facts->received_lsn = facts->wal_end.lsn;
     }
-    if (!local->measure.running &&
-        time_since(clock_boot_ms(), local->mute_measured_ms) >=
+    if (!local->measure->running &&
+        time_since(clock_boot_ms(), local->mute->measured_ms) >=
             (local->closely ? MEASURE_CLOSE_MS : LOCAL_TICK_MS) &&
         (mute_gets_wal(local) || has_run_out(find_startup(local, NULL)))) {
-        local->mute_measured_ms = clock_boot_ms();
-        local->measure.flushed = facts->wal_end;
+        local->mute->measured_ms = clock_boot_ms();
+        local->measure->flushed = facts->wal_end;
         measure_start(local);
     }
 }
@@ -202,16 +220,16 @@ static void watch_stream(struct local *local)
     facts->receiver_state[0] = '\0';
     facts->sql_ok = facts->mute;
     if (!is_near) {
-        local->mute_ms = 0;
+        local->mute->idle_ms = 0;
         measure_idle(local);
     } else if (!is_consistent(local, received_lsn)) {
-        local->mute_ms = 0;
-        if (!local->measure.running) {
+        local->mute->idle_ms = 0;
+        if (!local->measure->running) {
             measure_start(local); /* The control file tells when it is. */
         }
-    } else if (local->mute_ms == 0) {
-        local->mute_ms = clock_boot_ms();
-    } else if (time_since(clock_boot_ms(), local->mute_ms) >= STANDSTILL_MS) {
+    } else if (local->mute->idle_ms == 0) {
+        local->mute->idle_ms = clock_boot_ms();
+    } else if (time_since(clock_boot_ms(), local->mute->idle_ms) >= STANDSTILL_MS) {
         const struct pg_position received = {
             .timeline = mute_has_no_titles(local) ? facts->wal_end.timeline : replayed.timeline,
             .lsn = received_lsn};
@@ -226,8 +244,8 @@ static void watch_stream(struct local *local)
 
 static bool has_come_to_a_stand(const struct local *local)
 {
-    return local->cut && !local->facts.mute && may_be_mute(local) && local->mute_ms != 0 &&
-           time_since(clock_boot_ms(), local->mute_ms) >= STANDSTILL_MS;
+    return local->cut && !local->facts.mute && may_be_mute(local) && local->mute->idle_ms != 0 &&
+           time_since(clock_boot_ms(), local->mute->idle_ms) >= STANDSTILL_MS;
 }
 
 bool mute_wants_end(const struct local *local)
@@ -261,15 +279,15 @@ static void watch_files(struct local *local)
     const bool is_known =
         mute_read_replay(local, &position) || (mute_has_no_titles(local) && has_run_out(startup));
 
-    local->mute_is_outdated = local->mute_is_outdated && local->measure.running;
+    local->mute->is_outdated = local->mute->is_outdated && local->measure->running;
     if (local->facts.mute) {
         local->facts.sql_ok = true;
         sync_tend_mute(local);
     } else if (
-        !is_known || position.lsn != local->mute_lsn || !proc_is_asleep(startup) ||
-        local->mute_is_outdated || local->mute_ms == 0) {
-        local->mute_lsn = position.lsn;
-        local->mute_ms = clock_boot_ms();
+        !is_known || position.lsn != local->mute->lsn || !proc_is_asleep(startup) ||
+        local->mute->is_outdated || local->mute->idle_ms == 0) {
+        local->mute->lsn = position.lsn;
+        local->mute->idle_ms = clock_boot_ms();
     } else if (has_come_to_a_stand(local)) {
         measure_start(local);
     }
@@ -291,9 +309,9 @@ void mute_forget(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
 
-    local->mute_ms = local->mute_lsn = 0;
-    local->mute_pid = 0;
-    local->mute_is_outdated = local->measure.running;
+    local->mute->idle_ms = local->mute->lsn = 0;
+    local->mute->pid = 0;
+    local->mute->is_outdated = local->measure->running;
     if (facts->mute) {
         facts->mute = facts->sql_ok = facts->in_recovery = facts->replay_idle = false;
         facts->position = facts->wal_end = (struct pg_position){0};
@@ -305,5 +323,5 @@ void mute_forget(struct local *local)
 
 void mute_forget_replay(struct local *local)
 {
-    local->mute_ms = local->mute_lsn = 0;
+    local->mute->idle_ms = local->mute->lsn = 0;
 }

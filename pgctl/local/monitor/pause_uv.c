@@ -6,14 +6,25 @@
  * the server ends. Only a start with the higher value helps. The control file knows what the
  * primary has, and the server knows what it has itself.
  */
+#include "pgctl/local/monitor/pause_uv.h"
+
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define LOOK_EVERY_MS 5000 /* A user's pause may become one of PostgreSQL's. */
 #define QUERY_BYTES   640
+
+/* A replay that is paused. */
+struct replay_pause {
+    uint64_t paused_ms;  /* Replay is paused, and we looked for the cause then; 0: it runs. */
+    local_step *resumed; /* The action's; called when replay is no longer paused. */
+};
+LOCAL_STATE(replay_pause);
 
 static void write_query(const struct controldata *control, char query[static QUERY_BYTES])
 {
@@ -80,9 +91,11 @@ void pause_watch(struct local *local)
 
     if (!local->facts.replay_paused) {
         local->facts.replay_blocked = false;
-        local->paused_ms = 0;
-    } else if (local->paused_ms == 0 || time_since(now_ms, local->paused_ms) >= LOOK_EVERY_MS) {
-        local->paused_ms = now_ms;
+        local->replay_pause->paused_ms = 0;
+    } else if (
+        local->replay_pause->paused_ms == 0 ||
+        time_since(now_ms, local->replay_pause->paused_ms) >= LOOK_EVERY_MS) {
+        local->replay_pause->paused_ms = now_ms;
         measure_start(local); /* Ends in pause_control_is_read(). */
     }
 }
@@ -91,13 +104,13 @@ void pause_watch(struct local *local)
 
 static void on_resumed(struct local *local, const struct sql_result *result)
 {
-    local_step *resumed = local->resumed;
+    local_step *resumed = local->replay_pause->resumed;
 
     if (result->failure != SQL_FAILURE_NONE) {
         local_fail(local, "could not resume replay: %s", result->text);
         return;
     }
-    local->resumed = NULL;
+    local->replay_pause->resumed = NULL;
     resumed(local);
 }
 
@@ -132,12 +145,12 @@ static void ask_cause(struct local *local)
 
 void pause_end(struct local *local, local_step *next)
 {
-    local->resumed = next;
-    local->measured = ask_cause;
+    local->replay_pause->resumed = next;
+    local->awaits.measured = ask_cause;
     measure_start(local);
 }
 
 void pause_forget(struct local *local)
 {
-    local->paused_ms = 0;
+    local->replay_pause->paused_ms = 0;
 }

@@ -12,6 +12,8 @@
  * A server whose log-ins wait for a lock is fit. It does what a session has asked of it, and to
  * replace it would end that session's work and everybody else's.
  */
+#include "pgctl/local/monitor/probe_uv.h"
+
 #include <signal.h>
 #include <stdio.h>
 
@@ -20,9 +22,16 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/monitor/held_uv.h"
+#include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/problem_uv.h"
 #include "pgctl/local/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
+
+LOCAL_STATE(probe);
 
 #define LOGIN_EVERY_MS 30000  /* Without a sign. */
 #define AGAIN_MS       5000   /* With one. */
@@ -43,7 +52,7 @@ static bool is_silent(const struct probe *probe)
 /* The session that has the lock may itself wait for a disk that hangs. That is no excuse. */
 static bool is_blocked(const struct local *local)
 {
-    const struct probe *probe = &local->probe;
+    const struct probe *probe = local->probe;
 
     if (probe->last == SQL_FAILURE_FULL && !is_silent(probe)) {
         return problem_stands(local, PG_PROBLEM_BLOCKERS);
@@ -57,12 +66,12 @@ static bool is_blocked(const struct local *local)
     if (probe->sql == NULL || time_since(clock_boot_ms(), probe->began_ms) < SILENT_MS) {
         return probe->is_blocked;
     }
-    return (local->held.has_blocker && local->facts.sql_ok) || sessions_wait_for_lock(local);
+    return (local->held->has_blocker && local->facts.sql_ok) || sessions_wait_for_lock(local);
 }
 
 static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
 {
-    const struct probe *probe = &local->probe;
+    const struct probe *probe = local->probe;
 
     why[0] = '\0';
     if (probe->shuts_down) {
@@ -105,7 +114,7 @@ static void tell(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
     char why[PG_TEXT_SIZE];
-    struct probe *probe = &local->probe;
+    struct probe *probe = local->probe;
     enum pg_unfit unfit;
 
     probe->is_blocked = is_blocked(local);
@@ -116,7 +125,7 @@ static void tell(struct local *local)
     }
     if (unfit == PG_FIT) {
         facts->unfit_since_ms = 0;
-        if (!local->stop_asked) { /* A stop ends our log-in, too. */
+        if (!local->start.stop_asked) { /* A stop ends our log-in, too. */
             log_info("PostgreSQL serves again");
         }
     } else {
@@ -136,7 +145,7 @@ static void tell(struct local *local)
 
 static void end(struct local *local, enum sql_failure failure, const char *why)
 {
-    struct probe *probe = &local->probe;
+    struct probe *probe = local->probe;
 
     probe->last = failure;
     text_copy_cut(probe->why, sizeof probe->why, why);
@@ -159,12 +168,13 @@ static void on_connected(void *owner)
     struct err err;
 
     connect_note_success(local);
-    if (!local->probe.writes) {
+    if (!local->probe->writes) {
         end(local, SQL_FAILURE_NONE, "");
     } else if (
         sql_query(
-            local->probe.sql, "SELECT pg_catalog.pg_logical_emit_message(true, 'pgbaton', 'probe')",
-            0, on_committed, local, &err) != STATUS_OK) {
+            local->probe->sql,
+            "SELECT pg_catalog.pg_logical_emit_message(true, 'pgbaton', 'probe')", 0, on_committed,
+            local, &err) != STATUS_OK) {
         end(local, SQL_FAILURE_OTHER, err.text);
     }
 }
@@ -173,11 +183,11 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
 {
     struct local *local = owner;
 
-    if (local->probe.sql != NULL) { /* Else its commit has failed, which said so. */
+    if (local->probe->sql != NULL) { /* Else its commit has failed, which said so. */
         /* The next log-in goes the other way, if there is one. */
-        if (!connect_other_way(local, local->probe.sql, failure, err->text) &&
+        if (!connect_other_way(local, local->probe->sql, failure, err->text) &&
             failure == SQL_FAILURE_AUTH) {
-            local->libraries.asked_ms = 0; /* That log-in tells people. */
+            libraries_ask_soon(local); /* That log-in tells people. */
         }
         end(local, failure, err->text);
     }
@@ -192,7 +202,7 @@ static const struct sql_events probe_events = {
 static void begin(struct local *local, bool writes)
 {
     const struct connect_limits limits = {.connect_ms = PATIENCE_MS};
-    struct probe *probe = &local->probe;
+    struct probe *probe = local->probe;
     struct err err;
 
     probe->writes = writes;
@@ -217,8 +227,8 @@ static void note_wait(uint64_t *since_ms, bool waits, bool has_moved, uint64_t n
  * That is a reason to try a commit, but it says nothing about the disk. */
 void probe_note_status(struct local *local)
 {
-    struct probe *probe = &local->probe;
-    const struct facts_pq *memory = &local->memory;
+    struct probe *probe = local->probe;
+    const struct facts_pq *memory = &local->up.memory;
     const bool has_moved = probe->flushed_lsn != local->facts.position.lsn;
     const uint64_t now_ms = clock_boot_ms();
 
@@ -230,12 +240,12 @@ void probe_note_status(struct local *local)
 
 static bool has_sign(const struct local *local)
 {
-    const struct probe *probe = &local->probe;
+    const struct probe *probe = local->probe;
     const uint64_t now_ms = clock_boot_ms();
 
     return probe->last != SQL_FAILURE_NONE || time_since(now_ms, local->query_ms) >= SILENT_MS ||
            (probe->stalled_ms != 0 && time_since(now_ms, probe->stalled_ms) >= SILENT_MS) ||
-           (local->held.asked_ms != 0 && time_since(now_ms, local->held.asked_ms) >= SILENT_MS) ||
+           (local->held->asked_ms != 0 && time_since(now_ms, local->held->asked_ms) >= SILENT_MS) ||
            (probe->look_running && time_since(now_ms, probe->look_ms) >= SILENT_MS) ||
            proc_is_stopped((pid_t)local->status.server_pid);
 }
@@ -296,7 +306,7 @@ static void note_room(struct local *local, bool lacks_room)
 static void after_look(struct local *local, struct job *job)
 {
     struct look_args *args = job_args(job, sizeof *args);
-    struct probe *probe = &local->probe;
+    struct probe *probe = local->probe;
 
     probe->look_running = false;
     if (args->is_covered && args->pid == (pid_t)local->status.server_pid) {
@@ -317,10 +327,10 @@ static void look(struct local *local)
     struct job *job = job_new(local, work_look, after_look);
     struct look_args *args = job_args(job, sizeof *args);
 
-    local->probe.look_running = true;
-    local->probe.look_ms = clock_boot_ms();
+    local->probe->look_running = true;
+    local->probe->look_ms = clock_boot_ms();
     args->pid = (pid_t)local->status.server_pid;
-    args->receiver_pid = local->dynamic.pause ? 0 : local->memory.receiver_pid;
+    args->receiver_pid = local->dynamic.pause ? 0 : local->up.memory.receiver_pid;
     args->shape.segment_bytes = local->control.segment_bytes;
     job_submit(job);
 }
@@ -341,7 +351,7 @@ static enum status work_sync(struct job *job, struct err *err)
 static void after_sync(struct local *local, struct job *job)
 {
     struct sync_args *args = job_args(job, sizeof *args);
-    struct probe *probe = &local->probe;
+    struct probe *probe = local->probe;
     const bool is_same = local->facts.writable && args->pid == (pid_t)local->status.server_pid;
 
     probe->sync_running = false;
@@ -360,8 +370,8 @@ static void try_tablespaces(struct local *local)
     struct job *job = job_new(local, work_sync, after_sync);
     struct sync_args *args = job_args(job, sizeof *args);
 
-    local->probe.sync_running = true;
-    local->probe.sync_ms = clock_boot_ms();
+    local->probe->sync_running = true;
+    local->probe->sync_ms = clock_boot_ms();
     args->pid = (pid_t)local->status.server_pid;
     job_submit_aside(job);
 }
@@ -382,7 +392,7 @@ static void grant_time_to_catch_up(struct local *local)
 /* This looks at all processes, so it does so only while something has not come back. */
 static void watch_disk(struct local *local)
 {
-    struct probe *probe = &local->probe;
+    struct probe *probe = local->probe;
     struct pg_facts *facts = &local->facts;
     const bool has_cause = probe->sql != NULL || facts->unfit == PG_UNFIT_SILENT ||
                            facts->wal_stood_ms > 0 || !facts->sql_ok;
@@ -401,7 +411,7 @@ static void watch_disk(struct local *local)
 
 void probe_tick(struct local *local)
 {
-    struct probe *probe = &local->probe;
+    struct probe *probe = local->probe;
     const uint64_t now_ms = clock_boot_ms();
     const bool changes = local->busy && local->action.kind != PG_ACTION_PREPARE_STOP;
 
@@ -428,7 +438,7 @@ void probe_tick(struct local *local)
 
 void probe_forget(struct local *local)
 {
-    struct probe *probe = &local->probe;
+    struct probe *probe = local->probe;
 
     connect_close(&probe->sql);
     *probe = (struct probe){

@@ -11,6 +11,8 @@
  * because replay has to ask for it. This file finds the sessions, and sessions_uv.c decides whether
  * they are ended.
  */
+#include "pgctl/local/monitor/replay_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -19,8 +21,13 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
 #include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 #define PATIENCE_MS 10000 /* For PostgreSQL to cancel them, and for them to end. */
@@ -48,6 +55,20 @@
     " AND wait_event OPERATOR(pg_catalog.=) 'ProcSignalBarrier'"
 
 #define REPLAY "the replay of this replica"
+
+/* Sessions that hold up the replay of a standby. */
+struct replay {
+    uint64_t lsn;         /* Replay stands here ... */
+    uint64_t since_ms;    /* ... since then, or it has a reason to. */
+    uint64_t freed_ms;    /* PROMOTE: when it began, or such sessions were last ended. */
+    local_step *next;     /* See replay_free(). */
+    uint64_t streamed_ms; /* When it last had a WAL receiver. */
+    uint64_t logins_ms;   /* When it was last looked for log-ins that hold it up. */
+    uint64_t looked_ms;   /* When replay_end_clients() last looked. */
+    uint64_t held_ms;     /* For how long clients have held up this change of the primary. */
+    struct told told;
+};
+LOCAL_STATE(replay);
 
 /* --- How far replay has to get. --- */
 
@@ -127,7 +148,7 @@ static void end_unfinished_logins(struct local *local)
 static void end_rows(struct local *local, const struct sql_result *result, bool holds_change)
 {
     const struct obstacle obstacle = {
-        .what = REPLAY, .holds_change = holds_change, .told = &local->held.told};
+        .what = REPLAY, .holds_change = holds_change, .told = &local->held->told};
 
     (void)sessions_end_rows(local, result, &obstacle);
 }
@@ -139,13 +160,13 @@ static void on_blockers(struct local *local, const struct sql_result *result)
     if (result->failure == SQL_FAILURE_NONE) {
         end_rows(local, result, true);
     }
-    local->replay.next(local); /* What went wrong here goes wrong there, too. */
+    local->replay->next(local); /* What went wrong here goes wrong there, too. */
 }
 
 void replay_free(struct local *local, local_step *next)
 {
-    local->replay.freed_ms = clock_boot_ms();
-    local->replay.next = next;
+    local->replay->freed_ms = clock_boot_ms();
+    local->replay->next = next;
     end_unfinished_logins(local);
     step_sql(local, local->watch, BLOCKERS, LOCAL_QUERY_MS, on_blockers);
 }
@@ -168,7 +189,7 @@ static bool keeps_pledge(const struct local *local)
 {
     /* The daemon before this one may have cut it off. */
     const bool is_cut = local->cut || (!local->following && !local->facts.conninfo_set &&
-                                       local->sync.wanted.id != 0 && !local->dynamic.pause);
+                                       local->sync.id != 0 && !local->dynamic.pause);
 
     return is_cut && local->facts.received_lsn < local->facts.replayed_lsn;
 }
@@ -178,10 +199,10 @@ static bool keeps_pledge(const struct local *local)
 static bool keeps_commits(const struct local *local)
 {
     const bool has_lost_stream =
-        !local->conf->tags.nostream && !local->upstream.remote && local->replay.streamed_ms != 0 &&
-        time_since(clock_boot_ms(), local->replay.streamed_ms) >= PATIENCE_MS;
+        !local->conf->tags.nostream && !local->upstream.remote && local->replay->streamed_ms != 0 &&
+        time_since(clock_boot_ms(), local->replay->streamed_ms) >= PATIENCE_MS;
 
-    return local->following && local->sync.wanted.holds && !local->conf->tags.nosync &&
+    return local->following && local->sync.holds && !local->conf->tags.nosync &&
            !local->facts.receiver_running &&
            (has_lost_stream || local->facts.position.timeline < local->upstream.timeline);
 }
@@ -200,13 +221,13 @@ static bool is_moving(const struct local *local)
     const struct pg_facts *facts = &local->facts;
 
     return !facts->in_recovery || facts->mute || facts->replay_idle || facts->replay_paused ||
-           facts->replay_delayed || facts->replayed_lsn != local->replay.lsn || local->busy;
+           facts->replay_delayed || facts->replayed_lsn != local->replay->lsn || local->busy;
 }
 
 /* As long as WAL still comes, a session that computes may finish: to kill it ends all others. */
 void replay_watch(struct local *local)
 {
-    struct replay *replay = &local->replay;
+    struct replay *replay = local->replay;
     const uint64_t now_ms = clock_boot_ms();
     char query[2000];
 
@@ -262,10 +283,10 @@ void replay_end_logins(struct local *local)
     char title[PROC_TITLE_SIZE];
 
     if (local->facts.writable ||
-        time_since(clock_boot_ms(), local->replay.logins_ms) < PLEDGE_PATIENCE_MS) {
+        time_since(clock_boot_ms(), local->replay->logins_ms) < PLEDGE_PATIENCE_MS) {
         return;
     }
-    local->replay.logins_ms = clock_boot_ms();
+    local->replay->logins_ms = clock_boot_ms();
     if (proc_find_child(server, "startup", title) != 0 && text_ends_with(title, " waiting")) {
         sessions_end_logins(local, "startup waiting", &obstacle);
         sessions_end_logins(local, "authentication waiting", &obstacle);
@@ -277,7 +298,7 @@ void replay_end_logins(struct local *local)
 bool replay_keeps_next_primary(const struct local *local)
 {
     return !local->facts.writable && (promote_is_under_way(local) || keeps_pledge(local) ||
-                                      keeps_commits(local) || (local->cut && local->is_locked));
+                                      keeps_commits(local) || (local->cut && local->up.is_locked));
 }
 
 /* Replay that has no stream closes its segment before it waits for more WAL. */
@@ -304,7 +325,7 @@ static bool waits_for_clients(const struct local *local)
     if (local->facts.mute) {
         return promote_is_under_way(local) && local->run == NULL && proc_is_asleep(startup);
     }
-    return startup != 0 && local->facts.sql_ok && local->memory.replay_waits_for_all;
+    return startup != 0 && local->facts.sql_ok && local->up.memory.replay_waits_for_all;
 }
 
 /*
@@ -314,7 +335,7 @@ static bool waits_for_clients(const struct local *local)
  */
 void replay_end_clients(struct local *local)
 {
-    struct replay *replay = &local->replay;
+    struct replay *replay = local->replay;
     const uint64_t passed_ms = time_since(clock_boot_ms(), replay->looked_ms);
     const bool is_urgent = replay_keeps_next_primary(local);
 
@@ -344,5 +365,15 @@ void replay_end_clients(struct local *local)
 
 void replay_forget(struct local *local)
 {
-    local->replay.held_ms = 0;
+    local->replay->held_ms = 0;
+}
+
+void replay_begin_promotion(struct local *local)
+{
+    local->replay->freed_ms = clock_boot_ms();
+}
+
+uint64_t replay_unfreed_ms(const struct local *local)
+{
+    return time_since(clock_boot_ms(), local->replay->freed_ms);
 }

@@ -4,10 +4,14 @@
  * It belongs to a database, and there may be many that the daemon never sees. So it is not taken
  * away here, but people are told.
  */
+#include "pgctl/local/monitor/rights_uv.h"
+
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/version.h"
+
+LOCAL_STATE(rights);
 
 static void on_right(void *owner, const struct sql_result *result)
 {
@@ -25,10 +29,10 @@ static void on_right(void *owner, const struct sql_result *result)
 
 void rights_check(struct local *local)
 {
-    if (local->rights_checked || pg_refuses_long_records(local->data_version)) {
+    if (local->rights->checked || pg_refuses_long_records(local->data_version)) {
         return;
     }
-    local->rights_checked = true; /* People read it once. */
+    local->rights->checked = true; /* People read it once. */
     (void)watch_ask(
         local,
         "SELECT pg_catalog.has_function_privilege('public',"

@@ -13,6 +13,8 @@
  *
  * A standby that is about to be promoted needs less than that, see ends_holding().
  */
+#include "pgctl/local/monitor/sync_uv.h"
+
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,10 +28,20 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "base/words.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/held_uv.h"
+#include "pgctl/local/priority_uv.h"
+#include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/position.h"
 #include "pgctl/standby_name.h"
+
+LOCAL_STATE(sync_names);
 
 #define EVERY_MS  100
 #define ALONE_MS  5000 /* By then a majority has decided whether they go on without standbys. */
@@ -41,7 +53,7 @@ static void ask(struct local *local);
 
 static bool has_own_names(const struct local *local)
 {
-    return local->sync.wanted.holds || local->sync.wanted.wanted > 0;
+    return local->sync.holds || local->sync.wanted > 0;
 }
 
 /* The daemon's names, or else the user's. Two texts that are cut off here count as the same. */
@@ -50,7 +62,7 @@ static void print_names(struct local *local, char names[PG_SYNC_SIZE])
     struct text text;
 
     text_init(&text, names, PG_SYNC_SIZE);
-    pg_sync_names(&local->sync.wanted, &text);
+    pg_sync_names(&local->sync, &text);
     if (!has_own_names(local) && pgparams_given_standby_names(&local->pg)[0] != '\0') {
         struct pgparams *pgparams = calloc(1, sizeof *pgparams);
         const size_t used = local->tree.used;
@@ -88,7 +100,7 @@ static uint32_t count_users_standbys(struct local *local)
 /* While names of somebody else may be in effect, no commit is known to be on a standby. */
 static void note_bypassed(struct local *local, uint64_t lsn)
 {
-    if (local->sync.is_bypassed && local->facts.writable && local->sync.wanted.wanted > 0) {
+    if (local->sync_names->is_bypassed && local->facts.writable && local->sync.wanted > 0) {
         local->facts.bypassed_lsn = u64_max(local->facts.bypassed_lsn, lsn);
         local_flush(local);
     }
@@ -97,7 +109,7 @@ static void note_bypassed(struct local *local, uint64_t lsn)
 static void finish(struct local *local, uint64_t lsn)
 {
     note_bypassed(local, lsn);
-    if (local->sync.is_bypassed && local->facts.bypassed_lsn == lsn && lsn != 0) {
+    if (local->sync_names->is_bypassed && local->facts.bypassed_lsn == lsn && lsn != 0) {
         char text[PG_LSN_TEXT_SIZE];
 
         pg_lsn_print(lsn, text);
@@ -106,16 +118,16 @@ static void finish(struct local *local, uint64_t lsn)
             "has this WAL takes over by itself",
             text);
     }
-    local->sync.is_bypassed = false;
-    if (local->sync.was_on) {
+    local->sync_names->is_bypassed = false;
+    if (local->sync_names->was_on) {
         char names[PG_SYNC_SIZE];
 
         print_names(local, names);
         log_info("synchronous_standby_names in effect: '%s'", names);
     }
-    local->sync.why_failed[0] = '\0';
-    local->sync.was_holding = local->sync.wanted.holds;
-    local->facts.sync_id = local->sync.wanted.id;
+    local->sync_names->why_failed[0] = '\0';
+    local->sync_names->was_holding = local->sync.holds;
+    local->facts.sync_id = local->sync.id;
     local->facts.sync_lsn = lsn;
     local_flush(local);
 }
@@ -126,28 +138,29 @@ static void finish(struct local *local, uint64_t lsn)
  * whenever each of its processes takes the new ones. */
 static bool ends_holding(const struct local *local)
 {
-    return local->sync.was_holding && !local->sync.wanted.holds && local->facts.in_recovery;
+    return local->sync_names->was_holding && !local->sync.holds && local->facts.in_recovery;
 }
 
 /* Nobody can log in to see the names. */
 static bool needs_no_session(const struct local *local)
 {
-    return ends_holding(local) && (local->sync.login_hangs || local->facts.mute);
+    return ends_holding(local) && (local->sync_names->login_hangs || local->facts.mute);
 }
 
 static void after_files(struct local *local, struct job *job)
 {
-    local->sync.writes = false;
+    local->sync_names->writes = false;
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
-        text_copy_cut(local->sync.why_failed, sizeof local->sync.why_failed, job->err.text);
+        text_copy_cut(
+            local->sync_names->why_failed, sizeof local->sync_names->why_failed, job->err.text);
         return; /* Tried again with one of the next status queries. */
     }
     edits_reload(local);
-    if (needs_no_session(local) && local->sync.written_id == local->sync.wanted.id) {
+    if (needs_no_session(local) && local->sync_names->written_id == local->sync.id) {
         finish(local, 0);
-    } else if (ends_holding(local) && local->sync.tries == 0) {
-        local->sync.tried_ms = clock_boot_ms();
+    } else if (ends_holding(local) && local->sync_names->tries == 0) {
+        local->sync_names->tried_ms = clock_boot_ms();
         watch_eagerly(local);
     } else {
         ask(local);
@@ -159,14 +172,14 @@ static void after_files(struct local *local, struct job *job)
  * more, and is promoted only when it has the names. */
 static bool may_write(const struct local *local)
 {
-    return !local->facts.in_recovery || local->following || local->cut || !local->sync.wanted.holds;
+    return !local->facts.in_recovery || local->following || local->cut || !local->sync.holds;
 }
 
 static void write_files(struct local *local)
 {
     if (may_write(local)) {
-        local->sync.writes = true;
-        local->sync.written_id = local->sync.wanted.id;
+        local->sync_names->writes = true;
+        local->sync_names->written_id = local->sync.id;
         local_write_files(local, after_files);
     }
 }
@@ -177,14 +190,14 @@ static void on_checkpoint(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
 
-    connect_close(&local->sync.sql);
+    connect_close(&local->sync_names->sql);
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning(
             "synchronous commits need a checkpoint to begin, and it failed: %s", result->text);
         return;
     }
-    local->sync.was_off = false;
-    local->sync.has_checkpointed = true;
+    local->sync_names->was_off = false;
+    local->sync_names->has_checkpointed = true;
     ask(local);
 }
 
@@ -195,7 +208,7 @@ static void on_released(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning("commits that wait now may have to wait for the next commit: %s", result->text);
     }
-    connect_close(&local->sync.sql);
+    connect_close(&local->sync_names->sql);
 }
 
 /* PostgreSQL goes through the commits that wait when a standby answers. One that has everything
@@ -205,7 +218,7 @@ static bool release(struct local *local)
     struct err err;
 
     if (sql_query(
-            local->sync.sql,
+            local->sync_names->sql,
             "SELECT pg_catalog.pg_logical_emit_message(true, 'pgbaton', 'synchronous')",
             LOCAL_QUERY_MS, on_released, local, &err) != STATUS_OK) {
         log_warning("%s", err.text);
@@ -218,11 +231,11 @@ static bool release(struct local *local)
  * commit ends. Its standby connects again by itself. */
 static void end_if_it_hangs(struct local *local, pid_t sender)
 {
-    if (held_is_deaf(&local->sync.stale, sender) && !local->dynamic.pause) {
+    if (sessions_is_deaf(&local->sync_names->stale, sender) && !local->dynamic.pause) {
         log_warning(
             "a WAL sender does not take the new synchronous_standby_names, and is ended: pid=%ld",
             (long)sender);
-        local->sync.stale.since_ms = clock_boot_ms();
+        local->sync_names->stale.since_ms = clock_boot_ms();
         (void)proc_signal(sender, SIGTERM); /* It may have ended already. */
         (void)proc_signal(sender, SIGCONT);
     }
@@ -231,8 +244,9 @@ static void end_if_it_hangs(struct local *local, pid_t sender)
 /* The daemon before this one may have ended while it waited for the checkpoint. */
 static bool needs_checkpoint(const struct local *local)
 {
-    return local->sync.was_off || (local->sync.wanted.begins && !local->facts.in_recovery &&
-                                   local->first_sync_id == 0 && !local->sync.has_checkpointed);
+    return local->sync_names->was_off ||
+           (local->sync.begins && !local->facts.in_recovery && local->first_sync_id == 0 &&
+            !local->sync_names->has_checkpointed);
 }
 
 /* The daemon quotes each of its names. */
@@ -250,65 +264,66 @@ static void on_names(void *owner, const struct sql_result *result)
     uint64_t lsn = 0;
     struct err err;
 
-    local->sync.login_hangs =
+    local->sync_names->login_hangs =
         result->failure == SQL_FAILURE_TIMEOUT || result->failure == SQL_FAILURE_TOO_MANY;
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         !pg_lsn_parse(sql_cell(result, 0, 2), &lsn)) {
         log_warning("synchronous_standby_names could not be read: %s", result->text);
         /* The session of the status query may be older than the access lines. */
-        (void)connect_other_way(local, local->sync.sql, result->failure, result->text);
-        connect_close(&local->sync.sql);
+        (void)connect_other_way(local, local->sync_names->sql, result->failure, result->text);
+        connect_close(&local->sync_names->sql);
         if (result->failure == SQL_FAILURE_FULL) {
             held_make_room(local);
         }
         /* Commits that wait may have all connections, and only the new names end their wait. */
-        if (local->sync.tries % TRIES_MAX == 1 || needs_no_session(local)) {
+        if (local->sync_names->tries % TRIES_MAX == 1 || needs_no_session(local)) {
             write_files(local);
         }
-        if (!needs_no_session(local) && !local->sync.wanted.holds) {
+        if (!needs_no_session(local) && !local->sync.holds) {
             watch_note_failure(local, result->failure);
         }
         return;
     }
     print_names(local, wanted);
     names = sql_cell(result, 0, 0);
-    if (!are_same_names(names, wanted) && local->sync.checked_id == local->sync.wanted.id) {
+    if (!are_same_names(names, wanted) && local->sync_names->checked_id == local->sync.id) {
         log_error(
             "somebody has set synchronous_standby_names to '%s' in a file, and it is set back; "
             "change synchronous_mode or postgresql.parameters with " CTL_NAME
             " edit-config instead",
             names);
-        local->sync.is_bypassed = true;
+        local->sync_names->is_bypassed = true;
     }
     note_bypassed(local, lsn);
-    local->sync.checked_id = 0;
+    local->sync_names->checked_id = 0;
     if (!are_same_names(names, wanted)) {
         /* The files may have had no names for a moment, between the user's and ours. */
-        local->sync.was_off = local->sync.was_off || is_none_of_ours(local, names);
-        connect_close(&local->sync.sql);
-        if (local->sync.tries % TRIES_MAX == 1) {
+        local->sync_names->was_off = local->sync_names->was_off || is_none_of_ours(local, names);
+        connect_close(&local->sync_names->sql);
+        if (local->sync_names->tries % TRIES_MAX == 1) {
             write_files(local);
-        } else if (local->sync.tries % TRIES_MAX != 0) {
+        } else if (local->sync_names->tries % TRIES_MAX != 0) {
             ask(local);
         }
         return;
     }
     if (has_own_names(local) && sql_cell(result, 0, 1) != NULL) {
         end_if_it_hangs(local, (pid_t)strtol(sql_cell(result, 0, 1), NULL, 10));
-        connect_close(&local->sync.sql); /* Asked again soon. */
+        connect_close(&local->sync_names->sql); /* Asked again soon. */
         return;
     }
-    local->sync.stale = (struct told){.pid = 0};
+    local->sync_names->stale = (struct told){.pid = 0};
     if (needs_checkpoint(local) && has_own_names(local)) {
-        if (sql_query(local->sync.sql, "CHECKPOINT", 0, on_checkpoint, local, &err) != STATUS_OK) {
+        if (sql_query(local->sync_names->sql, "CHECKPOINT", 0, on_checkpoint, local, &err) !=
+            STATUS_OK) {
             log_warning("%s", err.text);
-            connect_close(&local->sync.sql);
+            connect_close(&local->sync_names->sql);
         }
         return;
     }
     finish(local, lsn);
     if (lsn == 0 || wanted[0] == '\0' || !release(local)) {
-        connect_close(&local->sync.sql);
+        connect_close(&local->sync_names->sql);
     }
 }
 
@@ -322,9 +337,9 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     struct local *local = owner;
 
     (void)failure;
-    if (local->sync.sql != NULL) { /* Else its query has failed, which said so. */
+    if (local->sync_names->sql != NULL) { /* Else its query has failed, which said so. */
         log_debug("synchronous_standby_names: %s", err->text);
-        connect_close(&local->sync.sql);
+        connect_close(&local->sync_names->sql);
     }
 }
 
@@ -361,20 +376,21 @@ static void ask(struct local *local)
 {
     struct err err;
 
-    if (local->closing || local->sync.sql != NULL || !watch_is_up(local)) {
+    if (local->closing || local->sync_names->sql != NULL || !watch_is_up(local)) {
         return;
     }
-    local->sync.tried_ms = clock_boot_ms();
-    local->sync.tries++;
+    local->sync_names->tried_ms = clock_boot_ms();
+    local->sync_names->tries++;
     if (connect_here(
-            local, (struct connect_limits){.connect_ms = LOCAL_QUERY_MS}, &events, &local->sync.sql,
-            &err) != STATUS_OK) {
+            local, (struct connect_limits){.connect_ms = LOCAL_QUERY_MS}, &events,
+            &local->sync_names->sql, &err) != STATUS_OK) {
         log_warning("%s", err.text);
         return;
     }
-    if (sql_query(local->sync.sql, question, LOCAL_QUERY_MS, on_names, local, &err) != STATUS_OK) {
+    if (sql_query(local->sync_names->sql, question, LOCAL_QUERY_MS, on_names, local, &err) !=
+        STATUS_OK) {
         log_warning("%s", err.text);
-        connect_close(&local->sync.sql);
+        connect_close(&local->sync_names->sql);
     }
 }
 
@@ -386,7 +402,7 @@ static void on_shown(void *owner, const struct sql_result *result)
 
     print_names(local, wanted);
     /* While a wrong line becomes a comment, this session may take a reload that others refused. */
-    if (ends_holding(local) && !local->edits.running && result->failure == SQL_FAILURE_NONE &&
+    if (ends_holding(local) && !local->edits->running && result->failure == SQL_FAILURE_NONE &&
         result->row_count == 1 && are_same_names(sql_cell(result, 0, 0), wanted)) {
         finish(local, 0);
     }
@@ -408,18 +424,18 @@ static bool is_in_the_way(const struct local *local)
 
 void sync_tend(struct local *local)
 {
-    const struct pg_sync *wanted = &local->sync.wanted;
+    const struct pg_sync *wanted = &local->sync;
 
-    if (wanted->id == 0 || local->facts.sync_id == wanted->id || local->sync.sql != NULL ||
-        local->sync.writes || !watch_is_up(local) || is_in_the_way(local)) {
+    if (wanted->id == 0 || local->facts.sync_id == wanted->id || local->sync_names->sql != NULL ||
+        local->sync_names->writes || !watch_is_up(local) || is_in_the_way(local)) {
         return;
     }
-    if (!wanted->holds && wanted->wanted == 0 && !local->sync.was_on) {
+    if (!wanted->holds && wanted->wanted == 0 && !local->sync_names->was_on) {
         finish(local, local->facts.position.lsn); /* Nothing has ever been asked for. */
-    } else if (ends_holding(local) && local->sync.written_id != wanted->id) {
+    } else if (ends_holding(local) && local->sync_names->written_id != wanted->id) {
         local_raise_priority(local);
         write_files(local);
-    } else if (time_since(clock_boot_ms(), local->sync.tried_ms) >= EVERY_MS) {
+    } else if (time_since(clock_boot_ms(), local->sync_names->tried_ms) >= EVERY_MS) {
         ask(local);
     } else if (ends_holding(local)) {
         ask_open_session(local);
@@ -430,12 +446,12 @@ void sync_tend(struct local *local)
  * names before it lets anybody in, so one that was started with others is started again. */
 void sync_tend_mute(struct local *local)
 {
-    const struct pg_sync *wanted = &local->sync.wanted;
-    const bool was_never_asked = wanted->wanted == 0 && !local->sync.was_on;
+    const struct pg_sync *wanted = &local->sync;
+    const bool was_never_asked = wanted->wanted == 0 && !local->sync_names->was_on;
 
     /* While the commits of this server would have to wait, it is not about to be promoted. */
     if (wanted->id == 0 || wanted->holds || local->facts.sync_id == wanted->id || local->busy ||
-        local->sync.writes) {
+        local->sync_names->writes) {
         return;
     }
     if (was_never_asked || local->first_sync_id == wanted->id) {
@@ -447,7 +463,7 @@ void sync_tend_mute(struct local *local)
         proc_signal((pid_t)local->status.server_pid, SIGINT)) {
         /* In a pause a standby is cut only for a failover that somebody has asked for. */
         log_info("it is started again with the new synchronous_standby_names");
-        local->stop_asked = true;
+        local->start.stop_asked = true;
     }
 }
 
@@ -503,10 +519,10 @@ static bool is_passed_for_long(struct local *local)
     for (uint32_t i = 0; i < local->facts.replica_count; i++) {
         is_passed = is_passed || passes_member(local, &local->facts.replicas[i]);
     }
-    if (!is_passed || local->sync.passed_ms == 0) {
-        local->sync.passed_ms = is_passed ? clock_boot_ms() : 0;
+    if (!is_passed || local->sync_names->passed_ms == 0) {
+        local->sync_names->passed_ms = is_passed ? clock_boot_ms() : 0;
     }
-    return is_passed && time_since(clock_boot_ms(), local->sync.passed_ms) >= TOLD_MS;
+    return is_passed && time_since(clock_boot_ms(), local->sync_names->passed_ms) >= TOLD_MS;
 }
 
 /* PostgreSQL takes the word of every WAL sender whose client calls itself like a standby. A
@@ -521,29 +537,30 @@ static const struct pg_replica *note_impostors(struct local *local)
     for (uint32_t i = 0; i < facts->replica_count; i++) {
         const struct pg_replica *replica = &facts->replicas[i];
 
-        if (is_named(&local->sync.wanted, replica->application_name) &&
+        if (is_named(&local->sync, replica->application_name) &&
             (!text_equal(replica->user_name, local->pg.replication.username) ||
              has_twin(facts, replica) || lacks_slot(local, replica) ||
              (has_copy && passes_member(local, replica)))) {
-            local->sync.forged_lsn = u64_max(local->sync.forged_lsn, replica->flushed_lsn);
+            local->sync_names->forged_lsn =
+                u64_max(local->sync_names->forged_lsn, replica->flushed_lsn);
             found = found == NULL || lacks_slot(local, replica) ? replica : found;
         }
     }
-    facts->bypassed_lsn = u64_max(facts->bypassed_lsn, local->sync.forged_lsn);
+    facts->bypassed_lsn = u64_max(facts->bypassed_lsn, local->sync_names->forged_lsn);
     return found;
 }
 
 /* True if a commit waits although enough standbys get WAL. */
 static bool waits_in_vain(struct local *local)
 {
-    const bool waits = local->facts.writable && !local->sync.wanted.holds &&
-                       local->sync.alone_ms == 0 && local->memory.waiting_xid != 0;
+    const bool waits = local->facts.writable && !local->sync.holds &&
+                       local->sync_names->alone_ms == 0 && local->up.memory.waiting_xid != 0;
 
-    if (!waits || local->sync.apply_xid != local->memory.waiting_xid) {
-        local->sync.apply_xid = waits ? local->memory.waiting_xid : 0;
-        local->sync.apply_ms = clock_boot_ms();
+    if (!waits || local->sync_names->apply_xid != local->up.memory.waiting_xid) {
+        local->sync_names->apply_xid = waits ? local->up.memory.waiting_xid : 0;
+        local->sync_names->apply_ms = clock_boot_ms();
     }
-    return waits && time_since(clock_boot_ms(), local->sync.apply_ms) >= APPLY_MS;
+    return waits && time_since(clock_boot_ms(), local->sync_names->apply_ms) >= APPLY_MS;
 }
 
 static const char *explain_wait(struct local *local)
@@ -552,15 +569,15 @@ static const char *explain_wait(struct local *local)
         return "commits wait for a standby of synchronous_standby_names in postgresql.parameters "
                "that does not confirm them: repair it, or change the parameter";
     }
-    if (local->sync.stale.pid != 0) {
+    if (local->sync_names->stale.pid != 0) {
         return "commits wait for a WAL sender that hangs: look at the disk of the data directory";
     }
-    if (local->facts.sync_id != local->sync.wanted.id) {
+    if (local->facts.sync_id != local->sync.id) {
         return "commits wait, because PostgreSQL does not take the new synchronous_standby_names: "
                "its postmaster may hang";
     }
     /* Only the checkpointer tells the sessions that there are no names any more. */
-    return local->sync.wanted.wanted == 0
+    return local->sync.wanted == 0
                ? "commits still wait for a replica, because the checkpointer hangs: look at the "
                  "disks, or restart PostgreSQL"
                : "commits with synchronous_commit = remote_apply wait for the replay on the "
@@ -575,7 +592,7 @@ static enum status work_try_disk(struct job *job, struct err *err)
 
 static void after_try_disk(struct local *local, struct job *job)
 {
-    local->sync.tries_disk = false;
+    local->sync_names->tries_disk = false;
     if (job->status == STATUS_OK) {
         local->facts.disk_in_doubt = false;
         local_flush(local);
@@ -585,11 +602,11 @@ static void after_try_disk(struct local *local, struct job *job)
 /* WAL senders end when the disk fails, and the postmaster may live on for many seconds. */
 static void doubt_disk(struct local *local, bool has_nobody)
 {
-    if (has_nobody != local->sync.has_nobody) {
-        local->sync.has_nobody = local->facts.disk_in_doubt = has_nobody;
+    if (has_nobody != local->sync_names->has_nobody) {
+        local->sync_names->has_nobody = local->facts.disk_in_doubt = has_nobody;
     }
-    if (local->facts.disk_in_doubt && !local->sync.tries_disk) {
-        local->sync.tries_disk = true;
+    if (local->facts.disk_in_doubt && !local->sync_names->tries_disk) {
+        local->sync_names->tries_disk = true;
         job_submit(job_new(local, work_try_disk, after_try_disk));
     }
 }
@@ -612,30 +629,31 @@ static bool lacks_users_standbys(struct local *local)
 const char *sync_explain(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
-    const struct pg_sync *rule = &local->sync.wanted;
+    const struct pg_sync *rule = &local->sync;
     /* Of the status before: within one status, a true confirmation may be newer than the position.
      */
-    const bool is_forged = facts->writable && local->sync.forged_lsn > facts->position.lsn;
+    const bool is_forged = facts->writable && local->sync_names->forged_lsn > facts->position.lsn;
     const struct pg_replica *impostor = facts->writable ? note_impostors(local) : NULL;
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < facts->replica_count; i++) {
         count += text_equal(facts->replicas[i].state, "streaming") &&
-                 facts->replicas[i].flushed_lsn >= local->sync.alone_lsn &&
+                 facts->replicas[i].flushed_lsn >= local->sync_names->alone_lsn &&
                  is_named(rule, facts->replicas[i].application_name);
     }
     if (!facts->writable || count >= rule->wanted) {
-        local->sync.alone_ms = 0;
-        local->sync.alone_lsn = facts->writable ? facts->position.lsn : 0;
-    } else if (local->sync.alone_ms == 0) {
-        local->sync.alone_ms = clock_boot_ms();
+        local->sync_names->alone_ms = 0;
+        local->sync_names->alone_lsn = facts->writable ? facts->position.lsn : 0;
+    } else if (local->sync_names->alone_ms == 0) {
+        local->sync_names->alone_ms = clock_boot_ms();
     }
-    doubt_disk(local, local->sync.alone_ms != 0 && count == 0);
+    doubt_disk(local, local->sync_names->alone_ms != 0 && count == 0);
     local->facts.commits_wait =
-        local->sync.alone_ms != 0 && time_since(clock_boot_ms(), local->sync.alone_ms) >= ALONE_MS;
-    local->facts.sync_failed = local->sync.why_failed[0] != '\0';
+        local->sync_names->alone_ms != 0 &&
+        time_since(clock_boot_ms(), local->sync_names->alone_ms) >= ALONE_MS;
+    local->facts.sync_failed = local->sync_names->why_failed[0] != '\0';
     if (facts->sync_failed) {
-        return local->sync.why_failed;
+        return local->sync_names->why_failed;
     }
     if (is_forged) {
         return "commits may be lost: a program with the application_name of a node has confirmed "
@@ -643,21 +661,23 @@ const char *sync_explain(struct local *local)
     }
     if (impostor != NULL) {
         (void)snprintf(
-            local->sync.why_forged, sizeof local->sync.why_forged,
+            local->sync_names->why_forged, sizeof local->sync_names->why_forged,
             "commits may be lost: a stranger confirms them with the application_name of a node: "
             "end or rename \"%.20s\" from %.30s",
             impostor->application_name,
             impostor->client_address[0] != '\0' ? impostor->client_address : "this machine");
-        return local->sync.why_forged;
+        return local->sync_names->why_forged;
     }
-    if ((facts->disk_in_doubt && time_since(clock_boot_ms(), local->sync.alone_ms) >= ALONE_MS) ||
-        (facts->writable && local->sync.writes &&
-         time_since(clock_boot_ms(), local->sync.tried_ms) >= ALONE_MS)) {
+    if ((facts->disk_in_doubt &&
+         time_since(clock_boot_ms(), local->sync_names->alone_ms) >= ALONE_MS) ||
+        (facts->writable && local->sync_names->writes &&
+         time_since(clock_boot_ms(), local->sync_names->tried_ms) >= ALONE_MS)) {
         return "commits may wait for a replica that is gone, because the disk of the data "
                "directory fails or hangs: repair it";
     }
-    if (facts->writable && rule->wanted > 0 && local->sync.sql != NULL && needs_checkpoint(local) &&
-        time_since(clock_boot_ms(), local->sync.tried_ms) >= ALONE_MS) {
+    if (facts->writable && rule->wanted > 0 && local->sync_names->sql != NULL &&
+        needs_checkpoint(local) &&
+        time_since(clock_boot_ms(), local->sync_names->tried_ms) >= ALONE_MS) {
         return "commits may wait for no replica until a checkpoint has ended, so no other node "
                "takes over by itself: if this lasts, look at the checkpointer";
     }
@@ -691,7 +711,7 @@ const char *sync_explain(struct local *local)
 static bool senders_disagree(const struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
-    const struct pg_sync *rule = &local->sync.wanted;
+    const struct pg_sync *rule = &local->sync;
 
     for (uint32_t i = 0; i < facts->replica_count && !facts->in_recovery; i++) {
         const struct pg_replica *replica = &facts->replicas[i];
@@ -708,34 +728,34 @@ static bool senders_disagree(const struct local *local)
 
 static void begin(struct local *local)
 {
-    local->sync.why_failed[0] = '\0';
+    local->sync_names->why_failed[0] = '\0';
     local->facts.sync_failed = false;
-    local->sync.tries = 0;
-    local->sync.tried_ms = 0;
+    local->sync_names->tries = 0;
+    local->sync_names->tried_ms = 0;
     local->facts.sync_id = local->facts.sync_lsn = 0;
     sync_tend(local);
 }
 
 void local_set_sync(struct local *local, const struct pg_sync *sync)
 {
-    ASSERT(sync->id > local->sync.wanted.id);
+    ASSERT(sync->id > local->sync.id);
     /* Other names may have taken effect without our seeing it. */
-    local->sync.was_holding = local->sync.was_holding && local->sync.wanted.holds;
-    local->sync.wanted = *sync;
-    local->sync.was_on = local->sync.was_on || sync->holds || sync->wanted > 0;
+    local->sync_names->was_holding = local->sync_names->was_holding && local->sync.holds;
+    local->sync = *sync;
+    local->sync_names->was_on = local->sync_names->was_on || sync->holds || sync->wanted > 0;
     begin(local);
 }
 
 /* In a pause, what people set stays. Until then no commit is known to be on a standby. */
 static bool leaves_names_alone(const struct local *local)
 {
-    return local->dynamic.pause && !local->sync.wanted.holds;
+    return local->dynamic.pause && !local->sync.holds;
 }
 
 void sync_check_again(struct local *local)
 {
-    if (local->sync.was_on && local->facts.sync_id != 0 && !leaves_names_alone(local)) {
-        local->sync.checked_id = local->facts.sync_id;
+    if (local->sync_names->was_on && local->facts.sync_id != 0 && !leaves_names_alone(local)) {
+        local->sync_names->checked_id = local->facts.sync_id;
         begin(local);
         local_flush(local);
     }
@@ -743,10 +763,11 @@ void sync_check_again(struct local *local)
 
 void sync_suspect(struct local *local)
 {
-    local->sync.is_bypassed = local->sync.was_on;
-    local->sync.was_holding = false;
+    local->sync_names->is_bypassed = local->sync_names->was_on;
+    local->sync_names->was_holding = false;
     /* The checkpointer may have read an empty value that no session has shown us. */
-    local->sync.was_off = local->sync.was_off || (local->sync.was_on && local->facts.writable);
+    local->sync_names->was_off =
+        local->sync_names->was_off || (local->sync_names->was_on && local->facts.writable);
     note_bypassed(local, local->facts.position.lsn);
     sync_check_again(local);
 }
@@ -759,16 +780,17 @@ static void on_roles(void *owner, const struct sql_result *result)
         log_debug("%s", result->text); /* Asked again with a later status. */
         return;
     }
-    facts_pq_read_roles(&local->memory, result, &local->facts);
+    facts_pq_read_roles(&local->up.memory, result, &local->facts);
     local_flush(local);
 }
 
 static void ask_roles(struct local *local)
 {
-    if (local->busy || time_since(clock_boot_ms(), local->sync.roles_ms) < LOCAL_TICK_MS / 2) {
+    if (local->busy ||
+        time_since(clock_boot_ms(), local->sync_names->roles_ms) < LOCAL_TICK_MS / 2) {
         return;
     }
-    local->sync.roles_ms = clock_boot_ms();
+    local->sync_names->roles_ms = clock_boot_ms();
     (void)watch_ask(local, facts_pq_roles_query(), on_roles);
 }
 
@@ -777,13 +799,14 @@ static void doubt_reload(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
     /* A new session has an older time. Our own reload shows in one of the next two answers. */
-    const bool is_foreign = local->memory.conf_load_wall_ms > local->sync.conf_wall_ms &&
-                            local->sync.conf_wall_ms != 0 &&
-                            time_since(local->sync.watched_ms, local->reloaded_ms) >= LOCAL_TICK_MS;
+    const bool is_foreign =
+        local->up.memory.conf_load_wall_ms > local->sync_names->conf_wall_ms &&
+        local->sync_names->conf_wall_ms != 0 &&
+        time_since(local->sync_names->watched_ms, local->reloaded_ms) >= LOCAL_TICK_MS;
 
-    local->sync.watched_ms = clock_boot_ms();
-    local->sync.conf_wall_ms = local->memory.conf_load_wall_ms;
-    if (is_foreign && facts->writable && local->sync.alone_ms != 0) {
+    local->sync_names->watched_ms = clock_boot_ms();
+    local->sync_names->conf_wall_ms = local->up.memory.conf_load_wall_ms;
+    if (is_foreign && facts->writable && local->sync_names->alone_ms != 0) {
         log_warning(
             "somebody has reloaded the settings while commits waited, and may have ended their "
             "wait; only a replica that has all WAL until now takes over by itself");
@@ -795,16 +818,16 @@ void sync_watch(struct local *local)
 {
     doubt_reload(local);
     ask_roles(local);
-    local->sync.is_bypassed = local->sync.is_bypassed || local->facts.has_sync_option;
+    local->sync_names->is_bypassed = local->sync_names->is_bypassed || local->facts.has_sync_option;
     note_bypassed(local, local->facts.position.lsn);
     /* The status may be older than the names that have just taken effect. */
-    if (time_since(clock_boot_ms(), local->sync.tried_ms) >= LOCAL_TICK_MS / 2 &&
+    if (time_since(clock_boot_ms(), local->sync_names->tried_ms) >= LOCAL_TICK_MS / 2 &&
         senders_disagree(local) && count_users_standbys(local) == 0) {
-        local->sync.is_bypassed =
-            local->sync.is_bypassed ||
-            (local->sync.was_on && local->facts.sync_id != 0 && leaves_names_alone(local));
+        local->sync_names->is_bypassed =
+            local->sync_names->is_bypassed ||
+            (local->sync_names->was_on && local->facts.sync_id != 0 && leaves_names_alone(local));
         sync_check_again(local);
-    } else if (local->sync.is_bypassed && !local->facts.has_sync_option) {
+    } else if (local->sync_names->is_bypassed && !local->facts.has_sync_option) {
         sync_check_again(local); /* A pause has put it off. */
     }
 }
@@ -815,7 +838,7 @@ void sync_take_back(struct local *local, const char *names)
 
     print_names(local, wanted);
     if (!are_same_names(names, wanted)) {
-        local->sync.was_on = true;
+        local->sync_names->was_on = true;
         sync_suspect(local);
     }
 }
@@ -824,16 +847,17 @@ void sync_forget(struct local *local)
 {
     local->facts.sync_id = local->facts.sync_lsn = 0;
     local->facts.bypassed_lsn = 0; /* ha/ remembers it. */
-    local->sync.is_bypassed = local->sync.was_holding = local->sync.login_hangs = false;
-    local->sync.alone_ms = local->sync.alone_lsn = local->sync.forged_lsn = 0;
-    local->sync.apply_xid = 0;
-    local->sync.conf_wall_ms = 0;
-    local->sync.stale = (struct told){.pid = 0};
+    local->sync_names->is_bypassed = local->sync_names->was_holding =
+        local->sync_names->login_hangs = false;
+    local->sync_names->alone_ms = local->sync_names->alone_lsn = local->sync_names->forged_lsn = 0;
+    local->sync_names->apply_xid = 0;
+    local->sync_names->conf_wall_ms = 0;
+    local->sync_names->stale = (struct told){.pid = 0};
     local->facts.has_sync_option = false;
-    local->sync.has_nobody = local->facts.disk_in_doubt = false;
-    local->sync.why_failed[0] = '\0';
+    local->sync_names->has_nobody = local->facts.disk_in_doubt = false;
+    local->sync_names->why_failed[0] = '\0';
     local->facts.sync_failed = false;
-    local->sync.has_checkpointed = false;
-    local->sync.was_off = false; /* The next server reads the names when it starts. */
-    connect_close(&local->sync.sql);
+    local->sync_names->has_checkpointed = false;
+    local->sync_names->was_off = false; /* The next server reads the names when it starts. */
+    connect_close(&local->sync_names->sql);
 }

@@ -5,6 +5,8 @@
  * PostgreSQL counts neither. But a commit that waits is not visible yet. So if one becomes visible
  * while the standbys confirm nothing, it has not waited. We look only while they are behind.
  */
+#include "pgctl/local/monitor/unconfirmed_uv.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +16,11 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/monitor/sync_uv.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/watch_uv.h"
+
+LOCAL_STATE(unconfirmed);
 
 #define EVERY_MS (LOCAL_TICK_MS / 2)
 #define WARN_MS  60000
@@ -43,7 +49,7 @@ static const char question[] =
 
 static void add(struct local *local, uint64_t commits)
 {
-    struct unconfirmed *seen = &local->unconfirmed;
+    struct unconfirmed *seen = local->unconfirmed;
 
     local->facts.unconfirmed_commits += commits;
     local_flush(local);
@@ -62,7 +68,7 @@ static void add(struct local *local, uint64_t commits)
 static void on_answer(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct unconfirmed *seen = &local->unconfirmed;
+    struct unconfirmed *seen = local->unconfirmed;
     uint64_t commits;
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
@@ -87,16 +93,16 @@ static void on_answer(void *owner, const struct sql_result *result)
 
 void unconfirmed_watch(struct local *local)
 {
-    struct unconfirmed *seen = &local->unconfirmed;
+    struct unconfirmed *seen = local->unconfirmed;
     char query[sizeof question + 40];
     char first[24] = "NULL";
 
-    if (local->sync.alone_ms == 0 || local->facts.sync_id == 0 || local->busy) {
+    if (local->sync_names->alone_ms == 0 || local->facts.sync_id == 0 || local->busy) {
         seen->answers = 0;
         return;
     }
     /* Not at once: each new primary is alone for a moment, and has more urgent work. */
-    if (time_since(clock_boot_ms(), u64_max(seen->asked_ms, local->logical.promoted_ms)) <
+    if (time_since(clock_boot_ms(), u64_max(seen->asked_ms, local->logical->promoted_ms)) <
         EVERY_MS) {
         return;
     }
@@ -104,6 +110,6 @@ void unconfirmed_watch(struct local *local)
     if (seen->answers > 0) {
         (void)snprintf(first, sizeof first, "%" PRIu64, seen->first_xid);
     }
-    (void)snprintf(query, sizeof query, question, first, local->sync.wanted.wanted);
+    (void)snprintf(query, sizeof query, question, first, local->sync.wanted);
     (void)watch_ask(local, query, on_answer);
 }

@@ -1,13 +1,19 @@
 /*
  * Copies of logical slots, when a standby starts and when it becomes the primary; see logical_uv.c.
  */
+#include "pgctl/local/slots/logical_promote_uv.h"
+
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/job_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/step_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define POLL_MS 10
 
@@ -15,7 +21,7 @@
 
 struct slot_copy *logical_take_copies(struct local *local, uint32_t *count)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
     struct slot_copy *copies = calloc(logical->count + 1, sizeof *copies);
 
     ASSERT(copies != NULL);
@@ -58,7 +64,7 @@ static void settle_next(struct local *local);
 
 static void on_blocked(struct local *local, const struct sql_result *result)
 {
-    struct logical_slot *slot = &local->logical.slots[local->logical.at++];
+    struct logical_slot *slot = &local->logical->slots[local->logical->at++];
 
     if (result->failure != SQL_FAILURE_NONE) {
         log_error("could not block the logical slot \"%s\": %s", slot->name, result->text);
@@ -70,7 +76,7 @@ static void on_blocked(struct local *local, const struct sql_result *result)
 /* One statement for each slot, so that one failure leaves no other slot open. */
 static void settle_next(struct local *local)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
     local_step *next = logical->settled;
     char statement[LOGICAL_PLACE_BYTES];
     struct text sql;
@@ -107,12 +113,12 @@ static bool is_lost(
         return slot->mark == LOGICAL_MARK_UNREADY;
     }
     return has_row(result, slot->name, "physical") ||
-           !logical_was_unmade(&local->logical, &local->action.unmade_slots, slot);
+           !logical_was_unmade(local->logical, &local->action.unmade_slots, slot);
 }
 
 static void on_found(struct local *local, const struct sql_result *result)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
 
     if (result->failure != SQL_FAILURE_NONE) {
         /* The promotion goes on. The first round of the primary blocks the copies that are not
@@ -144,7 +150,7 @@ static void settle(struct local *local, struct job *job)
     const bool lacks_much = promote_count_skipped(local) > PROMOTE_SKIPPED_MAX;
 
     for (uint32_t i = 0; i < args->copy_count; i++) {
-        struct logical_slot *slot = logical_find(&local->logical, args->copies[i].name);
+        struct logical_slot *slot = logical_find(local->logical, args->copies[i].name);
 
         if (slot != NULL) {
             slot->mark =
@@ -159,7 +165,7 @@ static void settle(struct local *local, struct job *job)
 
 static void begin_settle(struct local *local)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
     struct job *job;
     struct look_args *args;
 
@@ -192,6 +198,6 @@ void logical_settle(struct local *local, local_step *next)
         next(local);
         return;
     }
-    local->logical.settled = next;
+    local->logical->settled = next;
     begin_settle(local);
 }

@@ -9,8 +9,11 @@
 #include "base/log.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/job_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 static const char waits_for_restart[] = "it waits for a restart of this replica";
 static const char waits_for_reader[] =
@@ -24,7 +27,7 @@ static const char lacks_room[] =
 
 static struct logical_slot *current(struct local *local)
 {
-    return &local->logical.slots[local->logical.at];
+    return &local->logical->slots[local->logical->at];
 }
 
 static void note_failure(struct local *local, const char *why)
@@ -67,7 +70,7 @@ static enum status work_mark(struct job *job, struct err *err)
 static void after_mark(struct local *local, struct job *job)
 {
     struct mark_args *args = job_args(job, sizeof *args);
-    struct logical_slot *slot = logical_find(&local->logical, args->copies->name);
+    struct logical_slot *slot = logical_find(local->logical, args->copies->name);
 
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
@@ -124,9 +127,9 @@ static void on_statement(void *owner, const struct sql_result *result)
     struct logical_slot *slot = current(local);
 
     if (result->failure == SQL_FAILURE_AUTH) {
-        (void)connect_other_way(local, local->logical.sql, result->failure, result->text);
+        (void)connect_other_way(local, local->logical->sql, result->failure, result->text);
     }
-    local->logical.making_ms = 0;
+    local->logical->making_ms = 0;
     if (result->failure != SQL_FAILURE_NONE) {
         logical_hang_up(local);
     }
@@ -150,7 +153,7 @@ static void on_statement(void *owner, const struct sql_result *result)
     } else if (result->row_count == 1) {
         judge(local, slot, sql_cell(result, 0, 0));
     }
-    local->logical.at++;
+    local->logical->at++;
     logical_next_slot(local);
 }
 
@@ -158,7 +161,7 @@ static void on_statement(void *owner, const struct sql_result *result)
  * same connection. False if the statement could not be sent. */
 static bool ask_database(struct local *local, const char *statement)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
     const struct logical_slot *slot = current(local);
     const bool exists = slot->here.database[0] != '\0';
     const struct connect_limits limits = {
@@ -190,9 +193,9 @@ static void on_placed(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         note_refusal(local, result);
     } else {
-        local->logical.has_placed = true;
+        local->logical->has_placed = true;
     }
-    local->logical.at++;
+    local->logical->at++;
     logical_next_slot(local);
 }
 
@@ -252,7 +255,7 @@ static bool make(struct local *local, const struct logical_slot *slot)
     if (!has_room(local) || !ask_database(local, statement)) {
         return false;
     }
-    local->logical.making_ms = clock_boot_ms();
+    local->logical->making_ms = clock_boot_ms();
     return true;
 }
 
@@ -378,7 +381,7 @@ static bool tend_own(struct local *local, struct logical_slot *slot)
 
 void logical_next_slot(struct local *local)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
 
     while (logical->at < logical->count) {
         struct logical_slot *slot = current(local);

@@ -23,6 +23,8 @@
  * is followed, for their slots. logical_slot_uv.c then does what each slot needs next, and
  * logical_promote_uv.c what a start and a promotion need.
  */
+#include "pgctl/local/slots/logical_uv.h"
+
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,10 +38,14 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/action/rewind_uv.h"
+#include "pgctl/local/connect_uv.h"
 #include "pgctl/local/problem_uv.h"
-#include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/version.h"
+
+LOCAL_STATE(logical);
 
 #define EVERY_MS   5000
 #define HURRY_MS   1000  /* While a copy is not ready, or subscribers come to a new primary. */
@@ -93,7 +99,7 @@ static uint32_t hash_settings(const struct local *local, uint32_t *count)
 
 void logical_take_settings(struct local *local)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
     uint32_t count;
     const uint32_t names_crc = hash_settings(local, &count);
     struct logical_slot *slots = calloc(count + 1, sizeof *slots);
@@ -127,11 +133,11 @@ static_assert(
 void logical_set_unmade(struct local *local, const struct logical_slot *slot, bool is_unmade)
 {
     struct pg_unmade_slots *unmade = &local->facts.unmade_slots;
-    const size_t at = (size_t)(slot - local->logical.slots);
+    const size_t at = (size_t)(slot - local->logical->slots);
     const uint64_t bit = UINT64_C(1) << at % 64;
 
-    if (unmade->names_crc != local->logical.names_crc) {
-        *unmade = (struct pg_unmade_slots){.names_crc = local->logical.names_crc};
+    if (unmade->names_crc != local->logical->names_crc) {
+        *unmade = (struct pg_unmade_slots){.names_crc = local->logical->names_crc};
     }
     unmade->bits[at / 64] = is_unmade ? unmade->bits[at / 64] | bit : unmade->bits[at / 64] & ~bit;
     local_flush(local);
@@ -188,9 +194,9 @@ const struct sql_events logical_events = {
 
 void logical_hang_up(struct local *local)
 {
-    local->logical.making_ms = 0;
-    local->logical.database[0] = '\0';
-    connect_close(&local->logical.sql);
+    local->logical->making_ms = 0;
+    local->logical->database[0] = '\0';
+    connect_close(&local->logical->sql);
 }
 
 /* --- The end of a round. --- */
@@ -268,7 +274,7 @@ static void explain_standby(
 /* As long as it is not known which slots there are, none can be relied on. */
 static bool explain_trouble(const struct local *local, char fault[PG_TEXT_SIZE])
 {
-    const struct logical *logical = &local->logical;
+    const struct logical *logical = local->logical;
 
     if (logical->trouble_ms == 0) {
         return false;
@@ -284,7 +290,7 @@ static bool explain_trouble(const struct local *local, char fault[PG_TEXT_SIZE])
 /* The round stands still meanwhile, for as long as the oldest transaction lasts. */
 static void explain_making(struct local *local)
 {
-    const struct logical *logical = &local->logical;
+    const struct logical *logical = local->logical;
     char fault[PG_TEXT_SIZE];
 
     if (logical->making_ms != 0 && time_since(clock_boot_ms(), logical->making_ms) >= EVERY_MS) {
@@ -300,7 +306,7 @@ static void explain_making(struct local *local)
 
 static void tell(struct local *local)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
     struct pg_facts *facts = &local->facts;
     char fault[PG_TEXT_SIZE] = "";
 
@@ -337,8 +343,8 @@ static void tell(struct local *local)
 void logical_end_round(struct local *local)
 {
     logical_hang_up(local);
-    local->logical.running = false;
-    local->logical.ended_ms = clock_boot_ms();
+    local->logical->running = false;
+    local->logical->ended_ms = clock_boot_ms();
     if (watch_is_up(local) && !local->busy) {
         tell(local);
     }
@@ -402,13 +408,13 @@ static void add_question(const struct local *local, const char *own, struct text
         path, pg_has_synced_slots(local->data_version) ? "synced" : "false");
     if (own != NULL) {
         text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
-        add_names(&local->logical, wants_copy, NULL, sql);
+        add_names(local->logical, wants_copy, NULL, sql);
         text_addf(
             sql,
             ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(%sstate'), 0, %d, true),"
             " 'hex') END, CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (",
             path, SLOT_STATE_SIZE);
-        add_names(&local->logical, wants_copy, NULL, sql);
+        add_names(local->logical, wants_copy, NULL, sql);
         text_addf(
             sql,
             ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(" SLOT_SNAPSHOT_PATH_SQL
@@ -423,7 +429,7 @@ static void add_question(const struct local *local, const char *own, struct text
     text_add(
         sql, " FROM pg_catalog.pg_get_replication_slots()"
              " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
-    add_names(&local->logical, NULL, own, sql);
+    add_names(local->logical, NULL, own, sql);
     text_add(sql, ")");
 }
 
@@ -432,7 +438,7 @@ static enum status ask(
     struct err *err)
 {
     /* The question has the names of all slots three times, each in quotes and with a comma. */
-    const size_t size = 4096 + (size_t)local->logical.count * 3 * (PG_NAME_SIZE + 4);
+    const size_t size = 4096 + (size_t)local->logical->count * 3 * (PG_NAME_SIZE + 4);
     char *data = malloc(size);
     enum status status;
     struct text sql;
@@ -483,7 +489,7 @@ static void own_name(const struct local *local, char name[PG_NAME_SIZE])
 static void on_there(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
     uint32_t kept_xmin = 0;
     char own[PG_NAME_SIZE];
 
@@ -541,7 +547,7 @@ static void on_there(void *owner, const struct sql_result *result)
 
 void logical_ask_there(struct local *local)
 {
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
     char own[PG_NAME_SIZE];
     struct err err;
 
@@ -572,7 +578,7 @@ static void note_passed(struct logical_slot *slot, const char *is_ahead)
 static void on_here(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct logical *logical = &local->logical;
+    struct logical *logical = local->logical;
 
     if (logical_is_over(local)) {
         return;
@@ -611,14 +617,14 @@ static void on_here(void *owner, const struct sql_result *result)
 
 static bool is_due(const struct local *local)
 {
-    const bool is_new = local->logical.promoted_ms != 0 &&
-                        time_since(clock_boot_ms(), local->logical.promoted_ms) < RETURN_MS;
+    const bool is_new = local->logical->promoted_ms != 0 &&
+                        time_since(clock_boot_ms(), local->logical->promoted_ms) < RETURN_MS;
     const uint64_t every_ms = local->facts.slots_unready || is_new ? HURRY_MS : EVERY_MS;
     uint32_t count;
 
-    return local->logical.ended_ms == 0 ||
-           hash_settings(local, &count) != local->logical.names_crc ||
-           time_since(clock_boot_ms(), local->logical.ended_ms) >= every_ms;
+    return local->logical->ended_ms == 0 ||
+           hash_settings(local, &count) != local->logical->names_crc ||
+           time_since(clock_boot_ms(), local->logical->ended_ms) >= every_ms;
 }
 
 void logical_tend(struct local *local)
@@ -632,22 +638,22 @@ void logical_tend(struct local *local)
     if (facts->in_recovery && local->following) {
         local->facts.unmade_slots = (struct pg_unmade_slots){.names_crc = 0};
     }
-    if (local->logical.running || local->busy || !watch_is_up(local) || !has_role ||
+    if (local->logical->running || local->busy || !watch_is_up(local) || !has_role ||
         !is_due(local)) {
         return;
     }
     logical_take_settings(local);
-    if (local->logical.count == 0) {
+    if (local->logical->count == 0) {
         logical_end_round(local);
     } else if (ask(local, local->watch, NULL, on_here, &err) == STATUS_OK) {
-        local->logical.running = true;
+        local->logical->running = true;
     }
 }
 
 void logical_look_again(struct local *local)
 {
-    local->logical.ended_ms = 0;
-    local->facts.slots_unready = local->facts.in_recovery && local->logical.count > 0;
+    local->logical->ended_ms = 0;
+    local->facts.slots_unready = local->facts.in_recovery && local->logical->count > 0;
     local_flush(local);
 }
 
@@ -656,19 +662,19 @@ void logical_look_again(struct local *local)
 void logical_forget(struct local *local)
 {
     logical_hang_up(local);
-    local->logical.running = false;
-    local->logical.ended_ms = 0;
-    local->logical.trouble_ms = 0;
-    forget_barriers(&local->logical);
+    local->logical->running = false;
+    local->logical->ended_ms = 0;
+    local->logical->trouble_ms = 0;
+    forget_barriers(local->logical);
     local->facts.slots_wait = local->facts.slots_ready = false;
-    local->facts.slots_unready = local->logical.count > 0; /* As long as nobody has looked. */
+    local->facts.slots_unready = local->logical->count > 0; /* As long as nobody has looked. */
     (void)problem_forget(local, PG_PROBLEM_SLOTS);
 }
 
 void logical_free(struct local *local)
 {
     slots_free(local);
-    free(local->logical.slots);
-    local->logical.slots = NULL;
-    local->logical.count = 0;
+    free(local->logical->slots);
+    local->logical->slots = NULL;
+    local->logical->count = 0;
 }

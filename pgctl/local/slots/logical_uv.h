@@ -6,6 +6,84 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
+/* A copy of a logical slot, see logical_uv.c. */
+struct slot_copy {
+    char name[PG_NAME_SIZE];
+    bool is_ready;
+    struct slot_state state;
+};
+
+/* Logical slots that survive a failover; see logical_uv.c. */
+enum logical_kind {
+    LOGICAL_KIND_NONE,
+    LOGICAL_KIND_PHYSICAL,
+    LOGICAL_KIND_LOGICAL,
+};
+
+/* What was last noted beside the copy, see files_mark_slot(). */
+enum logical_mark {
+    LOGICAL_MARK_UNKNOWN,
+    LOGICAL_MARK_UNREADY,
+    LOGICAL_MARK_READY,
+};
+
+struct logical_slot {
+    char name[PG_NAME_SIZE];
+    char database[PG_NAME_SIZE];
+    char plugin[PG_NAME_SIZE];
+    /* The slot of this name on this server, and on the one that is followed. */
+    struct logical_side {
+        enum logical_kind kind;
+        char identity[PG_NAME_SIZE + 16]; /* Its plugin and database. */
+        char database[PG_NAME_SIZE];
+        uint32_t catalog_xmin;
+        uint64_t restart_lsn;
+        uint64_t confirmed_lsn;
+        bool is_lost;    /* PostgreSQL has removed WAL that it needs. */
+        bool is_unready; /* Nobody may use it yet. */
+        bool is_synced;  /* PostgreSQL itself keeps it. */
+    } here, there;
+    struct slot_state copy; /* Of the primary, for the next start; size 0: none. */
+    uint64_t copy_epoch;
+    uint32_t barrier; /* The copy is ready when its catalog_xmin reaches this; 0: not known. */
+    bool is_ready;
+    enum logical_mark mark;
+    uint64_t unready_ms;    /* Since when it is not ready; 0: it is. */
+    char why[PG_TEXT_SIZE]; /* Why it is not, or why the primary has none. */
+    bool was_passed;        /* Primary: its subscriber has confirmed WAL that was not here yet. */
+    bool must_block;        /* Primary: it was lost, and the promotion could not block its name. */
+};
+
+struct logical {
+    uint32_t count;
+    struct logical_slot *slots;
+    bool running;         /* A round is under way. */
+    uint32_t at;          /* The slot that it looks after. */
+    uint64_t ended_ms;    /* When the last one ended; 0: the next one is due. */
+    uint64_t promoted_ms; /* When this server became the primary; 0: under another daemon. */
+    uint64_t making_ms;   /* Since when the slot `at` is being made; 0: it is not. */
+    uint64_t epoch;       /* Of the server that is followed. */
+    uint64_t node;
+    struct sql *sql;             /* To that server, or to the database of a slot. */
+    char trouble[PG_TEXT_SIZE];  /* Why that server does not tell its slots; "" if it does. */
+    uint64_t trouble_ms;         /* Since when. */
+    char database[PG_NAME_SIZE]; /* That of `sql`; "" if `sql` goes to another server. */
+    uint32_t names_crc;          /* See struct pg_unmade_slots. */
+    bool has_placed;             /* This round has begun a copy, so a restart waits for the next. */
+    uint32_t working_pid;        /* A session that the restart for copies waits for; 0: none. */
+    void (*settled)(struct local *local); /* The action's; called when the slots are settled. */
+};
+
+/* True if this slot of the settings is a logical one that this cluster keeps. */
+bool logical_is_kept(const struct local *local, const struct conf_slot *slot);
+
+/* Makes the logical slots of a primary, and copies them to a standby. It is called with each answer
+ * to the status query. */
+void logical_tend(struct local *local);
+/* Call this when the server is gone, or when the daemon ends. */
+void logical_forget(struct local *local);
+void logical_free(struct local *local);
+
 /* Returns NULL if the settings do not name such a slot. */
 struct logical_slot *logical_find(struct logical *logical, const char *name);
 

@@ -31,7 +31,7 @@ static void on_answer(void *owner, const struct sql_result *result)
         return;
     }
     pid = result->row_count > 0 ? sql_cell(result, 0, 0) : NULL;
-    local->logical.working_pid = pid != NULL ? (uint32_t)strtoul(pid, NULL, 10) : 0;
+    local->logical->working_pid = pid != NULL ? (uint32_t)strtoul(pid, NULL, 10) : 0;
     logical_ask_there(local);
 }
 

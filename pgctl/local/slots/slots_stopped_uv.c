@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_slots_sys.h"
+#include "pgctl/local/job_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/sql/slot_plan.h"
@@ -65,7 +66,7 @@ static bool may_be_of_member(const struct local *local, const char *name)
 static bool is_uncopied(struct local *local, const struct stopped_slot *slot)
 {
     if (slot->summary.restart_lsn == 0 || slot_is_builtin(slot->name) ||
-        logical_find(&local->logical, slot->name) != NULL) {
+        logical_find(local->logical, slot->name) != NULL) {
         return false;
     }
     return slot->summary.is_logical ||
@@ -85,12 +86,12 @@ void slots_stopped_take(struct local *local, const struct job *job)
         return;
     }
     logical_take_settings(local);
-    for (uint32_t i = 0; i < local->logical.count; i++) {
-        logical_set_unmade(local, &local->logical.slots[i], true);
+    for (uint32_t i = 0; i < local->logical->count; i++) {
+        logical_set_unmade(local, &local->logical->slots[i], true);
     }
     for (uint32_t i = 0; i < slots->count; i++) {
         const struct stopped_slot *slot = &slots->items[i];
-        const struct logical_slot *setting = logical_find(&local->logical, slot->name);
+        const struct logical_slot *setting = logical_find(local->logical, slot->name);
 
         if (setting != NULL) {
             logical_set_unmade(local, setting, false);

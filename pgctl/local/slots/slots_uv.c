@@ -10,6 +10,7 @@
  * that they lack. It asks the daemon of the primary where the readers are. An older daemon does not
  * answer, and tells as many positions in its status as fit there.
  */
+
 #include "pgctl/local/slots/slots_uv.h"
 
 #include <stdlib.h>
@@ -22,12 +23,20 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/watch_uv.h"
 #include "pgctl/slot_places.h"
 #include "pgctl/sql/slot_plan.h"
 #include "pgctl/version.h"
 
 #define EVERY_MS 5000
+
+/* The round that looks after the physical slots. */
+struct slot_keeping {
+    struct slot_round *round; /* Private to slots_uv.c. */
+};
+LOCAL_STATE(slot_keeping);
 
 struct slot_round {
     bool has_looked;
@@ -44,21 +53,21 @@ struct slot_round {
 
 static struct slot_round *round_of(struct local *local)
 {
-    if (local->slot_round == NULL) {
-        local->slot_round = calloc(1, sizeof *local->slot_round);
-        ASSERT(local->slot_round != NULL);
+    if (local->slot_keeping->round == NULL) {
+        local->slot_keeping->round = calloc(1, sizeof *local->slot_keeping->round);
+        ASSERT(local->slot_keeping->round != NULL);
     }
-    return local->slot_round;
+    return local->slot_keeping->round;
 }
 
 void slots_free(struct local *local)
 {
-    if (local->slot_round != NULL) {
-        free(local->slot_round->scene.found);
-        free(local->slot_round->plan.steps);
-        free(local->slot_round->places);
-        free(local->slot_round);
-        local->slot_round = NULL;
+    if (local->slot_keeping->round != NULL) {
+        free(local->slot_keeping->round->scene.found);
+        free(local->slot_keeping->round->plan.steps);
+        free(local->slot_keeping->round->places);
+        free(local->slot_keeping->round);
+        local->slot_keeping->round = NULL;
     }
 }
 
@@ -296,7 +305,7 @@ static void note_failure(struct local *local, const struct slot_step *step, cons
 {
     static const char *const verbs[] = {
         [SLOT_DROP] = "drop", [SLOT_MAKE] = "make", [SLOT_MOVE] = "move"};
-    struct slot_round *round = local->slot_round;
+    struct slot_round *round = local->slot_keeping->round;
     struct slot_found *slot = slot_plan_find(&round->scene, step->name);
     bool is_known = round->make_had_failed;
 
@@ -315,7 +324,7 @@ static void note_failure(struct local *local, const struct slot_step *step, cons
 static void on_step(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct slot_round *round = local->slot_round;
+    struct slot_round *round = local->slot_keeping->round;
     const struct slot_step *step = &round->plan.steps[round->at++];
 
     if (result->failure != SQL_FAILURE_NONE) {
@@ -364,7 +373,7 @@ static void add_statement(const struct slot_step *step, struct text *sql)
 /* The rest of a round is left to the next one if an action or a pause has begun meanwhile. */
 static void take_step(struct local *local)
 {
-    const struct slot_round *round = local->slot_round;
+    const struct slot_round *round = local->slot_keeping->round;
     char data[1024];
     struct text sql;
     struct err err;
@@ -552,7 +561,7 @@ static void on_look(void *owner, const struct sql_result *result)
 
 bool slots_lack_room(const struct local *local)
 {
-    const struct slot_round *round = local->slot_round;
+    const struct slot_round *round = local->slot_keeping->round;
 
     return round != NULL && round->has_looked && round->plan.needed >= round->scene.most;
 }

@@ -4,7 +4,12 @@
 #ifndef PGBATON_PGCTL_LOCAL_SLOTS_UV_H
 #define PGBATON_PGCTL_LOCAL_SLOTS_UV_H
 
+#include "pgctl/local/job_uv.h"
 #include "pgctl/local/local_impl_uv.h"
+
+void slots_tend(struct local *local);
+/* On a primary: NULL if this is not the slot of a member. */
+const struct pg_slot *slots_find(const struct local *local, const char *name);
 
 /* --- slots_uv.c --- */
 

@@ -1,0 +1,16 @@
+/*
+ * pgctl/local/action/lost_uv.h - transactions that a rewind or a clone loses.
+ */
+#ifndef PGBATON_PGCTL_LOCAL_ACTION_LOST_UV_H
+#define PGBATON_PGCTL_LOCAL_ACTION_LOST_UV_H
+
+#include "pgctl/local/local_impl_uv.h"
+
+/* Reads the reports that are there. */
+void lost_read(struct local *local);
+
+/* Reports and copies what only this node has behind action.shared_lsn. Then the action goes on with
+ * `next`, whether this has succeeded or not. */
+void lost_keep(struct local *local, local_step *next);
+
+#endif

@@ -1,0 +1,13 @@
+/*
+ * pgctl/local/action/rewind_uv.h - pg_rewind.
+ */
+#ifndef PGBATON_PGCTL_LOCAL_ACTION_REWIND_UV_H
+#define PGBATON_PGCTL_LOCAL_ACTION_REWIND_UV_H
+
+#include "pgctl/local/local_impl_uv.h"
+
+void action_rewind(struct local *local);
+/* The user as which pg_rewind reads the files of its source. */
+const struct conf_user *action_rewind_user(const struct local *local);
+
+#endif

@@ -1,0 +1,15 @@
+/*
+ * pgctl/local/address_uv.h - the addresses that only the primary has.
+ */
+#ifndef PGBATON_PGCTL_LOCAL_ADDRESS_UV_H
+#define PGBATON_PGCTL_LOCAL_ADDRESS_UV_H
+
+#include "pgctl/local/local_impl_uv.h"
+
+/* There is a connection to a guard: it may have addresses that are not in the settings any more. */
+void address_begin(struct local *local);
+
+/* The guard's answer; NULL: it has done so. */
+void address_answered(struct local *local, const struct guard_refused *refused);
+
+#endif

@@ -1,0 +1,72 @@
+/*
+ * pgctl/local/check_uv.h - whether PostgreSQL would start with some settings.
+ */
+#ifndef PGBATON_PGCTL_LOCAL_CHECK_UV_H
+#define PGBATON_PGCTL_LOCAL_CHECK_UV_H
+
+#include "pgctl/local/local_impl_uv.h"
+
+/* A question to PostgreSQL about settings. */
+struct check {
+    struct local *local;
+    struct check *behind;                   /* The next one in the queue. */
+    const struct conf_effective *candidate; /* NULL: the settings in effect. */
+    local_checked *answer;                  /* For a candidate. */
+    void *owner;
+    bool running; /* It runs, or waits in the queue. */
+    bool again;   /* The settings have changed meanwhile. */
+    bool is_due;  /* The check is still to be made. It needs a data directory. */
+    struct run *run;
+    enum pgparams_role role; /* The role whose settings are on trial. */
+    bool is_second;          /* Those of the other role were on trial before. */
+    bool without_memory;     /* It may get its memory only when no other server runs. */
+    bool has_socket;         /* In the directory of the trial, because it has no other. */
+    bool listens;            /* Where the server of this node does, see check_listen(). */
+    bool restarts;           /* With all that the next start has, see check_restart(). */
+    bool was_asked;
+    bool is_void;      /* The settings that the candidate was made with may be gone. */
+    bool is_as_before; /* The settings are those of the last check, and so is what was found. */
+    uint32_t round;
+    uint64_t hash; /* Of the settings for both roles; 0: PostgreSQL could not be asked. */
+    char *params;
+    struct check_refused found; /* What this check has found so far. */
+    char reasons[2048];         /* A line for each. */
+    char stuck[PG_TEXT_SIZE];   /* Why no trial has passed, whatever was left out; "" if one has. */
+    char no_log[PG_TEXT_SIZE];  /* Why a server could not write its log; "" if it could. */
+};
+
+/* Call this when settings have changed. Candidates that were made before are not used again. */
+void check_start(struct local *local);
+
+/* True if the action has to wait for a check. After the check it continues with `next`. */
+bool check_holds_up(struct local *local, local_step *next);
+
+/*
+ * Refuses all values that differ from those of `live`, the text of an older postgresql.conf. If the
+ * function keeps this text, `live` becomes NULL. False if no value differs.
+ */
+bool check_go_back(struct local *local, char **live);
+
+/*
+ * Finds out whether the server of this node, which has ended, could not listen at its addresses.
+ * Then the action goes on with `next`, and local->why_not says why. This trial is without what
+ * ALTER SYSTEM has set. If it fails, for whatever reason, local->why_no_trial has the complaint.
+ */
+void check_listen(struct local *local, local_step *next);
+
+/* The same for the next start of a server that runs, with what ALTER SYSTEM has set and what
+ * somebody has written into files by hand. */
+void check_restart(struct local *local, local_step *next);
+
+/* Forgets what was found. PostgreSQL will be asked again before the next start. */
+void check_forget(struct local *local);
+
+/* What PostgreSQL has refused may be there by now. So check_holds_up() asks it again. */
+void check_again(struct local *local);
+
+/* These are for pgparams_input, with a struct check_refused. They tell whether a parameter may be
+ * written, and which value replaces one that may not. */
+bool check_is_known(const void *refused, const char *name);
+const char *check_value_before(const void *refused, const char *name, struct tree *tree);
+
+#endif

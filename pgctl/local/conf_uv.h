@@ -1,0 +1,94 @@
+/*
+ * pgctl/local/conf_uv.h - the settings, and the configuration files of PostgreSQL.
+ */
+#ifndef PGBATON_PGCTL_LOCAL_CONF_UV_H
+#define PGBATON_PGCTL_LOCAL_CONF_UV_H
+
+#include "pgctl/local/job_uv.h"
+#include "pgctl/local/local_impl_uv.h"
+
+/* Takes new settings. The status is INVALID if a path in them cannot be used. */
+MUST_CHECK enum status local_take_settings(
+    struct local *local, const struct conf *conf, const struct conf_effective *effective,
+    struct err *err);
+
+/*
+ * The role that the running action gives to the server. If no action changes the role, it is the
+ * present role of the server, even if the daemon found the server running.
+ */
+enum pgparams_role local_role(const struct local *local);
+
+/*
+ * Makes a job that writes all files for the present role and upstream. If they are too large, `err`
+ * is filled and the job's `next` is NULL.
+ */
+struct job *local_conf_job(struct local *local, job_next *next, struct err *err);
+
+/* Makes such a job and submits it beside the action. `next` also gets it if it has failed. */
+void local_write_files(struct local *local, job_next *next);
+
+/*
+ * Computes the parameters for the command line and files of this role, without those that are
+ * refused. `pgparams` lives until the next refresh. `candidate` is NULL for the settings in effect.
+ */
+void local_conf_params(
+    struct local *local, const struct conf_effective *candidate, enum pgparams_role role,
+    const struct check_refused *refused, struct pgparams *pgparams);
+
+/* Adds the lines of pg_hba or pg_ident. */
+void local_conf_lines(const struct node *list, struct text *out);
+
+/* Adds the line that includes postgresql.custom_conf, with its whole path, if there is one. */
+void local_conf_include(
+    const struct local *local, const struct conf_effective *candidate, struct text *out);
+
+/* Writes the password file again if it is missing, because it may be in a directory that is cleaned
+ * up. Call this regularly. */
+void local_keep_passfile(struct local *local);
+
+const char *local_superuser(const struct local *local);
+
+/* True if `user`, which is one of the settings, logs in as the superuser's role. Several users of
+ * the settings may have the same role. */
+bool local_is_superuser(const struct local *local, const struct conf_user *user);
+
+/* The database for our sessions. */
+const char *local_database(const struct local *local);
+
+/* True if the settings want passwords in the old form, which every client knows. */
+bool local_wants_md5(const struct local *local);
+
+/* Adds "key='value' ..." for a program, without the password. */
+void local_conninfo(
+    const struct local *local, const char *host, uint16_t port, const struct conf_user *user,
+    const char *dbname, struct text *out);
+/* The same for a server that is followed or copied. */
+void local_conninfo_there(
+    const struct local *local, const struct pg_upstream *upstream, const struct conf_user *user,
+    const char *dbname, struct text *out);
+
+/* The address at which the server of this node can be reached from here. */
+void local_host(const struct local *local, char *host, size_t size);
+uint16_t local_port(const struct local *local);
+
+/* Notes the version of the data directory. If programs of several versions are installed, those of
+ * this version are used. */
+void local_set_version(struct local *local, uint32_t version);
+
+/* Adds a program of PostgreSQL as the first argument. `name` is its name in the settings, or
+ * NULL. */
+void local_program(
+    const struct local *local, const char *name, const char *plain, struct run_spec *spec);
+
+/* Sets the user and the time limit, and the environment for programs that connect to a server. */
+void local_spec(const struct local *local, struct run_spec *spec, uint64_t limit_ms);
+/* The same for a command of the settings: PostgreSQL's user, the daemon's environment. */
+void local_script_spec(const struct local *local, struct run_spec *spec);
+/* The section of the password file that has the password of this user's key; NULL: none. */
+const char *local_service(const struct local *local, const struct conf_user *user);
+
+/* Adds what a program needs to log in to another node as `user`. */
+void local_spec_login(
+    const struct local *local, struct run_spec *spec, const struct conf_user *user);
+
+#endif

@@ -1,0 +1,156 @@
+
+#include "pgctl/local/job_uv.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "pgctl/local/look_uv.h"
+#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/held_uv.h"
+
+struct job *job_new(struct local *local, job_work *work, job_next *next)
+{
+    struct job *job = calloc(1, sizeof *job);
+
+    ASSERT(job != NULL);
+    job->request.data = job;
+    job->local = local;
+    job->work = work;
+    job->next = next;
+    job->files = local->files;
+    job->mount_id = local->mount_id;
+    job->settings.keep_signal = true;
+    return job;
+}
+
+void *job_args(struct job *job, size_t bytes)
+{
+    if (job->args == NULL) {
+        job->args = calloc(1, bytes);
+        job->args_bytes = bytes;
+    }
+    ASSERT(job->args != NULL && job->args_bytes == bytes);
+    return job->args;
+}
+
+static void job_free(struct job *job)
+{
+    free(job->settings.conf);
+    free(job->settings.hba);
+    free(job->settings.ident);
+    free(job->settings.passfile);
+    free(job->text);
+    free(job->memory);
+    free(job->args);
+    free(job);
+}
+
+static void do_work(uv_work_t *request)
+{
+    struct job *job = request->data;
+
+    job->status = job->work(job, &job->err);
+}
+
+static void after_work(uv_work_t *request, int uv_status);
+
+static void start_first(struct local *local)
+{
+    struct job *job = local->job_first;
+    int rc;
+
+    if (job != NULL) {
+        rc = uv_queue_work(local->loop, &job->request, do_work, after_work);
+        ASSERT(rc == 0); /* It refuses only a missing work function. */
+    }
+}
+
+static void after_work(uv_work_t *request, int uv_status)
+{
+    struct job *job = request->data;
+    struct local *local = job->local;
+
+    ASSERT(uv_status == 0); /* Jobs are never cancelled. */
+    ASSERT(local->job_first == job);
+    local->job_first = job->behind;
+    start_first(local);
+    if (job->writes_record) {
+        record_written(local, job);
+    }
+    if (job->writes_conf && job->status == STATUS_OK) {
+        edits_note_written(local, job->settings.conf);
+    } else if (job->status == STATUS_FULL && (job->writes_conf || job->writes_record)) {
+        held_free_disk(local);
+    }
+    if (job->generation != 0) {
+        ASSERT(local->jobs_in_flight > 0);
+        local->jobs_in_flight--;
+    }
+    if (job->generation != 0 && job->generation != local->generation) {
+        local_flush(local); /* Sees whether a waiting STOP can begin. */
+    } else if (job->generation != 0 && job->status != STATUS_OK && !job->may_fail) {
+        local_fail(local, "%s", job->err.text);
+    } else {
+        job->next(local, job);
+    }
+    job_free(job);
+    local_unhold(local);
+}
+
+void job_submit(struct job *job)
+{
+    struct local *local = job->local;
+
+    local_hold(local);
+    if (local->job_first == NULL) {
+        local->job_first = local->job_last = job;
+        start_first(local);
+        return;
+    }
+    local->job_last->behind = job;
+    local->job_last = job;
+}
+
+static void after_work_aside(uv_work_t *request, int uv_status)
+{
+    struct job *job = request->data;
+    struct local *local = job->local;
+
+    ASSERT(uv_status == 0);
+    job->next(local, job);
+    job_free(job);
+    local_unhold(local);
+}
+
+void job_submit_aside(struct job *job)
+{
+    int rc;
+
+    local_hold(job->local);
+    rc = uv_queue_work(job->local->loop, &job->request, do_work, after_work_aside);
+    ASSERT(rc == 0);
+}
+
+void job_submit_action(struct job *job)
+{
+    ASSERT(job->local->busy);
+    job->generation = job->local->generation;
+    job->local->jobs_in_flight++;
+    job_submit(job);
+}
+
+enum status job_keep_error(struct job *job, struct err *err)
+{
+    (void)err;
+    return job->err.status;
+}
+
+void step_files(struct local *local, struct job *job, const struct err *err)
+{
+    if (job->next != NULL) {
+        job_submit_action(job);
+        return;
+    }
+    job_free(job);
+    local_fail(local, "%s", err->text);
+}

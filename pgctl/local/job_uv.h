@@ -1,0 +1,57 @@
+/*
+ * pgctl/local/job_uv.h - work on files, which a worker thread does.
+ */
+#ifndef PGBATON_PGCTL_LOCAL_JOB_UV_H
+#define PGBATON_PGCTL_LOCAL_JOB_UV_H
+
+#include "pgctl/local/local_impl_uv.h"
+
+/*
+ * Work on files, which a worker thread does. Jobs run one after the other, so two of them never
+ * write the same file. Each kind of work has a struct of its own for its inputs and outputs.
+ */
+struct job;
+typedef enum status job_work(struct job *job, struct err *err);
+typedef void job_next(struct local *local, struct job *job);
+
+struct job {
+    uv_work_t request;
+    struct local *local;
+    struct job *behind;  /* The next one in the queue. */
+    uint64_t generation; /* 0: not of an action. */
+    bool may_fail;       /* The action goes on with `next` even if the work has failed. */
+    job_work *work;
+    job_next *next;
+    struct files files;
+    uint64_t mount_id; /* Of the last look; see files_check_mount(). */
+    struct files_settings settings;
+    struct pg_record record;
+    char *text;         /* Freed with the job. */
+    bool writes_record; /* record_begin() sets it. */
+    bool writes_conf;   /* local_conf_job() sets it. */
+    void *memory;       /* Whatever else is freed with it. */
+    void *args;         /* See job_args(). */
+    size_t args_bytes;
+    enum status status;
+    struct err err;
+};
+
+/* A work function that only passes on an earlier error, which is already in job->err. */
+enum status job_keep_error(struct job *job, struct err *err);
+
+struct job *job_new(struct local *local, job_work *work, job_next *next);
+/* The struct of this kind of work. The first call makes it, filled with zeros. */
+void *job_args(struct job *job, size_t bytes);
+/* The action goes on with `next`. If the work fails, the action fails; see job.may_fail. */
+void job_submit_action(struct job *job);
+/* Beside the action: `next` is called whatever the action does, and even if the work has failed. */
+void job_submit(struct job *job);
+
+/* Runs it beside the other jobs, so that a disk which hangs does not hold them up. It keeps a
+ * thread meanwhile, so each kind of such work may have only one job at a time. */
+void job_submit_aside(struct job *job);
+
+/* Submits a job of local_conf_job(), or fails the action if it could not be made. */
+void step_files(struct local *local, struct job *job, const struct err *err);
+
+#endif
