@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "daemon/daemon_impl_uv.h"
 #include "pgctl/datadir/files_sys.h"
+#include "pgctl/datadir/files_volume_sys.h"
 #include "raft/mark_sys.h"
 
 static void on_persisted(void *owner, uint64_t number)

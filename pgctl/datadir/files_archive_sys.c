@@ -11,6 +11,7 @@
 
 #include "base/file_sys.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/format/history.h"
 

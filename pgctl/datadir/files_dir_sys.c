@@ -15,6 +15,7 @@
 #include "base/file_sys.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/wal.h"

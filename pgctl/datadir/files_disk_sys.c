@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "base/prng.h"
+#include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
 
 #define RESERVE_BYTES ((size_t)128 * 1024)

@@ -12,6 +12,7 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_layout_sys.h"
 #include "pgctl/format/opts.h"
 
 #define DEBIAN_ROOT "/etc/postgresql"

@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_left_sys.h"
 #include "pgctl/format/settings.h"
 
 #define ORPHANS_MS       10000

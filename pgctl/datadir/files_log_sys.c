@@ -10,6 +10,7 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_log_sys.h"
 
 #define TAIL_BYTES 16384
 

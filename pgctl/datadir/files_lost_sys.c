@@ -18,7 +18,9 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_lost_sys.h"
 #include "pgctl/format/lost.h"
 
 #define REPORT_NAME    "report"

@@ -26,7 +26,10 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/words.h"
+#include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_old_sys.h"
+#include "pgctl/datadir/files_places_sys.h"
 
 #define SHELF_ENDING "." PRODUCT_NAME "-old"
 #define FOLDERS_MAX  (FILES_TABLESPACES_MAX * 3 + 2)

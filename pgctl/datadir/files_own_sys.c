@@ -17,7 +17,9 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_own_sys.h"
 #include "pgctl/format/owned.h"
 
 #define STASH_ENDING "." PRODUCT_NAME "-own"

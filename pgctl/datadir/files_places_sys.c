@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_places_sys.h"
 
 #define PLACES_MAX       (FILES_TABLESPACES_MAX * 2)
 #define PLACES_TEXT_SIZE ((size_t)PLACES_MAX * (FILES_PATH_SIZE + 32))

@@ -16,6 +16,7 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_rewound_sys.h"
 
 #define LABEL_BYTES_MAX 4096
 

@@ -6,6 +6,18 @@
 
 #include "pgctl/datadir/files_sys.h"
 
+/*
+ * Makes the physical slot of this name a logical one, which is not ready. It does nothing if there
+ * is no such slot. No server may run.
+ */
+MUST_CHECK enum status files_copy_slot(
+    const struct files *files, const char *slot, const struct slot_state *state, struct err *err);
+
+/* Notes whether the slot can be used. It does nothing if there is no such slot. */
+MUST_CHECK enum status files_mark_slot(
+    const struct files *files, const char *slot, bool is_ready, struct err *err);
+bool files_is_slot_unready(const struct files *files, const char *slot);
+
 /* Calls `visit` for each slot that the next start of the server will have. The status is INVALID if
  * the file of a slot is damaged. */
 typedef void files_slot_visit(void *context, const char *name, const struct slot_summary *slot);

@@ -19,6 +19,8 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_places_sys.h"
+#include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/format/wal.h"
 #include "pgctl/os/proc_sys.h"

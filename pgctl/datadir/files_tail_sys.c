@@ -14,7 +14,10 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_tail_sys.h"
+#include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 
 /* PostgreSQL removes files with such a name when it starts after a crash. */

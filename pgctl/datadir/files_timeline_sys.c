@@ -20,6 +20,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/wal.h"
 

@@ -17,7 +17,9 @@
 
 #include "base/file_sys.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_trial_sys.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"

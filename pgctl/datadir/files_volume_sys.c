@@ -28,6 +28,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_volume_sys.h"
 
 #define NOTE_SIZE ((size_t)8 * FILES_PATH_SIZE)
 #define END_MS    5000

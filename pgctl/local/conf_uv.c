@@ -15,6 +15,8 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_conf_sys.h"
+#include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/local/action/start_uv.h"
 #include "pgctl/local/conf_uv.h"

@@ -9,6 +9,8 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_layout_sys.h"
+#include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/local/action/bootstrap_uv.h"
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/follow_uv.h"

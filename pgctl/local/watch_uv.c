@@ -18,6 +18,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_conf_sys.h"
+#include "pgctl/datadir/files_left_sys.h"
 #include "pgctl/format/ended.h"
 #include "pgctl/format/trial.h"
 #include "pgctl/local/action/drain_uv.h"

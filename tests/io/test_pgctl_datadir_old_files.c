@@ -17,6 +17,9 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_old_sys.h"
+#include "pgctl/datadir/files_own_sys.h"
+#include "pgctl/datadir/files_places_sys.h"
 #include "tests/lib/test.h"
 
 #define DIED       42

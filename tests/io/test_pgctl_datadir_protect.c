@@ -10,6 +10,7 @@
 
 #include "base/file_sys.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_sys.h"
 #include "tests/lib/postgres.h"
 #include "tests/lib/query.h"

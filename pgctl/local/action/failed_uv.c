@@ -12,6 +12,8 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_conf_sys.h"
+#include "pgctl/datadir/files_log_sys.h"
 #include "pgctl/local/check_uv.h"
 #include "pgctl/local/job_uv.h"
 #include "pgctl/local/problem_uv.h"

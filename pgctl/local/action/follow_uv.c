@@ -11,6 +11,7 @@
 #include "base/clock_sys.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/local/action/remote_uv.h"
 #include "pgctl/local/action/start_uv.h"
 #include "pgctl/local/check_uv.h"

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/local/job_uv.h"
 #include "pgctl/local/look_uv.h"
 #include "pgctl/local/step_uv.h"

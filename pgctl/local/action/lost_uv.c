@@ -14,6 +14,8 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "pgctl/datadir/files_lost_sys.h"
+#include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/lost.h"
 #include "pgctl/local/conf_uv.h"

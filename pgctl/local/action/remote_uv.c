@@ -19,6 +19,7 @@
 #include "base/clock_sys.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/local/job_uv.h"
 #include "pgctl/local/step_uv.h"

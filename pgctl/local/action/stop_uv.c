@@ -21,6 +21,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_conf_sys.h"
+#include "pgctl/datadir/files_trial_sys.h"
 #include "pgctl/local/action/drain_uv.h"
 #include "pgctl/local/action/remote_uv.h"
 #include "pgctl/local/check_uv.h"

@@ -15,6 +15,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/format/tail.h"
 #include "pgctl/local/job_uv.h"
 #include "pgctl/local/look_uv.h"

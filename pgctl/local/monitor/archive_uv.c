@@ -18,6 +18,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_archive_sys.h"
+#include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"

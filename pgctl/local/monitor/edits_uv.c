@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/local/action/start_uv.h"

@@ -7,6 +7,8 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_dir_sys.h"
+#include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/local/job_uv.h"
 #include "pgctl/record.h"

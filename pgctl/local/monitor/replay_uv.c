@@ -21,6 +21,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/job_uv.h"
 #include "pgctl/local/monitor/held_uv.h"

@@ -28,6 +28,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "base/words.h"
+#include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/local/conf_uv.h"
 #include "pgctl/local/connect_uv.h"
 #include "pgctl/local/job_uv.h"

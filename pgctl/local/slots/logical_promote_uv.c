@@ -9,6 +9,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/job_uv.h"
 #include "pgctl/local/slots/logical_uv.h"

@@ -1,0 +1,13 @@
+/*
+ * pgctl/datadir/files_log_sys.h - the log of PostgreSQL.
+ */
+#ifndef PGBATON_PGCTL_DATADIR_FILES_LOG_SYS_H
+#define PGBATON_PGCTL_DATADIR_FILES_LOG_SYS_H
+
+#include "pgctl/datadir/files_sys.h"
+
+/* Why the last start failed, from the file that the logging collector wrote last; "" if it is not
+ * known. */
+void files_explain_start(const struct files *files, char *why, size_t size);
+
+#endif

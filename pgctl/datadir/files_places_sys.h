@@ -1,0 +1,38 @@
+/*
+ * pgctl/datadir/files_places_sys.h - the parts of a data directory that are elsewhere.
+ */
+#ifndef PGBATON_PGCTL_DATADIR_FILES_PLACES_SYS_H
+#define PGBATON_PGCTL_DATADIR_FILES_PLACES_SYS_H
+
+#include "pgctl/datadir/files_sys.h"
+
+/*
+ * Marks the data directory as partial and empties it, and also the places elsewhere where it has
+ * its WAL and its tablespaces. If the plan names no place for the WAL, it gets the one that the
+ * directory had. The status is INVALID if files are in the way that may belong to another server,
+ * or if one of its volumes is not mounted. Then nothing was changed.
+ */
+MUST_CHECK enum status files_wipe(
+    const struct files *files, struct files_plan *plan, struct err *err);
+
+/* Moves a complete new directory, and its parts elsewhere, to where they belong. It does nothing if
+ * there is none. */
+MUST_CHECK enum status files_settle(const struct files *files, struct err *err);
+
+/*
+ * Remembers the places elsewhere of a complete data directory, outside of it: files_wipe() finds
+ * them there if the directory is gone. It writes only what has changed, and nothing while the
+ * directory or a tablespace is gone. It also removes an empty lost+found that PostgreSQL cannot
+ * read. The status is IO if such a directory has to stay.
+ */
+MUST_CHECK enum status files_keep_places(const struct files *files, struct err *err);
+
+/*
+ * Finds the folder of a tablespace that had this server's files when its place was remembered, and
+ * has none now; "" if there is none. PostgreSQL would start all the same, and make the missing
+ * files anew as far as WAL has them.
+ */
+MUST_CHECK enum status files_find_unmounted(
+    const struct files *files, char folder[FILES_PATH_SIZE], struct err *err);
+
+#endif
