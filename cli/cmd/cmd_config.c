@@ -13,16 +13,20 @@
 #include "cli/editor_sys.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
+#include "cli/output/colour.h"
+#include "cli/output/colour_sys.h"
 #include "cli/output/diff.h"
 #include "cli/prompt_sys.h"
+#include "cli/restarts.h"
 #include "conf/conf.h"
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
 
-#define YAML_BYTES ((size_t)1 << 20)
-#define WRONG_SIZE 4096
-#define TRIES_MAX  5
-#define COMMENT    "#!" /* What our own comments in an edited text begin with. */
+#define YAML_BYTES       ((size_t)1 << 20)
+#define DIFFERENCE_BYTES (3 * YAML_BYTES) /* Both texts, and a mark before each line. */
+#define WRONG_SIZE       4096
+#define TRIES_MAX        5
+#define COMMENT          "#!" /* What our own comments in an edited text begin with. */
 
 struct change {
     bool quiet;
@@ -150,29 +154,29 @@ static int make_wanted(struct ctl *ctl, const struct change *change, struct node
     return status != CTL_OK ? status : apply_settings(ctl, change, *config);
 }
 
-static const char *colour_of(char mark)
+static enum colour colour_of(char mark)
 {
     switch (mark) {
     case '+':
-        return "\033[32m";
+        return COLOUR_GOOD;
     case '-':
-        return "\033[31m";
+        return COLOUR_WRONG;
     case '@':
-        return "\033[36m";
+        return COLOUR_PLACE;
     default:
-        return "";
+        return COLOUR_NONE;
     }
 }
 
-static void print_difference(const char *difference)
+static void add_difference(const char *difference, struct text *out)
 {
-    const bool coloured = prompt_is_terminal();
+    const bool coloured = colour_is_wanted();
 
     while (*difference != '\0') {
-        const int length = (int)strcspn(difference, "\n");
-        const char *colour = coloured ? colour_of(difference[0]) : "";
+        const size_t length = strcspn(difference, "\n");
 
-        (void)printf("%s%.*s%s\n", colour, length, difference, colour[0] != '\0' ? "\033[0m" : "");
+        colour_add(out, coloured ? colour_of(difference[0]) : COLOUR_NONE, difference, length);
+        text_add(out, "\n");
         difference += length;
         difference += *difference == '\n';
     }
@@ -182,11 +186,12 @@ static int show_difference(struct ctl *ctl, const char *before, const struct nod
 {
     struct diff *diff = malloc(sizeof *diff);
     char *after = malloc(YAML_BYTES);
+    char *lines = malloc(DIFFERENCE_BYTES);
     struct text text;
     struct err err;
     int status = CTL_OK;
 
-    if (diff == NULL || after == NULL) {
+    if (diff == NULL || after == NULL || lines == NULL) {
         status = ctl_error("out of memory");
         goto out;
     }
@@ -195,11 +200,15 @@ static int show_difference(struct ctl *ctl, const char *before, const struct nod
         status = ctl_fail(&err);
         goto out;
     }
-    diff_unified(diff, before, after, &ctl->text);
-    print_difference(ctl->text.data);
-    text_init(&ctl->text, ctl->text.data, ctl->text.size);
+    text_init(&text, lines, DIFFERENCE_BYTES);
+    diff_unified(diff, before, after, &text);
+    add_difference(lines, &ctl->text);
+    status = text_overflowed(&text)
+                 ? ctl_error("the difference is too long to be shown; use --quiet")
+                 : ctl_print(ctl);
 
 out:
+    free(lines);
     free(after);
     free(diff);
     return status;
@@ -240,6 +249,7 @@ struct edited {
     const struct node *config; /* What there is ... */
     const char *before;        /* ... and the same as text. */
     const char *etag;
+    const struct node *cluster; /* The answer to GET /cluster. */
 };
 
 static int64_t ttl_of(const struct node *config)
@@ -341,6 +351,7 @@ static enum outcome change_to(
             return OUTCOME_ENDED;
         }
         tell_ttl(edited->config, wanted);
+        restarts_tell(edited->config, wanted, edited->cluster, &ctl->text);
         edit_tell_overruled(
             edit_difference(&ctl->tree, edited->config, wanted), ctl->settings.postgresql,
             &ctl->text);
@@ -453,8 +464,7 @@ static int keep_text(const char *path, const char *before)
 }
 
 /* The editor opens again until the text is accepted or the user gives up. */
-static int edit_by_hand(
-    struct ctl *ctl, const struct change *change, const struct edited *edited, const char *scope)
+static int edit_by_hand(struct ctl *ctl, const struct change *change, const struct edited *edited)
 {
     const char *shown = edited->before;
     char path[EDITOR_PATH_SIZE];
@@ -462,7 +472,7 @@ static int edit_by_hand(
     struct text wrong;
     struct err err;
 
-    if (editor_create(scope, path, &err) != STATUS_OK) {
+    if (editor_create(member_field(edited->cluster, "scope"), path, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     for (;;) {
@@ -496,7 +506,7 @@ static int edit_by_hand(
     }
 }
 
-static int edit(struct ctl *ctl, const struct change *change, const char *scope)
+static int edit(struct ctl *ctl, const struct change *change, const struct node *cluster)
 {
     const bool by_hand = change->wanted == NULL && change->apply == NULL &&
                          change->replace == NULL && change->settings.count == 0 &&
@@ -504,7 +514,7 @@ static int edit(struct ctl *ctl, const struct change *change, const char *scope)
     char *before = malloc(YAML_BYTES);
     struct node *config = NULL;
     char etag[CLIENT_ETAG_SIZE];
-    struct edited edited = {.before = before, .etag = etag};
+    struct edited edited = {.before = before, .etag = etag, .cluster = cluster};
     struct text text;
     struct err err;
     int status;
@@ -527,8 +537,8 @@ static int edit(struct ctl *ctl, const struct change *change, const char *scope)
     if (tree_yaml_print(config, &text, &err) != STATUS_OK) {
         status = ctl_fail(&err);
     } else {
-        status = by_hand ? edit_by_hand(ctl, change, &edited, scope)
-                         : edit_by_options(ctl, change, &edited);
+        status =
+            by_hand ? edit_by_hand(ctl, change, &edited) : edit_by_options(ctl, change, &edited);
     }
 
 out:
@@ -536,11 +546,11 @@ out:
     return status;
 }
 
-int config_replace(struct ctl *ctl, const char *scope, struct node *wanted, bool force)
+int config_replace(struct ctl *ctl, const struct node *cluster, struct node *wanted, bool force)
 {
     const struct change change = {.wanted = wanted, .force = force};
 
-    return edit(ctl, &change, scope);
+    return edit(ctl, &change, cluster);
 }
 
 int cmd_edit_config(struct ctl *ctl, int argc, char **argv)
@@ -576,5 +586,5 @@ int cmd_edit_config(struct ctl *ctl, int argc, char **argv)
     if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return edit(ctl, &change, member_field(cluster, "scope"));
+    return edit(ctl, &change, cluster);
 }

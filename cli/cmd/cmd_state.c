@@ -235,7 +235,7 @@ static int load(struct ctl *ctl, const char *path, bool force)
     }
     config = tree_child_mutable(file, "config");
     (void)tree_remove(config, "pause");
-    status = config_replace(ctl, member_field(cluster, "scope"), config, force);
+    status = config_replace(ctl, cluster, config, force);
     if (status == CTL_OK) {
         tell_missing(file, cluster);
     }

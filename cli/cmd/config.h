@@ -9,6 +9,6 @@
 
 /* Shows the difference, asks whether it is meant unless `force` is set, and sends it. Returns an
  * exit status. */
-int config_replace(struct ctl *ctl, const char *scope, struct node *wanted, bool force);
+int config_replace(struct ctl *ctl, const struct node *cluster, struct node *wanted, bool force);
 
 #endif
