@@ -6,6 +6,8 @@
 #include "cli/each.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
+#include "cli/output/colour_sys.h"
+#include "cli/output/progress_sys.h"
 #include "cli/output/show.h"
 #include "cli/prompt_sys.h"
 
@@ -153,19 +155,48 @@ static bool is_under_way(const char *state)
     return text_equal(state, "creating replica") || text_equal(state, "starting");
 }
 
-/* Until the member runs as a replica; a member that does not answer is asked again. Between two
- * steps it is stopped for a moment, and after a failure for longer and longer. */
-static int wait_for_replica(struct ctl *ctl, const struct node *member)
+/* Only GET /cluster tells how far the copy is, and only a terminal shows it. */
+static void show_progress(struct ctl *ctl, const struct node *member, struct progress *progress)
 {
     const char *name = member_field(member, "name");
+    struct node *cluster = NULL;
+    const struct node *now;
+    struct err err;
+
+    if (!colour_has_terminal(stderr)) {
+        return;
+    }
+    if (ctl_get_from(ctl, member, "/cluster", &cluster, &err) != STATUS_OK) {
+        progress_show_line(progress, name, err.text);
+        return;
+    }
+    now = member_find(cluster, name);
+    progress_show_line(
+        progress, name,
+        member_field(now, tree_child(now, "progress") != NULL ? "progress" : "state"));
+}
+
+enum rebuild {
+    REBUILD_DONE,
+    REBUILD_INTERRUPTED,
+    REBUILD_LEADS,
+    REBUILD_FAILED,
+};
+
+/* Until the member runs as a replica; a member that does not answer is asked again. Between two
+ * steps it is stopped for a moment, and after a failure for longer and longer. */
+static enum rebuild watch_rebuild(
+    struct ctl *ctl, const struct node *member, struct progress *progress)
+{
     const struct tree before = ctl->tree;
 
     for (uint32_t stopped = 0; stopped < STOPPED_LOOKS;) {
         struct node *status = NULL;
         struct err err;
 
+        show_progress(ctl, member, progress);
         if (!prompt_pause(POLL_SECONDS)) {
-            return CTL_FAILED;
+            return REBUILD_INTERRUPTED;
         }
         ctl->tree = before;
         if (ctl_get_from(ctl, member, "/patroni", &status, &err) != STATUS_OK) {
@@ -173,15 +204,35 @@ static int wait_for_replica(struct ctl *ctl, const struct node *member)
         }
         if ((member_is_leader(status) && !member_is_leader(member)) ||
             text_equal(member_field(status, "role"), "primary")) {
-            return ctl_error("member %s is the leader now, and may not have been rebuilt", name);
+            return REBUILD_LEADS;
         }
         if (text_equal(member_field(status, "state"), "running")) {
-            (void)printf("Reinitialize is completed on: %s\n", name);
-            return CTL_OK;
+            return REBUILD_DONE;
         }
         stopped = is_under_way(member_field(status, "state")) ? 0 : stopped + 1;
     }
-    return tell_failure(ctl, name);
+    return REBUILD_FAILED;
+}
+
+static int wait_for_replica(struct ctl *ctl, const struct node *member)
+{
+    const char *name = member_field(member, "name");
+    struct progress progress = {0};
+    const enum rebuild end = watch_rebuild(ctl, member, &progress);
+
+    progress_clear(&progress);
+    switch (end) {
+    case REBUILD_DONE:
+        (void)printf("Reinitialize is completed on: %s\n", name);
+        return CTL_OK;
+    case REBUILD_LEADS:
+        return ctl_error("member %s is the leader now, and may not have been rebuilt", name);
+    case REBUILD_FAILED:
+        return tell_failure(ctl, name);
+    case REBUILD_INTERRUPTED:
+        break;
+    }
+    return CTL_FAILED;
 }
 
 static int select_replicas(
