@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "cli/member.h"
+#include "cli/output/colour.h"
 
 #define LINE_SIZE 1024
 
@@ -101,6 +102,16 @@ static void add_summary(const struct check *check, struct text *out)
     }
 }
 
+static void add_state(const struct check *check, const char *state, struct text *out)
+{
+    const enum colour colour = text_equal(state, states[CHECK_OK])      ? COLOUR_GOOD
+                               : text_equal(state, states[CHECK_WRONG]) ? COLOUR_WRONG
+                                                                        : COLOUR_WARNING;
+
+    colour_add(out, check->has_colours ? colour : COLOUR_NONE, state, strlen(state));
+    text_addf(out, "%*s", (int)(strlen(states[CHECK_WARNING]) - strlen(state)), "");
+}
+
 void check_print(const struct check *check, bool is_short, struct text *out)
 {
     const int subject_width = width_of(check, "Check");
@@ -114,10 +125,11 @@ void check_print(const struct check *check, bool is_short, struct text *out)
         if (is_short && text_equal(state, states[CHECK_OK])) {
             continue;
         }
+        add_state(check, state, out);
         text_addf(
-            out, "%-7s  %-*s  %-*s  %s%s%s\n", state, subject_width, member_field(row, "Check"),
-            member_width, member_field(row, "Member"), member_field(row, "Text"),
-            help[0] == '\0' ? "" : "; ", help);
+            out, "  %-*s  %-*s  %s%s%s\n", subject_width, member_field(row, "Check"), member_width,
+            member_field(row, "Member"), member_field(row, "Text"), help[0] == '\0' ? "" : "; ",
+            help);
     }
 }
 

@@ -24,6 +24,7 @@ struct check {
     struct tree *tree;
     struct node *rows; /* A map for each line: State, Check, Member, Text, Help. */
     unsigned counts[CHECK_WRONG + 1];
+    bool has_colours; /* check_print() colours the states. */
 };
 
 void check_init(struct check *check, struct tree *tree);

@@ -15,6 +15,7 @@
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
+#include "cli/output/colour_sys.h"
 #include "cli/output/show.h"
 #include "conf/hba.h"
 #include "conf/load_sys.h"
@@ -419,6 +420,7 @@ static int print(struct look *look, enum rows_form form, bool is_short)
         return ctl_error("out of memory");
     }
     if (form == ROWS_PRETTY) {
+        look->check.has_colours = colour_is_wanted();
         check_print(&look->check, is_short, &look->ctl->text);
         return ctl_print(look->ctl);
     }

@@ -2,20 +2,30 @@
 
 #include "base/attr.h"
 
-void colour_add(struct text *out, enum colour colour, const char *string, size_t length)
+void colour_begin(struct text *out, enum colour colour)
 {
     static const char *const codes[] = {
         [COLOUR_GOOD] = "32",  [COLOUR_WARNING] = "33", [COLOUR_WRONG] = "31",
         [COLOUR_STRONG] = "1", [COLOUR_PLACE] = "36",
     };
 
-    if (colour == COLOUR_NONE || length == 0) {
-        text_add_bytes(out, string, length);
-        return;
+    if (colour != COLOUR_NONE) {
+        text_addf(out, "\033[%sm", codes[colour]);
     }
-    text_addf(out, "\033[%sm", codes[colour]);
+}
+
+void colour_end(struct text *out, enum colour colour)
+{
+    if (colour != COLOUR_NONE) {
+        text_add(out, "\033[0m");
+    }
+}
+
+void colour_add(struct text *out, enum colour colour, const char *string, size_t length)
+{
+    colour_begin(out, colour);
     text_add_bytes(out, string, length);
-    text_add(out, "\033[0m");
+    colour_end(out, colour);
 }
 
 static enum colour colour_of_state(const char *state)

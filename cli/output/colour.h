@@ -19,7 +19,11 @@ enum colour {
     COLOUR_PLACE, /* A heading that says where something is. */
 };
 
-/* Adds `length` bytes of `string` in this colour. COLOUR_NONE adds only the bytes. */
+/* What is added between these two has the colour. For COLOUR_NONE they add nothing. */
+void colour_begin(struct text *out, enum colour colour);
+void colour_end(struct text *out, enum colour colour);
+
+/* Adds `length` bytes of `string` in this colour. */
 void colour_add(struct text *out, enum colour colour, const char *string, size_t length);
 
 /* The colour of a value in this column of the table of members. */
