@@ -78,7 +78,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install model mutants \
-	rpm soak switchovers vm
+	picture rpm soak switchovers vm
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -300,6 +300,11 @@ docs: $(OUT)/tests/io/test_conf_load_sys all
 	@REWRITE=1 tests/run-tests.sh 300 $<
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -B docs/reference/generate.py
 
+# Take docs/status-page.png anew, from a real cluster.
+picture:
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/e2e/picture.py
+
 # Format all C files in place.
 fmt:
 	$(CLANG_FORMAT) -i $(FORMATTED)
@@ -346,9 +351,9 @@ install:
 	install -m 755 build/release/pgbaton build/release/pgbaton-guard build/release/pgbatonctl $(TO)/bin
 	sed 's|/usr/local/|$(PREFIX)/|' conf/pgbaton.service >$(TO)/lib/systemd/system/pgbaton.service
 	install -m 644 LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md $(DOC)
-	for page in $$(find docs -name '*.md'); do install -D -m 644 $$page $(DOC)/$$page || exit; done
+	for page in $$(find docs -name '*.md' -o -name '*.png'); do install -D -m 644 $$page $(DOC)/$$page || exit; done
 	ln -sfn examples $(DOC)/conf
-	install -m 644 $(wildcard conf/*.yaml conf/*.cfg conf/*.conf) $(DOC)/examples
+	install -m 644 $(wildcard conf/*.yaml conf/*.cfg conf/*.conf conf/*.json) $(DOC)/examples
 	docs/man/page.sh docs/man/pgbatonctl.1 build/release/pgbatonctl >$(MAN)/man1/pgbatonctl.1
 	docs/man/page.sh docs/man/pgbaton.8 build/release/pgbaton >$(MAN)/man8/pgbaton.8
 	docs/man/page.sh docs/man/pgbaton-guard.8 build/release/pgbaton-guard >$(MAN)/man8/pgbaton-guard.8
