@@ -566,6 +566,8 @@ void sync_tick(struct ha *ha);
 void sync_choose_for_grant(const struct ha *ha, uint64_t node, struct cluster_sync *rule);
 /* True if no synchronous commit is lost when this node becomes primary now (rules 10, 21). */
 bool sync_has_everything(const struct ha *ha, uint64_t node);
+/* The same if the primary were lost now, and each standby pledged what it has. */
+bool sync_would_have_everything(const struct ha *ha, uint64_t node);
 /* True if this primary was started again after a crash, and clients should not read there yet. */
 bool sync_keeps_clients_off(const struct ha *ha, uint64_t now_ms);
 /* Says where the WAL of each node ends, for whom commits waited, and if the grantee may lack some:
@@ -615,6 +617,10 @@ void explain_member(
 enum choose_moment candidates_moment(const struct ha *ha);
 /* Makes the input with all members. */
 void candidates_find(const struct ha *ha, enum choose_moment moment, struct choose_input *input);
+/* Makes the input that the choice would have if the primary were lost now. */
+void candidates_foresee(const struct ha *ha, struct choose_input *input);
+/* Where the WAL of this standby would end then; false if it could not tell. */
+bool candidates_foresee_end(const struct ha *ha, uint64_t node, struct pg_position *end);
 /* Make the input with single nodes, which need not be members. */
 void candidates_begin(const struct ha *ha, enum choose_moment moment, struct choose_input *input);
 void candidates_add(const struct ha *ha, struct choose_input *input, uint64_t node);

@@ -134,6 +134,8 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
     status->stream_refused = facts->stream_refused;
+    text_copy_cut(
+        status->lone_slot, sizeof status->lone_slot, facts->writable ? facts->lone_slot : "");
     trouble_with_settings(ha, status->settings_refused, sizeof status->settings_refused);
     trouble_tell(ha, status->trouble, sizeof status->trouble);
 }

@@ -156,7 +156,9 @@ struct pg_facts {
     bool foreign;            /* Somebody else has started it here, where only the guard should. */
     bool crashed;            /* It is STOPPED although nobody asked for it. */
     bool ended_from_outside; /* With `crashed`: somebody has shut it down or killed it. */
-    bool stopped_by_hand;    /* Somebody else has asked this primary to stop, in whatever mode. */
+    int end_signal; /* With `crashed`: the signal that ended the postmaster; 0: none, or not known.
+                     */
+    bool stopped_by_hand; /* Somebody else has asked this primary to stop, in whatever mode. */
     uint64_t stopped_since_ms;
     /* A standby that ended again and again was started to find out why. Its log is for the daemon
      * only. */
@@ -245,12 +247,15 @@ struct pg_facts {
     char unreadable[PG_NAME_SIZE]; /* Of a primary; see files_find_unreadable(). */
     char overridden[80];           /* What ALTER SYSTEM has set and the cluster decides. */
     char vain_restore[PG_NAME_SIZE]; /* "file:line" of a restore_command that ours overrides. */
-    bool cannot_rewind;              /* Its settings lack what pg_rewind needs. */
-    bool checkpoint_stuck;           /* A session keeps a page locked that it has to write. */
-    bool wal_lacks_room;             /* Its volume was nearly full when a server last ran. */
-    bool files_commit_alone;         /* synchronous_commit of the files waits for no standby. */
-    bool fsync_off;                  /* The setting: commits are not on disk. */
-    bool set_read_only;              /* ALTER SYSTEM has set default_transaction_read_only. */
+    /* The WAL behind this position, which only this node had, has no transaction of a user; 0: not
+     * known. */
+    uint64_t nothing_lost_lsn;
+    bool cannot_rewind;      /* Its settings lack what pg_rewind needs. */
+    bool checkpoint_stuck;   /* A session keeps a page locked that it has to write. */
+    bool wal_lacks_room;     /* Its volume was nearly full when a server last ran. */
+    bool files_commit_alone; /* synchronous_commit of the files waits for no standby. */
+    bool fsync_off;          /* The setting: commits are not on disk. */
+    bool set_read_only;      /* ALTER SYSTEM has set default_transaction_read_only. */
     /* A standby has read a logical slot of its primary. The copy takes effect with a restart. */
     bool slots_wait;
     bool slots_full;              /* A slot could not be made: max_replication_slots is reached. */

@@ -91,6 +91,7 @@ struct ha_stopped {
     struct pg_position end; /* The end of its WAL; lsn 0: not known yet. */
     bool end_final;         /* The end was read from the files, and nothing comes after it. */
     uint64_t redo_bytes;    /* How much a start on this node would have to replay. */
+    bool fenced;            /* Its guard has ended it, because its lease was over. */
 };
 
 #define HA_ROLE_SIZE 16
@@ -208,7 +209,11 @@ struct ha_status {
     struct pg_position unarchived;           /* The same. */
     bool slots_wait;                         /* It wants to restart for copies of logical slots. */
     bool slots_unready;                      /* A failover to it would lose a logical slot. */
-    bool stream_refused;        /* It streams, but could not log in for a new stream. */
+    bool stream_refused;          /* It streams, but could not log in for a new stream. */
+    char lone_slot[PG_NAME_SIZE]; /* As in struct pg_facts. */
+    /* Of the primary: what each member, by its place in the member table, had on disk when
+     * `position` was read; 0: not known. */
+    uint64_t confirmed[CLUSTER_MEMBERS_MAX];
     char trouble[PG_TEXT_SIZE]; /* What people have to mend, and no node takes over for. */
     char tags[HA_TAGS_SIZE];    /* The text of a JSON object. */
     char version[16];           /* Of the daemon. */

@@ -72,6 +72,7 @@
     X(AT_ONCE, POSITION, "stopped.", stopped.end)                              \
     X(AT_ONCE, BOOL, "stopped.final", stopped.end_final)                       \
     X(AT_ONCE, UINT, "stopped.redo", stopped.redo_bytes)                       \
+    X(AT_ONCE, BOOL, "stopped.fenced", stopped.fenced)                         \
     X(AT_ONCE, UINT, "guarded", guarded_epoch)                                 \
     X(AT_ONCE, UINT, "guarded.pause", guarded_pause)                           \
     X(AT_ONCE, UINT, "unfit", unfit_epoch)                                     \
@@ -124,6 +125,23 @@
     X(LATER, BOOL, "slots.wait", slots_wait)                                   \
     X(LATER, BOOL, "slots.unready", slots_unready)                             \
     X(LATER, BOOL, "stream_refused", stream_refused)                           \
+    X(LATER, TEXT, "slots.lone", lone_slot)                                    \
+    X(LATER, UINT, "confirmed.0", confirmed[0])                                \
+    X(LATER, UINT, "confirmed.1", confirmed[1])                                \
+    X(LATER, UINT, "confirmed.2", confirmed[2])                                \
+    X(LATER, UINT, "confirmed.3", confirmed[3])                                \
+    X(LATER, UINT, "confirmed.4", confirmed[4])                                \
+    X(LATER, UINT, "confirmed.5", confirmed[5])                                \
+    X(LATER, UINT, "confirmed.6", confirmed[6])                                \
+    X(LATER, UINT, "confirmed.7", confirmed[7])                                \
+    X(LATER, UINT, "confirmed.8", confirmed[8])                                \
+    X(LATER, UINT, "confirmed.9", confirmed[9])                                \
+    X(LATER, UINT, "confirmed.10", confirmed[10])                              \
+    X(LATER, UINT, "confirmed.11", confirmed[11])                              \
+    X(LATER, UINT, "confirmed.12", confirmed[12])                              \
+    X(LATER, UINT, "confirmed.13", confirmed[13])                              \
+    X(LATER, UINT, "confirmed.14", confirmed[14])                              \
+    X(LATER, UINT, "confirmed.15", confirmed[15])                              \
     X(AT_ONCE, TEXT, "trouble", trouble)                                       \
     X(AT_ONCE, TEXT, "tags", tags)                                             \
     X(AT_ONCE, TEXT, "version", version)

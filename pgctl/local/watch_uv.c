@@ -835,6 +835,13 @@ static bool was_ended_from_outside(const struct guard_status *status)
            (WIFEXITED(how) ? WEXITSTATUS(how) == 0 : WTERMSIG(how) == SIGKILL);
 }
 
+static int find_end_signal(const struct guard_status *status)
+{
+    const bool is_known = status->exit_known && status->exit_start_id == status->start_id;
+
+    return is_known && WIFSIGNALED(status->exit_status) ? WTERMSIG(status->exit_status) : 0;
+}
+
 static void note_stopped(struct local *local, bool was_running)
 {
     const struct guard_status *status = &local->status;
@@ -844,6 +851,7 @@ static void note_stopped(struct local *local, bool was_running)
     forget_server(local);
     local->facts.crashed = was_running && !fenced && !keep_out_has_killed(local);
     local->facts.ended_from_outside = was_ended_from_outside(status);
+    local->facts.end_signal = find_end_signal(status);
     local->facts.stopped_since_ms = status->gone_ms != 0 ? status->gone_ms : clock_boot_ms();
     local->following = false; /* A standby starts without upstream. */
     local->cut = true;
