@@ -271,6 +271,15 @@ static void put_scheduled_restart(json_t *root, const struct ha_member_view *mem
     put(root, "scheduled_restart", scheduled);
 }
 
+/* A witness has no PostgreSQL, so its state is that of its daemon. */
+static const char *own_state(const struct show *show)
+{
+    if (show->health->witness) {
+        return ha_state_name(HA_STATE_RUNNING);
+    }
+    return show_is_silent(show) ? "unknown" : ha_state_name(show_state(show));
+}
+
 char *show_patroni(const struct show *show)
 {
     const struct ha_member_view *self = show_self(show);
@@ -278,7 +287,7 @@ char *show_patroni(const struct show *show)
     const uint64_t system = show->view->cluster->system_identifier;
     json_t *root = new_object();
 
-    put_text(root, "state", show_is_silent(show) ? "unknown" : ha_state_name(show_state(show)));
+    put_text(root, "state", own_state(show));
     put_text(root, "role", show_role(show));
     put_live(root, show);
     put_if(root, "sync_standby", show->health->sync_standby);
@@ -322,6 +331,9 @@ static const char *member_state(const struct ha_member_view *member)
 {
     const struct ha_status *status = &member->status;
 
+    if (member->member.witness && member->fresh && !status->leaving) {
+        return ha_state_name(HA_STATE_RUNNING);
+    }
     if (!member->known || (!member->fresh && status->state != HA_STATE_STOPPED)) {
         return "unknown";
     }
@@ -330,6 +342,14 @@ static const char *member_state(const struct ha_member_view *member)
         return ha_replication_state(status->streaming, status->restores_wal);
     }
     return ha_state_name(status->state);
+}
+
+/* 0 if nobody knows it. check_patroni fails if the field is missing. */
+static uint32_t member_timeline(const struct show *show, const struct ha_member_view *member)
+{
+    const uint32_t told = member->status.position.timeline;
+
+    return told == 0 && member->leader ? show->view->cluster->last.served_at.timeline : told;
 }
 
 static void put_lsn_and_lag(
@@ -355,6 +375,11 @@ static void put_positions(
     put_lsn_and_lag(item, "receive_lsn", "receive_lag", show, received);
     put_lsn_and_lag(item, "replay_lsn", "replay_lag", show, replayed);
     put_lsn_and_lag(item, "lsn", "lag", show, received > replayed ? received : replayed);
+    /* Patroni drops a lost member from its list, so its clients take `lag` for a number. Such a
+     * member counts as one that has no WAL at all, which no limit accepts. */
+    if (!heard) {
+        put_number(item, "lag", show_lag(show, 0));
+    }
     /* For those who choose a candidate: the timeline does not tell whose WAL is newer. */
     if (heard && show->view->primary == 0) {
         put_number(item, "wal_epoch", status->marker_epoch);
@@ -408,8 +433,8 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
         put_text(item, "host", member->member.pg_host);
         put_number(item, "port", member->member.pg_port);
     }
-    if (status->position.timeline != 0) {
-        put_number(item, "timeline", status->position.timeline);
+    if (!member->member.witness) {
+        put_number(item, "timeline", member_timeline(show, member));
     }
     put_if(item, "pending_restart", status->pending_restart);
     put_object_text(item, "pending_restart_reason", status->pending_restart_reason);
@@ -490,6 +515,34 @@ static void put_problem(json_t *root, const struct show *show)
     }
 }
 
+/*
+ * Writes each escape of a JSON text in the form \uXXXX, and frees the old text. Pigsty reads the
+ * answer with COPY, which would turn \" and \n into characters that end a string.
+ */
+static char *escape_for_copy(char *json)
+{
+    static const char letters[] = "\"\\bfnrt";
+    static const char meanings[] = "\"\\\b\f\n\r\t";
+    const size_t size = 3 * strlen(json) + 1;
+    char *escaped = malloc(size);
+    struct text out;
+
+    ASSERT(escaped != NULL);
+    text_init(&out, escaped, size);
+    for (const char *at = json; *at != '\0'; at++) {
+        const char *letter = *at == '\\' ? strchr(letters, at[1]) : NULL;
+
+        if (letter != NULL) {
+            text_addf(&out, "\\u%04x", (unsigned)meanings[letter - letters]);
+            at++;
+        } else {
+            text_add_bytes(&out, at, 1);
+        }
+    }
+    free(json);
+    return escaped;
+}
+
 char *show_cluster(const struct show *show)
 {
     json_t *root = new_object();
@@ -507,7 +560,7 @@ char *show_cluster(const struct show *show)
     put_scheduled(root, show);
     put_ttl_change(root, show->view->cluster);
     put_problem(root, show);
-    return finish(root);
+    return escape_for_copy(finish(root));
 }
 
 /* GET /history */

@@ -103,7 +103,7 @@ bool member_has_lag(const struct node *member)
 {
     const char *lag = member_field(member, "lag");
 
-    return lag[0] >= '0' && lag[0] <= '9';
+    return lag[0] >= '0' && lag[0] <= '9' && !text_equal(member_field(member, "lsn"), "unknown");
 }
 
 /* A promotion that has failed leaves a newer timeline and no newer WAL. Only nodes of an older

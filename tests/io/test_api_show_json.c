@@ -126,7 +126,8 @@ static void test_a_node_without_postgresql_shows_the_short_form(void **state)
         "\"dcs_last_seen\": 1785553200, \"patroni\": {\"version\": \"4.1.4\", \"scope\": "
         "\"demo\", \"name\": \"n1\"}, " PRODUCT "}");
     node.health.witness = true;
-    expect_part(show_patroni(&show), "\"role\": \"witness\"");
+    expect_part(show_patroni(&show), "\"state\": \"running\", \"role\": \"witness\"");
+    node.health.witness = false;
     node.facts.run = PG_RUN_STARTING;
     expect_part(show_patroni(&show), "\"state\": \"starting\"");
 }
@@ -193,7 +194,7 @@ static void test_a_silent_member_is_unknown_unless_it_said_goodbye(void **state)
 {
     static const char lag_unknown[] =
         "\"receive_lsn\": \"unknown\", \"receive_lag\": \"unknown\", \"replay_lsn\": "
-        "\"unknown\", \"replay_lag\": \"unknown\", \"lsn\": \"unknown\", \"lag\": \"unknown\"}";
+        "\"unknown\", \"replay_lag\": \"unknown\", \"lsn\": \"unknown\", \"lag\": 83886176}";
     struct show show;
 
     (void)state;
@@ -209,6 +210,84 @@ static void test_a_silent_member_is_unknown_unless_it_said_goodbye(void **state)
     node.view.members[1].known = false;
     expect_part(
         show_cluster(&show), "\"name\": \"n2\", \"role\": \"replica\", \"state\": \"unknown\"");
+}
+
+/* check_patroni needs `timeline` and `lag` of each replica, and Pigsty casts both to numbers. */
+static void test_clients_of_patroni_find_numbers_whatever_became_of_a_member(void **state)
+{
+    static const struct {
+        uint32_t place;
+        bool witness, known, fresh, leaving;
+        const char *state;
+        int timeline; /* -1: there is no such field. */
+        int lag;
+    } cases[] = {
+        {1, false, true,  true,  false, "streaming", 3,  96      },
+        {1, false, true,  false, false, "unknown",   3,  83886176},
+        {1, false, true,  false, true,  "stopped",   3,  83886176},
+        {1, false, false, false, false, "unknown",   0,  83886176},
+        {0, false, false, false, false, "unknown",   3,  -1      },
+        {1, true,  true,  true,  false, "running",   -1, -1      },
+        {1, true,  true,  true,  true,  "stopped",   -1, -1      },
+        {1, true,  false, false, false, "unknown",   -1, -1      },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct ha_member_view *member = &node.view.members[cases[i].place];
+        const char *shown_state = NULL;
+        int timeline = -1;
+        int lag = -1;
+        struct show show;
+        json_t *root;
+        char *text;
+
+        api_node_init(&node);
+        show = show_of_node();
+        node.cluster.last.served_at.timeline = 3;
+        member->member.witness = cases[i].witness;
+        member->known = cases[i].known;
+        member->fresh = cases[i].fresh;
+        member->status.leaving = cases[i].leaving;
+        if (!cases[i].known) {
+            member->status = (struct ha_status){.number = 0};
+        } else if (cases[i].leaving || cases[i].witness) {
+            member->status.state = HA_STATE_STOPPED;
+        }
+        text = show_cluster(&show);
+        root = json_loads(text, 0, NULL);
+        assert_int_equal(
+            json_unpack(
+                json_array_get(json_object_get(root, "members"), cases[i].place), "{s:s, s?i, s?i}",
+                "state", &shown_state, "timeline", &timeline, "lag", &lag),
+            0);
+        assert_string_equal(shown_state, cases[i].state);
+        assert_int_equal(timeline, cases[i].timeline);
+        assert_int_equal(lag, cases[i].lag);
+        json_decref(root);
+        free(text);
+    }
+}
+
+static void test_the_list_has_no_escape_that_copy_would_spoil(void **state)
+{
+    static const char problem[] = "\"n2\" has C:\\new\n\t\x01";
+    struct show show;
+    json_t *root;
+    char *text;
+
+    (void)state;
+    api_node_init(&node);
+    show = show_of_node();
+    text_copy_cut(node.view.problem, sizeof node.view.problem, problem);
+    text = show_cluster(&show);
+    for (const char *at = strchr(text, '\\'); at != NULL; at = strchr(&at[1], '\\')) {
+        assert_int_equal(at[1], 'u');
+    }
+    root = json_loads(text, 0, NULL);
+    assert_true(text_starts_with(json_string_value(json_object_get(root, "problem")), problem));
+    json_decref(root);
+    free(text);
 }
 
 static void test_a_scheduled_restart_shows_with_its_conditions(void **state)
@@ -287,7 +366,8 @@ static void test_what_is_wrong_and_what_helps_shows_in_the_list(void **state)
     expect_part(
         show_cluster(&show), "\"lag\": 96, \"cannot_take_over\": \"is tagged nofailover\", "
                              "\"problem\": \"its replay is paused\"}");
-    expect_part(show_cluster(&show), ", \"problem\": \"no node is primary: start \\\"n1\\\"\"}");
+    expect_part(
+        show_cluster(&show), ", \"problem\": \"no node is primary: start \\u0022n1\\u0022\"}");
     node.view.members[2].fresh = false;
     text_copy_cut(node.view.members[2].problem, HA_PROBLEM_SIZE, "its daemon is not reachable");
     expect_part(
@@ -456,6 +536,8 @@ int main(void)
         cmocka_unit_test(test_texts_that_are_not_utf8_do_not_spoil_the_rest),
         cmocka_unit_test(test_the_cluster_as_others_list_it),
         cmocka_unit_test(test_a_silent_member_is_unknown_unless_it_said_goodbye),
+        cmocka_unit_test(test_clients_of_patroni_find_numbers_whatever_became_of_a_member),
+        cmocka_unit_test(test_the_list_has_no_escape_that_copy_would_spoil),
         cmocka_unit_test(test_a_scheduled_restart_shows_with_its_conditions),
         cmocka_unit_test(test_what_members_are_and_do_shows_in_the_list),
         cmocka_unit_test(test_what_is_wrong_and_what_helps_shows_in_the_list),
