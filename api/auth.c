@@ -117,15 +117,17 @@ const char *auth_text(enum auth_verdict verdict)
     case AUTH_OK:
         return "ok";
     case AUTH_ADDRESS:
-        return "access is denied: restapi.allowlist does not have the address from which you call";
+        return "Access is denied: restapi.allowlist does not have the address from which you call";
     case AUTH_CERTIFICATE:
         return "client certificate required: this node takes changes only from callers that show "
                "one";
     case AUTH_PAGE:
-        return "a web page may not change anything here, unless it came from this node and has a "
+        return "Access is denied: a web page may not change anything here, unless it came from "
+               "this node and has a "
                "login";
     case AUTH_NOT_LOCAL:
-        return "changes are taken only from programs that run on this node itself, as root or as "
+        return "Access is denied: changes are taken only from programs that run on this node "
+               "itself, as root or as "
                "the user of PostgreSQL, until you set "
                "restapi.authentication (username and password) in the settings file of every "
                "node, or restapi.allowlist";

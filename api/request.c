@@ -84,7 +84,10 @@ bool request_change_read(
     if (change->leader != NULL) {
         change->kind = CLUSTER_REQUEST_SWITCHOVER;
     }
-    return scheduled == NULL || read_time(scheduled, "time", &change->scheduled_wall_ms, refusal);
+    return scheduled == NULL ||
+           read_time(
+               scheduled, kind == CLUSTER_REQUEST_FAILOVER ? "failover" : "switchover",
+               &change->scheduled_wall_ms, refusal);
 }
 
 static bool is_role(const char *role)
@@ -143,13 +146,15 @@ static bool read_restart_field(
                     text_equal(text, "master") ? "primary" : text)) ||
                refuse(
                    refusal, 400,
-                   "PostgreSQL role should be either primary, replica, or standby_leader");
+                   "PostgreSQL role should be either primary, standby_leader, or replica");
     }
     if (text_equal(field->key, "postgres_version")) {
         return (text != NULL && parse_version(text, &restart->below_version)) ||
                refuse(
                    refusal, 400,
-                   "PostgreSQL version should be in the first.major.minor or major.minor format");
+                   "Invalid PostgreSQL version: %.40s; PostgreSQL version should be in the "
+                   "first.major.minor or major.minor format",
+                   text == NULL ? "" : text);
     }
     if (text_equal(field->key, "timeout")) {
         if (text == NULL || !value_seconds(text, &timeout_ms) || timeout_ms <= 0) {

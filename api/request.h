@@ -15,8 +15,8 @@
 #include "ha/report/view.h"
 
 struct request_refusal {
-    uint32_t code; /* Of HTTP. */
-    char text[200];
+    uint32_t code;   /* Of HTTP. */
+    char text[2048]; /* It may give a reason for each member. */
 };
 
 /* A switchover or a failover. Texts that the body does not have are NULL. */

@@ -13,7 +13,7 @@ struct each_meaning {
     bool success;
     const char
         *text; /* "restart on member". "Success: " comes first, unless it begins with a capital. */
-    const char *body; /* The meaning is only that of an answer with this body; NULL: any. */
+    const char *body; /* The meaning is only that of an answer that ends so; NULL: any. */
 };
 
 struct each_call {

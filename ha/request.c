@@ -5,6 +5,8 @@
  */
 #include "ha/request.h"
 
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -17,6 +19,8 @@
 
 /* For the change of a leader. With PATIENCE_MS this is the time for which an operator waits. */
 #define NO_LEADER_MS 5000
+
+#define MORE "; and more"
 
 /* A failover may lose commits. If it has waited for a majority, the node with these commits may be
  * back, and the operator has given up. Only the leader's clock is asked, as others may differ. */
@@ -69,16 +73,28 @@ bool request_met_primary(const struct ha *ha)
     return index != 0 && primary != NULL && primary->writable && primary->applied_index >= index;
 }
 
-static void describe(
-    const struct ha *ha, uint64_t node, enum choose_why_not why_not, struct text *text)
+/* Adds the reason whole, or says that there are more. False if nothing may follow. */
+static bool describe(
+    const struct ha *ha, uint64_t node, enum choose_why_not why_not, char *why, size_t size)
 {
     const struct cluster_member *member = cluster_find(&ha->cluster, node);
+    const size_t length = strlen(why);
+    char reason[HA_WHY_SIZE];
+    struct text text;
 
+    text_init(&text, reason, sizeof reason);
+    text_add(&text, length == 0 ? "" : "; ");
     if (member == NULL) {
-        text_addf(text, "the candidate %s", choose_why_not_text(why_not));
+        text_addf(&text, "the candidate %s", choose_why_not_text(why_not));
     } else {
-        text_addf(text, "\"%s\" %s", member->name, choose_why_not_text(why_not));
+        text_addf(&text, "\"%s\" %s", member->name, choose_why_not_text(why_not));
     }
+    if (length + text.length + sizeof MORE <= size) {
+        text_copy_cut(&why[length], size - length, reason);
+        return true;
+    }
+    text_copy_short(&why[length], size - length, length == 0 ? reason : MORE);
+    return false;
 }
 
 enum choose_why_not request_judge(
@@ -87,7 +103,7 @@ enum choose_why_not request_judge(
     const enum choose_moment moment = candidates_moment(ha);
     enum choose_why_not mildest = CHOOSE_NO_MEMBER;
     struct choose_input input;
-    struct text text;
+    bool has_room = true;
 
     ASSERT(request->kind != CLUSTER_REQUEST_NONE);
     if (request->to == 0) {
@@ -97,7 +113,7 @@ enum choose_why_not request_judge(
         candidates_add(ha, &input, request->to);
     }
     input.named = request->kind == CLUSTER_REQUEST_FAILOVER ? request->to : 0;
-    text_init(&text, why, size);
+    why[0] = '\0';
     for (uint32_t i = 0; i < input.count; i++) {
         const struct choose_candidate *candidate = &input.candidates[i];
         const enum choose_why_not why_not = choose_judge(&input, candidate);
@@ -108,13 +124,12 @@ enum choose_why_not request_judge(
         if (choose_why_not_lasts(why_not) < choose_why_not_lasts(mildest)) {
             mildest = why_not;
         }
-        if (request->to != 0 || why_not != CHOOSE_PRIMARY) {
-            text_add(&text, why[0] == '\0' ? "" : "; ");
-            describe(ha, candidate->node, why_not, &text);
+        if (has_room && (request->to != 0 || why_not != CHOOSE_PRIMARY)) {
+            has_room = describe(ha, candidate->node, why_not, why, size);
         }
     }
     if (why[0] == '\0') {
-        text_add(&text, "there is no other member");
+        text_copy_cut(why, size, "there is no other member");
     }
     return mildest;
 }
@@ -136,13 +151,15 @@ static void end_request(struct ha *ha, const char *why)
         .request = *request,
         .outcome = {.id = request->id, .code = 503},
     };
+    char line[HA_WHY_SIZE];
     struct text text;
 
     ASSERT(request->id != 0 && why[0] != '\0');
-    text_init(&text, command.outcome.text, sizeof command.outcome.text);
+    text_init(&text, line, sizeof line);
     text_addf(
         &text, "%s failed: %s",
         request->kind == CLUSTER_REQUEST_FAILOVER ? "Failover" : "Switchover", why);
+    text_copy_short(command.outcome.text, sizeof command.outcome.text, line);
     (void)leader_propose(ha, &command);
 }
 
@@ -157,7 +174,7 @@ static const char *why_not_begun(const struct ha *ha)
 void request_tick(struct ha *ha)
 {
     const struct cluster_request *request = &ha->cluster.request;
-    char why[CLUSTER_REASON_SIZE];
+    char why[CLUSTER_REASON_SIZE - sizeof "Switchover failed: " + 1];
     enum choose_why_not why_not;
 
     if (request->kind == CLUSTER_REQUEST_NONE || request->scheduled_wall_ms > ha->wall_ms ||
@@ -230,7 +247,8 @@ static uint32_t check_words(
     return 0;
 }
 
-/* Both begin with words that programs know. */
+/* The refusals begin with the words of Patroni, letter for letter, because scripts look for them.
+ */
 static uint32_t refuse_leader(const struct ha *ha, char *text, size_t size)
 {
     const uint64_t leader = cluster_grantee(&ha->cluster);
@@ -250,7 +268,7 @@ static uint32_t refuse_candidate(const struct cluster *cluster, char *text, size
     struct text answer;
 
     text_init(&answer, text, size);
-    text_add(&answer, "candidate does not exist");
+    text_add(&answer, "candidate does not exists");
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         if (cluster->members[i].id != 0) {
             text_addf(&answer, "%s%s", comma, cluster->members[i].name);
@@ -258,6 +276,29 @@ static uint32_t refuse_candidate(const struct cluster *cluster, char *text, size
         }
     }
     return 412;
+}
+
+static bool hears_replica(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct cluster_member *member = &ha->cluster.members[i];
+        const struct ha_status *status = member->id == 0 ? NULL : ha_fresh_status(ha, member->id);
+
+        if (status != NULL && !status->leaving && !member->witness &&
+            member->id != cluster_grantee(&ha->cluster)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What Patroni looks at first if the request names no candidate; "" if that is in order. */
+static const char *what_is_missing(const struct ha *ha)
+{
+    if (ha->dynamic.sync_mode == HA_SYNC_ON && (!hears_replica(ha) || sync_waits_for_nobody(ha))) {
+        return "can not find sync_standby; ";
+    }
+    return hears_replica(ha) ? "" : "cluster does not have members except leader; ";
 }
 
 uint32_t ha_check_request(
@@ -270,7 +311,7 @@ uint32_t ha_check_request(
     const char *to = to_name == NULL ? "" : to_name;
     const struct cluster_member *old = cluster_find_name(cluster, from);
     const struct cluster_member *new = cluster_find_name(cluster, to);
-    char why[CLUSTER_REASON_SIZE];
+    char why[CLUSTER_MEMBERS_MAX * CLUSTER_REASON_SIZE];
     enum choose_lasts lasts;
     struct text answer;
     uint32_t code;
@@ -294,6 +335,9 @@ uint32_t ha_check_request(
         return 0;
     }
     text_init(&answer, text, text_size);
-    text_addf(&answer, "no good candidates have been found: %s", why);
+    text_addf(
+        &answer, "%s is not possible: %sno good candidates have been found: %s",
+        kind == CLUSTER_REQUEST_FAILOVER ? "failover" : "switchover",
+        request->to == 0 ? what_is_missing(ha) : "", why);
     return 412;
 }

@@ -1,8 +1,11 @@
 /* Switchover and failover: what is turned away at the door, and that whether a node may take over
  * has one answer, now, for tonight, and at the hour itself. */
+#include "ha/ha_impl.h"
 #include "tests/lib/ha_lab.h"
 
 #include <string.h>
+
+#include <stdio.h>
 
 #include "ha/request.h"
 
@@ -27,7 +30,7 @@ static uint32_t check(
     const char *text_wanted)
 {
     struct cluster_request request;
-    char text[CLUSTER_REASON_SIZE] = "";
+    char text[1024] = "";
     const uint32_t code = ha_check_request(
         lab_node(lab, 1)->ha, kind, from, to, scheduled_ms, lab->now_ms, &request, text,
         sizeof text);
@@ -60,9 +63,10 @@ static void test_requests_that_make_no_sense_are_turned_away(void **state)
         {CLUSTER_REQUEST_SWITCHOVER, "nobody", "n3",     false, 412,
          "leader name does not match: the leader is \"n1\""                                       },
         {CLUSTER_REQUEST_SWITCHOVER, "n1",     "nobody", false, 412,
-         "candidate does not exist: the members are n1, n2, n3"                                   },
+         "candidate does not exists: the members are n1, n2, n3"                                  },
         {CLUSTER_REQUEST_FAILOVER,   NULL,     "n1",     false, 412,
-         "no good candidates have been found: \"n1\" is the leader already"                       },
+         "failover is not possible: no good candidates have been found: \"n1\" is the leader "
+         "already"                                                                                },
         {CLUSTER_REQUEST_SWITCHOVER, "n1",     "n2",     false, 0,   ""                           },
         {CLUSTER_REQUEST_SWITCHOVER, "n1",     NULL,     false, 0,   ""                           },
         {CLUSTER_REQUEST_SWITCHOVER, "n1",     "n2",     true,  0,   ""                           },
@@ -213,7 +217,7 @@ static void expect_part(const char *text, const char *part)
 static void check_door(const struct obstacle *obstacle, uint64_t scheduled_ms, bool refused)
 {
     struct cluster_request request;
-    char text[CLUSTER_REASON_SIZE] = "";
+    char text[1024] = "";
     const uint32_t code = ha_check_request(
         lab_node(lab, 2)->ha, CLUSTER_REQUEST_SWITCHOVER, "n1", "n3", scheduled_ms, lab->now_ms,
         &request, text, sizeof text);
@@ -292,11 +296,62 @@ static void test_a_switchover_without_a_candidate_needs_somebody_who_may(void **
     assert_int_equal(
         check(
             CLUSTER_REQUEST_SWITCHOVER, "n1", NULL, 0,
-            "no good candidates have been found: \"n2\" is not reachable; \"n3\" is tagged "
+            "switchover is not possible: no good candidates have been found: \"n2\" is not "
+            "reachable; \"n3\" is tagged "
             "nofailover"),
         412);
     /* By tonight one of them may be back. */
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n1", NULL, lab->now_ms + HOUR_MS, ""), 0);
+}
+
+static void test_a_switchover_without_replicas_is_refused_in_the_words_of_patroni(void **state)
+{
+    static const struct {
+        enum ha_sync_mode mode;
+        const char *words;
+    } cases[] = {
+        {HA_SYNC_OFF,    "cluster does not have members except leader"},
+        {HA_SYNC_QUORUM, "cluster does not have members except leader"},
+        {HA_SYNC_ON,     "can not find sync_standby"                  },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char wanted[256];
+
+        lab = lab_new(1);
+        lab->dynamic.sync_mode = cases[i].mode;
+        lab_until(lab, lab_all_is_well, 10000);
+        (void)snprintf(
+            wanted, sizeof wanted,
+            "switchover is not possible: %s; no good candidates have been found: there is no other "
+            "member",
+            cases[i].words);
+        assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n1", NULL, 0, wanted), 412);
+    }
+}
+
+static void test_no_reason_against_a_member_ends_in_the_middle(void **state)
+{
+    const struct cluster_request request = {.kind = CLUSTER_REQUEST_SWITCHOVER, .from = 1};
+    char why[48];
+
+    (void)state;
+    lab = lab_new(5);
+    lab_until(lab, lab_all_is_well, 10000);
+    for (uint64_t id = 2; id <= 5; id++) {
+        lab_node(lab, id)->ha->settings.nofailover = true;
+    }
+    lab_run(lab, TTL_MS);
+    assert_int_equal(
+        check(
+            CLUSTER_REQUEST_SWITCHOVER, "n1", NULL, 0,
+            "switchover is not possible: no good candidates have been found: \"n2\" is tagged "
+            "nofailover; \"n3\" is tagged nofailover; \"n4\" is tagged nofailover; \"n5\" is "
+            "tagged nofailover"),
+        412);
+    (void)request_judge(lab_node(lab, 1)->ha, &request, why, sizeof why);
+    assert_string_equal(why, "\"n2\" is tagged nofailover; and more");
 }
 
 static bool third_node_serves(const struct lab *any)
@@ -390,6 +445,8 @@ int main(void)
         TEST(test_what_keeps_a_node_from_taking_over_is_the_same_now_and_later),
         TEST(test_a_candidate_that_is_removed_before_the_hour_ends_the_switchover),
         TEST(test_a_switchover_without_a_candidate_needs_somebody_who_may),
+        TEST(test_a_switchover_without_replicas_is_refused_in_the_words_of_patroni),
+        TEST(test_no_reason_against_a_member_ends_in_the_middle),
         TEST(test_a_failover_makes_a_node_primary_that_is_tagged_nofailover),
         TEST(test_a_failover_without_a_primary_goes_to_a_node_that_is_tagged),
         TEST(test_a_switchover_that_the_primary_cannot_prepare_ends_with_its_reason),
