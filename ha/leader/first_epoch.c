@@ -30,6 +30,12 @@ static uint64_t find_writable(const struct ha *ha, bool *several)
     return found;
 }
 
+static bool has_failed(const struct ha_status *status)
+{
+    return status->state == HA_STATE_INITDB_FAILED ||
+           status->state == HA_STATE_CUSTOM_BOOTSTRAP_FAILED;
+}
+
 /* Why this node may not run initdb; NULL: it may. The text follows the name. That is another
  * question than that of choose.h: here no node has data. What both ask has the same words. */
 static const char *why_no_initdb(const struct ha *ha, uint64_t node)
@@ -48,7 +54,10 @@ static const char *why_no_initdb(const struct ha *ha, uint64_t node)
     if (status->nofailover) {
         return choose_why_not_text(CHOOSE_NOFAILOVER);
     }
-    if (status->state == HA_STATE_INITDB_FAILED) {
+    if (status->watchdog_failed) {
+        return choose_why_not_text(CHOOSE_WATCHDOG);
+    }
+    if (has_failed(status)) {
         return "tried and failed, and tries again after 10 s";
     }
     /* What an initdb has left that failed or was cut off is no data. */
@@ -82,7 +91,7 @@ static const char *why_initdb_failed(const struct ha *ha)
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const struct ha_status *status = ha_known_status(ha, ha->raft.members[i].id);
 
-        if (status != NULL && status->state == HA_STATE_INITDB_FAILED) {
+        if (status != NULL && has_failed(status)) {
             return status->why_failed;
         }
     }
@@ -117,8 +126,7 @@ static void initialise(struct ha *ha)
 {
     const struct cluster *cluster = &ha->cluster;
     const struct ha_status *status = ha_known_status(ha, cluster->init_node);
-    const bool failed = status != NULL &&
-                        (status->state == HA_STATE_INITDB_FAILED || status->data == PG_DATA_BROKEN);
+    const bool failed = status != NULL && (has_failed(status) || status->data == PG_DATA_BROKEN);
     const bool heard = ha_fresh_status(ha, cluster->init_node) != NULL;
     const bool gone = !heard && time_since(ha->now_ms, ha->led_since_ms) > FAILED_INIT_MS;
     struct command command = {.kind = COMMAND_INIT};
@@ -293,12 +301,16 @@ uint64_t first_epoch_find_primary(const struct ha *ha)
 bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size)
 {
     static const char what[] = "the last primary has not told yet where its WAL ends";
+    /* The cluster has made these data itself, from a backup. As for initdb a majority is enough. */
+    const bool is_new =
+        ha->cluster.init_node != 0 && find_pledge(ha, ha->cluster.init_node) != NULL;
 
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const uint64_t node = ha->raft.members[i].id;
         const struct ha_status *status = ha_fresh_status(ha, node);
         const bool has_none =
-            status != NULL && (status->data == PG_DATA_EMPTY || status->data == PG_DATA_PARTIAL);
+            status == NULL ? is_new
+                           : status->data == PG_DATA_EMPTY || status->data == PG_DATA_PARTIAL;
 
         if (!ha_is_witness(ha, node) && !has_none && find_pledge(ha, node) == NULL) {
             (void)snprintf(
@@ -310,5 +322,5 @@ bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size)
     (void)snprintf(
         reason, size, "start the daemon at %.60s, or name a candidate in a failover: %s",
         ha->raft.missing_partner, what);
-    return ha->raft.missing_partner[0] != '\0';
+    return !is_new && ha->raft.missing_partner[0] != '\0';
 }

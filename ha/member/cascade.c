@@ -4,7 +4,7 @@
  * It streams from the member with this name while that one follows the primary and has all that may
  * be copied from it, else from the primary. Epochs, pledges and the line of WAL are as for every
  * other standby: only the bytes take another way. So nothing depends on the member in between, and
- * commits never wait for a node with this tag.
+ * commits wait for a node with this tag only while it has no other replica to stream from.
  *
  * Tags can name each other in a circle. Then every node in it streams from the primary.
  */
@@ -18,6 +18,9 @@
 /* A replica that gets no WAL from it goes back to the primary, and stays there for a while. */
 #define STARVED_MS 10000
 #define AGAIN_MS   60000
+
+/* The member in between streams from a new primary by then. */
+#define FOLLOW_MS 5000
 
 /* Between the two the receiver begins with its segment again. */
 #define NEAR_BYTES ((uint64_t)16 * 1024 * 1024)
@@ -106,6 +109,20 @@ static bool cascades(const struct ha *ha)
 {
     return ha->done.followed_epoch == ha->cluster.epoch && ha->done.followed.node != 0 &&
            ha->done.followed.node != cluster_grantee(&ha->cluster);
+}
+
+bool cascade_is_wanted(const struct ha *ha)
+{
+    const struct cluster_member *above = tagged_by(ha, ha->settings.replicatefrom);
+    const bool is_changing = ha->cluster.phase != CLUSTER_SERVING ||
+                             time_since(ha->now_ms, ha->log.phase_since_ms) < FOLLOW_MS;
+
+    if (above == NULL || above->witness || above->id == ha->cluster.last.node ||
+        is_in_circle(ha, above)) {
+        return false;
+    }
+    return cascades(ha) || cascade_is_source(ha, above->id) ||
+           (is_changing && ha_fresh_status(ha, above->id) != NULL && !sync_waits_for(ha, ha->self));
 }
 
 void cascade_tick(struct ha *ha)

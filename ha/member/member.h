@@ -142,6 +142,9 @@ bool tail_fetch(struct ha *ha);
 void cascade_tick(struct ha *ha);
 /* The node from which this replica is to stream: the primary, or the one that its tag names. */
 uint64_t cascade_choose(const struct ha *ha);
+/* True if this replica streams from another one, or is about to. Then commits do not wait for it.
+ */
+bool cascade_is_wanted(const struct ha *ha);
 /* True if other replicas may be copied from this one, or stream from it. */
 bool cascade_is_source(const struct ha *ha, uint64_t node);
 void cascade_explain(const struct ha *ha, struct text *out);
@@ -214,6 +217,8 @@ void upstream_find_remote(const struct ha *ha, struct pg_upstream *upstream);
 /* Fills in which member the upstream is, and where its PostgreSQL is reached. */
 void upstream_set_server(struct pg_upstream *upstream, const struct cluster_member *member);
 void upstream_choose_clone_source(const struct ha *ha, struct pg_upstream *upstream);
+/* False for a moment while a member is not heard yet: it may have the tag clonefrom. */
+bool upstream_may_choose_clone_source(const struct ha *ha);
 /* From where this standby would follow; lsn 0: nobody knows. */
 struct pg_position upstream_own_end(const struct ha *ha);
 /* Tells the standby to follow this primary, perhaps through the member that its tag names. */

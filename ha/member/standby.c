@@ -93,6 +93,9 @@ static void rebuild(
         action_stop_server(ha, ha->reinit.wanted ? PG_STOP_IMMEDIATE : PG_STOP_FAST, why);
         return;
     }
+    if (kind == PG_ACTION_CLONE && !upstream->remote && !upstream_may_choose_clone_source(ha)) {
+        return;
+    }
     action = (struct pg_action){
         .kind = kind,
         .epoch = ha->cluster.epoch,

@@ -3,8 +3,12 @@
  */
 #include "base/number.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "ha/member/member.h"
 #include "ha/rules/rejoin.h"
+
+/* A member that runs has sent its status this long after a new node has learned of the primary. */
+#define HEAR_MS 3000
 
 void upstream_set_server(struct pg_upstream *upstream, const struct cluster_member *member)
 {
@@ -87,6 +91,25 @@ bool upstream_find(const struct ha *ha, struct pg_upstream *upstream)
 static bool may_be_copied(const struct ha *ha, uint64_t node)
 {
     return cascade_is_source(ha, node) && ha_fresh_status(ha, node)->clonefrom;
+}
+
+bool upstream_may_choose_clone_source(const struct ha *ha)
+{
+    bool has_heard_all = true;
+
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct cluster_member *member = &ha->cluster.members[i];
+        const struct ha_status *status = member->id == 0 ? NULL : ha_known_status(ha, member->id);
+
+        if (member->id != 0 && may_be_copied(ha, member->id)) {
+            return true;
+        }
+        if (member->id != 0 && member->id != ha->self && !member->witness &&
+            member->absent_wall_ms == 0 && status == NULL) {
+            has_heard_all = false;
+        }
+    }
+    return has_heard_all || time_since(ha->now_ms, ha->log.phase_since_ms) >= HEAR_MS;
 }
 
 /* One of the replicas that offer themselves, now this and now that; behind a failure the primary.
