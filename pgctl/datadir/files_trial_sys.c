@@ -4,9 +4,9 @@
  * meanwhile.
  *
  * A relative path in the settings begins in the directory of the server. So the trial has links to
- * all files there that are not PostgreSQL's own, such as server.crt.
+ * all files there that are not PostgreSQL's own, such as server.crt. A relative include begins
+ * beside the configuration file, so it also has links to the files there.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -20,6 +20,7 @@
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_trial_sys.h"
+#include "pgctl/format/owned.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"
@@ -99,61 +100,24 @@ static enum status copy_steady(
     return status;
 }
 
+/* A trial must not write to these, or would take them for its own. */
 static bool is_postgresqls(const char *name)
 {
-    static const char *const names[] = {
-        "base",
-        "global",
-        "log",
-        "current_logfiles",
-        "PG_VERSION",
-        "backup_label",
-        "tablespace_map",
-        "backup_manifest",
-        "lost+found",
-        ".",
-        ".."};
-
-    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        if (text_equal(name, names[i])) {
-            return true;
-        }
-    }
-    return text_starts_with(name, "pg_") || text_starts_with(name, "pgbaton") ||
-           text_starts_with(name, "postmaster.") || text_starts_with(name, "postgresql.") ||
-           text_ends_with(name, ".signal");
+    return owned_judge(name, false, "") == OWNED_BY_DATABASE || text_equal(name, "log") ||
+           text_equal(name, "postgresql.auto.conf");
 }
 
-static enum status link_others(const struct files *files, const char *trial, struct err *err)
+/* A file that the trial has already stays. */
+static enum status link_other(
+    const char *path, const char *name, const void *trial, struct err *err)
 {
-    enum status status = STATUS_OK;
-    const struct dirent *entry;
-    DIR *dir = opendir(files->data_dir);
+    char to[FILES_PATH_SIZE];
+    const enum status status = files_path(to, trial, name, err);
 
-    if (dir == NULL) {
-        return files_sys_err(err, "open directory", files->data_dir);
+    if (status == STATUS_OK && !is_postgresqls(name) && symlink(path, to) == -1 &&
+        errno != EEXIST) {
+        return files_sys_err(err, "create link", to);
     }
-    while (status == STATUS_OK) {
-        char from[FILES_PATH_SIZE];
-        char to[FILES_PATH_SIZE];
-
-        entry = file_next_entry(dir);
-        if (entry == NULL) {
-            status = errno == 0 ? STATUS_OK : files_sys_err(err, "read directory", files->data_dir);
-            break;
-        }
-        if (is_postgresqls(entry->d_name)) {
-            continue;
-        }
-        status = files_path(from, files->data_dir, entry->d_name, err);
-        if (status == STATUS_OK) {
-            status = files_path(to, trial, entry->d_name, err);
-        }
-        if (status == STATUS_OK && symlink(from, to) == -1) {
-            status = files_sys_err(err, "create link", to);
-        }
-    }
-    (void)closedir(dir);
     return status;
 }
 
@@ -247,9 +211,6 @@ static enum status make(
     if (status == STATUS_OK) {
         status = copy_steady(files, trial, "global/pg_control", err);
     }
-    if (status == STATUS_OK) {
-        status = link_others(files, trial, err);
-    }
     for (size_t i = 0; i < ARRAY_SIZE(lines) && status == STATUS_OK; i++) {
         if (lines[i].text != NULL) {
             status = put_file(trial, lines[i].name, lines[i].text, strlen(lines[i].text), err);
@@ -258,7 +219,13 @@ static enum status make(
     if (status == STATUS_OK && settings->with_auto) {
         status = put_auto(files, trial, err);
     }
-    return status == STATUS_OK ? put_conf(files, trial, settings->conf, live, err) : status;
+    if (status == STATUS_OK) {
+        status = put_conf(files, trial, settings->conf, live, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_each(files->data_dir, link_other, trial, err);
+    }
+    return status == STATUS_OK ? files_each(files->config_dir, link_other, trial, err) : status;
 }
 
 enum status files_make_trial(
