@@ -223,7 +223,8 @@ void first_epoch_tick(struct ha *ha)
         data |= status != NULL && status->data == PG_DATA_VALID;
     }
     writable = find_writable(ha, &several);
-    find_untold_primary(ha, writable != 0, reason, sizeof reason);
+    /* The primary of a standby cluster has no daemon here, and no grant makes a second one. */
+    find_untold_primary(ha, writable != 0 || ha->dynamic.standby_cluster, reason, sizeof reason);
     if (several) {
         leader_say_no_grant(
             ha, "more than one PostgreSQL is writable: stop all except the right one");
