@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pgctl/format/pending.h"
 #include "pgctl/format/wal.h"
 #include "pgctl/version.h"
 
@@ -508,12 +509,9 @@ enum status facts_pq_read_settings(
         setting(result, SETTINGS_COLUMN_VAIN_RESTORE));
     reason = sql_cell(result, 0, SETTINGS_COLUMN_REASON);
     facts->pending_restart = reason != NULL;
-    /* Half a JSON object is worse than none. */
-    if (!text_copy(
-            facts->pending_restart_reason, sizeof facts->pending_restart_reason,
-            reason != NULL ? reason : "")) {
-        text_copy_cut(facts->pending_restart_reason, sizeof facts->pending_restart_reason, "{}");
-    }
+    pending_copy(
+        facts->pending_restart_reason, sizeof facts->pending_restart_reason,
+        reason != NULL ? reason : "");
     return STATUS_OK;
 }
 
