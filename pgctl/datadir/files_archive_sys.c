@@ -100,7 +100,7 @@ static enum status mark(const struct files *files, const char *name, struct err 
     enum status status = state_path(files, name, DONE, path, err);
 
     if (status == STATUS_OK && !file_exists(path)) {
-        status = file_replace(path, "", 0, 0600, err);
+        status = file_replace(path, "", 0, files_mode_at(path), err);
     }
     if (status == STATUS_OK) {
         status = state_path(files, name, READY, path, err);

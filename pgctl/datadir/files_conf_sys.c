@@ -68,8 +68,9 @@ static enum status write_in(const char *dir, const char *name, const char *text,
     char path[FILES_PATH_SIZE];
     const enum status status = files_path(path, dir, name, err);
 
-    return status != STATUS_OK ? status
-                               : file_replace_if_changed(path, text, strlen(text), 0600, NULL, err);
+    return status != STATUS_OK
+               ? status
+               : file_replace_if_changed(path, text, strlen(text), files_mode_at(path), NULL, err);
 }
 
 /* One text behind the other. */
@@ -804,6 +805,9 @@ enum status files_write_settings(
     }
     files_act_begin(files);
     status = make_config_dir(files, err);
+    if (status == STATUS_OK) {
+        status = files_open_to_group(files, err);
+    }
     if (status == STATUS_OK) {
         status = write_all(files, settings, err);
     }

@@ -65,7 +65,7 @@ enum status files_keep_reserve(const struct files *files, struct err *err)
         for (size_t i = 0; i < RESERVE_BYTES / sizeof *words; i++) {
             words[i] = prng_next(&prng);
         }
-        status = file_replace(path, words, RESERVE_BYTES, 0600, err);
+        status = file_replace(path, words, RESERVE_BYTES, files_mode_at(path), err);
         free(words);
     }
     files_act_end(files);
@@ -96,7 +96,7 @@ static enum status try_write(const struct files *files, const char *name, struct
     enum status status = files_path(path, files->data_dir, name, err);
 
     if (status == STATUS_OK) {
-        status = file_replace(path, "\n", 1, 0600, err);
+        status = file_replace(path, "\n", 1, files_mode_at(path), err);
     }
     if (status == STATUS_OK) {
         status = file_remove(path, err);

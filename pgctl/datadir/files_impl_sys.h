@@ -30,6 +30,15 @@ MUST_CHECK enum status files_path(
 /* The directory of a file. */
 void files_dir_of(const char *path, char dir[FILES_PATH_SIZE]);
 
+/* True if the directory has the mode that PostgreSQL gives it for group access. */
+bool files_has_group_access(const char *dir);
+
+/* The mode that PostgreSQL would give a new file at this path. */
+mode_t files_mode_at(const char *path);
+
+/* With group access, this lets the group read those of our files that were written without it. */
+MUST_CHECK enum status files_open_to_group(const struct files *files, struct err *err);
+
 /* Calls `visit` for each entry of a directory. A directory that is missing has none. */
 typedef enum status files_visitor(
     const char *path, const char *name, const void *context, struct err *err);

@@ -136,7 +136,7 @@ enum status files_copy(const char *source, const char *target, struct err *err)
     int to;
 
     from = open(source, O_RDONLY | O_CLOEXEC);
-    to = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    to = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, files_mode_at(target));
     status = from == -1 ? files_sys_err(err, "open", source)
              : to == -1 ? files_sys_err(err, "create", target)
                         : copy_bytes(from, to, target, err);

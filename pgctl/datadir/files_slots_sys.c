@@ -42,7 +42,7 @@ static enum status write_file(
     char path[FILES_PATH_SIZE];
     const enum status status = slot_path(files, slot, name, path, err);
 
-    return status == STATUS_OK ? file_replace(path, bytes, size, 0600, err) : status;
+    return status == STATUS_OK ? file_replace(path, bytes, size, files_mode_at(path), err) : status;
 }
 
 static enum status mark(const struct files *files, const char *slot, bool is_ready, struct err *err)
@@ -96,7 +96,7 @@ static enum status write_snapshot(
         (uint32_t)(state->restart_lsn >> 32), (uint32_t)state->restart_lsn);
     status = files_path(path, files->data_dir, name, err);
     return status == STATUS_OK
-               ? file_replace(path, state->snapshot, state->snapshot_size, 0600, err)
+               ? file_replace(path, state->snapshot, state->snapshot_size, files_mode_at(path), err)
                : status;
 }
 

@@ -177,7 +177,8 @@ static enum status close_dir(const struct files *files, struct err *err)
             "\"%s\" belongs to user %ju and not to PostgreSQL's: run chown %ju \"%s\"",
             files->data_dir, (uintmax_t)info.st_uid, (uintmax_t)files->user.uid, files->data_dir);
     }
-    if ((info.st_mode & 07777) != 0700 && chmod(files->data_dir, 0700) == -1) {
+    if ((info.st_mode & 07777) != 0700 && !files_has_group_access(files->data_dir) &&
+        chmod(files->data_dir, 0700) == -1) {
         return files_sys_err(err, "set the mode of", files->data_dir);
     }
     return STATUS_OK;
@@ -755,7 +756,7 @@ enum status files_write_record(
     record_print(record, text);
     files_act_begin(files);
     do {
-        status = file_replace_if_changed(path, text, strlen(text), 0600, NULL, err);
+        status = file_replace_if_changed(path, text, strlen(text), files_mode_at(path), NULL, err);
     } while (status == STATUS_FULL && files_use_reserve(files));
     files_act_end(files);
     return status;
@@ -849,7 +850,7 @@ static enum status make_empty(const struct files *files, const char *name, struc
     if (status != STATUS_OK) {
         return status;
     }
-    fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, files_mode_at(path));
     if (fd == -1) {
         return files_sys_err(err, "create", path);
     }
@@ -917,7 +918,7 @@ static enum status ensure_conf(const struct files *files, struct err *err)
     }
     return status != STATUS_OK || file_exists(path)
                ? status
-               : file_replace(path, access, sizeof access - 1, 0600, err);
+               : file_replace(path, access, sizeof access - 1, files_mode_at(path), err);
 }
 
 enum status files_prepare_recovery(const struct files *files, struct err *err)

@@ -99,7 +99,7 @@ static enum status make_segment(
     if (status != STATUS_OK) {
         return status;
     }
-    fd = open(made, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
+    fd = open(made, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, files_mode_at(made));
     if (fd == -1) {
         return files_sys_err(err, "create", made);
     }
@@ -241,7 +241,7 @@ static enum status copy_partial(
         other, sizeof other, "%s/pg_wal/archive_status%s.done", files->data_dir,
         strrchr(path, '/'));
     if (status == STATUS_OK) {
-        status = file_replace(other, "", 0, 0600, err);
+        status = file_replace(other, "", 0, files_mode_at(other), err);
     }
     if (status == STATUS_OK) {
         status = file_rename(made, path, err);

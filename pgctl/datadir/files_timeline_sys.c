@@ -82,12 +82,13 @@ static enum status skip(
     enum status status = history_path(files, timeline, path, err);
 
     if (status == STATUS_OK) {
-        status = file_replace(path, SKIPPED_TEXT, sizeof SKIPPED_TEXT - 1, 0600, err);
+        status =
+            file_replace(path, SKIPPED_TEXT, sizeof SKIPPED_TEXT - 1, files_mode_at(path), err);
     }
     if (status == STATUS_OK && is_archived) {
         status = state_path(files, timeline, "done", path, err);
         if (status == STATUS_OK) {
-            status = file_replace(path, "", 0, 0600, err);
+            status = file_replace(path, "", 0, files_mode_at(path), err);
         }
     }
     return status;
@@ -215,7 +216,7 @@ static enum status copy_history(
     size = snprintf(copy, length + COPY_HEAD_SIZE, COPY_HEAD "%s", timeline, history);
     status = files_path(path, files->data_dir, HISTORY_COPY, err);
     if (status == STATUS_OK) {
-        status = file_replace_if_changed(path, copy, (size_t)size, 0600, NULL, err);
+        status = file_replace_if_changed(path, copy, (size_t)size, files_mode_at(path), NULL, err);
     }
 
 out:
@@ -240,7 +241,7 @@ static enum status restore_history(
     if (status == STATUS_OK && text_starts_with(copy, head)) {
         const char *history = copy + strlen(head);
 
-        status = file_replace(to, history, strlen(history), 0600, err);
+        status = file_replace(to, history, strlen(history), files_mode_at(to), err);
         *is_restored = status == STATUS_OK;
     }
     free(copy);
@@ -352,7 +353,7 @@ static enum status add_name(
         status = history_path(files, timeline, path, err);
     }
     if (status == STATUS_OK) {
-        status = file_replace(path, named, strlen(named), 0600, err);
+        status = file_replace(path, named, strlen(named), files_mode_at(path), err);
     }
 
 out:
@@ -415,7 +416,7 @@ static enum status archive(
         return status;
     }
     if (stat(ready, &info) == -1) {
-        return errno == ENOENT ? file_replace(ready, "", 0, 0600, err)
+        return errno == ENOENT ? file_replace(ready, "", 0, files_mode_at(ready), err)
                                : files_sys_err(err, "read", ready);
     }
     if (time(NULL) - info.st_mtime < ARCHIVE_SECONDS) {

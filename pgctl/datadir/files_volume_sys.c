@@ -300,9 +300,10 @@ enum status files_keep_store_volume(const struct files *files, struct err *err)
     length = print_store_head(store_dir, note);
     (void)snprintf(&note[length], NOTE_SIZE - length, "%s\n", volume);
     files_act_begin(files);
-    status = volume[0] == '\0' || text_equal(volume, own_volume)
-                 ? file_remove(path, err)
-                 : file_replace_if_changed(path, note, strlen(note), 0600, NULL, err);
+    status =
+        volume[0] == '\0' || text_equal(volume, own_volume)
+            ? file_remove(path, err)
+            : file_replace_if_changed(path, note, strlen(note), files_mode_at(path), NULL, err);
     files_act_end(files);
     return status;
 }

@@ -142,7 +142,7 @@ static enum status write_renewed(
     files_act_begin(files);
     status = text_overflowed(&text)
                  ? ERR(err, FULL, "file \"%s\" would become too long", path)
-                 : file_replace_if_changed(path, made, text.length, 0600, NULL, err);
+                 : file_replace_if_changed(path, made, text.length, files_mode_at(path), NULL, err);
     files_act_end(files);
     free(made);
     return status;
