@@ -126,19 +126,36 @@ static bool is_kind(const char *title, const char *kind)
     return false;
 }
 
+/* What follows the name of the cluster in a title. PostgreSQL writes a byte that is not ASCII as
+ * "?", and from version 16 on as "\xNN". */
+static const char *skip_cluster(const char *title, const char *cluster)
+{
+    const char *at = title;
+
+    for (; *cluster != '\0'; cluster++) {
+        const bool is_ascii = *cluster >= ' ' && *cluster <= '~';
+
+        if (!is_ascii && text_starts_with(at, "\\x") && strlen(at) >= 4) {
+            at += 4;
+        } else if (*at == (is_ascii ? *cluster : '?')) {
+            at++;
+        } else {
+            return title;
+        }
+    }
+    return text_starts_with(at, ": ") ? &at[2] : title;
+}
+
 /* "user database 10.0.0.2(4711) what it does"; NULL if the process runs no code of users. They
  * choose names for databases, such as "x: postgres", so only the place in the title counts. */
 static const char *find_client(const char *title, const char *cluster)
 {
-    const size_t length = strlen(cluster);
     const char *client = &title[strlen(TITLE_PREFIX)];
 
     if (!text_starts_with(title, TITLE_PREFIX) || strlen(title) >= PROC_TITLE_SIZE - 1) {
         return NULL;
     }
-    if (text_starts_with(client, cluster) && text_starts_with(&client[length], ": ")) {
-        client += length + 2;
-    }
+    client = skip_cluster(client, cluster);
     if (text_starts_with(client, "autovacuum worker ") ||
         text_starts_with(client, "parallel worker ")) {
         return client;

@@ -137,7 +137,8 @@ static const char settings_tail[] =
     " FROM parameter s JOIN wanted w ON w.name OPERATOR(pg_catalog.=) s.name"
     " WHERE s.context OPERATOR(pg_catalog.=) 'postmaster'"
     " AND s.name OPERATOR(pg_catalog.<>) 'hot_standby'"
-    " AND s.setting OPERATOR(pg_catalog.<>)"
+    " AND pg_catalog.regexp_replace(s.setting, pg_catalog.concat("
+    "pg_catalog.repeat(pg_catalog.chr(92), 2), 'x..'), '?', 'g') OPERATOR(pg_catalog.<>)"
     " CASE WHEN s.vartype OPERATOR(pg_catalog.<>) 'bool' THEN w.value"
     " WHEN pg_catalog.lower(w.value) OPERATOR(pg_catalog.~) '^(on|true|yes|1)$' THEN 'on'"
     " ELSE 'off' END)"
@@ -439,6 +440,18 @@ static void read_replicas(struct reader *reader, struct pg_facts *facts)
 
 void facts_pq_add_wanted(struct text *wanted, const char *name, const char *value)
 {
+    char clean[PG_NAME_SIZE];
+
+    /* PostgreSQL keeps only ASCII of it: "?" for each other byte, and from version 16 on "\xNN". */
+    if (text_equal(name, "cluster_name")) {
+        text_copy_cut(clean, sizeof clean, value);
+        for (char *at = clean; *at != '\0'; at++) {
+            if (*at < ' ' || *at > '~') {
+                *at = '?';
+            }
+        }
+        value = clean;
+    }
     text_add(wanted, ", (");
     sql_add_literal(wanted, name);
     text_add(wanted, ", ");
