@@ -17,6 +17,9 @@
  * stopped meanwhile. */
 #define NOBODY_MS 10000
 
+/* The words of Patroni. */
+#define NOT_SATISFIED "restart conditions are not satisfied: "
+
 #define LEAVE_PATIENCE_MS 20000
 #define LEAVE_LEADER_MS   2000
 #define LEAVE_HANDOVER_MS 3000 /* PostgreSQL is stopped, and nobody takes over. */
@@ -58,14 +61,16 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
     if (!may_restart(ha)) {
         return "PostgreSQL is not running";
     }
-    if (restart->role[0] != '\0' && !text_equal(restart->role, role)) {
-        return "server role does not match";
+    if (restart->role[0] != '\0' && !text_equal(restart->role, role) &&
+        !text_equal(restart->role, ha_role_name(member_role_now(ha)))) {
+        return NOT_SATISFIED "server role does not match";
     }
     if (restart->below_version != 0 && facts->server_version >= restart->below_version) {
+        /* Older versions of pgbatonctl compare the whole answer. */
         return "server version is not lower than the one given";
     }
     if (restart->pending_only && !facts->pending_restart) {
-        return "no restart is pending";
+        return NOT_SATISFIED "no restart is pending";
     }
     return NULL;
 }
@@ -113,10 +118,11 @@ void local_trial_done(struct ha *ha, const struct pg_action_done *done)
 
 static void end_restart_broken(struct ha *ha)
 {
-    char text[PG_TEXT_SIZE + 40];
+    char text[PG_TEXT_SIZE + 56];
 
     (void)snprintf(
-        text, sizeof text, "its data directory cannot be used: %s", ha->facts.why_broken);
+        text, sizeof text, "restart failed: its data directory cannot be used: %s",
+        ha->facts.why_broken);
     end_restart(ha, 503, text);
 }
 
@@ -267,7 +273,8 @@ static void forget_as_grantee(struct ha *ha)
     /* In a pause people may have started the primary as a standby, and want to put that right. */
     if (ha->restart.wanted && ha->restart.gone_ms == 0 && ha->facts.in_recovery &&
         !pause_stands(ha) && !ha->cluster.last.standby) {
-        end_restart(ha, 503, "this node became the primary before the restart began");
+        end_restart(
+            ha, 503, "restart failed: this node became the primary before the restart began");
     }
 }
 
@@ -308,7 +315,7 @@ static void look_after_restart(struct ha *ha)
         (facts->run == PG_RUN_STOPPED || facts->in_recovery) && facts->data == PG_DATA_BROKEN) {
         end_restart_broken(ha);
     } else if (waits_in_vain(ha)) {
-        end_restart(ha, 503, "there is no primary to follow");
+        end_restart(ha, 503, "restart failed: there is no primary to follow");
     } else if (stays_stopped(ha)) {
         local_restart_failed(ha, ha->why_failed);
     }
