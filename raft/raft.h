@@ -39,8 +39,8 @@
 #define RAFT_MEMBERS_MAX        16
 #define RAFT_VOTERS_MAX         9
 #define RAFT_ADDRESS_SIZE       128 /* "host:port" with its NUL */
-#define RAFT_ENTRY_BYTES_MAX    ((size_t)96 * 1024)
-#define RAFT_SNAPSHOT_BYTES_MAX (256u << 10)
+#define RAFT_ENTRY_BYTES_MAX    ((size_t)400 * 1024)
+#define RAFT_SNAPSHOT_BYTES_MAX (640u << 10)
 #define RAFT_LOG_BYTES_MAX      (1u << 20) /* All entries after the snapshot together. */
 #define RAFT_LOG_ENTRIES_MAX    1024
 #define RAFT_MESSAGES_MAX       (4 * RAFT_MEMBERS_MAX)
