@@ -203,23 +203,6 @@ static enum status add_path(struct loader *loader, const char *path)
     return add_file(loader, path);
 }
 
-enum status conf_parse(struct tree *tree, const char *path, struct node **root, struct err *err)
-{
-    struct problems problems;
-    struct loader loader = {.tree = tree, .check = CONF_CHECK_CTL, .problems = &problems};
-    enum status status;
-
-    problems_init(&problems);
-    status = add_path(&loader, path);
-    *root = loader.root;
-    for (uint32_t i = 0; i < problems.count && status != STATUS_OK; i++) {
-        if (problems.items[i].is_error) {
-            return err_set(err, status, "%s", problems.items[i].text);
-        }
-    }
-    return status == STATUS_OK ? STATUS_OK : err_set(err, status, "%s: could not be read", path);
-}
-
 /* Lists and maps may come without their brackets, as Patroni has it. */
 static enum status parse_branch(
     struct loader *loader, const struct env_variable *variable, bool is_map, const char *file,
@@ -291,7 +274,10 @@ static enum status put_variable(struct loader *loader, const struct env_variable
                 loader->problems, variable->name,
                 "has quotes around its value, and they are part of it; leave them out");
         }
-        node = tree_scalar(loader->tree, tree_plain_kind(variable->value), variable->value);
+        /* A password may be the word null. */
+        node = key->type == CONF_TYPE_SECRET
+                   ? tree_string(loader->tree, variable->value)
+                   : tree_scalar(loader->tree, tree_plain_kind(variable->value), variable->value);
     }
     if (status == STATUS_OK && node != NULL) {
         node->file = file;
@@ -355,6 +341,30 @@ static enum status gather(struct loader *loader, const char *path, const char *c
     }
     variables = add_environment(loader, environment);
     return status == STATUS_OK ? variables : status;
+}
+
+enum status conf_gather(
+    struct tree *tree, const char *path, const char *const *environment, struct node **root,
+    struct err *err)
+{
+    struct problems problems;
+    struct loader loader = {.tree = tree, .check = CONF_CHECK_CTL, .problems = &problems};
+    enum status status;
+
+    problems_init(&problems);
+    status = gather(&loader, path, environment);
+    *root = loader.root;
+    for (uint32_t i = 0; i < problems.count && status != STATUS_OK; i++) {
+        if (problems.items[i].is_error) {
+            return err_set(err, status, "%s", problems.items[i].text);
+        }
+    }
+    return status == STATUS_OK ? STATUS_OK : err_set(err, status, "the settings could not be read");
+}
+
+enum status conf_parse(struct tree *tree, const char *path, struct node **root, struct err *err)
+{
+    return conf_gather(tree, path, (const char *const[]){NULL}, root, err);
 }
 
 /*

@@ -42,6 +42,11 @@ MUST_CHECK enum status conf_load(
 MUST_CHECK enum status conf_parse(
     struct tree *tree, const char *path, struct node **root, struct err *err);
 
+/* The same with the variables, as conf_load() takes them. `path` may be NULL. */
+MUST_CHECK enum status conf_gather(
+    struct tree *tree, const char *path, const char *const *environment, struct node **root,
+    struct err *err);
+
 /* Frees what conf_load() allocated. Allowed on a zeroed struct, and twice. */
 void conf_unload(struct conf_file *file);
 
