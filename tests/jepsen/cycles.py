@@ -9,19 +9,25 @@ import collections
 
 KINDS = frozenset(("ww", "wr", "rw", "rt"))
 
-# A cycle has the first name that fits: the kinds of its edges, and whether one more may be rw.
+# Further demands on a cycle. Snapshot isolation allows only cycles with two rw edges in a row.
+ONE_RW = "one more edge is rw"
+RW_APART = "no rw edge follows another one"
+
+# A cycle has the first name that fits: the kinds of its edges, and what else is demanded.
 NAMES = (
-    ("G0", {"ww"}, False),
-    ("G1c", {"ww", "wr"}, False),
-    ("G-single", {"ww", "wr"}, True),
-    ("G2-item", {"ww", "wr", "rw"}, False),
-    ("G0-realtime", {"ww", "rt"}, False),
-    ("G1c-realtime", {"ww", "wr", "rt"}, False),
-    ("G-single-realtime", {"ww", "wr", "rt"}, True),
-    ("G2-item-realtime", KINDS, False),
+    ("G0", {"ww"}, None),
+    ("G1c", {"ww", "wr"}, None),
+    ("G-single", {"ww", "wr"}, ONE_RW),
+    ("G-nonadjacent", {"ww", "wr", "rw"}, RW_APART),
+    ("G2-item", {"ww", "wr", "rw"}, None),
+    ("G0-realtime", {"ww", "rt"}, None),
+    ("G1c-realtime", {"ww", "wr", "rt"}, None),
+    ("G-single-realtime", {"ww", "wr", "rt"}, ONE_RW),
+    ("G-nonadjacent-realtime", KINDS, RW_APART),
+    ("G2-item-realtime", KINDS, None),
 )
 
-# So many nodes are looked at for each name. If none is found by then, the name is "cycle".
+# So many nodes are looked at in the search for a cycle with one rw edge.
 PATIENCE = 2_000_000
 
 
@@ -87,9 +93,9 @@ def part(edges, group):
 class Search:
     """Looks for paths until its patience is over."""
 
-    def __init__(self, edges):
+    def __init__(self, edges, patience):
         self.edges = edges
-        self.left = PATIENCE
+        self.left = patience
 
     def path(self, first, last, kinds):
         """A shortest way as [(kind, node), ...], None if there is none. `last` may be `first`."""
@@ -126,22 +132,38 @@ def way_back(before, first, last):
     return steps[::-1]
 
 
+def any_cycle(edges, kinds):
+    """The steps of a cycle of `kinds`, None if there is none. One search finds it, or none can."""
+    groups = components(edges, kinds)
+    return Search(edges, len(edges) + 1).path(groups[0][0], groups[0][0], kinds) if groups else None
+
+
+def with_rw_apart(edges, kinds):
+    """The same without two rw edges in a row.
+
+    Each node gets a twin, to which the rw edges lead, and from which none leaves.
+    """
+    count = len(edges)
+    nodes = [[(o + count if kind == "rw" else o, kind) for o, kind in own] for own in edges]
+    twins = [[edge for edge in own if edge[1] != "rw"] for own in edges]
+    steps = any_cycle(nodes + twins, kinds)
+    return steps and [(kind, node % count) for kind, node in steps]
+
+
 def name(edges, allowed):
     """The name of a cycle in a part where all reach each other, and its steps; or None."""
-    gave_up = False
-    for title, kinds, one_rw in NAMES:
+    for title, kinds, demand in NAMES:
         if title in allowed:
             continue
-        search = Search(edges)
-        if one_rw:
-            steps = search.with_one_rw(kinds)
+        if demand is ONE_RW:
+            # This search is slow, and may give up. Then the cycle gets the next name.
+            exists = with_rw_apart(edges, kinds | {"rw"})
+            steps = exists and Search(edges, PATIENCE).with_one_rw(kinds)
         else:
-            groups = components(edges, kinds)
-            steps = search.path(groups[0][0], groups[0][0], kinds) if groups else None
+            steps = (with_rw_apart if demand is RW_APART else any_cycle)(edges, kinds)
         if steps:
             return title, steps
-        gave_up |= search.left == 0
-    return ("cycle", []) if gave_up else None
+    return None
 
 
 def find(edges, nodes, allowed=()):

@@ -37,7 +37,7 @@ def read(path):
     """(the operations of all clients, the lines of all others)."""
     operations, others = [], []
     pending = {}
-    with open(path) as lines:
+    with open(path, encoding="utf-8-sig", errors="replace") as lines:
         for place, event in enumerate(edn.maps(lines)):
             process = event.get("process")
             if not isinstance(process, int):

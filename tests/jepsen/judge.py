@@ -32,7 +32,7 @@ def arguments(words):
     parser.add_argument("--model", required=True, choices=MODELS)
     parser.add_argument("--isolation", choices=("serializable", "repeatable-read"),
                         default="serializable",
-                        help="repeatable-read allows G2-item, as PostgreSQL does at this level")
+                        help="repeatable-read is snapshot isolation, which allows G2-item")
     parser.add_argument("--may-lose", type=int, metavar="BYTES",
                         help="the end of what a lost primary acknowledged may be missing")
     parser.add_argument("--reports", action="store_true",

@@ -158,7 +158,32 @@ def write_skew_of_three():
                    t(r("x", 1), r("y", 1), r("z", 1)))
 
 
-@bad("list-append", "G2-item")
+@bad("list-append", "G-nonadjacent", "--isolation", "repeatable-read")
+def a_long_fork_at_a_weaker_level():
+    return two_readers_see_two_appends_in_different_order()
+
+
+@bad("rw-register", "G-nonadjacent", "--isolation", "repeatable-read")
+def a_long_fork_of_registers_beside_a_write_skew():
+    return history([t(w("x", 1)), t(w("y", 1)), t(v("x", 1), v("y", None), v("p", None), w("q", 1)),
+                    t(v("x", None), v("y", 1), v("q", None), w("p", 1))])
+
+
+@bad("list-append", "G-nonadjacent-realtime", "--isolation", "repeatable-read")
+def a_long_fork_of_which_one_side_is_the_time():
+    events = list(history([t(a("x", 1)), t(a("y", 1)), t(r("x", 1), r("y")), t(r("x"))]))
+    fourth = [event for event in events if event["process"] == 3]
+    second = [event for event in events if event["process"] == 1]
+    others = [event for event in events if event["process"] in (0, 2)]
+    return [*others[:2], *second, *fourth, *others[2:]]
+
+
+@good("list-append", "--isolation", "repeatable-read")
+def write_skew_of_three_at_a_level_that_allows_it():
+    return write_skew_of_three()
+
+
+@bad("list-append", "G-nonadjacent")
 def two_readers_see_two_appends_in_different_order():
     return history([t(a("x", 1)), t(a("y", 1)), t(r("x", 1), r("y")), t(r("x"), r("y", 1))],
                    t(r("x", 1), r("y", 1)))

@@ -67,6 +67,31 @@ def test_a_history_is_read_as_jepsen_writes_it():
     ]
 
 
+@pytest.mark.parametrize("text, value", [
+    ("org.postgresql.util.PSQLException", "org.postgresql.util.PSQLException"),
+    ("[clojure.core$f invoke -> - nan]", ("clojure.core$f", "invoke", "->", "-", "nan")),
+    ("[12N -3 +4 1.5M 1e3 1/2 ##Inf]", (12, -3, 4, 1.5, 1000, 0.5, float("inf"))),
+    (r'[\a \newline \" \] \; \u0041]', ("a", "\n", '"', "]", ";", "A")),
+    ('"two\nlines ; \\u0041"', "two\nlines ; A"),
+    ("[1 #_2 #_ {:a [3]} #_ #_ 4 5 6] ; a \" remark\n", (1, 6)),
+    ('#inst "2020-01-01"', "2020-01-01"),
+    ('#object[java.net.Socket 0x1f "s"]', ("java.net.Socket", 31, "s")),
+    ("#:db{:id 1}", {"id": 1}),
+    ("#'jepsen.core/run", "#'jepsen.core/run"),
+    ("#{{:a 1}}", {edn.Map(a=1)}),
+    ("{{:a 1} 2}", {edn.Map(a=1): 2}),
+])
+def test_each_form_of_edn_is_read(text, value):
+    lines = f"{{:error {text}, :process 0}}".splitlines(keepends=True)
+    assert list(edn.maps(lines)) == [{"error": value, "process": 0}]
+
+
+@pytest.mark.parametrize("text", ['{:a "b}', "{:a}", "{:a 1x}", "{:a #_}"])
+def test_what_is_no_edn_is_refused(text):
+    with pytest.raises(ValueError):
+        list(edn.maps([text]))
+
+
 def test_a_warning_of_several_lines_stays_on_one_line_of_a_history():
     event = {"process": 0, "error": 'WARNING:  a "word"\nDETAIL:  a \\ and more'}
     assert "\n" not in edn.text(event)
