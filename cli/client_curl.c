@@ -148,6 +148,9 @@ static CURLcode set_security(CURL *curl, const struct client_settings *settings)
 {
     CURLcode code = set_text(curl, CURLOPT_CAINFO, settings->cacert);
 
+    code = code != CURLE_OK
+               ? code
+               : curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     code = code != CURLE_OK ? code : set_text(curl, CURLOPT_SSLCERT, settings->certfile);
     code = code != CURLE_OK ? code : set_text(curl, CURLOPT_SSLKEY, settings->keyfile);
     code = code != CURLE_OK ? code : set_text(curl, CURLOPT_KEYPASSWD, settings->keyfile_password);

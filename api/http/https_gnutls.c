@@ -1,13 +1,17 @@
 #include "api/http/https_gnutls.h"
 
 #include <gnutls/gnutls.h>
+#include <gnutls/x509.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/handshake_gnutls.h"
 
 #define DEFAULT_CIPHERS "NORMAL"
+#define NO_OLD_VERSIONS ":-VERS-TLS1.0:-VERS-TLS1.1"
 #define WARNINGS_MAX    4
 
 struct https {
@@ -20,6 +24,9 @@ struct https {
 struct https_session {
     gnutls_session_t tls;
     struct https *https;
+    /* A certificate that names its purposes must name that of a client. GnuTLS keeps pointers. */
+    gnutls_typed_vdata_st purpose;
+    unsigned char purpose_name[sizeof GNUTLS_KP_TLS_WWW_CLIENT];
 };
 
 /* Certificates. */
@@ -58,6 +65,21 @@ static enum status load(
     return status;
 }
 
+/* TLS before 1.2 is spoken only if the settings add versions by name. */
+static int choose_ciphers(struct https *https, const char *ciphers)
+{
+    const size_t size = strlen(ciphers) + sizeof NO_OLD_VERSIONS;
+    char *all = malloc(size);
+    int rc;
+
+    ASSERT(all != NULL);
+    (void)snprintf(
+        all, size, "%s%s", ciphers, strstr(ciphers, "+VERS-") != NULL ? "" : NO_OLD_VERSIONS);
+    rc = gnutls_priority_init(&https->ciphers, all, NULL);
+    free(all);
+    return rc;
+}
+
 enum status https_open(const struct conf_restapi *settings, struct https **out, struct err *err)
 {
     const char *ciphers = settings->ciphers == NULL ? DEFAULT_CIPHERS : settings->ciphers;
@@ -75,7 +97,7 @@ enum status https_open(const struct conf_restapi *settings, struct https **out, 
     rc = gnutls_certificate_allocate_credentials(&https->credentials);
     ASSERT(rc == 0);
     status = load(https, settings, err);
-    if (status == STATUS_OK && gnutls_priority_init(&https->ciphers, ciphers, NULL) != 0) {
+    if (status == STATUS_OK && choose_ciphers(https, ciphers) != 0) {
         https->ciphers = NULL;
         status =
             ERR(err, INVALID, "restapi.ciphers: \"%s\" is no priority string of GnuTLS", ciphers);
@@ -113,6 +135,9 @@ struct https_session *https_session_open(struct https *https, int fd)
     }
     session->https = https;
     https->users++;
+    memcpy(session->purpose_name, GNUTLS_KP_TLS_WWW_CLIENT, sizeof session->purpose_name);
+    session->purpose =
+        (gnutls_typed_vdata_st){.type = GNUTLS_DT_KEY_PURPOSE_OID, .data = session->purpose_name};
     if (gnutls_priority_set(session->tls, https->ciphers) != 0 ||
         gnutls_credentials_set(session->tls, GNUTLS_CRD_CERTIFICATE, https->credentials) != 0) {
         https_session_close(session);
@@ -121,7 +146,7 @@ struct https_session *https_session_open(struct https *https, int fd)
     gnutls_certificate_server_set_request(session->tls, https->request);
     handshake_limit(session->tls);
     if (https->request == GNUTLS_CERT_REQUIRE) {
-        gnutls_session_set_verify_cert(session->tls, NULL, 0);
+        gnutls_session_set_verify_cert2(session->tls, &session->purpose, 1, 0);
     }
     gnutls_transport_set_int(session->tls, fd);
     return session;
@@ -187,8 +212,9 @@ void https_end(struct https_session *session)
 
 bool https_has_certificate(const struct https_session *session)
 {
+    gnutls_typed_vdata_st purpose = session->purpose;
     unsigned status = 0;
 
     return gnutls_certificate_type_get(session->tls) == GNUTLS_CRT_X509 &&
-           gnutls_certificate_verify_peers2(session->tls, &status) == 0 && status == 0;
+           gnutls_certificate_verify_peers(session->tls, &purpose, 1, &status) == 0 && status == 0;
 }
