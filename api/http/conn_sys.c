@@ -157,6 +157,12 @@ static bool begin_end(struct conn *conn)
     return end(conn);
 }
 
+/* Some callers send an empty line after a body. That does not begin a request. */
+static bool has_begun(const struct conn *conn)
+{
+    return conn->in_bytes > http_blank_size(conn->in, conn->in_bytes);
+}
+
 /* The bytes after the answered request are the beginning of the next one. */
 static void begin_next(struct conn *conn)
 {
@@ -164,6 +170,7 @@ static void begin_next(struct conn *conn)
     memmove(conn->in, &conn->in[conn->head_bytes], conn->in_bytes);
     conn->head_bytes = 0;
     conn->looked_at = 0;
+    conn->request.is_head = false;
     free(conn->body);
     conn->body = NULL;
     conn->body_bytes = 0;
@@ -173,7 +180,7 @@ static void begin_next(struct conn *conn)
         conn->in_size = 0;
     }
     conn->state = CONN_HEAD;
-    conn_set_deadline(conn, conn->in_bytes > 0 ? CONN_HEAD_MS : CONN_IDLE_MS);
+    conn_set_deadline(conn, has_begun(conn) ? CONN_HEAD_MS : CONN_IDLE_MS);
 }
 
 static bool send_answer(struct conn *conn)
@@ -243,7 +250,7 @@ static void invite_body(struct conn *conn)
     static const char text[] = "HTTP/1.1 100 Continue\r\n\r\n";
     const char *expect = conn->request.headers[HTTP_EXPECT];
 
-    if (expect == NULL || !text_equal_nocase(expect, "100-continue")) {
+    if (expect == NULL || conn->request.is_old || !text_equal_nocase(expect, "100-continue")) {
         return;
     }
     /* A caller that does not get this sends its body anyway after a while. */
@@ -295,6 +302,8 @@ static const char *why_refused(uint32_t code)
         return "a body needs a Content-Length header, because this server reads no chunks";
     case 413:
         return "the body is too large";
+    case 414:
+        return "the URL is longer than 16 KiB";
     case 431:
         return "the headers are longer than 16 KiB";
     case 505:
@@ -346,12 +355,15 @@ static bool read_head(struct conn *conn)
     size_t head_bytes;
 
     while ((head_bytes = http_head_size(conn->in, conn->in_bytes, conn->looked_at)) == 0) {
+        const bool had_begun = has_begun(conn);
         ssize_t got;
 
         conn->looked_at = conn->in_bytes;
         if (!make_room(conn)) {
+            const uint32_t code = http_refuse_long_head(conn->in, conn->in_bytes);
+
             conn->head_bytes = conn->in_bytes;
-            return refuse(conn, 431, why_refused(431));
+            return refuse(conn, code, why_refused(code));
         }
         got = take(conn, &conn->in[conn->in_bytes], conn->in_size - conn->in_bytes);
         if (got == AGAIN) {
@@ -361,10 +373,10 @@ static bool read_head(struct conn *conn)
             conn_shut(conn);
             return false;
         }
-        if (conn->in_bytes == 0) {
+        conn->in_bytes += (size_t)got;
+        if (!had_begun && has_begun(conn)) {
             conn_set_deadline(conn, CONN_HEAD_MS);
         }
-        conn->in_bytes += (size_t)got;
         /* Such a caller sends no line: it waits for our part of the handshake. */
         if (conn->in[0] == TLS_HANDSHAKE) {
             conn->head_bytes = conn->in_bytes;
@@ -449,7 +461,7 @@ void conn_answer(struct conn *conn, const struct conn_answer *answer)
     text_addf(&text, "%s\r\n", answer->headers);
     ASSERT(!text_overflowed(&text));
     conn->out_bytes = text.length;
-    conn->text = answer->body == NULL ? NULL : share(answer->body);
+    conn->text = answer->body == NULL || conn->request.is_head ? NULL : share(answer->body);
     conn->sent = 0;
     conn->close_after = !conn->request.keep_alive;
     conn->state = CONN_ANSWER;

@@ -5,16 +5,28 @@
 #include "base/assert.h"
 #include "base/url.h"
 
+#define DIGITS            "0123456789"
 #define LENGTH_DIGITS_MAX 18 /* A number with this many digits always fits into 64 bits. */
 
 /* Lines. */
 
+size_t http_blank_size(const char *bytes, size_t size)
+{
+    size_t at = 0;
+
+    while (at < size && (bytes[at] == '\n' ||
+                         (bytes[at] == '\r' && (at + 1 == size || bytes[at + 1] == '\n')))) {
+        at++;
+    }
+    return at;
+}
+
 size_t http_head_size(const char *bytes, size_t size, size_t from)
 {
-    /* The end may have begun before what is new: "\n\r" and now "\n". */
-    size_t at = from < 2 ? 0 : from - 2;
+    const size_t blank = http_blank_size(bytes, size);
 
-    for (; at < size; at++) {
+    /* The end may have begun before what is new: "\n\r" and now "\n". */
+    for (size_t at = from < blank + 2 ? blank : from - 2; at < size; at++) {
         if (bytes[at] != '\n') {
             continue;
         }
@@ -26,6 +38,13 @@ size_t http_head_size(const char *bytes, size_t size, size_t from)
         }
     }
     return 0;
+}
+
+uint32_t http_refuse_long_head(const char *bytes, size_t size)
+{
+    const size_t blank = http_blank_size(bytes, size);
+
+    return blank < size && memchr(&bytes[blank], '\n', size - blank) == NULL ? 414 : 431;
 }
 
 /* Ends the line at `*at` with a NUL and moves on to the next. False if it has control characters.
@@ -94,19 +113,46 @@ static void decode_argument(char *text)
     (void)decode(text);
 }
 
-/* "/path?query", or a whole URL as proxies are sent it. */
-static bool parse_target(char *target, struct http_request *request)
+/* What follows `word` at the beginning of `text`; NULL if it does not begin with it. */
+static const char *skip_nocase(const char *text, const char *word)
+{
+    char start[sizeof "keep-alive"];
+
+    ASSERT(strlen(word) < sizeof start);
+    text_copy_cut(start, strlen(word) + 1, text);
+    return text_equal_nocase(start, word) ? text + strlen(word) : NULL;
+}
+
+/* Moves the host of a whole URL to its beginning, and returns the path; NULL if there is no host.
+ */
+static char *split_url(char *url)
+{
+    char *host = strstr(url, "://") + strlen("://");
+    const size_t length = strcspn(host, "/?");
+    char *path = &host[length];
+
+    if (length == 0 || memchr(host, '@', length) != NULL) {
+        return NULL;
+    }
+    memmove(url, host, length);
+    url[length] = '\0';
+    if (*path != '/') {
+        *--path = '/';
+    }
+    return path;
+}
+
+/* "/path?query", or a whole URL as proxies are sent it. Its `host` counts, and not the header. */
+static bool parse_target(char *target, struct http_request *request, const char **host)
 {
     char *question;
 
-    if (text_starts_with(target, "http://") || text_starts_with(target, "https://")) {
-        char *host = strstr(target, "://") + 3;
-        char *path = strpbrk(host, "/?");
-
-        if (path == NULL || *path == '?') {
+    if (skip_nocase(target, "http://") != NULL || skip_nocase(target, "https://") != NULL) {
+        *host = target;
+        target = split_url(target);
+        if (target == NULL) {
             return false;
         }
-        target = path;
     }
     if (target[0] != '/' && !text_equal(target, "*")) {
         return false;
@@ -120,7 +166,13 @@ static bool parse_target(char *target, struct http_request *request)
     return decode(target);
 }
 
-static uint32_t parse_request_line(char *line, struct http_request *request)
+static bool is_version(const char *text)
+{
+    return strlen(text) == strlen("HTTP/1.1") && text_starts_with(text, "HTTP/") &&
+           strchr(DIGITS, text[5]) != NULL && text[6] == '.' && strchr(DIGITS, text[7]) != NULL;
+}
+
+static uint32_t parse_request_line(char *line, struct http_request *request, const char **host)
 {
     char *target = strchr(line, ' ');
     char *version = target == NULL ? NULL : strchr(target + 1, ' ');
@@ -130,15 +182,17 @@ static uint32_t parse_request_line(char *line, struct http_request *request)
     }
     *target++ = '\0';
     *version++ = '\0';
-    if (!text_starts_with(version, "HTTP/")) {
+    if (!is_version(version)) {
         return 400;
     }
-    if (!text_equal(version, "HTTP/1.1") && !text_equal(version, "HTTP/1.0")) {
+    if (!text_starts_with(version, "HTTP/1.")) {
         return 505;
     }
     request->method = line;
-    request->keep_alive = text_equal(version, "HTTP/1.1");
-    return parse_target(target, request) ? 0 : 400;
+    request->is_head = text_equal(line, "HEAD");
+    request->is_old = text_equal(version, "HTTP/1.0");
+    request->keep_alive = !request->is_old;
+    return parse_target(target, request, host) ? 0 : 400;
 }
 
 /* Headers. */
@@ -194,6 +248,21 @@ static bool split_header(char *line, const char **value)
     return true;
 }
 
+/* What follows this word in a list such as "TE, close"; NULL if the list does not have it. */
+static const char *find_token(const char *list, const char *token)
+{
+    while (*list != '\0') {
+        const size_t length = strcspn(list, ",");
+        const char *rest = skip_nocase(list + strspn(list, " \t"), token);
+
+        if (rest != NULL && rest + strspn(rest, " \t") == list + length) {
+            return rest;
+        }
+        list += length + (list[length] == ',' ? 1 : 0);
+    }
+    return NULL;
+}
+
 /* Another program could use the other one of two headers with the same name. */
 static bool may_come_twice(enum http_header header)
 {
@@ -210,6 +279,11 @@ static bool keep_header(struct http_request *request, const char *name, const ch
                 return false;
             }
             *place = value;
+            if (known[i].header == HTTP_CONNECTION) {
+                request->keep_alive =
+                    request->keep_alive || find_token(value, "keep-alive") != NULL;
+                request->wants_close = request->wants_close || find_token(value, "close") != NULL;
+            }
         }
     }
     return true;
@@ -218,19 +292,23 @@ static bool keep_header(struct http_request *request, const char *name, const ch
 static uint32_t parse_length(struct http_request *request)
 {
     const char *text = request->headers[HTTP_CONTENT_LENGTH];
+    const char *coding = request->headers[HTTP_TRANSFER_ENCODING];
     size_t digits;
 
-    if (request->headers[HTTP_TRANSFER_ENCODING] != NULL) {
-        return 411;
+    if (coding != NULL) {
+        const char *rest = find_token(coding, "chunked");
+
+        /* Otherwise nobody could say where the body ends (RFC 9112, 6.1 and 6.3). */
+        return rest != NULL && *rest == '\0' && text == NULL && !request->is_old ? 411 : 400;
     }
     if (text == NULL) {
         return 0;
     }
-    digits = strspn(text, "0123456789");
+    digits = strspn(text, DIGITS);
     if (digits == 0 || text[digits] != '\0') {
         return 400;
     }
-    if (digits > LENGTH_DIGITS_MAX) {
+    if (digits - strspn(text, "0") > LENGTH_DIGITS_MAX) {
         return 413;
     }
     for (const char *c = text; *c != '\0'; c++) {
@@ -240,21 +318,11 @@ static uint32_t parse_length(struct http_request *request)
     return 0;
 }
 
-static void parse_connection(struct http_request *request)
-{
-    const char *wish = request->headers[HTTP_CONNECTION];
-
-    if (wish != NULL && text_equal_nocase(wish, "close")) {
-        request->keep_alive = false;
-    } else if (wish != NULL && text_equal_nocase(wish, "keep-alive")) {
-        request->keep_alive = true;
-    }
-}
-
 uint32_t http_parse(char *head, size_t size, struct http_request *request)
 {
     char *end = head + size - 1; /* Of the empty line, which is not taken. */
-    char *at = head;
+    char *at = head + http_blank_size(head, size);
+    const char *host = NULL;
     char *line;
     uint32_t code;
 
@@ -265,10 +333,10 @@ uint32_t http_parse(char *head, size_t size, struct http_request *request)
     }
     end -= end[-1] == '\r' ? 1 : 0;
     *end = '\0';
-    if (!take_line(&at, &line)) {
+    if (at >= end || !take_line(&at, &line)) {
         return 400;
     }
-    code = parse_request_line(line, request);
+    code = parse_request_line(line, request, &host);
     while (code == 0 && at < end) {
         const char *value;
 
@@ -277,9 +345,11 @@ uint32_t http_parse(char *head, size_t size, struct http_request *request)
                 ? 0
                 : 400;
     }
-    code = code == 0 ? parse_length(request) : code;
-    parse_connection(request);
-    return code;
+    if (host != NULL) {
+        request->headers[HTTP_HOST] = host;
+    }
+    request->keep_alive = request->keep_alive && !request->wants_close;
+    return code == 0 ? parse_length(request) : code;
 }
 
 /* Arguments and logins. */
@@ -349,11 +419,10 @@ bool http_login(
     const char *authorization, char *text, size_t size, const char **username,
     const char **password)
 {
-    char scheme[7];
+    const char *rest = skip_nocase(authorization, "Basic ");
     char *colon;
 
-    text_copy_cut(scheme, sizeof scheme, authorization);
-    if (!text_equal_nocase(scheme, "Basic ") || !decode_base64(authorization + 6, text, size)) {
+    if (rest == NULL || !decode_base64(rest + strspn(rest, " "), text, size)) {
         return false;
     }
     colon = strchr(text, ':');
@@ -384,6 +453,7 @@ static const char *reason_of(uint32_t code)
         {411, "Length Required"                },
         {412, "Precondition Failed"            },
         {413, "Content Too Large"              },
+        {414, "URI Too Long"                   },
         {421, "Misdirected Request"            },
         {422, "Unprocessable Content"          },
         {431, "Request Header Fields Too Large"},

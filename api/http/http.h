@@ -38,13 +38,22 @@ struct http_request {
     char *query;      /* What follows the first '?', as sent; http_argument() takes it apart. */
     const char *headers[HTTP_HEADERS]; /* NULL: there is none. */
     bool keep_alive;                   /* The caller wants to send more requests. */
+    bool wants_close;                  /* A header says so, and it wins over all others. */
+    bool is_old;                       /* HTTP/1.0 */
+    bool is_head;                      /* The answer has no body. */
     bool has_body;                     /* The caller gave the length of a body, even if it is 0. */
     uint64_t body_bytes;
 };
 
+/* The length of the empty lines that a caller may send before a request. */
+size_t http_blank_size(const char *bytes, size_t size);
+
 /* Returns the length of the head at the beginning of `bytes`, with its empty line, or 0 if it is
  * not complete. `from` is how many bytes an earlier call has already searched. */
 size_t http_head_size(const char *bytes, size_t size, size_t from);
+
+/* The code with which to refuse a head that has no end in all these bytes. */
+uint32_t http_refuse_long_head(const char *bytes, size_t size);
 
 /* Parses a head in place. Returns 0, or the code with which to refuse the request. */
 MUST_CHECK uint32_t http_parse(char *head, size_t size, struct http_request *request);

@@ -467,6 +467,24 @@ static void test_garbage_is_refused_and_the_server_lives(void **state)
     assert_int_equal(node.ask_count, 0);
 }
 
+static void test_empty_lines_between_requests_are_skipped(void **state)
+{
+    int fd;
+
+    (void)state;
+    open_server();
+    fd = dial();
+    listen_to(fd);
+    say(fd, "\r\nGET /primary HTTP/1.1\r\nHost: x\r\n\r\n\r\n\r\n");
+    hear(false);
+    assert_int_equal(answer.code, 200);
+    say(fd, "GET /primary HTTP/1.1\r\nHost: x\r\nConnection: TE, close\r\n\r\n");
+    hear(false);
+    assert_int_equal(answer.code, 200);
+    hear_end();
+    (void)close(fd);
+}
+
 static void test_who_hangs_up_in_the_middle_is_forgotten(void **state)
 {
     static const char whole[] = "POST /switchover HTTP/1.1\r\nHost: x\r\nContent-Length: 16\r\n\r\n"
@@ -1337,6 +1355,9 @@ static void assert_shown(const struct identity *id)
     gnutls_free(der.data);
 }
 
+/* The versions and ciphers that the caller offers. */
+static const char *offer = "NORMAL";
+
 static int call_tls_with(const char *head, gnutls_certificate_credentials_t credentials)
 {
     gnutls_session_t session;
@@ -1348,7 +1369,7 @@ static int call_tls_with(const char *head, gnutls_certificate_credentials_t cred
     last_alert = -1;
     check(gnutls_init(
         &session, GNUTLS_CLIENT | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_FORCE_CLIENT_CERT));
-    check(gnutls_set_default_priority(session));
+    check(gnutls_priority_set_direct(session, offer, NULL));
     check(gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, credentials));
     assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
     gnutls_transport_set_int(session, fd);
@@ -1436,6 +1457,65 @@ static void test_required_certificates_are_for_everything(void **state)
     assert_int_equal(call_tls("GET /primary", &tls.stranger), 0);
     assert_int_equal(call_tls("GET /primary", &tls.client), 200);
     assert_int_equal(call_tls("POST /reload", &tls.client), 202);
+}
+
+static void test_a_certificate_must_be_meant_for_a_client(void **state)
+{
+    static const struct {
+        const char *purpose;
+        int verify_client;
+        int want;
+    } cases[] = {
+        {GNUTLS_KP_TLS_WWW_CLIENT, CONF_VERIFY_OPTIONAL, 202},
+        {GNUTLS_KP_TLS_WWW_SERVER, CONF_VERIFY_OPTIONAL, 403},
+        {GNUTLS_KP_CODE_SIGNING,   CONF_VERIFY_OPTIONAL, 403},
+        {GNUTLS_KP_TLS_WWW_CLIENT, CONF_VERIFY_REQUIRED, 202},
+        {GNUTLS_KP_TLS_WWW_SERVER, CONF_VERIFY_REQUIRED, 0  },
+    };
+
+    (void)state;
+    node.conf.restapi.cafile = tls.authority;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct identity id;
+
+        make_identity(&id, "caller", &tls.root);
+        check(gnutls_x509_crt_set_key_purpose_oid(id.certificate, cases[i].purpose, 0));
+        check(gnutls_x509_crt_sign2(
+            id.certificate, tls.root.certificate, tls.root.key, GNUTLS_DIG_SHA256, 0));
+        node.conf.restapi.verify_client = cases[i].verify_client;
+        open_server();
+        assert_int_equal(call_tls("POST /reload", &id), cases[i].want);
+        close_server();
+        drop_identity(&id);
+    }
+}
+
+static void test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them(void **state)
+{
+    static const struct {
+        const char *ciphers;
+        const char *offer;
+        int want;
+    } cases[] = {
+        {NULL,                  "NORMAL:-VERS-ALL:+VERS-TLS1.0", 0  },
+        {NULL,                  "NORMAL:-VERS-ALL:+VERS-TLS1.1", 0  },
+        {NULL,                  "NORMAL:-VERS-ALL:+VERS-TLS1.2", 200},
+        {"PFS",                 "NORMAL:-VERS-ALL:+VERS-TLS1.1", 0  },
+        {"NORMAL:+VERS-TLS1.1", "NORMAL:-VERS-ALL:+VERS-TLS1.1", 200},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        int code;
+
+        node.conf.restapi.ciphers = cases[i].ciphers;
+        open_server();
+        offer = cases[i].offer;
+        code = call_tls("GET /primary", NULL);
+        offer = "NORMAL";
+        assert_int_equal(code, cases[i].want);
+        close_server();
+    }
 }
 
 /* The key is looked at before it is used. */
@@ -1565,6 +1645,7 @@ int main(void)
         TEST(test_a_body_that_is_too_large_is_told_so),
         TEST(test_a_body_without_end_is_cut_off),
         TEST(test_a_call_without_a_length_is_411),
+        TEST(test_empty_lines_between_requests_are_skipped),
         TEST(test_a_body_of_a_get_is_not_taken_for_the_next_call),
         TEST(test_a_body_is_asked_for_where_the_caller_waits_for_that),
         TEST(test_changes_want_a_password_and_checks_do_not),
@@ -1592,6 +1673,8 @@ int main(void)
         TLS(test_a_renewed_certificate_is_shown_after_a_reload),
         TLS(test_optional_certificates_are_for_changes),
         TLS(test_required_certificates_are_for_everything),
+        TLS(test_a_certificate_must_be_meant_for_a_client),
+        TLS(test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them),
         TLS(test_a_message_may_come_in_many_records),
         TLS(test_a_key_that_takes_long_to_use_is_refused),
         TLS(test_certificates_that_cannot_be_used_are_refused),

@@ -48,10 +48,16 @@ static void test_a_connection_ends_when_its_caller_wants_that(void **state)
         const char *head;
         bool want;
     } cases[] = {
-        {"GET / HTTP/1.1\r\n\r\n",                           true },
-        {"GET / HTTP/1.0\r\n\r\n",                           false},
-        {"GET / HTTP/1.1\r\nConnection: Close\r\n\r\n",      false},
-        {"GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n", true },
+        {"GET / HTTP/1.1\r\n\r\n",                                                true },
+        {"GET / HTTP/1.0\r\n\r\n",                                                false},
+        {"GET / HTTP/1.1\r\nConnection: Close\r\n\r\n",                           false},
+        {"GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n",                      true },
+        {"GET / HTTP/1.1\r\nConnection: TE, close\r\n\r\n",                       false},
+        {"GET / HTTP/1.1\r\nConnection: ,close ,TE\r\n\r\n",                      false},
+        {"GET / HTTP/1.1\r\nConnection: close\r\nConnection: keep-alive\r\n\r\n", false},
+        {"GET / HTTP/1.1\r\nConnection: closed, close x\r\n\r\n",                 true },
+        {"GET / HTTP/1.0\r\nConnection: TE,Keep-Alive\r\n\r\n",                   true },
+        {"GET / HTTP/1.2\r\n\r\n",                                                true },
     };
     struct http_request request;
 
@@ -71,14 +77,13 @@ static void test_what_can_be_read_in_two_ways_is_refused(void **state)
         {"GET\r\n\r\n",                                                         400},
         {"GET /\r\n\r\n",                                                       400},
         {" / HTTP/1.1\r\n\r\n",                                                 400},
-        {"\r\n\r\n",                                                            400},
         {"GET / http/1.1\r\n\r\n",                                              400},
-        {"GET / HTTP/1.1 x\r\n\r\n",                                            505},
+        {"GET / HTTP/1.1 x\r\n\r\n",                                            400},
         {"GET / HTTP/2.0\r\n\r\n",                                              505},
         {"GET x HTTP/1.1\r\n\r\n",                                              400},
         {"GET /%zz HTTP/1.1\r\n\r\n",                                           400},
         {"GET /a%00b HTTP/1.1\r\n\r\n",                                         400},
-        {"GET http://n1 HTTP/1.1\r\n\r\n",                                      400},
+        {"GET http:/// HTTP/1.1\r\n\r\n",                                       400},
         {"GET / HTTP/1.1\r\nHost\r\n\r\n",                                      400},
         {"GET / HTTP/1.1\r\nHost : n1\r\n\r\n",                                 400},
         {"GET / HTTP/1.1\r\n: n1\r\n\r\n",                                      400},
@@ -93,7 +98,12 @@ static void test_what_can_be_read_in_two_ways_is_refused(void **state)
         {"GET / HTTP/1.1\r\nContent-Length:\r\n\r\n",                           400},
         {"GET / HTTP/1.1\r\nContent-Length: 99999999999999999999\r\n\r\n",      413},
         {"GET / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n",                411},
-        {"GET / HTTP/1.1\r\nTransfer-Encoding: x\r\nContent-Length: 1\r\n\r\n", 411},
+        {"GET / HTTP/1.1\r\nTransfer-Encoding: x\r\nContent-Length: 1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nTransfer-Encoding: chunked, gzip\r\n\r\n",          400},
+        {"GET / HTTP/1.1\r\nTransfer-Encoding: gzip, Chunked\r\n\r\n",          411},
+        {"GET / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n",                400},
+        {"\r\rGET / HTTP/1.1\r\n\r\n",                                          400},
+        {"GET http://u@n1/ HTTP/1.1\r\n\r\n",                                   400},
     };
     static const char with_nul[] = "GET /a\0b HTTP/1.1\r\n\r\n";
     struct http_request request;
@@ -128,7 +138,8 @@ static void test_proxies_send_whole_urls(void **state)
 static void test_a_head_may_come_in_pieces(void **state)
 {
     static const char *const heads[] = {
-        "GET / HTTP/1.1\r\nHost: x\r\n\r\nGET", "GET / HTTP/1.0\n\nGET", "GET / HTTP/1.0\r\n\nGET"};
+        "GET / HTTP/1.1\r\nHost: x\r\n\r\nGET", "GET / HTTP/1.0\n\nGET", "GET / HTTP/1.0\r\n\nGET",
+        "\r\n\n\r\nGET / HTTP/1.0\r\n\r\nGET"};
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(heads); i++) {
@@ -201,6 +212,35 @@ static void test_logins_are_read(void **state)
     }
 }
 
+static void test_each_form_of_a_request_names_its_host_and_path(void **state)
+{
+    static const struct {
+        const char *head;
+        const char *host;
+        const char *path;
+        const char *query;
+    } cases[] = {
+        {"\r\nGET /a HTTP/1.1\r\nHost: h\r\n\r\n",             "h",       "/a", "" },
+        {"\n\r\n\r\nGET /a HTTP/1.1\r\nHost: h\r\n\r\n",       "h",       "/a", "" },
+        {"GET HTTP://n1:8008/a?b HTTP/1.1\r\nHost: h\r\n\r\n", "n1:8008", "/a", "b"},
+        {"GET http://n1 HTTP/1.1\r\n\r\n",                     "n1",      "/",  "" },
+        {"GET https://[::1]?b HTTP/1.1\r\n\r\n",               "[::1]",   "/",  "b"},
+    };
+    struct http_request request;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        assert_int_equal(parse(cases[i].head, &request), 0);
+        assert_string_equal(request.method, "GET");
+        assert_string_equal(request.headers[HTTP_HOST], cases[i].host);
+        assert_string_equal(request.path, cases[i].path);
+        assert_string_equal(request.query, cases[i].query);
+    }
+    assert_int_equal(http_head_size("\r\n\r\n", 4, 0), 0);
+    assert_int_equal(http_refuse_long_head("\r\nGET /a", 8), 414);
+    assert_int_equal(http_refuse_long_head("GET / HTTP/1.1\nX", 16), 431);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +251,7 @@ int main(void)
         cmocka_unit_test(test_a_head_may_come_in_pieces),
         cmocka_unit_test(test_arguments_are_decoded_one_after_the_other),
         cmocka_unit_test(test_logins_are_read),
+        cmocka_unit_test(test_each_form_of_a_request_names_its_host_and_path),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
