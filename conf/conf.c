@@ -325,6 +325,11 @@ static void check_databases(const struct node *databases, struct problems *probl
                 problems, at,
                 "is not right; give PgBouncer's options of one database in one line, "
                 "such as pool_size=50");
+        } else if (at->key[strspn(at->key, CONF_DATABASE_LETTERS)] != '\0') {
+            problem_mistake(
+                problems, at,
+                "is left out, because PgBouncer reads only names of letters, digits and _ . -; "
+                "let \"*\" stand for it, or give it another name with the option dbname='NAME'");
         }
     }
 }

@@ -29,7 +29,10 @@
 /* For the databases of a PgBouncer: how many, and the bytes of the name and the options of one. */
 #define CONF_DATABASES_MAX 100
 #define CONF_DATABASE_SIZE 300
-#define CONF_NAME_MAX      64 /* Bytes of the scope or of a node's name, NUL included. */
+
+/* The names of databases that PgBouncer can read. Its parser knows no quotes around them. */
+#define CONF_DATABASE_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-*"
+#define CONF_NAME_MAX         64 /* Bytes of the scope or of a node's name, NUL included. */
 
 /* The guard takes no longer lease. */
 #define CONF_TTL_MAX_MS 3600000
