@@ -3,6 +3,8 @@
 #include <stdlib.h>
 
 #include "cli/edit.h"
+#include "cli/output/colour_sys.h"
+#include "cli/output/notes.h"
 #include "cli/output/visible.h"
 #include "conf/tree_json.h"
 #include "conf/tree_yaml.h"
@@ -16,6 +18,8 @@ static int show_table(
         .columns = layout->columns,
         .column_count = layout->count,
         .row_count = rows->count,
+        /* Only the table of members has a header. */
+        .colour_of = header != NULL && colour_is_wanted() ? colour_of_member_cell : NULL,
     };
     const char **cells = calloc((size_t)rows->count * layout->count + 1, sizeof *cells);
 
@@ -95,7 +99,9 @@ int show_members(struct ctl *ctl, const struct node *cluster, enum rows_form for
         return ctl_error("the cluster is too large to be shown");
     }
     if (form == ROWS_JSON || form == ROWS_YAML) {
-        return show_data(ctl, rows, form);
+        return notes_add(&ctl->tree, rows, cluster)
+                   ? show_data(ctl, rows, form)
+                   : ctl_error("the cluster is too large to be shown");
     }
     text_init(&text, header, sizeof header);
     rows_header(cluster, &text);

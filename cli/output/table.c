@@ -110,18 +110,22 @@ static void add_rule(
 }
 
 static void add_cell_line(
-    const char *line, size_t length, uint32_t width, enum table_align align, struct text *out)
+    const char *line, size_t length, uint32_t width, enum table_align align, enum colour colour,
+    struct text *out)
 {
     const uint32_t padding = width - visible_width(line, length);
 
     add_repeated(out, " ", align == TABLE_RIGHT ? padding + 1 : 1);
+    colour_begin(out, colour);
     visible_add_bytes(out, line, length);
+    colour_end(out, colour);
     add_repeated(out, " ", align == TABLE_RIGHT ? 1 : padding + 1);
 }
 
 /* One row, or the titles, as as many lines as its tallest cell has. */
 static void add_row(
-    const struct table *table, const uint32_t widths[], const char *const cells[], struct text *out)
+    const struct table *table, const uint32_t widths[], const char *const cells[], bool is_coloured,
+    struct text *out)
 {
     uint32_t lines = 1;
 
@@ -135,8 +139,11 @@ static void add_row(
         for (uint32_t column = 0; column < table->column_count; column++) {
             size_t length;
             const char *start = cell_line(cells[column], line, &length);
+            const struct table_column *about = &table->columns[column];
+            const enum colour colour =
+                is_coloured ? table->colour_of(about->title, cells[column]) : COLOUR_NONE;
 
-            add_cell_line(start, length, widths[column], table->columns[column].align, out);
+            add_cell_line(start, length, widths[column], about->align, colour, out);
             text_add(out, "|");
         }
         text_add(out, "\n");
@@ -157,10 +164,12 @@ void table_render(const struct table *table, struct text *out)
     }
 
     add_rule(table, widths, table->header == NULL ? "" : table->header, out);
-    add_row(table, widths, titles, out);
+    add_row(table, widths, titles, false, out);
     add_rule(table, widths, "", out);
     for (uint32_t row = 0; row < table->row_count; row++) {
-        add_row(table, widths, &table->cells[(size_t)row * table->column_count], out);
+        add_row(
+            table, widths, &table->cells[(size_t)row * table->column_count],
+            table->colour_of != NULL, out);
         if (rule_per_row && row + 1 < table->row_count) {
             add_rule(table, widths, "", out);
         }

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/text.h"
+#include "cli/output/colour.h"
 
 #define TABLE_COLUMNS_MAX 1664 /* A row of PostgreSQL has no more. */
 
@@ -29,6 +30,7 @@ struct table {
     uint32_t column_count;
     const char *const *cells; /* Row by row. An empty cell is "" and never NULL. */
     uint32_t row_count;
+    enum colour (*colour_of)(const char *title, const char *cell); /* NULL: no colours. */
 };
 
 /* Adds the table with its frame to `out`. Every line ends with a line feed. */
