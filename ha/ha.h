@@ -68,7 +68,8 @@ struct ha_settings {
     bool witness;
     bool joins_only;    /* Its cluster went on without its data, so no new one begins with them. */
     bool can_bootstrap; /* There is a section `bootstrap`, or initdb may run with defaults. */
-    bool novote;        /* It stays a learner. */
+    bool custom_bootstrap; /* It names a method of its own in place of initdb. */
+    bool novote;           /* It stays a learner. */
     bool nofailover;
     int32_t failover_priority;
     bool noloadbalance;

@@ -17,10 +17,13 @@
 static enum ha_member_state member_state(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
+    /* In a pause people stop PostgreSQL as they like, and nobody can tell that from a crash. */
+    const bool is_paused = ha->dynamic.pause;
+    const bool is_custom = ha->settings.custom_bootstrap;
 
     /* With valid data it was cloned meanwhile. */
     if (postgres_initdb_failed(ha) && facts->data != PG_DATA_VALID) {
-        return HA_STATE_INITDB_FAILED;
+        return is_custom ? HA_STATE_CUSTOM_BOOTSTRAP_FAILED : HA_STATE_INITDB_FAILED;
     }
     /* Even while its server still stops for that. */
     if (supply_is_being_cloned(ha) || (ha->reinit.wanted && facts->run != PG_RUN_STOPPED)) {
@@ -28,7 +31,7 @@ static enum ha_member_state member_state(const struct ha *ha)
     }
     switch (ha->action.kind) {
     case PG_ACTION_INITDB:
-        return HA_STATE_INITDB;
+        return is_custom ? HA_STATE_CUSTOM_BOOTSTRAP : HA_STATE_INITDB;
     case PG_ACTION_CLONE:
         return HA_STATE_CREATING_REPLICA;
     case PG_ACTION_NONE:
@@ -58,7 +61,7 @@ static enum ha_member_state member_state(const struct ha *ha)
     case PG_RUN_STOPPING:
         return HA_STATE_STOPPING;
     case PG_RUN_DYING:
-        return HA_STATE_CRASHED;
+        return is_paused ? HA_STATE_STOPPING : HA_STATE_CRASHED;
     case PG_RUN_UNKNOWN:
     case PG_RUN_STOPPED:
         break;
@@ -69,7 +72,8 @@ static enum ha_member_state member_state(const struct ha *ha)
         return HA_STATE_START_FAILED;
     }
     /* Somebody may have shut it down in order. */
-    return facts->crashed && !facts->shut_down_cleanly ? HA_STATE_CRASHED : HA_STATE_STOPPED;
+    return facts->crashed && !facts->shut_down_cleanly && !is_paused ? HA_STATE_CRASHED
+                                                                     : HA_STATE_STOPPED;
 }
 
 static void fill_postgres(const struct ha *ha, struct ha_status *status)
@@ -184,8 +188,8 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .failover_priority = settings->failover_priority,
         .noloadbalance = settings->noloadbalance,
         .clonefrom = settings->clonefrom,
-        .nosync = settings->nosync || settings->nostream || settings->replicatefrom[0] != '\0' ||
-                  ha->reinit.wanted,
+        .nosync =
+            settings->nosync || settings->nostream || cascade_is_wanted(ha) || ha->reinit.wanted,
         .sync_priority = settings->sync_priority,
         .can_bootstrap = settings->can_bootstrap,
         .has_first_config = settings->initial_config != NULL,

@@ -167,6 +167,26 @@ bool pg_has_twins(const struct pg_facts *facts, const char *name)
     return false;
 }
 
+/* Sorted by name, as scripts know it from Patroni. Commits wait for all of them or for any, so the
+ * order decides nothing. */
+static void add_standby_names(const struct pg_sync *sync, struct text *out)
+{
+    const char *names[PG_STANDBYS_MAX];
+
+    for (uint32_t i = 0; i < sync->count; i++) {
+        uint32_t at = i;
+
+        for (; at > 0 && strcmp(names[at - 1], sync->standbys[i].name) > 0; at--) {
+            names[at] = names[at - 1];
+        }
+        names[at] = sync->standbys[i].name;
+    }
+    for (uint32_t i = 0; i < sync->count; i++) {
+        text_add(out, i > 0 ? "," : "");
+        add_standby_name(out, names[i]);
+    }
+}
+
 void pg_sync_names(const struct pg_sync *sync, struct text *out)
 {
     if (sync->holds) {
@@ -179,10 +199,7 @@ void pg_sync_names(const struct pg_sync *sync, struct text *out)
     if (sync->any || sync->count > 1) {
         text_addf(out, "%s%u (", sync->any ? "ANY " : "", sync->wanted);
     }
-    for (uint32_t i = 0; i < sync->count; i++) {
-        text_add(out, i > 0 ? "," : "");
-        add_standby_name(out, sync->standbys[i].name);
-    }
+    add_standby_names(sync, out);
     if (sync->count == 0) {
         text_add(out, NOBODY); /* There is no other member yet. */
     }
