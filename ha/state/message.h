@@ -90,8 +90,8 @@ struct ha_stopped {
     enum ha_stay stay;      /* It is known in full when the end is final. */
     struct pg_position end; /* The end of its WAL; lsn 0: not known yet. */
     bool end_final;         /* The end was read from the files, and nothing comes after it. */
-    uint64_t redo_bytes;    /* How much a start on this node would have to replay. */
     bool fenced;            /* Its guard has ended it, because its lease was over. */
+    uint64_t redo_bytes;    /* How much a start on this node would have to replay. */
 };
 
 #define HA_ROLE_SIZE 16

@@ -367,7 +367,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 23
 #define CLUSTER_PADDING 775
-#define MESSAGE_PADDING 134
+#define MESSAGE_PADDING 133
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
