@@ -98,6 +98,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     settings->joins_only = daemon->joins_only;
     settings->witness = conf->witness;
     settings->can_bootstrap = conf->bootstrap.present;
+    settings->custom_bootstrap = conf->bootstrap.custom != NULL;
     settings->novote = conf->tags.novote;
     settings->nofailover = conf->tags.nofailover || conf->tags.novote;
     settings->failover_priority = (int32_t)conf->tags.failover_priority;

@@ -4,6 +4,7 @@
  * seldom hits it.
  */
 #include "base/number.h"
+#include "ha/member/member.h"
 #include "tests/lib/chance.h"
 #include "tests/sim/world.h"
 
@@ -21,7 +22,7 @@ static bool is_nosync(const struct sim_node *node)
 {
     const struct swarm *swarm = &node->world->swarm;
 
-    return swarm->nosync[node->number] || swarm->replicatefrom[node->number] != 0;
+    return swarm->nosync[node->number] || (node->ha != NULL && cascade_is_wanted(node->ha));
 }
 
 /* --- Deaths between the steps --- */
@@ -117,7 +118,7 @@ static void check_standby(
 
     if (names(rule, standby)) {
         CHECK(
-            leader, !is_nosync(standby) || leader->dynamic.sync_strict,
+            leader, !leader->world->swarm.nosync[standby->number] || leader->dynamic.sync_strict,
             "lets commits wait for %s, which is tagged nosync", standby->name);
     } else if (status != NULL && status->streaming) {
         const uint64_t aim_lsn = leader->ha->aim.lsn;
