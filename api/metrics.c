@@ -8,8 +8,6 @@
 #include "base/name.h"
 #include "base/time.h"
 
-#define LABELS_SIZE 512
-
 /* An exact number of thousandths: milliseconds shown in seconds, without a float. */
 struct value {
     bool absent; /* No sample at all. */
@@ -320,16 +318,40 @@ static struct value unconfirmed(const struct show *show)
     return of(facts_of(show)->unconfirmed_commits);
 }
 
+static struct value ttl(const struct show *show)
+{
+    return of_ms(show->view->cluster->ttl_ms);
+}
+
+static struct value members(const struct show *show)
+{
+    return of(show->view->member_count);
+}
+
+static struct value has_problem(const struct show *show)
+{
+    const struct ha_member_view *self = show_self(show);
+
+    return of_flag(self != NULL && self->problem[0] != '\0');
+}
+
+static struct value heard(const struct ha_member_view *member)
+{
+    return (struct value){.absent = member->self, .whole = member->fresh ? 1 : 0};
+}
+
 struct metric {
     const char *name; /* Without its prefix. */
     const char *help;
-    bool counter; /* Else a gauge. */
-    struct value (*get)(const struct show *show);
+    bool counter;                                 /* Else a gauge. */
+    struct value (*get)(const struct show *show); /* NULL: there is a sample for each member. */
+    struct value (*get_of_member)(const struct ha_member_view *member);
 };
 
 /* clang-format off */
-#define GAUGE(name, help, get)   {#name, help, false, get}
-#define COUNTER(name, help, get) {#name, help, true, get}
+#define GAUGE(name, help, get)        {#name, help, false, get, NULL}
+#define COUNTER(name, help, get)      {#name, help, true, get, NULL}
+#define MEMBER_GAUGE(name, help, get) {#name, help, false, NULL, get}
 /* clang-format on */
 
 /* Patroni's metrics, in the order that its users know. Failsafe mode extends a lease, and
@@ -368,6 +390,10 @@ static const struct metric known[] = {
 static const struct metric own[] = {
     GAUGE(version, "Version, two digits for each part.", own_version),
     GAUGE(epoch, "The number of the newest grant.", epoch),
+    GAUGE(members, "The number of members.", members),
+    MEMBER_GAUGE(member_heard, "1 if this node hears the one in the label member, else 0.", heard),
+    GAUGE(problem, "1 if list names a problem of this node, else 0.", has_problem),
+    GAUGE(ttl_seconds, "The length of a lease.", ttl),
     GAUGE(lease, "1 if this node holds the lease and serves, else 0.", lease),
     GAUGE(lease_left_seconds, "Time until this node's lease ends, 0 without one.", lease_left),
     GAUGE(round_age_seconds, "Time since the newest lease round was completed.", round_age),
@@ -405,16 +431,18 @@ static void add_label(struct text *out, const char *value)
     }
 }
 
-static void make_labels(const struct show *show, char labels[LABELS_SIZE])
+/* `member` may be NULL. */
+static void add_labels(struct text *out, const struct show *show, const char *member)
 {
-    struct text text;
-
-    text_init(&text, labels, LABELS_SIZE);
-    text_add(&text, "{scope=\"");
-    add_label(&text, show->scope);
-    text_add(&text, "\",name=\"");
-    add_label(&text, show->name);
-    text_add(&text, "\"}");
+    text_add(out, "{scope=\"");
+    add_label(out, show->scope);
+    text_add(out, "\",name=\"");
+    add_label(out, show->name);
+    if (member != NULL) {
+        text_add(out, "\",member=\"");
+        add_label(out, member);
+    }
+    text_add(out, "\"} ");
 }
 
 /* The comment that tells what the numbers of the state mean. */
@@ -436,33 +464,46 @@ static void add_value(struct text *out, struct value value)
     text_add(out, "\n");
 }
 
-static void print_all(
-    const char *prefix, const struct metric *metrics, size_t count, const struct show *show,
-    struct text *out)
+static void add_head(struct text *out, const char *prefix, const struct metric *metric)
 {
-    char labels[LABELS_SIZE];
+    text_addf(out, "# HELP %s%s %s\n", prefix, metric->name, metric->help);
+    if (metric->get == state) {
+        add_states(out);
+    }
+    text_addf(out, "# TYPE %s%s %s\n", prefix, metric->name, metric->counter ? "counter" : "gauge");
+}
 
-    make_labels(show, labels);
-    for (size_t i = 0; i < count; i++) {
-        const struct metric *metric = &metrics[i];
-        const struct value value = metric->get(show);
+/* A metric without a sample is left out as a whole. */
+static void print_metric(
+    const char *prefix, const struct metric *metric, const struct show *show, struct text *out)
+{
+    const uint32_t count = metric->get != NULL ? 1 : show->view->member_count;
+    bool has_head = false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct ha_member_view *member = &show->view->members[i];
+        const struct value value =
+            metric->get != NULL ? metric->get(show) : metric->get_of_member(member);
 
         if (value.absent) {
             continue;
         }
-        text_addf(out, "# HELP %s%s %s\n", prefix, metric->name, metric->help);
-        if (metric->get == state) {
-            add_states(out);
+        if (!has_head) {
+            add_head(out, prefix, metric);
+            has_head = true;
         }
-        text_addf(
-            out, "# TYPE %s%s %s\n%s%s%s ", prefix, metric->name,
-            metric->counter ? "counter" : "gauge", prefix, metric->name, labels);
+        text_addf(out, "%s%s", prefix, metric->name);
+        add_labels(out, show, metric->get != NULL ? NULL : member->member.name);
         add_value(out, value);
     }
 }
 
 void metrics_print(const struct show *show, struct text *out)
 {
-    print_all("patroni_", known, ARRAY_SIZE(known), show, out);
-    print_all(PRODUCT_NAME "_", own, ARRAY_SIZE(own), show, out);
+    for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
+        print_metric("patroni_", &known[i], show, out);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
+        print_metric(PRODUCT_NAME "_", &own[i], show, out);
+    }
 }

@@ -10,7 +10,7 @@
 #include "api/show.h"
 #include "base/text.h"
 
-#define METRICS_SIZE 32768u /* Enough for all of them. */
+#define METRICS_SIZE 65536u /* Enough for all of them, even with the longest names. */
 
 void metrics_print(const struct show *show, struct text *out);
 

@@ -65,6 +65,9 @@ static const struct sample samples[] = {
     {"patroni_failover_priority",            "1",              "1",              "0"         },
     {"pgbaton_version",                      "000200",         "000200",         "000200"    },
     {"pgbaton_epoch",                        "4",              "4",              "0"         },
+    {"pgbaton_members",                      "3",              "3",              "0"         },
+    {"pgbaton_problem",                      "0",              "0",              "0"         },
+    {"pgbaton_ttl_seconds",                  "2",              "2",              "0"         },
     {"pgbaton_lease",                        "1",              "0",              "0"         },
     {"pgbaton_lease_left_seconds",           "1.900",          "0",              "0"         },
     {"pgbaton_round_age_seconds",            "0.250",          "0.250",          "0"         },
@@ -241,11 +244,26 @@ static void test_rings_have_the_guards_numbers(void **state)
     assert_int_equal(show_rings(UINT32_MAX, names), SHOW_RINGS_MAX);
 }
 
+static void test_each_other_member_is_heard_or_not(void **state)
+{
+    (void)state;
+    api_node_init(&node);
+    node.view.members[2].fresh = false;
+    text_copy_cut(node.view.members[2].member.name, CLUSTER_NAME_SIZE, "n\"3");
+    text_copy_cut(node.view.members[0].problem, HA_PROBLEM_SIZE, "its disk is full");
+    assert_non_null(strstr(
+        print_node(), "# TYPE pgbaton_member_heard gauge\n"
+                      "pgbaton_member_heard{scope=\"demo\",name=\"n1\",member=\"n2\"} 1\n"
+                      "pgbaton_member_heard{scope=\"demo\",name=\"n1\",member=\"n\\\"3\"} 0\n#"));
+    assert_non_null(strstr(output, "pgbaton_problem{scope=\"demo\",name=\"n1\"} 1\n"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_samples_of_three_nodes_in_their_order),
         cmocka_unit_test(test_each_sample_is_explained),
+        cmocka_unit_test(test_each_other_member_is_heard_or_not),
         cmocka_unit_test(test_the_numbers_of_the_state_are_explained),
         cmocka_unit_test(test_a_postgresql_that_does_not_answer_is_unknown),
         cmocka_unit_test(test_flags_follow_what_they_stand_for),
