@@ -67,7 +67,7 @@ static const struct sample samples[] = {
     {"pgbaton_epoch",                        "4",              "4",              "0"         },
     {"pgbaton_members",                      "3",              "3",              "0"         },
     {"pgbaton_problem",                      "0",              "0",              "0"         },
-    {"pgbaton_ttl_seconds",                  "2",              "2",              "0"         },
+    {"pgbaton_ttl_seconds",                  "2",              "2",              "2"         },
     {"pgbaton_lease",                        "1",              "0",              "0"         },
     {"pgbaton_lease_left_seconds",           "1.900",          "0",              "0"         },
     {"pgbaton_round_age_seconds",            "0.250",          "0.250",          "0"         },
