@@ -410,6 +410,7 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     update->proposals = ha->proposals;
     update->action = NULL;
     update->renew = false;
+    update->order.kind = PG_ORDER_NONE;
     update->slots_changed = false;
     update->sync_changed = false;
     update->callback = PG_CALLBACK_NONE;

@@ -37,6 +37,7 @@ enum ha_sync_mode { /* In the order of the setting's words. */
  * cluster.config whenever ha_config_is_new() says so. */
 struct ha_dynamic {
     uint64_t ttl_ms;
+    uint64_t retry_timeout_ms;         /* How long a primary may be suspended; 0: not at all. */
     uint64_t maximum_lag_bytes;        /* maximum_lag_on_failover */
     uint64_t primary_start_timeout_ms; /* 0: do not start in place, but fail over at once. */
     uint64_t primary_stop_timeout_ms;  /* Of a planned stop that is not hard; 0: the default. */
@@ -81,6 +82,7 @@ struct ha_settings {
                                        */
     bool has_pooler;                  /* There is a PgBouncer beside this node. */
     uint64_t hold_patience_ms; /* A planned stop waits this long until clients are held back. */
+    uint64_t election_ms;      /* The shortest election timeout of Raft. */
     uint64_t kill_budget_ms;   /* The fence begins this long before the lease ends; 0: by ttl. */
     struct ha_dynamic initial_dynamic; /* From initial_config, with defaults. */
     char tags[HA_TAGS_SIZE];
@@ -194,6 +196,8 @@ struct ha_reply {
     X(LEASE_TAKEN, INFO, "lease runs")                        \
     X(LEASE_LOST, ERROR, "lease ended")                       \
     X(LEASE_IN_DOUBT, WARNING, "lease in doubt")              \
+    X(SUSPENDED, WARNING, "suspended")                        \
+    X(SUSPENSION_OVER, WARNING, "suspension is over")         \
     X(ROUND_REFUSED, DEBUG, "does not answer a lease round")  \
     X(PLEDGED, INFO, "pledged")                               \
     X(ACTION, INFO, "action")                                 \
@@ -245,6 +249,7 @@ struct ha_update {
     uint64_t guard_epoch;
     uint64_t fence_at_ms;
     uint64_t deadline_ms;
+    struct pg_order order; /* Tell it this after them. */
 
     bool slots_changed;
     struct pg_slots slots;

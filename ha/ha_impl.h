@@ -6,6 +6,8 @@
 
 #include "base/text.h"
 #include "ha/ha.h"
+#include "ha/member/suspension.h"
+#include "ha/outage.h"
 #include "ha/report/view.h"
 #include "ha/rules/choose.h"
 #include "ha/rules/flaws.h"
@@ -334,6 +336,8 @@ struct ha {
     struct lease_voter voter;
     struct lease_holder holder;
     struct ha_rounds rounds;
+    struct ha_suspension suspension;
+    struct ha_outage outage;
 
     /* The others. */
     uint32_t peer_count;
@@ -433,6 +437,8 @@ bool leader_propose(struct ha *ha, const struct command *command);
 bool leader_all_know(const struct ha *ha, enum command_kind kind);
 /* The same for the grants of a standby cluster. */
 bool leader_all_know_standby(const struct ha *ha);
+/* The same for any CLUSTER_LEVEL_*. */
+bool leader_all_have_level(const struct ha *ha, uint32_t needed);
 const char *ha_name(const struct ha *ha, uint64_t node);
 /* The shortest ttl that the log names. Rounds are sent with it. A wait uses the longest one
  * (cluster_ttl_max()). So no lease outlives a wait while the log names two values (rule 3). */

@@ -21,6 +21,9 @@ static enum ha_member_state member_state(const struct ha *ha)
     const bool is_paused = ha->dynamic.pause;
     const bool is_custom = ha->settings.custom_bootstrap;
 
+    if (facts->freeze.is_frozen) {
+        return HA_STATE_SUSPENDED;
+    }
     /* With valid data it was cloned meanwhile. */
     if (postgres_initdb_failed(ha) && facts->data != PG_DATA_VALID) {
         return is_custom ? HA_STATE_CUSTOM_BOOTSTRAP_FAILED : HA_STATE_INITDB_FAILED;
@@ -83,8 +86,10 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->data = datadir_has(ha, FLAW_REWIND_ONLY) ? PG_DATA_PARTIAL : facts->data;
     status->run = facts->run;
     status->system_identifier = facts->system_identifier;
-    status->writable =
-        (facts->run == PG_RUN_UP && !facts->in_recovery && facts->sql_ok) || unguarded_runs(ha);
+    /* Rule 38: a frozen server answers no query, and it may write again. */
+    status->writable = facts->freeze.is_frozen || unguarded_runs(ha) ||
+                       (facts->run == PG_RUN_UP && !facts->in_recovery && facts->sql_ok);
+    status->suspension = ha->suspension.report;
     status->writable_epoch = facts->writable_start ? facts->start_epoch : 0;
     status->in_recovery = facts->in_recovery;
     status->position = postgres_position(ha);
@@ -119,7 +124,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         text_copy_cut(status->progress, sizeof status->progress, stall_explain_log(ha));
     }
     status->progressed_ago_ms = time_since(ha->now_ms, facts->progress_ms);
-    status->shut_out = facts->run == PG_RUN_UP && !facts->sql_ok;
+    status->shut_out = facts->run == PG_RUN_UP && !facts->sql_ok && !facts->freeze.is_frozen;
     status->restored = facts->record.restored;
     status->watchdog_failed = facts->watchdog_failed;
     status->guard_rings = facts->guard_rings;

@@ -137,6 +137,31 @@ enum pg_problem {
     PG_PROBLEM_KINDS,
 };
 
+/* What the guard says about a suspension of the primary; see ha/member/suspension.h. */
+struct pg_freeze {
+    bool possible;     /* It can freeze this server, or the next one if none runs. */
+    bool is_frozen;    /* The server is UP and may be thawed. None of its processes runs. */
+    bool by_clock;     /* It was frozen because the wall clock jumped. */
+    uint64_t number;   /* Of the newest freeze. Each jump of the clock counts as a new one. */
+    uint64_t since_ms; /* When it was last frozen. */
+};
+
+enum pg_order_kind {
+    PG_ORDER_NONE,
+    PG_ORDER_HOLD,    /* Freeze it at the fence. Begin to kill it at `fence_at_ms` of this order. */
+    PG_ORDER_RELEASE, /* The hold ends now. */
+    PG_ORDER_THAW,    /* It goes on under `epoch`, and these are the times of its lease. */
+};
+
+/* What the guard is to do about a suspension. It is no action, and has no result. */
+struct pg_order {
+    enum pg_order_kind kind;
+    uint64_t epoch;
+    uint64_t freeze; /* THAW: pg_freeze.number. */
+    uint64_t fence_at_ms;
+    uint64_t deadline_ms;
+};
+
 struct pg_facts {
     enum pg_data data;
     enum pg_lost lost;
@@ -281,6 +306,7 @@ struct pg_facts {
     uint64_t guard_fenced; /* The highest epoch whose fence has begun; 0: none. */
     uint32_t guard_rings;  /* GUARD_RING_* bits of guard_proto.h. */
     bool watchdog_failed;  /* The watchdog is required and does not work. */
+    struct pg_freeze freeze;
 };
 
 static inline bool pg_is_streaming(const struct pg_facts *facts)

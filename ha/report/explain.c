@@ -248,6 +248,7 @@ static void explain_stopped(const struct ha *ha, const struct ha_status *status,
     case HA_STATE_CUSTOM_BOOTSTRAP_STARTING:
     case HA_STATE_RESTARTING:
     case HA_STATE_STOPPING:
+    case HA_STATE_SUSPENDED:
     case HA_STATE_UNKNOWN:
         return;
     }
@@ -463,7 +464,13 @@ static void explain_server(
 {
     const struct ha_status *status = &member->status;
 
-    if (status->watchdog_failed) {
+    if (status->state == HA_STATE_SUSPENDED) {
+        text_addf(
+            out,
+            "its PostgreSQL is frozen with all its sessions, because %s; it goes on if a majority "
+            "answers within retry_timeout: start the other nodes, or repair the network",
+            status->suspension.by_clock ? "its clock has jumped" : "it has lost its majority");
+    } else if (status->watchdog_failed) {
         text_add(
             out, "its watchdog is required and does not work: repair it, or set watchdog.mode: "
                  "automatic");

@@ -37,6 +37,8 @@ const char *ha_state_name(enum ha_member_state state)
         return "stop failed";
     case HA_STATE_CRASHED:
         return "crashed";
+    case HA_STATE_SUSPENDED:
+        return "suspended";
     case HA_STATE_UNKNOWN:
         return "unknown";
     }

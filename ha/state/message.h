@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "ha/state/cluster.h"
+#include "ha/state/suspension.h"
 #include "pgctl/pgctl.h"
 
 #define HA_TAGS_SIZE 512
@@ -63,7 +64,8 @@ enum ha_member_state {
     HA_STATE_STOPPED = 12,
     HA_STATE_STOP_FAILED = 13,
     HA_STATE_CRASHED = 14,
-    HA_STATE_UNKNOWN = 255, /* One that only a newer version knows; never sent. */
+    HA_STATE_SUSPENDED = 15, /* A primary without a majority, which is frozen. */
+    HA_STATE_UNKNOWN = 255,  /* One that only a newer version knows; never sent. */
 };
 
 /* Why a primary that has ended starts again on its node, although another node has all its WAL. The
@@ -161,6 +163,7 @@ struct ha_status {
     struct pg_position ready_at; /* ... and its first commit is here. */
     uint64_t refused_epoch;      /* I cannot take this grant: too little WAL, or other data. */
     struct ha_stopped stopped;
+    struct ha_suspension_report suspension;
     uint64_t guarded_epoch; /* In this epoch my guard has a deadline again ... */
     uint64_t guarded_pause; /* ... after this PAUSE, for good. */
     bool wants_new_pause;   /* It has it for a change that did not happen. */

@@ -311,6 +311,14 @@ static void some_status(struct ha_status *status)
     status->restored = some_bool();
     status->watchdog_failed = some_bool();
     status->guard_rings = some_u32();
+    status->suspension.possible = some_bool();
+    status->suspension.state = (enum ha_suspension_state)below(HA_SUSPENSION_UNKNOWN);
+    status->suspension.epoch = some_u64();
+    status->suspension.since_wall_ms = some_u64();
+    status->suspension.lasted_ms = some_u64();
+    status->suspension.by_clock = some_bool();
+    status->suspension.resumed_count = some_u64();
+    status->suspension.killed_count = some_u64();
     status->server_version = some_u32();
     status->state = prng_chance(&prng, 50) ? HA_STATE_CRASHED : (enum ha_member_state)below(7);
     status->role = (enum ha_member_role)below(HA_ROLE_STANDBY_LEADER + 1);
@@ -367,7 +375,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 23
 #define CLUSTER_PADDING 775
-#define MESSAGE_PADDING 133
+#define MESSAGE_PADDING 143
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
@@ -487,6 +495,7 @@ static void test_every_field_of_a_message_travels(void **state)
     in.status.run = PG_RUN_UP;
     in.status.state = HA_STATE_RUNNING;
     in.status.role = HA_ROLE_PRIMARY;
+    in.status.suspension.state = HA_SUSPENSION_FROZEN;
     END_TEXT(in.status.progress);
     END_TEXT(in.status.why_unfit);
     END_TEXT(in.status.why_failed);
@@ -948,7 +957,7 @@ static const struct enumerator {
     {offsetof(struct ha_message, kind),                 HA_MESSAGE_KINDS,             HA_MESSAGE_NONE },
     {offsetof(struct ha_message, status.data),          PG_DATA_BROKEN + 1,           PG_DATA_UNKNOWN },
     {offsetof(struct ha_message, status.run),           PG_RUN_DYING + 1,             PG_RUN_UNKNOWN  },
-    {offsetof(struct ha_message, status.state),         HA_STATE_CRASHED + 1,         HA_STATE_UNKNOWN},
+    {offsetof(struct ha_message, status.state),         HA_STATE_SUSPENDED + 1,       HA_STATE_UNKNOWN},
     {offsetof(struct ha_message, status.role),          HA_ROLE_STANDBY_LEADER + 1,   HA_ROLE_UNKNOWN },
     {offsetof(struct ha_message, command.kind),         COMMAND_KINDS,                COMMAND_NONE    },
     {offsetof(struct ha_message, command.request.kind), CLUSTER_REQUEST_FAILOVER + 1,
