@@ -423,6 +423,10 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     ha->update = update;
 
     standstill_watch_clocks(ha); /* Before the event, which may have waited while we were paused. */
+    if (ha->cluster.phase == CLUSTER_SERVING && ha->cluster.pause_index == 0) {
+        /* Before the event too, which may end the silence. */
+        silence_note(&ha->silence, ha->now_ms, rounds_silent_ms(ha), ha_ttl(ha));
+    }
     take(ha, event);
     rounds_tick(ha);
     hold_tick(ha);

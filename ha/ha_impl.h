@@ -12,6 +12,7 @@
 #include "ha/rules/choose.h"
 #include "ha/rules/flaws.h"
 #include "ha/rules/lease.h"
+#include "ha/rules/silence.h"
 #include "ha/rules/turn.h"
 
 #define HA_TAIL_MAX 1024 /* As many entries as Raft's log may hold. */
@@ -336,6 +337,7 @@ struct ha {
     struct lease_voter voter;
     struct lease_holder holder;
     struct ha_rounds rounds;
+    struct silence silence;
     struct ha_suspension suspension;
     struct ha_outage outage;
 

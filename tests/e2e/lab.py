@@ -197,6 +197,7 @@ class Node:
             "data_dir": str(self.raft),
             "password": "lab-raft-password-of-some-length",
         }
+        settings["bootstrap"]["dcs"].pop("synchronous_mode", None)  # Tests ask for it by `dcs`.
         settings["bootstrap"]["dcs"] = merge(settings["bootstrap"]["dcs"], dcs)
         settings["bootstrap"]["pg_hba"] = [
             f"host replication replicator {subnet} scram-sha-256",
