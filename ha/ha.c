@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/number.h"
+#include "base/sparse.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
@@ -31,7 +32,7 @@ struct ha *ha_init(void *memory, const struct ha_settings *settings, uint64_t no
 
     ASSERT(settings->self != 0 && settings->start_id != 0);
     /* Requests and messages are most of it, and are begun anew one by one. */
-    memset(ha, 0, offsetof(struct ha, asks));
+    sparse_clear(ha, offsetof(struct ha, asks));
     for (uint32_t i = 0; i < HA_ASKS_MAX; i++) {
         ha->asks[i].id = 0;
     }
@@ -270,7 +271,7 @@ void ha_restore(struct ha *ha, uint64_t index, uint64_t term, const struct clust
 
     (void)term;
     ASSERT(index >= ha->log.applied_index && cluster->epoch >= old_epoch);
-    ha->cluster = *cluster;
+    sparse_copy(&ha->cluster, cluster, sizeof *cluster);
     ha->log.applied_index = index;
     ha->log.serving_index = 0;
     ha->log.durable_index = u64_max(ha->log.durable_index, index);

@@ -289,9 +289,10 @@ struct ha_upkeep {
 
 /* Nodes that the cluster refuses; see admission.c. */
 struct ha_admission {
-    uint64_t refused_node;    /* The node that was last told that it cannot be a member ... */
-    uint64_t refused_ms;      /* ... and when. */
-    uint64_t not_admitted_ms; /* When this node last said that the cluster refuses it; 0: never. */
+    uint64_t refused_node;     /* The node that was last told that it cannot be a member ... */
+    uint64_t refused_ms;       /* ... and when. */
+    uint64_t not_admitted_ms;  /* When this node last said that the cluster refuses it; 0: never. */
+    char refusal[HA_WHY_SIZE]; /* What it said then. */
 };
 
 /* The status that this node has sent last; see status.c. */

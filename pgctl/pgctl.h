@@ -97,6 +97,7 @@ struct pg_replica {
 };
 
 #define PG_REPLICAS_MAX   16
+#define PG_PENDING_SIZE   4096
 #define PG_PERMANENT_SIZE 512
 
 /* Why a server that lives cannot serve. That all connections are in use is no such reason, and
@@ -259,7 +260,8 @@ struct pg_facts {
     /* When somebody last started an old copy of this primary on the same timeline; 0: never. */
     uint64_t old_copy_wall_ms;
     bool pending_restart;
-    char pending_restart_reason[512]; /* The text of a JSON object; "" if there is none. */
+    char pending_restart_reason[PG_PENDING_SIZE]; /* The text of a JSON object; "" if there is none.
+                                                   */
     /* Others reach the server at this port until its restart, and not at that of connect_address.
      * 0: the port has not changed. */
     uint16_t former_port;

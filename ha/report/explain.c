@@ -48,6 +48,9 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
     if (leader != NULL) {
         return leader->no_grant_reason;
     }
+    if (ha->raft.member_count == 0 && ha->admission.refusal[0] != '\0') {
+        return ha->admission.refusal;
+    }
     if (silent_ms < ha_ttl(ha)) {
         return "";
     }

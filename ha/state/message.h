@@ -14,7 +14,7 @@
 #include "ha/state/suspension.h"
 #include "pgctl/pgctl.h"
 
-#define HA_TAGS_SIZE 512
+#define HA_TAGS_SIZE 4096
 #define HA_WHY_SIZE  400 /* A sentence about all members. */
 
 enum ha_message_kind {
@@ -204,7 +204,7 @@ struct ha_status {
     uint64_t rest_ms;      /* A grant failed or was refused. Do not grant me again for this time. */
     char why_failed[PG_TEXT_SIZE];
     char no_grant_reason[HA_WHY_SIZE]; /* Of the leader: why no node is primary, and what helps. */
-    char pending_restart_reason[512];
+    char pending_restart_reason[PG_PENDING_SIZE];
     char settings_refused[PG_TEXT_SIZE];
     char permanent_slots[PG_PERMANENT_SIZE]; /* Of the primary, as in struct pg_facts. */
     uint32_t permanent_slot_count;           /* The same. */
