@@ -42,7 +42,7 @@ typedef void guard_next(struct local *local, const struct guard_refused *refused
 typedef void local_step(struct local *local);
 
 /* Settings of another PostgreSQL may have many that this one does not know. */
-#define CHECK_REFUSED_MAX (PGPARAMS_MAX + PGPARAMS_RECOVERY_MAX)
+#define CHECK_REFUSED_MAX 424
 
 /* The settings with which PostgreSQL does not start. */
 struct check_refused {
