@@ -301,6 +301,7 @@ static void receive(struct ha *ha, const struct ha_message *message)
     case HA_MESSAGE_REFUSED:
         asks_refused(ha, message);
         return;
+    case HA_MESSAGE_RELEASE:
     case HA_MESSAGE_NONE:
     case HA_MESSAGE_KINDS:
         return;
@@ -418,6 +419,7 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     update->transfer_to = 0;
     update->add_learner = 0;
     update->promote_voter = 0;
+    update->demote_voter = 0;
     update->remove_member = 0;
     update->reply_count = 0;
     update->left = false;

@@ -263,6 +263,7 @@ struct ha_update {
     uint64_t transfer_to;   /* Raft leadership; 0: no. */
     uint64_t add_learner;   /* Id of a stranger; 0: no. */
     uint64_t promote_voter; /* 0: no. */
+    uint64_t demote_voter;  /* It becomes a learner; 0: no. */
     uint64_t remove_member; /* From Raft's membership; 0: no. */
 
     uint32_t reply_count;

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "ha/ha.h"
+#include "ha/leave.h"
 #include "ha/member/suspension.h"
 #include "ha/outage.h"
 #include "ha/report/view.h"
@@ -382,6 +383,7 @@ struct ha {
     struct ha_reinit reinit;
     bool leaving;
     uint64_t leaving_ms;
+    struct ha_leave leave;
     bool fatal;
 
     /* Leader. */
@@ -392,6 +394,7 @@ struct ha {
     struct ha_leader leader;
     struct ha_upkeep upkeep;
     struct ha_admission admission;
+    struct ha_release release;
 
     struct ha_told told;
 
@@ -471,6 +474,9 @@ uint64_t ha_told_lsn(const struct ha *ha, uint64_t node, uint64_t epoch);
 uint64_t ha_flushed_lsn(const struct ha *ha, uint64_t node, uint64_t epoch);
 bool ha_in_raft(const struct ha *ha, uint64_t node);
 bool ha_is_voter(const struct ha *ha, uint64_t node);
+uint32_t ha_count_voters(const struct ha *ha);
+/* True if its last two statuses are not missing, and it has not closed its connections since. */
+bool ha_is_connected(const struct ha *ha, uint64_t node);
 /* True if it is decided that the node is a witness. An unknown node counts as one that runs
  * PostgreSQL. */
 bool ha_is_witness(const struct ha *ha, uint64_t node);

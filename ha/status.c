@@ -199,6 +199,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .can_bootstrap = settings->can_bootstrap,
         .has_first_config = settings->initial_config != NULL,
         .leaving = ha->leaving,
+        .awaits_release = ha->leave.asked_ms != 0,
         /* A switchover does not wait for ever for what has failed once. */
         .stopping =
             (ha->action.kind == PG_ACTION_PREPARE_STOP &&

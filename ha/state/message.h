@@ -24,6 +24,7 @@ enum ha_message_kind {
     HA_MESSAGE_STATUS,  /* From every node to every node, each second and after a change. */
     HA_MESSAGE_FORWARD, /* To the leader: a command that somebody asked for. */
     HA_MESSAGE_REFUSED, /* From the leader, back: why it will not propose the command. */
+    HA_MESSAGE_RELEASE, /* From the primary: the daemon of `round.start_id` may end. */
     HA_MESSAGE_KINDS,
 };
 
@@ -117,6 +118,8 @@ struct ha_status {
     uint64_t log_epoch; /* The highest epoch in my log on disk. This is my pledge as a voter. */
     uint64_t applied_index;
     bool position_checked;
+    bool awaits_release;    /* My daemon ends as soon as the primary lets it. */
+    uint64_t awaited_voter; /* It alone has a vote in my log, and I do not hear it; 0: none. */
 
     /* Lease, as seen from here. */
     uint64_t suspects_epoch; /* I saw no completed round of this epoch for ttl / 2; 0: all well. */

@@ -107,6 +107,8 @@
     E(AT_ONCE, "role", role, HA_ROLE_STANDBY_LEADER, HA_ROLE_UNKNOWN)                     \
     X(AT_ONCE, BOOL, "pending", pending_restart)                                          \
     X(AT_ONCE, BOOL, "leaving", leaving)                                                  \
+    X(AT_ONCE, BOOL, "awaits_release", awaits_release)                                    \
+    X(AT_ONCE, UINT, "awaited_voter", awaited_voter)                                      \
     X(AT_ONCE, BOOL, "stopping", stopping)                                                \
     X(AT_ONCE, UINT, "restart.at", restart.at_wall_ms)                                    \
     X(LATER, BOOL, "restart.pending", restart.pending_only)                               \
