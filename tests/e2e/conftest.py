@@ -12,8 +12,8 @@ import net
 from lab import BUILD, POSTGRES_PROGRAMS, Lab
 
 # Workers take whole files. If a long one came last, the other workers would have nothing to do.
-LONGEST = ("sync", "sites", "backup", "rejoin", "network", "members", "slots", "major_upgrade",
-           "permanent_slots", "manual")
+LONGEST = ("layouts", "sync", "sites", "backup", "rejoin", "network", "members", "slots",
+           "major_upgrade", "permanent_slots", "manual")
 
 
 def pytest_configure(config):
