@@ -19,6 +19,7 @@
 #include "base/notify_sys.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "conf/environment_sys.h"
 #include "conf/tree_json.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/limit_sys.h"
@@ -366,7 +367,10 @@ static enum status start(struct daemon *daemon, struct err *err)
     log_info(
         PRODUCT_NAME " " PRODUCT_VERSION ", member \"%s\" of cluster \"%s\"",
         daemon->conf.conf.name, daemon->conf.conf.scope);
-    status = settings_take(daemon, err);
+    status = environment_set(daemon->conf.conf.postgresql.environment, err);
+    if (status == STATUS_OK) {
+        status = settings_take(daemon, err);
+    }
     if (status != STATUS_OK) {
         return status;
     }
