@@ -198,6 +198,12 @@ static int add_member(struct ctl *ctl, const char *text, bool is_witness, bool r
             "%s is a member already. If its machine is lost, use: member replace %s", node.name,
             node.name);
     }
+    if (tree_child(cluster, "members") != NULL &&
+        tree_child(cluster, "members")->count >= PLAN_NODES_MAX) {
+        return ctl_error(
+            "a cluster has at most %d members; remove one first: member remove NAME",
+            PLAN_NODES_MAX);
+    }
     if (check_address(cluster, &node, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }

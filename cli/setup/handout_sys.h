@@ -23,7 +23,7 @@
 #define HANDOUT_PORT          2223
 #define HANDOUT_CODE_SIZE     20 /* "abcd-efgh-ijkl-mnop" */
 #define HANDOUT_PASSWORD_SIZE 33 /* 160 random bits */
-#define HANDOUT_BYTES_MAX     ((size_t)256 << 10)
+#define HANDOUT_BYTES_MAX     ((size_t)2 << 20)
 
 /* A new code. If the kernel has no random bytes, the process ends. */
 void handout_make_code(char code[HANDOUT_CODE_SIZE]);
