@@ -50,14 +50,6 @@ bool select_role(const char *role)
     return false;
 }
 
-bool select_cluster(int argument_count)
-{
-    if (argument_count == 0) {
-        (void)ctl_error("the name of the cluster is missing");
-    }
-    return argument_count > 0;
-}
-
 int select_ask_cluster(struct ctl *ctl, struct select_arguments *arguments, struct node **cluster)
 {
     const bool has_scope = ctl->settings.scope[0] != '\0';

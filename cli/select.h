@@ -41,9 +41,6 @@ struct select_arguments {
 MUST_CHECK int select_ask_cluster(
     struct ctl *ctl, struct select_arguments *arguments, struct node **cluster);
 
-/* False, with an error, if a command that needs the name of the cluster has no argument. */
-MUST_CHECK bool select_cluster(int argument_count);
-
 /* Says that no member has this name, and which names there are. */
 int select_unknown(const struct node *members, const char *name);
 

@@ -738,6 +738,10 @@ def test_restart_begins_with_replicas_and_waits_until_each_streams(cluster):
 @pytest.mark.parametrize("words, changes", [
     (["restart"], ["n2 /restart", "n3 /restart", "n1 /restart"]),
     (["restart", "n3"], ["n3 /restart"]),
+    (["reload", "n1", "n3"], ["n1 /reload", "n3 /reload"]),
+    (["reinit", "n3"], ["n3 /reinitialize"]),
+    (["flush", "restart"], ["n3 /restart"]),
+    (["flush", "n3", "restart"], ["n3 /restart"]),
 ])
 def test_the_name_of_the_cluster_defaults_to_the_scope(cluster, words, changes):
     for call in ("POST /restart", "POST /reload", "POST /reinitialize", "DELETE /restart"):
