@@ -325,6 +325,26 @@ void check_pgbouncer(struct check *check, const char *host, const char *pool_mod
     }
 }
 
+/* Keepalives find a connection that waits for an answer. While data are not acknowledged the kernel
+ * sends none, and only tcp_user_timeout ends the connection before a quarter of an hour. */
+void check_keepalives(struct check *check, const char *host, const struct here_keepalives *found)
+{
+    const uint64_t longest_seconds = 60;
+
+    if (found->is_on && found->idle_seconds <= longest_seconds && found->user_timeout_ms != 0 &&
+        found->user_timeout_ms <= longest_seconds * 1000) {
+        return;
+    }
+    check_add(
+        check, CHECK_WARNING, "PgBouncer", "",
+        "at %s: without short TCP keepalives, connections to a lost primary keep its pool full for "
+        "minutes",
+        host);
+    check_help(
+        check, "in pgbouncer.ini set tcp_keepalive = 1, tcp_keepidle = 1, tcp_keepintvl = 1, "
+               "tcp_keepcnt = 2 and tcp_user_timeout = 3000");
+}
+
 void check_services(struct check *check, enum here_service pgbaton, enum here_service postgresql)
 {
     if (pgbaton == HERE_SERVICE_DISABLED) {

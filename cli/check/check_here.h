@@ -120,6 +120,16 @@ void check_login(struct check *check, const struct here_login *login);
  * like. If it does not answer, it is NULL, and `why` says why. */
 void check_pgbouncer(struct check *check, const char *host, const char *pool_mode, const char *why);
 
+/* The settings of that PgBouncer. Those that it does not set are 0. */
+struct here_keepalives {
+    bool is_on;
+    uint64_t idle_seconds; /* That of the system, if PgBouncer sets none. */
+    uint64_t user_timeout_ms;
+};
+
+/* Warns if that PgBouncer would keep its connections to a primary that has vanished. */
+void check_keepalives(struct check *check, const char *host, const struct here_keepalives *found);
+
 /* What happens at the next boot. This matters while the daemon runs, too. */
 void check_services(struct check *check, enum here_service pgbaton, enum here_service postgresql);
 

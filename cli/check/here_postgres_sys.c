@@ -24,6 +24,8 @@
 #define LOGIN_MS  3000
 #define PATH_SIZE 1024
 
+#define KEEPALIVE_SECONDS 7200 /* The default of Linux. */
+
 static const char *or_default(const char *text, const char *fallback)
 {
     return text == NULL ? fallback : text;
@@ -147,14 +149,40 @@ void here_ask_databases(
 
 /* --- PgBouncer. --- */
 
-static const char *find_pool_mode(const struct sql_result *result)
+static const char *find_setting(const struct sql_result *result, const char *name)
 {
     for (uint32_t row = 0; row < result->row_count; row++) {
-        if (text_equal(sql_cell(result, row, 0), "pool_mode")) {
+        if (text_equal(sql_cell(result, row, 0), name)) {
             return sql_cell(result, row, 1);
         }
     }
     return NULL;
+}
+
+static uint64_t find_number(const struct sql_result *result, const char *name)
+{
+    return strtoull(or_default(find_setting(result, name), "0"), NULL, 10);
+}
+
+static void look_at_keepalives(
+    const struct sql_result *result, const char *host, struct check *check)
+{
+    struct here_keepalives found = {
+        .is_on = find_number(result, "tcp_keepalive") != 0,
+        .idle_seconds = find_number(result, "tcp_keepidle"),
+        .user_timeout_ms = find_number(result, "tcp_user_timeout"),
+    };
+    char system[32];
+    struct err err;
+
+    if (found.idle_seconds == 0) {
+        found.idle_seconds =
+            file_read("/proc/sys/net/ipv4/tcp_keepalive_time", system, sizeof system, NULL, &err) ==
+                    STATUS_OK
+                ? strtoull(system, NULL, 10)
+                : KEEPALIVE_SECONDS;
+    }
+    check_keepalives(check, host, &found);
 }
 
 static void ask_pgbouncer(const struct conf_pgbouncer *conf, const char *host, struct check *check)
@@ -180,13 +208,16 @@ static void ask_pgbouncer(const struct conf_pgbouncer *conf, const char *host, s
     if (wait_for(pq, SQL_PQ_IDLE, &err) == SQL_FAILURE_NONE) {
         sql_pq_send(pq, "SHOW CONFIG");
         if (wait_for(pq, SQL_PQ_DONE, &err) == SQL_FAILURE_NONE) {
-            pool_mode = find_pool_mode(sql_pq_result(pq));
+            pool_mode = find_setting(sql_pq_result(pq), "pool_mode");
         }
     }
     if (becomes) {
         proc_be_root();
     }
     check_pgbouncer(check, host, pool_mode, err.text);
+    if (pool_mode != NULL) {
+        look_at_keepalives(sql_pq_result(pq), host, check);
+    }
     sql_pq_destroy(pq);
 }
 

@@ -68,7 +68,8 @@ def test_sessions_outlive_a_failover(lab):
     databases = f"[databases]\nproxied = host={client} port={WRITE_PORT} dbname=postgres\n%include {led}"
     login = f"port={pooler.PORT} user={USER} password={PASSWORD}"
     with lab.haproxy(), pooler.pgbouncers(lab), pooler.pgbouncer(lab, "client", folder, databases):
-        assert "takes commands of the daemon" in lab.ctl("check", check=False).stdout
+        said = lab.ctl("check", check=False).stdout
+        assert "takes commands of the daemon" in said and "without short TCP keepalives" in said
         survivor = lab.nodes[lab.replicas()[0]].address
         sessions = [
             lab.connect(f"host={client} dbname=proxied {login}"),

@@ -537,6 +537,25 @@ static void test_a_pgbouncer_must_take_commands(void **state)
     expect(fixture, CHECK_WARNING, "admin access needed");
 }
 
+static void test_a_pgbouncer_must_notice_a_lost_primary(void **state)
+{
+    static const struct here_keepalives slow[] = {
+        {false, 1,    3000},
+        {true,  7200, 3000},
+        {true,  1,    0   }
+    };
+    struct fixture *fixture = *state;
+
+    begin(fixture);
+    check_keepalives(&fixture->check, "/run/pg", &(struct here_keepalives){true, 1, 3000});
+    assert_int_equal(check_worst(&fixture->check), CHECK_OK);
+    for (size_t i = 0; i < ARRAY_SIZE(slow); i++) {
+        begin(fixture);
+        check_keepalives(&fixture->check, "/run/pg", &slow[i]);
+        expect(fixture, CHECK_WARNING, "tcp_user_timeout = 3000");
+    }
+}
+
 static void test_what_years_do_to_databases_has_its_lines(void **state)
 {
     struct fixture *fixture = *state;
@@ -630,6 +649,7 @@ int main(void)
         cmocka_unit_test(test_the_first_database_needs_right_parameters),
         cmocka_unit_test(test_a_login_tells_what_a_failover_would_need),
         cmocka_unit_test(test_a_pgbouncer_must_take_commands),
+        cmocka_unit_test(test_a_pgbouncer_must_notice_a_lost_primary),
         cmocka_unit_test(test_what_years_do_to_databases_has_its_lines),
         cmocka_unit_test(test_programs_that_wait_for_a_restart_are_told),
         cmocka_unit_test(test_services_of_the_next_boot),
