@@ -70,6 +70,15 @@ static void log_problems(const struct problems *problems)
     }
 }
 
+/* Without a password in the settings, replicas find theirs in the user's own file. If
+ * postgresql.pgpass names this very file, it must not be overwritten. */
+static bool is_users_passfile(const struct conf_postgresql *pg)
+{
+    return pg->replication.password == NULL &&
+           (text_ends_with(pg->pgpass, "/.pgpass") ||
+            text_equal(pg->pgpass, or_default(getenv("PGPASSFILE"), "")));
+}
+
 static enum status set_paths(struct local *local, struct err *err)
 {
     struct files *files = &local->files;
@@ -118,7 +127,7 @@ static enum status set_paths(struct local *local, struct err *err)
     (void)snprintf(
         files->spare_lost_dir, sizeof files->spare_lost_dir, "%s/lost",
         or_default(local->conf->raft.data_dir, "."));
-    if (pg->pgpass != NULL && pg->pgpass[0] == '/') {
+    if (pg->pgpass != NULL && pg->pgpass[0] == '/' && !is_users_passfile(pg)) {
         text_init(&passfile, files->passfile_path, sizeof files->passfile_path);
         text_add(&passfile, pg->pgpass);
         status = text_overflowed(&passfile) ? ERR(err, INVALID, "postgresql.pgpass is too long")
@@ -283,6 +292,32 @@ void local_spec(const struct local *local, struct run_spec *spec, uint64_t limit
     run_spec_env(spec, "LC_ALL=C"); /* Their words are parsed. */
 }
 
+/* The file of the daemon, if it has a line for this role. NULL: the client library looks where it
+ * usually does, in ~/.pgpass. */
+static const char *passfile_of(const struct local *local, const struct conf_user *user)
+{
+    const struct conf_user *const users[] = {
+        &local->pg.replication, &local->pg.superuser, &local->pg.rewind_user};
+    const char *name = or_default(user->username, local_superuser(local));
+
+    for (size_t i = 0; i < ARRAY_SIZE(users); i++) {
+        if (users[i]->password != NULL &&
+            text_equal(or_default(users[i]->username, local_superuser(local)), name)) {
+            return local->files.passfile_path;
+        }
+    }
+    return NULL;
+}
+
+/* For the client library an empty variable is none. */
+static void choose_passfile(
+    const struct local *local, struct run_spec *spec, const struct conf_user *user)
+{
+    run_spec_env(
+        spec, "PGPASSFILE=%s",
+        or_default(passfile_of(local, user), or_default(getenv("PGPASSFILE"), "")));
+}
+
 void local_script_spec(const struct local *local, struct run_spec *spec)
 {
     run_spec_init(spec);
@@ -293,7 +328,9 @@ void local_script_spec(const struct local *local, struct run_spec *spec)
         run_spec_env(spec, "USER=%s", spec->user->name);
         run_spec_env(spec, "LOGNAME=%s", spec->user->name);
     }
-    run_spec_env(spec, "PGPASSFILE=%s", local->files.passfile_path);
+    choose_passfile(
+        local, spec,
+        local->pg.superuser.password != NULL ? &local->pg.superuser : &local->pg.replication);
     if (local->pg.krbsrvname != NULL) {
         run_spec_env(spec, "PGKRBSRVNAME=%s", local->pg.krbsrvname);
     }
@@ -312,6 +349,7 @@ void local_spec_login(
 {
     const char *service = local_service(local, user);
 
+    choose_passfile(local, spec, user);
     /* A client library that is older than 16 does not know the variable, and ignores it. */
     if (login_require_auth(user) != NULL) {
         run_spec_env(spec, "PGREQUIREAUTH=%s", login_require_auth(user));
@@ -503,7 +541,7 @@ static void add_upstream(const struct local *local, bool restores, struct text *
     local_conninfo_there(
         local, &local->upstream, &local->pg.replication, or_default(local->pg.database, "postgres"),
         &text);
-    quote_conninfo(&text, "passfile", local->files.passfile_path);
+    quote_conninfo(&text, "passfile", passfile_of(local, &local->pg.replication));
     if (pg_has_require_auth(local->data_version)) {
         quote_conninfo(&text, "require_auth", login_require_auth(&local->pg.replication));
     }

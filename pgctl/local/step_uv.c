@@ -179,7 +179,6 @@ static void on_work_failed(void *owner, enum sql_failure failure, const struct e
     struct local *local = owner;
     const bool waits = local->awaits.work_next != NULL;
 
-    (void)failure;
     local->awaits.work_next = NULL;
     if (waits && local->steps->work_else != NULL) {
         log_warning("could not connect to \"%s\": %s", local->action.upstream.name, err->text);
@@ -188,6 +187,13 @@ static void on_work_failed(void *owner, enum sql_failure failure, const struct e
         waits && local->action.kind == PG_ACTION_PREPARE_STOP && !local->action.upstream.remote) {
         local_fail(
             local, "could not follow \"%.20s\": %s", local->action.upstream.name,
+            watch_words_of_server(err->text));
+    } else if (
+        waits && local->action.kind == PG_ACTION_REWIND &&
+        (failure == SQL_FAILURE_AUTH || failure == SQL_FAILURE_DATABASE)) {
+        /* The source has answered, and every later try gets the same answer. */
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0}, "pg_rewind may not log in: %s",
             watch_words_of_server(err->text));
     } else if (waits) {
         /* There is little room, and the end of the words says what helps: "no encryption". */
