@@ -36,8 +36,8 @@
 #include "pgctl/standby_name.h"
 #include "pgctl/version.h"
 
-#define CONF_BYTES     ((size_t)256 * 1024)
-#define PASSFILE_BYTES 4096
+#define CONF_BYTES     ((size_t)1024 * 1024)
+#define PASSFILE_BYTES 32768
 #define PROGRAM_SIZE   80
 
 /* Sections of the password file. */
