@@ -1104,7 +1104,7 @@ def test_the_state_is_a_text_that_people_can_read(dump):
     assert text.startswith("# What the cluster has decided")
     state = yaml.safe_load(text)
     assert state["config"] == CONFIG and state["primary"] == "n1" and state["epoch"] == 17
-    assert str(state["time"]).startswith("2026-08-01 03:00:00")
+    assert state["time"].startswith("2026-08-01T03:00:00")
     assert state["position"]["lsn"] == "0/9000148"
     assert [member["name"] for member in state["members"]] == ["n1", "n2", "n3"]
     assert state["history"][0]["New Leader"] == "n2"
