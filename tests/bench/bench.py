@@ -22,6 +22,7 @@ sys.path.insert(0, str(HERE.parent / "e2e"))
 os.environ["TZ"] = "UTC"
 time.tzset()
 
+import diverged  # noqa: E402
 import figures  # noqa: E402
 import floor  # noqa: E402
 import lab  # noqa: E402
@@ -32,12 +33,13 @@ import systems  # noqa: E402
 
 OUT = lab.ROOT / "build/bench"
 PAGE = lab.ROOT / "docs/performance.md"
+IDLE = "idle"
 IDLE_SECONDS = 60
 PATRONI_IDLE_SECONDS = 30
 # Seconds for the scenarios of one system; what does not fit is left out.
-BUDGET_PER_RUN = 110
-QUORUM_BUDGET_PER_RUN = 200
-PATRONI_BUDGET = 200
+BUDGET_PER_RUN = 150
+QUORUM_BUDGET_PER_RUN = 260
+PATRONI_BUDGET_PER_RUN = 300
 
 
 def arguments():
@@ -45,15 +47,20 @@ def arguments():
     parser.add_argument("--runs", type=int, default=5, help="of each scenario (default 5)")
     parser.add_argument("--with-patroni", action="store_true",
                         help="the same for Patroni and etcd, which are installed for it")
-    parser.add_argument("--patroni-runs", type=int, default=2, help="(default 2)")
+    parser.add_argument("--with-release", action="store_true",
+                        help=f"the same for {systems.RELEASE}, which is built for it")
+    parser.add_argument("--patroni-runs", type=int, default=3, help="(default 3)")
     parser.add_argument("--only", nargs="+", metavar="SCENARIO", default=[],
-                        choices=[s.name for s in scenarios.SCENARIOS],
+                        choices=[s.name for s in scenarios.SCENARIOS] + [diverged.NAME, IDLE],
                         help="only these, without floor and figures; the page stays as it is")
+    parser.add_argument("--gigabytes", nargs="+", type=float, default=[1.0], metavar="SIZE",
+                        help=f"of the database for the scenario {diverged.NAME} (default 1); "
+                        "the disk needs four times as much")
     parser.add_argument("--systems", nargs="+", choices=list(systems.SYSTEMS), default=None)
     parser.add_argument("--budget", type=int, help="seconds for our scenarios (default "
                         f"{BUDGET_PER_RUN} for each run)")
-    parser.add_argument("--patroni-budget", type=int, default=PATRONI_BUDGET,
-                        help="seconds for the scenarios of each setting of Patroni")
+    parser.add_argument("--patroni-budget", type=int, help="seconds for the scenarios of each "
+                        f"setting of Patroni (default {PATRONI_BUDGET_PER_RUN} for each run)")
     parser.add_argument("--report", action="store_true",
                         help="only write the page anew, from build/bench/results.json")
     return parser.parse_args()
@@ -77,52 +84,63 @@ def guarded(results, name, measure):
         traceback.print_exc()
 
 
-def extras(found, name, with_figures):
+def extras(found, name, only):
     """What is measured on a cluster before anything is done to it."""
-    ours = name == "pgbaton"
+    seconds = PATRONI_IDLE_SECONDS if name.startswith("patroni") else IDLE_SECONDS
 
     def measure(cluster):
-        seconds = IDLE_SECONDS if ours else PATRONI_IDLE_SECONDS
         found["settings"] = cluster.settings_text
-        if not with_figures:
+        if not only or IDLE in only:
+            guarded(found, IDLE, lambda: figures.idle(cluster, seconds))
+        if only:
             return
-        if name == "pgbaton-quorum":  # Here the daemons do most beside the commits.
+        if name.endswith("-quorum"):  # Here the daemons do most beside the commits.
             guarded(found, "commits", lambda: figures.commits(cluster))
             return
-        guarded(found, "idle", lambda: figures.idle(cluster, seconds))
         for request in figures.REQUESTS:
             guarded(found, request, lambda: figures.requests_per_second(cluster, request))
-        if ours:
+        if name == "pgbaton":
             guarded(found, "decisions", lambda: figures.decisions(cluster))
             guarded(found, "fdatasync", lambda: figures.plain_fdatasync(cluster.dir))
 
     return measure
 
 
+def runs_and_budget(name, options):
+    if name.startswith("patroni"):
+        runs = options.patroni_runs
+        return runs, options.patroni_budget or PATRONI_BUDGET_PER_RUN * runs
+    if name.endswith("-quorum"):
+        runs = options.runs if options.only else min(options.runs, 3)
+        return runs, options.budget or QUORUM_BUDGET_PER_RUN * runs
+    return options.runs, options.budget or BUDGET_PER_RUN * options.runs
+
+
+def sizes(options):
+    return options.gigabytes if not options.only or diverged.NAME in options.only else []
+
+
 def run_system(name, options, results):
     title, make = systems.SYSTEMS[name]
-    ours = name == "pgbaton"
     found = {"title": title}
     results["systems"][name] = found
     print(f"{title}:", flush=True)
     chosen = [s for s in scenarios.SCENARIOS if not options.only or s.name in options.only]
-    if name == "pgbaton-quorum":
-        runs = options.runs if options.only else min(options.runs, 3)
-        budget = options.budget or QUORUM_BUDGET_PER_RUN * runs
-        chosen = [s for s in chosen if options.only or s.load or s.lease]
-    elif ours:
-        runs, budget = options.runs, options.budget or BUDGET_PER_RUN * options.runs
-    else:
-        runs, budget = options.patroni_runs, options.patroni_budget
+    runs, budget = runs_and_budget(name, options)
     rounds = scenarios.Rounds(make, chosen, runs, budget, OUT / "logs" / name)
     found["scenarios"] = rounds.results
-    before = extras(found, name, with_figures=not options.only)
     try:
-        rounds.run(before)
+        if options.only != [diverged.NAME]:
+            rounds.run(extras(found, name, options.only))
     except Exception as error:  # No cluster at all. The others are measured none the less.
         found["error"] = f"{type(error).__name__}: {error}"
         print(f"  FAILED: {error}", flush=True)
         traceback.print_exc()
+    for size in sizes(options):
+        guarded(
+            found, report.diverged_key(size),
+            lambda: diverged.measure(make, size, min(runs, 3), OUT / "logs" / name),
+        )
     save(results)
 
 
@@ -135,6 +153,9 @@ def install_patroni():
 
 def failures(results):
     """(system, scenario, error) of all that went wrong."""
+    for figure, value in results.items():
+        if isinstance(value, dict) and "error" in value:
+            yield "PostgreSQL alone", figure, value["error"]
     for name, system in results["systems"].items():
         if "error" in system:
             yield name, "the cluster", system["error"]
@@ -161,15 +182,21 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     if options.with_patroni:
         install_patroni()
-    wanted = options.systems or [
-        name for name in systems.SYSTEMS if options.with_patroni or name.startswith("pgbaton")
-    ]
+    asked = {"pgbaton": True, "release": options.with_release, "patroni": options.with_patroni}
+    wanted = options.systems or [name for name in systems.SYSTEMS if asked[name.split("-")[0]]]
     shutil.rmtree(OUT / "logs", ignore_errors=True)
     begun = time.monotonic()
     results = {"machine": machine.describe(), "systems": {}}
     if not options.only:
         print("floor:", flush=True)
         guarded(results, "floor", lambda: floor.measure(min(options.runs, 3)))
+    results["sizes"] = sizes(options)
+    for size in sizes(options):
+        print("by hand:", flush=True)
+        guarded(
+            results, report.diverged_key(size),
+            lambda: diverged.measure_by_hand(size, min(options.runs, 3)),
+        )
     for name in wanted:
         run_system(name, options, results)
     results["took"] = time.monotonic() - begun
@@ -177,7 +204,7 @@ def main():
     save(results)
     if not options.only and not options.systems:
         publish(results)
-    print(report.gap_table(results))
+    print(report.summary(results))
     print(f"{len(results['failures'])} failures, {results['took']:.0f} s; {OUT}/results.json")
     return 1 if results["failures"] else 0
 

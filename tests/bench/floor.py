@@ -19,7 +19,7 @@ import lab
 
 PORTS = (25431, 25432)
 LOAD_SECONDS = 2.0
-DEADLINE = 60
+DEADLINE = 900  # A copy of 10 GB takes minutes.
 CLIENTS = 4
 SETTINGS = (
     "max_connections=200", "shared_buffers=16MB", "wal_log_hints=on",
@@ -143,6 +143,13 @@ def crash(server, under_load):
     return time.monotonic() - begun
 
 
+def make_primary(server):
+    run("initdb", "-D", str(server.directory), "-U", "postgres", "-E", "UTF8", "-k", "-A", "trust",
+        "--no-sync")
+    server.start()
+    server.wait_until("SELECT NOT pg_is_in_recovery()")
+
+
 def clone(primary, directory, port):
     """A standby of `primary` that streams."""
     run(
@@ -186,10 +193,7 @@ def measure(runs):
     standby = None
     lab.own_by_postgres(root)
     try:
-        run("initdb", "-D", str(primary.directory), "-U", "postgres", "-E", "UTF8", "-k", "-A",
-            "trust", "--no-sync")
-        primary.start()
-        primary.wait_until("SELECT NOT pg_is_in_recovery()")
+        make_primary(primary)
         for number in range(runs):
             for name, under_load in (("idle", False), ("load", True)):
                 found.setdefault("crash_" + name, []).append(crash(primary, under_load))

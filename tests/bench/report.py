@@ -59,7 +59,7 @@ def floor_of(results, name, scenario):
     if not parts or not all(parts):
         return "-"
     own = seconds(sum(statistics.median(part) for part in parts))
-    return f"ttl + {own}" if BY_NAME[scenario].lease and name != "pgbaton-quorum" else own
+    return f"ttl + {own}" if BY_NAME[scenario].lease and not name.endswith("-quorum") else own
 
 
 def counted(runs):
@@ -98,6 +98,19 @@ def idle_cost(system, key, unit, digits):
     return f"{max(sums) / unit:.{digits}f}" if sums else "-"
 
 
+def diverged_key(gigabytes):
+    return f"diverged, {gigabytes:g} GB"
+
+
+def diverged_row(results, gigabytes):
+    key = diverged_key(gigabytes)
+    by_hand = median_and_range(has(results, key) or [])
+    return [
+        f"until a diverged primary of {gigabytes:g} GB streams again; by hand {by_hand}",
+        *(median_and_range(has(system, key) or []) for system in results["systems"].values()),
+    ]
+
+
 def summary(results):
     """All systems side by side."""
     systems = list(results["systems"].values())
@@ -111,6 +124,13 @@ def summary(results):
     def every_run(system):
         return [run for scenario in TITLES for run in runs(system, scenario)]
 
+    def sessions(scenario):
+        def count(system):
+            fine = runs(system, scenario)
+            return f"{sum(run['session_lost'] for run in fine)} of {len(fine)}" if fine else "-"
+
+        return [f"{TITLES[scenario]}: sessions lost", *map(count, systems)]
+
     def checks(system):
         figure = has(system, "GET /primary")
         return f"{figure['per_second']:,.0f}" if figure else "-"
@@ -118,14 +138,18 @@ def summary(results):
     rows = [times(title, name, lambda run: run["gap"]["haproxy"]) for name, title in TITLES.items()]
     rows += [
         times("link cut, with a multi-host string", "link", lambda run: run["gap"]["multi"]),
+        times("from the return of all links to a write", "outage", lambda run: run["after_heal"]),
+        *(sessions(scenario.name) for scenario in scenarios.SCENARIOS if scenario.lasts),
         times("until a lost node streams again", "node", lambda run: run["whole"]),
+        *(diverged_row(results, size) for size in results.get("sizes", [])),
         ["most rows lost", *(max((r["lost"] for r in every_run(s)), default="-") for s in systems)],
         ["runs of each fault", *(max(len(runs(s, name)) for name in TITLES) for s in systems)],
         ["idle: memory of a node, MB", *(idle_cost(s, "rss", 1e6, 0) for s in systems)],
-        ["idle: % of a core", *(idle_cost(s, "cpu_percent", 1, 1) for s in systems)],
+        ["idle: % of a core", *(idle_cost(s, "cpu_percent", 1, 2) for s in systems)],
         ["`GET /primary` a second", *map(checks, systems)],
     ]
-    return table(["", *(system["title"] for system in systems)], rows)
+    measured = [row for row in rows if set(row[1:]) != {"-"}]
+    return table(["", *(system["title"] for system in systems)], measured)
 
 
 def steps_table(runs):
@@ -147,7 +171,7 @@ def breakdowns(system, mode=""):
     parts = []
     for scenario, runs in system.get("scenarios", {}).items():
         fine = good(runs)
-        if fine and not BY_NAME[scenario].unnoticed:
+        if fine and not BY_NAME[scenario].unnoticed and not BY_NAME[scenario].lasts:
             parts += [f"### {TITLES[scenario]}{mode}\n", steps_table(fine)]
     return "\n".join(parts)
 

@@ -2,12 +2,15 @@
 
 import collections
 import contextlib
+import itertools
 import pathlib
 import random
 import signal
 import sys
 import time
 import traceback
+
+import psycopg2
 
 import breakdown
 import lab
@@ -18,6 +21,7 @@ WARM_UP_SECONDS = 2.0  # Of load before the fault.
 QUIET_SECONDS = 3.0  # After a fault that clients must not notice.
 POLL_SECONDS = 0.02
 ROUND_SECONDS = lab.TTL / 10
+OUTAGE_SECONDS = 5
 GAP_DEADLINE = 90
 WHOLE_DEADLINE = 90
 
@@ -26,10 +30,11 @@ MULTI_HOST_OPTIONS = ("target_session_attrs=read-write connect_timeout=2 tcp_use
                       " keepalives_idle=1 keepalives_interval=1 keepalives_count=2")
 
 # `heal` lets the old node in again; `lease`: the old primary's has to run out first;
-# `unnoticed`: clients must not notice anything; `before` runs after the checkpoint.
+# `unnoticed`: clients must not notice anything; `before` runs after the checkpoint;
+# `lasts`: the fault is healed after this many seconds, whether clients write or not.
 Scenario = collections.namedtuple(
-    "Scenario", "name title fault load heal floor lease unnoticed before",
-    defaults=(False, None, (), False, False, None),
+    "Scenario", "name title fault load heal floor lease unnoticed before lasts",
+    defaults=(False, None, (), False, False, None, 0),
 )
 
 
@@ -74,6 +79,21 @@ def mend_link(cluster, _):
     cluster.net.heal()
 
 
+def cut_all_links(cluster, _):
+    """Clients still reach the nodes. Otherwise the figure would be that of their own TCP timers."""
+    for name, other in itertools.permutations(cluster.nodes, 2):
+        cluster.net.cut_in(name, other)
+
+
+def stop_replicas(cluster, old):
+    for name in cluster.nodes.keys() - {old}:
+        cluster.stop_daemon(name)
+
+
+def start_all(cluster, _):
+    cluster.start()
+
+
 # `floor` names what PostgreSQL itself has to do meanwhile, see floor.py.
 SCENARIOS = [
     Scenario("switchover", "switchover, idle", switch_over, floor=("stop_idle", "promote_idle")),
@@ -101,6 +121,14 @@ SCENARIOS = [
     Scenario(
         "daemon_kill", "daemon of the primary killed -9 and restarted", restart_killed_daemon,
         unnoticed=True,
+    ),
+    Scenario(
+        "outage", f"all links down for {OUTAGE_SECONDS} s", cut_all_links, heal=mend_link,
+        lasts=OUTAGE_SECONDS,
+    ),
+    Scenario(
+        "replicas_stop", "both replicas stopped in order", stop_replicas, heal=start_all,
+        lasts=2 * lab.TTL,
     ),
 ]
 
@@ -130,6 +158,11 @@ class Client:
 
     def has_written(self):
         return any(outcome == "ok" for _, _, outcome, _ in self.writes())
+
+    def first_write_after(self, moment):
+        """When that was acknowledged; None if there is none yet."""
+        times = (answered for _, answered, outcome, _ in self.writes() if outcome == "ok")
+        return next((answered for answered in times if answered > moment), None)
 
     def has_recovered(self, moment):
         """Was the client interrupted after `moment`, and does it write again?"""
@@ -161,12 +194,12 @@ def clients(cluster, run):
     }
 
 
-def wait_for(condition, deadline, what):
+def wait_for(condition, deadline, what, poll_seconds=POLL_SECONDS):
     end = time.monotonic() + deadline
     while not condition():
         if time.monotonic() > end:
             raise TimeoutError(f"not within {deadline} s: {what}")
-        time.sleep(POLL_SECONDS)
+        time.sleep(poll_seconds)
 
 
 def watch(cluster, scenario, old, writers, moment):
@@ -199,10 +232,32 @@ def watch(cluster, scenario, old, writers, moment):
         time.sleep(POLL_SECONDS)
 
 
+def sit_out(cluster, scenario, old, writers):
+    """As watch(), for a fault that ends by the clock."""
+    time.sleep(scenario.lasts)
+    scenario.heal(cluster, old)
+    let_in = lab.now()
+    wait_for(
+        lambda: all(writer.first_write_after(let_in) for writer in writers.values()), GAP_DEADLINE,
+        "writes after the fault",
+    )
+    wait_for(cluster.is_whole, WHOLE_DEADLINE, "all nodes stream")
+    return lab.now(), let_in
+
+
+def is_alive(session):
+    try:
+        session.cursor().execute("SELECT")
+    except psycopg2.Error:
+        return False
+    return True
+
+
 def measure(cluster, scenario, number, log_folder):
     """One run; the cluster is healthy and HAProxy runs. Seconds, but for the steps (ms)."""
     if scenario.lease:
         cluster.settle()
+    cluster.wait_until_ready()
     cluster.checkpoint()
     old = cluster.wait_for_primary()
     if scenario.before:
@@ -222,12 +277,23 @@ def measure(cluster, scenario, number, log_folder):
             time.sleep(random.uniform(0, ROUND_SECONDS))
         logs = breakdown.Logs(cluster)
         stack.callback(logs.keep, log_folder)
+        if scenario.lasts:
+            session = stack.enter_context(contextlib.closing(cluster.connect(old)))
         moment, wall = lab.now(), time.time()
         scenario.fault(cluster, old)
-        whole, let_in = watch(cluster, scenario, old, writers, moment)
+        if scenario.lasts:
+            whole, let_in = sit_out(cluster, scenario, old, writers)
+            more = {
+                "session_lost": not is_alive(session),
+                "after_heal": writers["each"].first_write_after(let_in) - let_in,
+            }
+        else:
+            whole, let_in = watch(cluster, scenario, old, writers, moment)
+            more = {}
     gaps = {name: writer.gap(moment) for name, writer in writers.items()}
     first_write = (gaps["each"][1] - moment) * 1000
     return {
+        **more,
         "old": old,
         "new": cluster.wait_for_primary(),
         "gap": {name: seconds for name, (seconds, _) in gaps.items()},
@@ -272,8 +338,12 @@ def describe(result):
     if "error" in result:
         return "FAILED: " + result["error"]
     gaps = ", ".join(f"{name} {seconds:.3f}" for name, seconds in result["gap"].items())
+    healed = ""
+    if "after_heal" in result:
+        session = "lost" if result["session_lost"] else "kept"
+        healed = f"writes {result['after_heal']:.2f} s after the fault; session {session}; "
     return (
-        f"gap {gaps} s; all stream after {result['whole']:.2f} s; lost {result['lost']}; "
+        f"gap {gaps} s; {healed}all stream after {result['whole']:.2f} s; lost {result['lost']}; "
         f"{result['old']} -> {result['new']}"
     )
 
@@ -295,7 +365,7 @@ class Rounds:
         """The results; `extras(cluster)` is called first, before HAProxy begins to ask."""
         ends = time.monotonic() + self.budget
         first = True
-        while self.work and (first or time.monotonic() < ends):
+        while first or (self.work and time.monotonic() < ends):
             with fresh(self.make) as cluster:
                 if first:
                     extras(cluster)

@@ -24,11 +24,15 @@ AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups
 
 
 class BatonLab(lab.Lab):
-    """Three nodes under pgbaton with the shipped settings (ttl 2)."""
+    """Three nodes under pgbaton with ttl 2 and asynchronous replication."""
 
     programs = ("pgbaton", "pgbaton-guard")
-    settings_text = "ttl 2 (shipped settings)"
+    settings_text = "ttl 2"
     environment = {}  # That of the tests fills all memory that a daemon or PostgreSQL allocates.
+    dcs = {"synchronous_mode": "off"}
+
+    def __init__(self, daemon=(str(lab.BUILD / "pgbaton"),)):
+        super().__init__(dcs={**self.dcs, "ttl": int(lab.TTL)}, daemon=daemon)
 
     def is_whole(self):
         """Does every other node stream from the primary, as the primary's PostgreSQL sees it?"""
@@ -42,6 +46,10 @@ class BatonLab(lab.Lab):
         """So that every run begins with nothing to write and nothing to replay."""
         self.sql(self.wait_for_primary(), "CHECKPOINT")
 
+    def wait_until_ready(self):
+        """Before each fault: any replica may take over."""
+        self.wait_until_healthy()
+
     def settle(self):
         """Before a node is lost: waits until the cluster is as it is most of the time."""
 
@@ -50,9 +58,10 @@ class QuorumLab(BatonLab):
     """The same with synchronous commits, so that a proof replaces the wait for the lease."""
 
     settings_text = "ttl 2, synchronous_mode quorum"
+    dcs = {"synchronous_mode": "quorum"}
 
-    def __init__(self):
-        super().__init__(dcs={"synchronous_mode": "quorum"})
+    def wait_until_ready(self):
+        self.wait_until_synchronous()
 
     def settle(self):
         time.sleep(STEADY_SECONDS)
@@ -169,11 +178,23 @@ PATRONI_FASTEST = {
     "maximum_lag_on_failover": 1048576,
     "master_start_timeout": 0,
 }
+RELEASE = (lab.ROOT / "tests/releases/list.txt").read_text().split()[-1]
+
+
+def release_daemon():
+    """The daemon of the last release, optimised as ours is."""
+    script = lab.ROOT / "tests/build-old.sh"
+    path = subprocess.check_output([script, "--release", RELEASE], text=True).strip()
+    assert path, f"{RELEASE} could not be built"
+    return (path,)
+
 
 # name -> (title, how to make one)
 SYSTEMS = {
     "pgbaton": ("pgbaton", BatonLab),
     "pgbaton-quorum": ("pgbaton, quorum", QuorumLab),
+    "release": (RELEASE, lambda: BatonLab(release_daemon())),
+    "release-quorum": (f"{RELEASE}, quorum", lambda: QuorumLab(release_daemon())),
     "patroni": ("Patroni, defaults", lambda: PatroniLab(PATRONI_DEFAULT)),
     "patroni-fastest": ("Patroni, fastest", lambda: PatroniLab(PATRONI_FASTEST)),
 }
