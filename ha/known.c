@@ -6,6 +6,8 @@
 #include "base/time.h"
 #include "ha/ha_impl.h"
 
+#define TWO_STATUSES_MS 2500
+
 /* A primary_start_timeout of 0 says that nothing is started again in place, not that nobody may
  * be promoted. */
 #define PREPARE_LEAST_MS 10000
@@ -174,6 +176,25 @@ bool ha_is_voter(const struct ha *ha, uint64_t node)
     return false;
 }
 
+uint32_t ha_count_voters(const struct ha *ha)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        count += ha->raft.members[i].voter ? 1 : 0;
+    }
+    return count;
+}
+
+bool ha_is_connected(const struct ha *ha, uint64_t node)
+{
+    const struct ha_peer *peer = ha_peer(ha, node);
+
+    return node == ha->self ||
+           (ha_fresh_status(ha, node) != NULL && ha_silent_ms(ha, node) < TWO_STATUSES_MS &&
+            peer->down_ms < peer->heard_ms);
+}
+
 bool ha_is_witness(const struct ha *ha, uint64_t node)
 {
     const struct cluster_member *member = cluster_find(&ha->cluster, node);
@@ -197,7 +218,7 @@ bool ha_is_moving(const struct ha *ha)
  * and said nothing yet gets no vote before it does (upkeep.c). What is in use goes on, even if a
  * member has gone back to an older version: it does not understand the state either way.
  */
-static bool all_have_level(const struct ha *ha, uint32_t needed)
+bool leader_all_have_level(const struct ha *ha, uint32_t needed)
 {
     const bool is_in_use = needed <= cluster_level_in_use(&ha->cluster);
 
@@ -214,12 +235,12 @@ static bool all_have_level(const struct ha *ha, uint32_t needed)
 
 bool leader_all_know(const struct ha *ha, enum command_kind kind)
 {
-    return all_have_level(ha, command_level(kind));
+    return leader_all_have_level(ha, command_level(kind));
 }
 
 bool leader_all_know_standby(const struct ha *ha)
 {
-    return all_have_level(ha, CLUSTER_LEVEL_STANDBY);
+    return leader_all_have_level(ha, CLUSTER_LEVEL_STANDBY);
 }
 
 bool ha_is_changing_kind(const struct ha *ha)
