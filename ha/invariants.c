@@ -198,8 +198,8 @@ static void check_proposal(const struct ha *ha, const struct command *command)
 static void check_update(const struct ha *ha)
 {
     const struct ha_update *update = ha->update;
-    const bool changes_members =
-        update->add_learner != 0 || update->promote_voter != 0 || update->remove_member != 0;
+    const bool changes_members = update->add_learner != 0 || update->promote_voter != 0 ||
+                                 update->demote_voter != 0 || update->remove_member != 0;
 
     ASSERT(update->message_count <= HA_MESSAGES_MAX && update->reply_count <= HA_REPLIES_MAX);
     ASSERT(update->proposal_count <= HA_PROPOSALS_MAX);

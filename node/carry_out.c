@@ -127,7 +127,8 @@ static void move_log(struct engine *engine)
     for (uint32_t i = 0; i < update->proposal_count && !engine->has_ended; i++) {
         propose(engine, &update->proposals[i]);
     }
-    if (update->add_learner != 0 || update->promote_voter != 0 || update->remove_member != 0) {
+    if (update->add_learner != 0 || update->promote_voter != 0 || update->demote_voter != 0 ||
+        update->remove_member != 0) {
         ENGINE_TELL(engine, changes_members, update->promote_voter);
     }
     change_raft(engine, RAFT_EVENT_TRANSFER, update->transfer_to);
@@ -135,6 +136,7 @@ static void move_log(struct engine *engine)
         add_learner(engine, update->add_learner);
     }
     change_raft(engine, RAFT_EVENT_PROMOTE, update->promote_voter);
+    change_raft(engine, RAFT_EVENT_DEMOTE, update->demote_voter);
     change_raft(engine, RAFT_EVENT_REMOVE, update->remove_member);
 }
 

@@ -165,11 +165,27 @@ static bool may_return(const struct ha *ha, uint64_t node)
            node == ha->cluster.last.node;
 }
 
+/* One that the member table does not have would be a voter that nobody sees. One that leaves may
+ * have been released, and would take the majority with it. */
+static bool may_get_vote(struct ha *ha, const struct ha_raft_member *member)
+{
+    const struct ha_status *status = ha_fresh_status(ha, member->id);
+
+    return !member->voter && member->caught_up && status != NULL && !status->novote &&
+           !status->leaving && ha_is_connected(ha, member->id) &&
+           cluster_find(&ha->cluster, member->id) != NULL &&
+           !admission_is_too_old(ha, member->id, status->member.level);
+}
+
 static void keep_membership(struct ha *ha)
 {
     const bool is_free = may_change_members(ha);
 
-    if (!ha->raft.membership_settled ||
+    if (!ha->raft.membership_settled) {
+        return;
+    }
+    release_tick(ha, is_free);
+    if (ha->update->demote_voter != 0 ||
         time_since(ha->now_ms, ha->upkeep.membership_ms) < MEMBERSHIP_EVERY_MS) {
         return;
     }
@@ -191,12 +207,7 @@ static void keep_membership(struct ha *ha)
         return;
     }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
-
-        /* One that the member table does not have would be a voter that nobody sees. */
-        if (!ha->raft.members[i].voter && ha->raft.members[i].caught_up && status != NULL &&
-            !status->novote && cluster_find(&ha->cluster, ha->raft.members[i].id) != NULL &&
-            !admission_is_too_old(ha, ha->raft.members[i].id, status->member.level)) {
+        if (may_get_vote(ha, &ha->raft.members[i])) {
             ha->update->promote_voter = ha->raft.members[i].id;
             ha->upkeep.membership_ms = ha->now_ms;
             ha_note(
@@ -368,6 +379,14 @@ static void keep_position(struct ha *ha)
     }
 }
 
+/* A primary that leaves would soon hand the leadership back. But it needs its majority until its
+ * PostgreSQL has stopped, and only as the leader it can keep one if others leave too. */
+static bool is_about_to_go(const struct ha *ha, const struct ha_status *primary)
+{
+    return primary->leaving && (primary->stopped.epoch == ha->cluster.epoch ||
+                                !(ha->leaving || release_is_awaited(ha)));
+}
+
 /* The leader holds the lease: fewer nodes that matter at a time. */
 static void keep_leadership(struct ha *ha)
 {
@@ -378,10 +397,10 @@ static void keep_leadership(struct ha *ha)
      * may lead because the primary is lost, and while it waits for that one nothing is decided. */
     if ((ha->cluster.phase != CLUSTER_SERVING && !ha->leaving) || primary == ha->self ||
         status == NULL || !ha_is_voter(ha, primary) || !status->position_checked ||
-        status->leaving || ha->rounds.seen_ms <= ha->led_since_ms ||
+        is_about_to_go(ha, status) || ha->rounds.seen_ms <= ha->led_since_ms ||
         rounds_silent_ms(ha) >= ha_ttl(ha) / 4 || stall_holds_grantee(ha) ||
         time_since(ha->now_ms, ha->upkeep.transfer_ms) <
-            (ha->leaving ? TRANSFER_LEAVING_MS : TRANSFER_EVERY_MS)) {
+            (ha->leaving || release_is_awaited(ha) ? TRANSFER_LEAVING_MS : TRANSFER_EVERY_MS)) {
         return;
     }
     ASSERT(primary != 0 && ha->update->transfer_to == 0);

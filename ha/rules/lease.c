@@ -173,6 +173,13 @@ void lease_holder_send(
     };
 }
 
+void lease_holder_hurry(struct lease_holder *holder)
+{
+    const struct lease_flight *newest = &holder->flights[holder->number % LEASE_ROUNDS_MAX];
+
+    holder->next_send_ms = u64_min(holder->next_send_ms, newest->sent_ms + LEASE_HURRY_MS);
+}
+
 static bool has_answered(const struct lease_flight *flight, uint64_t node)
 {
     for (uint32_t i = 0; i < flight->count; i++) {

@@ -133,4 +133,8 @@ bool lease_holder_runs(const struct lease_holder *holder, uint64_t now_ms);
 /* Rule 25: a majority of `members` has answered a round that reaches as far as the lease does. */
 bool lease_holder_stands(const struct lease_holder *holder, const struct lease_members *members);
 
+/* The next round does not wait for its tenth of a long ttl, but only for this long. */
+#define LEASE_HURRY_MS 250
+void lease_holder_hurry(struct lease_holder *holder);
+
 #endif

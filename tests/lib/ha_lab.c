@@ -536,7 +536,7 @@ static bool may_lead(const struct lab *lab, uint64_t id)
 {
     const struct lab_node *node = &lab->nodes[id - 1];
 
-    return node->up && !node->deaf && has_majority(lab, id);
+    return node->up && !node->deaf && !node->is_learner && has_majority(lab, id);
 }
 
 static void elect(struct lab *lab)
@@ -696,6 +696,9 @@ static void take_update(struct lab *lab, struct lab_node *node)
     }
     if (update->promote_voter != 0) {
         lab_node(lab, update->promote_voter)->is_learner = false;
+    }
+    if (update->demote_voter != 0) {
+        lab_node(lab, update->demote_voter)->is_learner = true;
     }
     lab->visitor_joined |= update->add_learner != 0 && update->add_learner == lab->visitor.id;
     propose_all(lab, node);

@@ -1,0 +1,141 @@
+/*
+ * How the daemon ends in order: PostgreSQL stops, another node takes over what this one has, and
+ * the primary releases it.
+ */
+#include "ha/leave.h"
+
+#include "base/number.h"
+#include "base/time.h"
+#include "ha/member/member.h"
+
+#define PATIENCE_MS 20000
+#define LEADER_MS   2000
+#define HANDOVER_MS 3000 /* PostgreSQL is stopped, and nobody takes over. */
+#define RELEASE_MS  5000
+
+static bool has_handed_over(const struct ha *ha)
+{
+    return !ha_is_granted(ha) || ha->cluster.last.standby;
+}
+
+static bool takes_too_long(const struct ha *ha)
+{
+    const bool is_prepared = ha->action.kind == PG_ACTION_PREPARE_STOP || hold_is_asked(ha);
+
+    return time_since(ha->now_ms, ha->leaving_ms) >
+           PATIENCE_MS + (is_prepared ? HA_PREPARE_STOP_MS : 0);
+}
+
+/* True if this node and the voters that it hears are a majority, and it is not the only one. A
+ * daemon that has just started hears a leader before it has got any status. */
+static bool hears_other_voters(const struct ha *ha)
+{
+    uint32_t heard = 0;
+    bool hears_another = false;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_raft_member *member = &ha->raft.members[i];
+
+        if (member->voter && ha_is_connected(ha, member->id)) {
+            heard++;
+            hears_another = hears_another || member->id != ha->self;
+        }
+    }
+    return (hears_another && heard * 2 > ha_count_voters(ha)) ||
+           (ha->raft.leader_id != 0 && ha->raft.leader_id != ha->self);
+}
+
+/* Leadership is worth a moment: without a leader nothing is decided for an election time. */
+static bool leads_others(const struct ha *ha)
+{
+    return ha->raft.leader && ha_count_voters(ha) > 1 &&
+           time_since(ha->now_ms, u64_max(ha->leaving_ms, ha->facts.stopped_since_ms)) < LEADER_MS;
+}
+
+/* True if the daemon has done all that it has to do for its PostgreSQL. */
+static bool wind_down(struct ha *ha)
+{
+    const bool handed_over = has_handed_over(ha);
+    const bool too_long = takes_too_long(ha);
+
+    if (ha->settings.witness || !ha->facts_known) {
+        return true;
+    }
+    if (ha->action.kind != PG_ACTION_NONE && !too_long) {
+        return false;
+    }
+    if (pause_stands(ha)) { /* PostgreSQL goes on without us. */
+        return handed_over || ha->facts.run != PG_RUN_UP || pause_is_free(ha) || too_long;
+    }
+    if (ha->facts.run == PG_RUN_STOPPED) {
+        return ha->raft.member_count <= 1 ||
+               time_since(ha->now_ms, ha->facts.stopped_since_ms) >= HANDOVER_MS ||
+               ((handed_over || ha->cluster.phase == CLUSTER_NONE) && !leads_others(ha) &&
+                ha->hold.since_ms == 0); /* Clients of this node wait for the next primary. */
+    }
+    if ((handed_over || too_long) && ha->action.kind != PG_ACTION_STOP) {
+        if (!handed_over && ha->cluster.phase == CLUSTER_GRANTED) {
+            postgres_give_up_grant(ha, ha->cluster.epoch, "its daemon is being stopped");
+        }
+        action_start(
+            ha, (struct pg_action){.kind = PG_ACTION_STOP, .stop = PG_STOP_FAST},
+            "the daemon is being stopped");
+    }
+    return false;
+}
+
+/* True if another node serves, or is about to. A learner asks too, because it may be getting its
+ * vote at this moment. In a pause the primary needs no majority. */
+static bool may_be_released(const struct ha *ha)
+{
+    const struct ha_status *leader = ha_fresh_status(ha, ha->raft.leader_id);
+    const bool nobody_can = ha->cluster.phase == CLUSTER_REVOKED && leader != NULL &&
+                            leader->no_grant_reason[0] != '\0';
+
+    return ha->raft.member && ha->cluster.phase != CLUSTER_NONE && !nobody_can &&
+           !pause_stands(ha) && leader_all_have_level(ha, CLUSTER_LEVEL_LEAVE) &&
+           hears_other_voters(ha);
+}
+
+/* A node that takes over needs this vote until it serves, so that time does not count. */
+static bool waits_in_vain(const struct ha *ha)
+{
+    const uint64_t since_ms = u64_max(ha->leave.asked_ms, ha->log.phase_since_ms);
+
+    return time_since(ha->now_ms, ha->leave.asked_ms) >= PATIENCE_MS ||
+           (ha->cluster.phase != CLUSTER_GRANTED && time_since(ha->now_ms, since_ms) >= RELEASE_MS);
+}
+
+void leave_plan(struct ha *ha)
+{
+    struct ha_leave *leave = &ha->leave;
+
+    if (!wind_down(ha)) {
+        *leave = (struct ha_leave){.asked_ms = 0};
+        return;
+    }
+    leave->asked_ms = leave->asked_ms == 0 ? ha->now_ms : leave->asked_ms;
+    if (leave->is_released) {
+        /* Its next daemon is to know whether it has a vote. */
+        ha->update->left = ha->log.durable_index >= ha->log.appended_index || waits_in_vain(ha);
+    } else if (!may_be_released(ha)) {
+        ha->update->left = true;
+    } else if (waits_in_vain(ha)) {
+        ha_note(
+            ha, HA_NOTE_LEAVING, ha->cluster.epoch, ha->self,
+            "no primary has released this node in time, so it keeps its vote while it is down");
+        ha->update->left = true;
+    }
+}
+
+void leave_take_release(struct ha *ha, const struct ha_message *message)
+{
+    if (ha->leave.asked_ms == 0 || ha->leave.is_released ||
+        message->round.start_id != ha->settings.start_id) {
+        return;
+    }
+    ha->leave.is_released = true;
+    ha_note(
+        ha, HA_NOTE_LEAVING, ha->cluster.epoch, message->from,
+        "\"%s\" has a majority without this node", ha_name(ha, message->from));
+}
