@@ -435,6 +435,7 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     hold_tick(ha);
     postgres_tick(ha);
     stall_tick(ha);
+    cause_tick(ha);
     status_tick(ha); /* Before the leader looks: its own status is one of those it counts. */
     if (ha->raft.leader) {
         leader_tick(ha);

@@ -9,6 +9,7 @@
 #include "ha/leave.h"
 #include "ha/member/suspension.h"
 #include "ha/outage.h"
+#include "ha/report/cause.h"
 #include "ha/report/view.h"
 #include "ha/rules/choose.h"
 #include "ha/rules/flaws.h"
@@ -80,13 +81,14 @@ struct ha_ask {
 
 /* Whether this replica gets WAL; see supply.c. */
 struct ha_supply {
-    uint64_t lsn;         /* Where its WAL ended at the last look. */
-    uint64_t hungry_ms;   /* Since when it lacks WAL and gets none; 0: it gets all. */
-    struct turn turn;     /* Of such clones. */
-    uint64_t clone_epoch; /* In this epoch it is being cloned for this reason; 0: it is not. */
-    bool is_copied;       /* The copy is there. It still has to start. */
-    uint32_t copy_count;  /* Clones for whatever reason since it last streamed, ... */
-    uint64_t copied_ms;   /* ... when the last one ended, and whose primary was copied. */
+    uint64_t lsn;          /* Where its WAL ended at the last look. */
+    uint64_t hungry_ms;    /* Since when it lacks WAL and gets none; 0: it gets all. */
+    uint64_t fed_start_id; /* The newest server that has got WAL, or has lacked none in a stream. */
+    struct turn turn;      /* Of such clones. */
+    uint64_t clone_epoch;  /* In this epoch it is being cloned for this reason; 0: it is not. */
+    bool is_copied;        /* The copy is there. It still has to start. */
+    uint32_t copy_count;   /* Clones for whatever reason since it last streamed, ... */
+    uint64_t copied_ms;    /* ... when the last one ended, and whose primary was copied. */
     uint64_t copied_epoch;
 };
 
@@ -366,6 +368,7 @@ struct ha {
     bool was_primary; /* Of the status; to start it as a standby does not change this. */
     struct ha_supply supply;
     struct ha_damage damage;
+    struct ha_cause cause;
     struct ha_stall replay_stall;
     struct ha_stall log_stall;
     struct ha_stall grantee_stall;
@@ -474,6 +477,9 @@ uint64_t ha_told_lsn(const struct ha *ha, uint64_t node, uint64_t epoch);
 uint64_t ha_flushed_lsn(const struct ha *ha, uint64_t node, uint64_t epoch);
 bool ha_in_raft(const struct ha *ha, uint64_t node);
 bool ha_is_voter(const struct ha *ha, uint64_t node);
+/* A voter whose store is a new one counts again when a majority has let it in. If too many have
+ * lost theirs, this never happens. */
+bool ha_majority_has_lost_its_stores(const struct ha *ha);
 uint32_t ha_count_voters(const struct ha *ha);
 /* True if its last two statuses are not missing, and it has not closed its connections since. */
 bool ha_is_connected(const struct ha *ha, uint64_t node);

@@ -258,3 +258,18 @@ uint64_t rounds_kill_budget(const struct ha *ha)
     }
     return u64_min(u64_max(ha_ttl(ha) / 8, 50), 500);
 }
+
+bool ha_majority_has_lost_its_stores(const struct ha *ha)
+{
+    const struct ha_raft *raft = &ha->raft;
+    uint32_t voters = 0;
+    uint32_t lost = 0;
+
+    for (uint32_t i = 0; i < raft->member_count; i++) {
+        voters += raft->members[i].voter;
+        for (uint32_t j = 0; j < raft->stranger_count; j++) {
+            lost += raft->members[i].voter && raft->strangers[j].id == raft->members[i].id;
+        }
+    }
+    return lost > 0 && 2 * (voters - lost) <= voters;
+}

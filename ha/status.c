@@ -147,6 +147,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         status->lone_slot, sizeof status->lone_slot, facts->writable ? facts->lone_slot : "");
     trouble_with_settings(ha, status->settings_refused, sizeof status->settings_refused);
     trouble_tell(ha, status->trouble, sizeof status->trouble);
+    cause_tell(ha, status->cause, sizeof status->cause);
 }
 
 /* A new port counts when the server has it. Until the daemon has seen its server, nothing changes.
@@ -196,6 +197,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .nosync =
             settings->nosync || settings->nostream || cascade_is_wanted(ha) || ha->reinit.wanted,
         .sync_priority = settings->sync_priority,
+        .stores_lost = ha_majority_has_lost_its_stores(ha),
         .can_bootstrap = settings->can_bootstrap,
         .has_first_config = settings->initial_config != NULL,
         .leaving = ha->leaving,

@@ -129,6 +129,8 @@ enum pg_problem {
     PG_PROBLEM_PROGRAM,      /* Which setting lacks its program. */
     PG_PROBLEM_EDIT,         /* A wrong line in a configuration file. */
     PG_PROBLEM_BLOCKERS,     /* Which session holds up log-ins or replay. */
+    PG_PROBLEM_QUERY,        /* Which query replay waits for, as the settings allow. */
+    PG_PROBLEM_ROOM,         /* Which disk of a server that does not work is full. */
     PG_PROBLEM_LOGIN,        /* Why clients cannot log in and we can. */
     PG_PROBLEM_ADDRESS,      /* Why `vip` is not here. */
     PG_PROBLEM_ARCHIVE,      /* Why WAL is not archived. */

@@ -167,6 +167,16 @@ static bool is_clone_over(const struct ha *ha)
                                   time_since(ha->now_ms, supply->turn.last_ms) >= START_MS));
 }
 
+/* A receiver says that it streams before the primary has refused it. */
+static bool is_fed(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool has_more = ha->supply.lsn != 0 && facts->position.lsn > ha->supply.lsn;
+
+    return (pg_is_streaming(facts) && (has_more || !lacks_wal(ha))) ||
+           (facts->restores_wal && has_more);
+}
+
 void supply_tick(struct ha *ha)
 {
     struct ha_supply *supply = &ha->supply;
@@ -175,6 +185,9 @@ void supply_tick(struct ha *ha)
         supply->hungry_ms = 0;
     } else if (supply->hungry_ms == 0 || ha->facts.position.lsn != supply->lsn) {
         supply->hungry_ms = ha->now_ms;
+    }
+    if (is_fed(ha)) {
+        supply->fed_start_id = ha->facts.start_id;
     }
     supply->lsn = ha->facts.position.lsn;
     if (damage_holds(ha) || ha->facts.writable) { /* What serves as the primary was a good copy. */
@@ -190,6 +203,15 @@ void supply_tick(struct ha *ha)
 bool supply_is_cut_off(const struct ha *ha, uint64_t now_ms)
 {
     return time_has_lasted(ha->supply.hungry_ms, STARVED_MS, now_ms);
+}
+
+bool supply_is_stale(const struct ha *ha, uint64_t now_ms)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool was_fed = ha->supply.fed_start_id == facts->start_id || pg_is_streaming(facts);
+
+    return supply_is_cut_off(ha, now_ms) ||
+           (ha->supply.hungry_ms != 0 && (facts->wal_missing || !was_fed));
 }
 
 bool supply_wishes(const struct ha *ha)

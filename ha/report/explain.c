@@ -18,20 +18,17 @@
 #define STEP_MS   10000
 #define HELLO_MS  2000 /* The first status of a daemon that has just started. */
 
-/* A voter whose store is a new one counts again when a majority has let it in. If too many have
- * lost theirs, this never happens. */
-static bool majority_has_lost_its_stores(const struct ha_raft *raft)
+/* Only a node that still has its store can tell. */
+static bool are_stores_lost(const struct ha *ha)
 {
-    uint32_t voters = 0;
-    uint32_t lost = 0;
+    for (uint32_t i = 0; i < ha->peer_count; i++) {
+        const struct ha_status *status = ha_fresh_status(ha, ha->peers[i].id);
 
-    for (uint32_t i = 0; i < raft->member_count; i++) {
-        voters += raft->members[i].voter;
-        for (uint32_t j = 0; j < raft->stranger_count; j++) {
-            lost += raft->members[i].voter && raft->strangers[j].id == raft->members[i].id;
+        if (status != NULL && status->stores_lost) {
+            return true;
         }
     }
-    return lost > 0 && 2 * (voters - lost) <= voters;
+    return false;
 }
 
 /* Only the leader knows why, and it tells all others. Without a leader nothing is decided: a
@@ -59,7 +56,7 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
                "cluster; if they are lost, delete pgbaton.record in the data directory here, and "
                "restart the daemon";
     }
-    return majority_has_lost_its_stores(&ha->raft)
+    return are_stores_lost(ha)
                ? "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME
                  " recover\" on the node with the newest data"
                : "no majority of the voters is connected: start the nodes that are down, or repair "
@@ -477,6 +474,8 @@ static void explain_server(
         text_add(
             out, "its watchdog is required and does not work: repair it, or set watchdog.mode: "
                  "automatic");
+    } else if (status->cause[0] != '\0') {
+        text_add(out, status->cause);
     } else if (status->run == PG_RUN_UP && status->why_unfit[0] != '\0') {
         text_addf(
             out, "its PostgreSQL cannot serve: %s; repair it, or %s", status->why_unfit,

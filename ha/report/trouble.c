@@ -74,6 +74,7 @@ static void tell_faults(const struct ha *ha, struct text *out)
         cascade_explain(ha, out);
     }
     offer(out, ha->settings.fault);
+    offer(out, facts->problems[PG_PROBLEM_QUERY]);
     offer(out, stall_explain_replay(ha));
     if (supply_is_cut_off(ha, ha->now_ms) && pg_is_streaming(facts)) {
         offer(

@@ -71,7 +71,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .streaming = pg_is_streaming(facts),
         .sync_standby = is_waited_for && !sync_is_quorum(ha),
         .quorum_standby = is_waited_for && sync_is_quorum(ha),
-        .cut_off = supply_is_cut_off(ha, now_ms),
+        .cut_off = supply_is_stale(ha, now_ms),
         .noloadbalance = ha->settings.noloadbalance,
         /* A daemon that has just started has not applied its log yet. */
         .pause_wanted = ha->dynamic.pause || (ha->cluster.pause_index == 0 && pause_is_set(ha)),

@@ -221,8 +221,10 @@ struct ha_status {
      * `position` was read; 0: not known. */
     uint64_t confirmed[CLUSTER_MEMBERS_MAX];
     char trouble[PG_TEXT_SIZE]; /* What people have to mend, and no node takes over for. */
-    char tags[HA_TAGS_SIZE];    /* The text of a JSON object. */
-    char version[16];           /* Of the daemon. */
+    char cause[HA_WHY_SIZE];    /* See ha/report/cause.h. */
+    bool stores_lost; /* Too many voters have come to it with a Raft store that is empty or old. */
+    char tags[HA_TAGS_SIZE]; /* The text of a JSON object. */
+    char version[16];        /* Of the daemon. */
 };
 
 struct ha_message {

@@ -153,6 +153,8 @@
     X(LATER, UINT, "confirmed.14", confirmed[14])                                         \
     X(LATER, UINT, "confirmed.15", confirmed[15])                                         \
     X(AT_ONCE, TEXT, "trouble", trouble)                                                  \
+    X(AT_ONCE, TEXT, "cause", cause)                                                      \
+    X(AT_ONCE, BOOL, "stores_lost", stores_lost)                                          \
     X(AT_ONCE, TEXT, "tags", tags)                                                        \
     X(AT_ONCE, TEXT, "version", version)
 

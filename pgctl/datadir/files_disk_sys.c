@@ -1,6 +1,7 @@
 /*
  * Disks that are full or fail: a reserve for the daemon's own files, and writes that try a disk.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/number.h"
 #include "base/prng.h"
 #include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
@@ -143,4 +145,39 @@ enum status files_try_tablespaces(const struct files *files, struct err *err)
     }
     files_act_end(files);
     return status;
+}
+
+static bool has_full_tablespace(const struct files *files, uint64_t wanted_bytes)
+{
+    char links[FILES_PATH_SIZE];
+    char path[FILES_PATH_SIZE];
+    struct err err;
+    DIR *dir =
+        files_path(links, files->data_dir, "pg_tblspc", &err) == STATUS_OK ? opendir(links) : NULL;
+    const struct dirent *entry;
+    bool is_full = false;
+
+    if (dir == NULL) {
+        return false;
+    }
+    while (!is_full && (entry = file_next_entry(dir)) != NULL) {
+        is_full = entry->d_name[0] != '.' &&
+                  files_path(path, links, entry->d_name, &err) == STATUS_OK &&
+                  files_lacks_room(path, wanted_bytes);
+    }
+    (void)closedir(dir);
+    return is_full;
+}
+
+const char *files_find_full(const struct files *files, uint64_t segment_bytes)
+{
+    const uint64_t table_bytes = UINT64_C(1024) * 1024;
+
+    if (files_wal_lacks_room(files, u64_max(segment_bytes, table_bytes))) {
+        return "its pg_wal";
+    }
+    if (files_lacks_room(files->data_dir, table_bytes)) {
+        return "its data directory";
+    }
+    return has_full_tablespace(files, table_bytes) ? "one of its tablespaces" : NULL;
 }

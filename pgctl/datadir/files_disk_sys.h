@@ -16,4 +16,8 @@ MUST_CHECK enum status files_try_tablespaces(const struct files *files, struct e
 /* True if the volume of pg_wal is known to have less room than this. */
 bool files_wal_lacks_room(const struct files *files, uint64_t wanted_bytes);
 
+/* Names the place whose volume has no room for a segment of WAL, or for a table to grow. NULL if
+ * all have room. The text is a constant. */
+const char *files_find_full(const struct files *files, uint64_t segment_bytes);
+
 #endif

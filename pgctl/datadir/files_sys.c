@@ -242,8 +242,8 @@ static bool is_kept_there(const char *name)
            text_starts_with(name, FILES_STORE_NOTE_NAME);
 }
 
-/* -1 with errno if it cannot be read. */
-static int find_content(const char *path)
+/* -1 with errno if it cannot be read. With CONTENT_FILES, `example` names one of them. */
+static int find_content(const char *path, char example[PG_NAME_SIZE])
 {
     DIR *dir = opendir(path);
     const struct dirent *entry = NULL;
@@ -260,6 +260,7 @@ static int find_content(const char *path)
             !text_equal(entry->d_name, ".") && !text_equal(entry->d_name, "..") &&
             !files_is_lost_and_found(entry->d_name)) {
             found = CONTENT_FILES;
+            text_copy_short(example, PG_NAME_SIZE, entry->d_name);
         }
     }
     if (entry == NULL) {
@@ -628,7 +629,8 @@ static bool can_tell(const struct files *files, const char *name)
 
 static enum pg_data judge(const struct files *files, struct files_look *look)
 {
-    const int content = find_content(files->data_dir);
+    char example[PG_NAME_SIZE] = "";
+    const int content = find_content(files->data_dir, example);
 
     if (content == -1) {
         return unreadable(look);
@@ -654,7 +656,8 @@ static enum pg_data judge(const struct files *files, struct files_look *look)
     }
     if (look->record.data_dir_id == 0 && (look->control_mtime_ns == 0 || look->version == 0)) {
         (void)snprintf(
-            look->broken, sizeof look->broken, "the directory has files, but no control file");
+            look->broken, sizeof look->broken,
+            "the directory has files such as \"%s\", but no control file", example);
         return PG_DATA_BROKEN; /* It may be something else. */
     }
     find_lost(files, look);

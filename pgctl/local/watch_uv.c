@@ -39,6 +39,7 @@
 #include "pgctl/local/monitor/mute_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/monitor/rights_uv.h"
+#include "pgctl/local/monitor/room_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/monitors_uv.h"
 #include "pgctl/local/priority_uv.h"
@@ -598,6 +599,7 @@ static void on_tick(uv_timer_t *timer)
     local_keep_passfile(local);
     local_guard_judge_watchdog(local);
     watch_mark_left_behind(local);
+    room_watch(local);
     if (local->status.server_pid != 0) {
         tend_server(local);
     } else if (local->facts.guard_ok && !local->adopt_tried) {

@@ -140,10 +140,9 @@ static const char *find_error(const char *text)
     return first;
 }
 
-/* The last line that is not blank. */
-static const char *find_last(const char *text)
+/* The last line before `at` that is not blank. */
+static const char *find_line_before(const char *text, size_t at)
 {
-    size_t at = strlen(text);
 
     while (at > 0 && strchr("\r\n ", text[at - 1]) != NULL) {
         at--;
@@ -154,15 +153,37 @@ static const char *find_last(const char *text)
     return &text[at];
 }
 
+/* After a wrong option a program first names it, and then points to its help. */
+static bool points_to_help(const char *text, const char *last)
+{
+    return last > text && strstr(last, " --help") != NULL;
+}
+
+/* A program begins such a line with the path by which it was started. */
+static const char *without_folder(const char *line)
+{
+    size_t at = line[0] == '/' ? strcspn(line, ":") : 0;
+
+    while (at > 0 && line[at - 1] != '/') {
+        at--;
+    }
+    return &line[at];
+}
+
 void run_explain(const struct run_result *result, char *text, size_t size)
 {
     const char *said = result->errors[0] != '\0' ? result->errors : result->output;
     const char *error = result->timed_out ? NULL : find_error(said);
+    const char *last = find_line_before(said, strlen(said));
     char line[1024];
 
-    copy_line(error != NULL ? error : find_last(said), line, sizeof line);
+    copy_line(error != NULL ? error : last, line, sizeof line);
     if (result->timed_out) {
         (void)snprintf(text, size, "it took too long; last words: %s", line);
+    } else if (error == NULL && points_to_help(said, last)) {
+        copy_line(find_line_before(said, (size_t)(last - said)), line, sizeof line);
+        (void)snprintf(
+            text, size, "%.80s; correct its options in the settings", without_folder(line));
     } else if (line[0] != '\0') {
         text_copy_short(text, size, line);
     } else if (result->exit_code > 128) {

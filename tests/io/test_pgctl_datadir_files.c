@@ -1444,7 +1444,8 @@ static void test_a_directory_is_judged_by_what_is_in_it(void **state)
     put(world, "notes.txt", "somebody's");
     files_look_at(&world->files, &look);
     assert_int_equal(look.data, PG_DATA_BROKEN);
-    assert_string_equal(look.broken, "the directory has files, but no control file");
+    assert_string_equal(
+        look.broken, "the directory has files such as \"notes.txt\", but no control file");
     put(world, "PG_VERSION", "15\n");
     put(world, "backup_label", "");
     files_look_at(&world->files, &look);

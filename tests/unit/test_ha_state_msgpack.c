@@ -505,6 +505,7 @@ static void test_every_field_of_a_message_travels(void **state)
     END_TEXT(in.status.permanent_slots);
     END_TEXT(in.status.replicatefrom);
     END_TEXT(in.status.trouble);
+    END_TEXT(in.status.cause);
     END_TEXT(in.status.lone_slot);
     END_TEXT(in.status.tags);
     END_TEXT(in.status.version);

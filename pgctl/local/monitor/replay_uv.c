@@ -26,6 +26,7 @@
 #include "pgctl/local/job_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/problem_uv.h"
 #include "pgctl/local/sessions_uv.h"
 #include "pgctl/local/step_uv.h"
 #include "pgctl/local/watch_uv.h"
@@ -36,6 +37,7 @@
 /* While nobody is primary. */
 #define PLEDGE_PATIENCE_MS 500
 
+#define NAMED_MS       5000 /* Then people read for which query replay waits. */
 #define LOOK_MS        250
 #define LAST_RESORT_MS 3000 /* Until then only the sessions that SQL names are ended. */
 
@@ -217,6 +219,31 @@ static void on_pledge_held(void *owner, const struct sql_result *result)
     }
 }
 
+/* The session that has the lock, or else the one that sees the oldest rows. */
+static const char culprit_query[] =
+    "SELECT pid, pg_catalog.pg_get_userbyid(usesysid) FROM pg_catalog.pg_stat_get_activity(NULL)"
+    " WHERE " MAY_HOLD_UP " AND " REPLAY_IS_HELD_UP " ORDER BY pid OPERATOR(pg_catalog.=) ANY ("
+    "SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid))"
+    " FROM pg_catalog.pg_stat_get_activity(NULL)"
+    " WHERE backend_type OPERATOR(pg_catalog.=) 'startup') DESC,"
+    " pg_catalog.age(backend_xmin) DESC NULLS LAST, xact_start, pid LIMIT 1";
+
+static void on_culprit(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    const char *role;
+
+    if (result->failure != SQL_FAILURE_NONE || result->row_count == 0) {
+        return; /* Replay has a look every so often, and waits for nobody in that moment. */
+    }
+    role = sql_cell(result, 0, 1);
+    (void)problem_set(
+        local, PG_PROBLEM_QUERY,
+        "a long query of %.20s (pid %s) holds up its replay: wait, end that session, or lower "
+        "max_standby_streaming_delay",
+        role == NULL ? "somebody" : role, sql_cell(result, 0, 0));
+}
+
 static bool is_moving(const struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
@@ -238,6 +265,7 @@ void replay_watch(struct local *local)
     if (is_moving(local)) {
         replay->lsn = local->facts.replayed_lsn;
         replay->since_ms = now_ms;
+        (void)problem_forget(local, PG_PROBLEM_QUERY);
         return;
     }
     if (time_since(now_ms, replay->since_ms) < PLEDGE_PATIENCE_MS) {
@@ -247,6 +275,9 @@ void replay_watch(struct local *local)
     if (keeps_pledge(local) || keeps_commits(local)) {
         (void)watch_ask(local, BLOCKERS, on_pledge_held);
         return;
+    }
+    if (time_since(now_ms, replay->since_ms) >= NAMED_MS) {
+        (void)watch_ask(local, culprit_query, on_culprit);
     }
     if (time_since(now_ms, replay->since_ms) < PATIENCE_MS) {
         return;
@@ -367,6 +398,7 @@ void replay_end_clients(struct local *local)
 void replay_forget(struct local *local)
 {
     local->replay->held_ms = 0;
+    (void)problem_forget(local, PG_PROBLEM_QUERY);
 }
 
 void replay_begin_promotion(struct local *local)

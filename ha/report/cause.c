@@ -1,0 +1,75 @@
+#include "ha/report/cause.h"
+
+#include "base/text.h"
+#include "base/time.h"
+#include "ha/ha_impl.h"
+
+#define DEATH_MS 30000 /* A server that is up for this long has other reasons not to stream. */
+#define RETRY_MS 10000 /* An attempt that lasts for this long has got past the last failure. */
+
+void cause_tick(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    struct ha_cause *cause = &ha->cause;
+    const bool is_up = facts->run == PG_RUN_UP;
+
+    if (is_up) {
+        cause->up_start_id = facts->start_id;
+    }
+    time_watch(&cause->again_ms, is_up && cause->has_died, ha->now_ms);
+    if (facts->run == PG_RUN_STOPPED && facts->start_id == cause->up_start_id) {
+        /* A postmaster that was asked to stop ends from outside, and without a signal. */
+        cause->has_died = facts->crashed && (facts->end_signal != 0 || !facts->ended_from_outside);
+        cause->signal = facts->end_signal;
+    } else if (
+        is_up && (facts->writable || pg_is_streaming(facts) ||
+                  time_has_lasted(cause->again_ms, DEATH_MS, ha->now_ms))) {
+        cause->has_died = false;
+    }
+}
+
+/* The same action has failed before, and the daemon waits to try it again, or has just begun to. */
+static bool fails_again(const struct ha *ha, enum pg_action_kind kind, uint32_t failures)
+{
+    const bool has_got_on = ha->action.kind != PG_ACTION_NONE &&
+                            time_since(ha->now_ms, ha->actions.since_ms) >= RETRY_MS;
+
+    return ha->actions.failed_kind == kind && ha->actions.failures >= failures &&
+           ha->why_failed[0] != '\0' && ha->facts.run != PG_RUN_UP && !has_got_on;
+}
+
+static void tell_death(const struct ha_cause *cause, struct text *out)
+{
+    if (cause->signal != 0) {
+        text_addf(out, "its PostgreSQL was killed by signal %d", cause->signal);
+    } else {
+        text_add(
+            out, "its PostgreSQL has crashed, because one of its processes was killed or has "
+                 "failed; its log names that process");
+    }
+    text_add(out, ": if nobody has sent a signal, `journalctl -k` shows whether memory ran out");
+}
+
+void cause_tell(const struct ha *ha, char *sentence, size_t size)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool lacks_stream = facts->in_recovery && !pg_is_streaming(facts);
+    struct text text;
+
+    text_init(&text, sentence, size);
+    if (facts->problems[PG_PROBLEM_ROOM][0] != '\0') {
+        text_add(&text, facts->problems[PG_PROBLEM_ROOM]);
+    } else if (ha->dynamic.pause) {
+        return; /* Nothing is tried again, so the state of the server tells the rest. */
+    } else if (fails_again(ha, PG_ACTION_CLONE, 1)) {
+        text_addf(&text, "its PostgreSQL does not run: %s", ha->why_failed);
+    } else if (fails_again(ha, PG_ACTION_START_STANDBY, 2)) {
+        text_addf(&text, "its PostgreSQL does not start: %s", ha->why_failed);
+    } else if (ha->cause.has_died && ha->why_failed[0] == '\0') {
+        tell_death(&ha->cause, &text);
+    } else if (lacks_stream && facts->problems[PG_PROBLEM_BLOCKERS][0] != '\0') {
+        text_add(&text, facts->problems[PG_PROBLEM_BLOCKERS]);
+    } else if (lacks_stream) {
+        text_add(&text, facts->problems[PG_PROBLEM_QUERY]);
+    }
+}

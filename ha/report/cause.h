@@ -1,0 +1,28 @@
+/*
+ * ha/report/cause.h - the one thing from which the other problems of this node follow.
+ *
+ * A server that ends, starts and loses its stream shows another symptom each second. Their cause
+ * stays the same, so people read it in their place.
+ */
+#ifndef PGBATON_HA_REPORT_CAUSE_H
+#define PGBATON_HA_REPORT_CAUSE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct ha;
+
+struct ha_cause {
+    uint64_t up_start_id; /* The newest server that has accepted connections. */
+    /* That server has ended by itself, and no later one works yet. */
+    bool has_died;
+    int signal;        /* It ended the postmaster; 0: none did. */
+    uint64_t again_ms; /* Since when the next server is up; 0: it is not. */
+};
+
+void cause_tick(struct ha *ha);
+/* The sentence is "" if no cause is known. */
+void cause_tell(const struct ha *ha, char *sentence, size_t size);
+
+#endif
