@@ -302,6 +302,8 @@ static void receive(struct ha *ha, const struct ha_message *message)
         asks_refused(ha, message);
         return;
     case HA_MESSAGE_RELEASE:
+        leave_take_release(ha, message);
+        return;
     case HA_MESSAGE_NONE:
     case HA_MESSAGE_KINDS:
         return;

@@ -202,6 +202,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .has_first_config = settings->initial_config != NULL,
         .leaving = ha->leaving,
         .awaits_release = ha->leave.asked_ms != 0,
+        .awaited_voter = alone_find_awaited(ha),
         /* A switchover does not wait for ever for what has failed once. */
         .stopping =
             (ha->action.kind == PG_ACTION_PREPARE_STOP &&

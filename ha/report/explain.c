@@ -146,6 +146,8 @@ void explain_cluster(const struct ha *ha, uint64_t now_ms, char *sentence, size_
             "no cluster is formed, because two nodes have the same %s: change it on one of them, "
             "and restart its daemon; upper and lower case count as the same",
             ha->raft.shared_setting);
+    } else if (alone_explain_wait(ha, &text)) {
+        return;
     } else if (why[0] != '\0' && !has_leader) {
         text_add(&text, why); /* Perhaps the others have a primary. */
     } else if (why[0] != '\0') {
@@ -562,5 +564,8 @@ void explain_member(
     }
     if (member->leader && text_equal(sentence, status->trouble)) {
         add_sync(ha, status, &text);
+    }
+    if (member->leader && member->fresh) {
+        alone_explain_primary(ha, member->id, &text);
     }
 }
