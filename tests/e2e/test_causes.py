@@ -87,7 +87,7 @@ def test_a_stray_file_and_a_wrong_option_are_named(lab):
 
 def test_a_replica_whose_wal_is_gone_takes_no_reads_from_its_start(lab):
     primary, replica = lab.primary(), lab.replicas()[0]
-    lab.patch_config({"clone_on_missing_wal": False, "postgresql": {"parameters": {
+    lab.patch_config({"postgresql": {"remove_data_directory_on_missing_wal": False, "parameters": {
         "wal_keep_size": "16MB", "max_slot_wal_keep_size": "16MB"}}})
     lab.stop_daemon(replica)
     for _ in range(4):
@@ -100,7 +100,7 @@ def test_a_replica_whose_wal_is_gone_takes_no_reads_from_its_start(lab):
         return "has removed WAL" in problem(lab, replica, primary)
 
     lab.wait_for(has_told, "the reason")
-    lab.patch_config({"clone_on_missing_wal": None})
+    lab.patch_config({"postgresql": {"remove_data_directory_on_missing_wal": None}})
 
 
 def test_every_node_names_two_emptied_raft_stores(lab):
