@@ -12,7 +12,7 @@
 #include "base/clock_sys.h"
 #include "conf/tree_json.h"
 
-#define TAGS_TREE_BYTES 16384
+#define TAGS_TREE_BYTES (40 * HA_TAGS_SIZE) /* Every second byte may begin a node. */
 
 struct show calls_look(struct api *api)
 {

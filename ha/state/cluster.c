@@ -12,13 +12,14 @@
 #include "base/attr.h"
 #include "base/bytes.h"
 #include "base/number.h"
+#include "base/sparse.h"
 #include "base/text.h"
 
 void cluster_init(struct cluster *cluster, uint64_t ttl_ms)
 {
     ASSERT(ttl_ms > 0);
     /* Not by assignment: encoded states are compared, and this leaves no byte undecided. */
-    memset(cluster, 0, sizeof *cluster);
+    sparse_clear(cluster, sizeof *cluster);
     cluster->ttl_ms = ttl_ms;
 }
 
@@ -985,7 +986,7 @@ static bool set_config(struct cluster *cluster, const struct command *command)
         return false;
     }
     /* To the end, so that no longer text before it shows through. */
-    memset(cluster->config, 0, sizeof cluster->config);
+    sparse_clear(cluster->config, sizeof cluster->config);
     if (command->config_size > 0) {
         memcpy(cluster->config, command->config, command->config_size);
     }
@@ -1255,6 +1256,9 @@ uint32_t command_level(enum command_kind kind)
 
 uint32_t cluster_level_in_use(const struct cluster *cluster)
 {
+    if (cluster->config_size >= CLUSTER_SMALL_CONFIG_SIZE) {
+        return CLUSTER_LEVEL_LARGE_CONFIG;
+    }
     if (cluster->era_epoch != 0) {
         return CLUSTER_LEVEL_ERA;
     }

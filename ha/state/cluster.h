@@ -25,7 +25,7 @@
 #define CLUSTER_HOST_SIZE      128
 #define CLUSTER_REASON_SIZE    120
 #define CLUSTER_PROOF_SIZE     160
-#define CLUSTER_CONFIG_SIZE    49152u
+#define CLUSTER_CONFIG_SIZE    393216u
 #define CLUSTER_UNKNOWN_SIZE   16384u
 
 /* Each grant that fails may add a rule to the list, until one serves again. So there is room for
@@ -304,6 +304,9 @@ uint32_t command_level(enum command_kind kind);
 #define CLUSTER_LEVEL_SUSPEND 6
 #define CLUSTER_LEVEL_LEAVE   6
 #define CLUSTER_LEVEL_EVENTS  6
+/* A version before this one takes no configuration of CLUSTER_SMALL_CONFIG_SIZE bytes or more. */
+#define CLUSTER_LEVEL_LARGE_CONFIG 6
+#define CLUSTER_SMALL_CONFIG_SIZE  49152u
 /* A member needs this level to understand the state as it is now. */
 uint32_t cluster_level_in_use(const struct cluster *cluster);
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/sparse.h"
 #include "ha/state/fields_msgpack.h"
 
 static const struct field command_fields[] = {
@@ -460,7 +461,7 @@ enum status cluster_decode(
     enum status status =
         fields_unpack(bytes, size, cluster_limits, "cluster state", &unpacked, err);
 
-    memset(cluster, 0, sizeof *cluster);
+    sparse_clear(cluster, sizeof *cluster);
     if (status == STATUS_OK) {
         status = read_cluster(&unpacked.data, cluster, err);
     }
