@@ -215,16 +215,16 @@ struct ha_status {
     struct pg_position unarchived;           /* The same. */
     bool slots_wait;                         /* It wants to restart for copies of logical slots. */
     bool slots_unready;                      /* A failover to it would lose a logical slot. */
-    bool stream_refused;          /* It streams, but could not log in for a new stream. */
+    bool stream_refused; /* It streams, but could not log in for a new stream. */
+    bool stores_lost; /* Too many voters have come to it with a Raft store that is empty or old. */
     char lone_slot[PG_NAME_SIZE]; /* As in struct pg_facts. */
     /* Of the primary: what each member, by its place in the member table, had on disk when
      * `position` was read; 0: not known. */
     uint64_t confirmed[CLUSTER_MEMBERS_MAX];
     char trouble[PG_TEXT_SIZE]; /* What people have to mend, and no node takes over for. */
     char cause[HA_WHY_SIZE];    /* See ha/report/cause.h. */
-    bool stores_lost; /* Too many voters have come to it with a Raft store that is empty or old. */
-    char tags[HA_TAGS_SIZE]; /* The text of a JSON object. */
-    char version[16];        /* Of the daemon. */
+    char tags[HA_TAGS_SIZE];    /* The text of a JSON object. */
+    char version[16];           /* Of the daemon. */
 };
 
 struct ha_message {

@@ -375,7 +375,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 23
 #define CLUSTER_PADDING 775
-#define MESSAGE_PADDING 142
+#define MESSAGE_PADDING 141
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
