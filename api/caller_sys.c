@@ -1,6 +1,8 @@
 #include "api/caller_sys.h"
 
+#include <arpa/inet.h>
 #include <ifaddrs.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -106,4 +108,23 @@ enum auth_page caller_page(const struct caller *caller)
                    (caller->origin == NULL || is_own_origin(caller->origin, caller->host))
                ? AUTH_PAGE_OWN
                : AUTH_PAGE_FOREIGN;
+}
+
+void caller_describe(
+    const struct auth_address *from, const uint32_t *uid, char text[CALLER_TEXT_SIZE])
+{
+    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
+    const bool is_v4 = memcmp(from->bytes, mapped, sizeof mapped) == 0;
+    char address[INET6_ADDRSTRLEN] = "";
+
+    /* It fails only if there is no room. */
+    (void)inet_ntop(
+        is_v4 ? AF_INET : AF_INET6, from->bytes + (is_v4 ? sizeof mapped : 0), address,
+        sizeof address);
+    if (uid == NULL || *uid == 0) {
+        (void)snprintf(
+            text, CALLER_TEXT_SIZE, "%s at %s", uid == NULL ? "a caller" : "root", address);
+    } else {
+        (void)snprintf(text, CALLER_TEXT_SIZE, "user %u at %s", *uid, address);
+    }
 }

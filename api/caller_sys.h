@@ -36,4 +36,10 @@ bool caller_is_local(const struct caller *caller, const char *own_host);
 /* Tells whether a browser calls for a web page; browsers say so in headers. */
 enum auth_page caller_page(const struct caller *caller);
 
+/* Says who calls, for people: "root at 127.0.0.1", or "a caller at 10.0.0.7". `uid` is NULL if
+ * the user is not known. The name of a login is left out, because everybody may read the text. */
+#define CALLER_TEXT_SIZE 80
+void caller_describe(
+    const struct auth_address *from, const uint32_t *uid, char text[CALLER_TEXT_SIZE]);
+
 #endif
