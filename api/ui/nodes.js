@@ -53,7 +53,7 @@ function box(member, { cluster, state }) {
     return html("div", { class: `${kind} ${level}`, "data-name": member.name },
         html("div", "title",
             html("strong", "", member.name),
-            html("span", "role", ROLES[member.role] ?? "Replica"),
+            html("span", "role", ROLES[member.role] ?? (member.state === "unknown" ? "" : "Replica")),
             member.name === cluster.forecast?.successor && html("span", "next", "takes over")),
         html("div", "state", sign(level), stateText(member, state)),
         html("div", "facts", facts.filter(Boolean).join(" · ")),
