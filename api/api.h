@@ -27,6 +27,8 @@ struct api_peer {
     uint64_t node;   /* Its id. */
 };
 
+struct event_store;
+
 /* Facts that only the store, the transport, the log and the machine know. */
 struct api_raft {
     uint64_t commit_index;
@@ -42,6 +44,7 @@ struct api_raft {
     bool left_out; /* The others say that this node is not a member of their cluster. */
     uint64_t log_lines_lost;
     const struct machine *machine;
+    struct event_store *events; /* NULL: there are none. Calls add to them. */
 };
 
 struct api_ops {
@@ -80,6 +83,7 @@ struct api_call {
     size_t body_bytes;
     bool has_body;        /* The caller has told the length of a body, even if it is 0. */
     const char *if_match; /* NULL: none. */
+    const char *caller;   /* Who asks for a change, for people; NULL: not known. */
 };
 
 #define API_ETAG_SIZE 24

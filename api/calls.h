@@ -66,6 +66,14 @@ void call_state(struct exchange *exchange);
 void call_metrics(struct exchange *exchange);
 void call_failsafe(struct exchange *exchange);
 
+/* The forecast and the events. */
+void call_forecast(struct exchange *exchange);
+void call_events(struct exchange *exchange);
+void call_acknowledge(struct exchange *exchange);
+
+/* Records as an event that the caller has done this. */
+void calls_record(struct exchange *exchange, const char *kind, uint64_t id, const char *text);
+
 /* The dynamic configuration. */
 void call_config_get(struct exchange *exchange);
 void call_config_patch(struct exchange *exchange);

@@ -445,6 +445,7 @@ static struct repeat *repeat_new(const struct api_call *call)
     repeat->until_ms = time_add(clock_boot_ms(), REPEAT_MS);
     repeat->call = *call;
     repeat->call.path = "";
+    repeat->call.caller = NULL;
     repeat->call.body = memcpy(repeat->texts, call->body, call->body_bytes);
     if (call->if_match != NULL) {
         repeat->call.if_match =
@@ -665,6 +666,8 @@ static void change(
     const struct http_request *request, const char *body, size_t body_bytes)
 {
     const enum auth_verdict verdict = judge(server, conn, request);
+    char caller[CALLER_TEXT_SIZE];
+    uint32_t uid;
     const struct api_call call = {
         .route = route,
         .path = request->path,
@@ -672,6 +675,7 @@ static void change(
         .body_bytes = body_bytes,
         .has_body = request->has_body,
         .if_match = request->headers[HTTP_IF_MATCH],
+        .caller = caller,
     };
     struct api_answer made;
     struct api_action action;
@@ -683,6 +687,7 @@ static void change(
     } else if (!is_meant(server, request)) {
         answer_misdirected(server, conn);
     } else {
+        caller_describe(conn_from(conn), conn_user(conn, &uid) ? &uid : NULL, caller);
         api_handle(server->api, &call, &made, &action);
         begin(server, &(struct asker){.conn = conn}, &made, &action, repeat_new(&call));
     }
