@@ -335,6 +335,34 @@ static struct value has_problem(const struct show *show)
     return of_flag(self != NULL && self->problem[0] != '\0');
 }
 
+static const struct ha_suspension_report *suspension_of(const struct show *show)
+{
+    static const struct ha_suspension_report none;
+    const struct ha_member_view *self = show_self(show);
+
+    return self == NULL ? &none : &self->status.suspension;
+}
+
+static struct value suspended(const struct show *show)
+{
+    return of_flag(suspension_of(show)->state == HA_SUSPENSION_FROZEN);
+}
+
+static struct value resumed(const struct show *show)
+{
+    return of(suspension_of(show)->resumed_count);
+}
+
+static struct value killed(const struct show *show)
+{
+    return of(suspension_of(show)->killed_count);
+}
+
+static struct value suspended_for(const struct show *show)
+{
+    return of_ms(suspension_of(show)->lasted_ms);
+}
+
 static struct value heard(const struct ha_member_view *member)
 {
     return (struct value){.absent = member->self, .whole = member->fresh ? 1 : 0};
@@ -397,6 +425,10 @@ static const struct metric own[] = {
     GAUGE(lease, "1 if this node holds the lease and serves, else 0.", lease),
     GAUGE(lease_left_seconds, "Time until this node's lease ends, 0 without one.", lease_left),
     GAUGE(round_age_seconds, "Time since the newest lease round was completed.", round_age),
+    GAUGE(suspended, "1 if this primary is frozen until it has a majority, else 0.", suspended),
+    COUNTER(suspensions_resumed, "Suspensions after which the primary went on.", resumed),
+    COUNTER(suspensions_killed, "Suspensions at whose end the primary was killed.", killed),
+    GAUGE(last_suspension_seconds, "How long the newest suspension has lasted.", suspended_for),
     GAUGE(raft_leader, "1 if this node leads Raft, else 0.", raft_leader),
     COUNTER(raft_term, "The term of Raft.", raft_term),
     COUNTER(raft_commit_index, "The index of the newest entry that is decided.", raft_commit),
@@ -449,7 +481,7 @@ static void add_labels(struct text *out, const struct show *show, const char *me
 static void add_states(struct text *out)
 {
     text_add(out, "# Values: -1=unknown");
-    for (uint32_t i = 0; i <= HA_STATE_CRASHED; i++) {
+    for (uint32_t i = 0; i <= HA_STATE_SUSPENDED; i++) {
         text_addf(out, ", %" PRIu32 "=%s", i, ha_state_name((enum ha_member_state)i));
     }
     text_add(out, "\n");

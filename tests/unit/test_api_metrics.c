@@ -71,6 +71,10 @@ static const struct sample samples[] = {
     {"pgbaton_lease",                        "1",              "0",              "0"         },
     {"pgbaton_lease_left_seconds",           "1.900",          "0",              "0"         },
     {"pgbaton_round_age_seconds",            "0.250",          "0.250",          "0"         },
+    {"pgbaton_suspended",                    "0",              "0",              "0"         },
+    {"pgbaton_suspensions_resumed",          "0",              "0",              "0"         },
+    {"pgbaton_suspensions_killed",           "0",              "0",              "0"         },
+    {"pgbaton_last_suspension_seconds",      "0",              "0",              "0"         },
     {"pgbaton_raft_leader",                  "1",              "0",              "0"         },
     {"pgbaton_raft_term",                    "7",              "7",              "0"         },
     {"pgbaton_raft_commit_index",            "120",            "120",            "0"         },
@@ -151,7 +155,7 @@ static void test_each_sample_is_explained(void **state)
         (void)snprintf(line, sizeof line, "# HELP %s ", samples[i].name);
         assert_non_null(strstr(output, line));
     }
-    assert_int_equal(counters, 8); /* Three of the WAL, three of Raft, log lines, commits. */
+    assert_int_equal(counters, 10); /* WAL 3, Raft 3, suspensions 2, log lines, commits. */
 }
 
 static void test_the_numbers_of_the_state_are_explained(void **state)
@@ -162,7 +166,7 @@ static void test_the_numbers_of_the_state_are_explained(void **state)
         print_node(), "\n# Values: -1=unknown, 0=initializing new cluster, 1=initdb failed, "));
     assert_non_null(
         strstr(output, ", 6=starting, 7=starting after custom bootstrap, 8=start failed, "));
-    assert_non_null(strstr(output, ", 14=crashed\n"));
+    assert_non_null(strstr(output, ", 14=crashed, 15=suspended\n"));
 }
 
 static void test_a_postgresql_that_does_not_answer_is_unknown(void **state)
@@ -258,11 +262,24 @@ static void test_each_other_member_is_heard_or_not(void **state)
     assert_non_null(strstr(output, "pgbaton_problem{scope=\"demo\",name=\"n1\"} 1\n"));
 }
 
+static void test_suspensions_are_counted(void **state)
+{
+    (void)state;
+    api_node_init(&node);
+    node.view.members[0].status.suspension = (struct ha_suspension_report){
+        .state = HA_SUSPENSION_FROZEN, .lasted_ms = 3500, .resumed_count = 4, .killed_count = 2};
+    assert_non_null(strstr(print_node(), "_suspended{scope=\"demo\",name=\"n1\"} 1\n"));
+    assert_non_null(strstr(output, "_resumed{scope=\"demo\",name=\"n1\"} 4\n"));
+    assert_non_null(strstr(output, "_killed{scope=\"demo\",name=\"n1\"} 2\n"));
+    assert_non_null(strstr(output, "_suspension_seconds{scope=\"demo\",name=\"n1\"} 3.500\n"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_samples_of_three_nodes_in_their_order),
         cmocka_unit_test(test_each_sample_is_explained),
+        cmocka_unit_test(test_suspensions_are_counted),
         cmocka_unit_test(test_each_other_member_is_heard_or_not),
         cmocka_unit_test(test_the_numbers_of_the_state_are_explained),
         cmocka_unit_test(test_a_postgresql_that_does_not_answer_is_unknown),
