@@ -1,0 +1,111 @@
+"""What pgbatonctl shows a person at a terminal, and what it keeps from programs."""
+
+import json
+import os
+import subprocess
+
+import pytest
+
+from lab import POSTGRES_PROGRAMS
+from terminal import Terminal
+from test_cli import CTL, Cluster, well
+
+GREEN, RED, PLAIN = "\033[32m", "\033[31m", "\033[0m"
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    made = Cluster(tmp_path)
+    parameters = {"max_connections": 200, "work_mem": "4MB"}
+    made.answer_all("GET /config", 200, {"postgresql": {"parameters": parameters}})
+    made.answer_all("PATCH /config", 200, {})
+    yield made
+    for node in made.nodes.values():
+        node.close()
+
+
+def screen(cluster, *words, **variables):
+    environment = {"PATH": os.environ["PATH"], "TERM": "xterm", **variables}
+    with Terminal([CTL, "-c", cluster.settings, *words], environment) as terminal:
+        terminal.end()
+        return terminal.screen
+
+
+@pytest.mark.parametrize("words, coloured", [
+    (["list"], f"| {RED}stopped{PLAIN}   |"),
+    (["check"], f"{RED}wrong{PLAIN}    "),
+    (["edit-config", "-s", "ttl=5", "--force"], f"{GREEN}+ttl: 5{PLAIN}"),
+])
+def test_only_a_terminal_gets_colours_and_only_if_they_are_wanted(cluster, words, coloured):
+    cluster.view["members"][2]["state"] = "stopped"
+    assert coloured in screen(cluster, *words)
+    assert coloured in screen(cluster, *words, NO_COLOR="")
+    assert "\033" not in screen(cluster, *words, NO_COLOR="1")
+    assert "\033" not in screen(cluster, *words, TERM="dumb")
+    assert "\033" not in cluster.ctl(*words).stdout
+
+
+@pytest.mark.parametrize("form", ["json", "yaml", "tsv"])
+def test_forms_for_programs_have_no_colours_on_a_terminal(cluster, form):
+    assert "\033" not in screen(cluster, "list", "-f", form)
+
+
+def test_json_keeps_the_explanations(cluster):
+    cluster.view.update(problem="another cluster has a primary", pause=True)
+    cluster.view["members"][2].update(problem="its disk is full", cannot_take_over="lags")
+    rows = json.loads(well(cluster.ctl("list", "-f", "json")))
+    assert [row.get("Notes") for row in rows] == [None, None, ["n3: its disk is full"]]
+    assert rows[2]["Cannot take over"] == "lags"
+    for row in rows:
+        assert row["Cluster notes"] == ["Another cluster has a primary", "Maintenance mode: on"]
+
+
+def test_reinit_shows_a_bar_with_the_time_left_and_removes_it(cluster):
+    def copied(kilobytes):
+        member = cluster.member("n3", "replica", "creating replica",
+                                progress=f"{kilobytes}/4096 kB (0%), 0/1 tablespace")
+        return 200, {**cluster.view, "members": [member]}
+
+    cluster["n3"].answers.update({
+        "POST /reinitialize": (200, "started"),
+        "GET /cluster": [copied(1024), copied(2048)],
+        "GET /patroni": [(200, {"state": "creating replica"}), (200, {"state": "running"})],
+    })
+    shown = screen(cluster, "reinit", "demo", "n3", "--force", "--wait")
+    assert "\rn3 [#####---------------]  25%  1.0 of 4.0 MB\033[K" in shown
+    assert shown.endswith(" s left\033[K\r\033[KReinitialize is completed on: n3\n")
+
+
+def restarts(cluster, *words):
+    """What edit-config says of restarts before it asks."""
+    said = cluster.ctl("edit-config", *words, answers="n\n").stdout.split("Apply these changes?")[0]
+    return [line for line in said.splitlines() if line.startswith("A new value")]
+
+
+@pytest.mark.parametrize("words, name, members", [
+    (["-p", "work_mem=8MB"], None, None),
+    (["-p", "Shared_Buffers=1GB"], "Shared_Buffers", "n1, n2, n3"),
+    (["-s", "postgresql=null"], "max_connections", "n1, n2, n3"),
+    (["-p", "max_connections=100"], "max_connections", "n1, n3"),
+    (["-s", "postgresql.parameters_replica.huge_pages=try"], "huge_pages", "n2, n3"),
+])
+def test_edit_config_names_the_members_that_will_need_a_restart(cluster, words, name, members):
+    members_now = cluster.view["members"]
+    members_now[1]["pending_restart_reason"] = {
+        "max_connections": {"old_value": "100", "new_value": "200"}}
+    members_now.append({"name": "w", "role": "witness", "state": "running"})
+    wanted = [f"A new value of {name} needs a restart of {members}"] if name else []
+    assert restarts(cluster, *words) == wanted
+
+
+def test_edit_config_knows_which_parameters_the_installed_server_reads_at_its_start(cluster):
+    described = subprocess.run([POSTGRES_PROGRAMS / "postgres", "--describe-config"], check=True,
+                               capture_output=True, text=True).stdout
+    contexts = dict(line.split("\t")[:2] for line in described.splitlines())
+    names = [name for name in contexts if not name.startswith("recovery_target")]  # Refused anyway.
+    file = cluster.folder / "all.json"
+    file.write_text(json.dumps({"postgresql": {"parameters": dict.fromkeys(names, "x")}}))
+    lines = {line.split()[4]: line for line in restarts(cluster, "--apply", str(file))}
+    at_start = {name for name in names if contexts[name] == "postmaster"}
+    assert len(at_start) > 30 and at_start <= set(lines)
+    assert all("before PostgreSQL" in lines[name] for name in set(lines) - at_start)
