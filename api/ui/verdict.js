@@ -34,18 +34,20 @@ export function judgeSilence(error, last) {
  * @param {Present} present
  * @returns {Verdict | null}
  */
-function judgeMajority({ state }) {
+function judgeMajority({ cluster, state }) {
     const voters = state.members.filter((member) => member.voter);
     const heard = voters.filter((member) => member.fresh || member.name === state.name).length;
     /* A lease that runs proves that no other node is the primary. */
     if (voters.length === 0 || 2 * heard > voters.length || state.lease.runs) {
         return null;
     }
+    const self = cluster.members.find((member) => member.name === state.name);
     return {
         level: "wrong",
         headline: `${state.name} is cut off from the majority`,
         detail: `It hears ${heard} of ${voters.length} voters. The others are down, or they go on ` +
-            "without it, so what you see below may be out of date.",
+            "without it, so what you see below may be out of date." +
+            (self?.state === "suspended" ? " Its PostgreSQL is suspended, and its clients wait." : ""),
         isBlind: true,
     };
 }
