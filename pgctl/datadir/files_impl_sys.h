@@ -16,6 +16,7 @@
 
 #define FILES_RESERVE_NAME    PRODUCT_NAME ".reserve"
 #define FILES_STORE_NOTE_NAME PRODUCT_NAME ".store"
+#define FILES_DYNAMIC_NAME    "patroni.dynamic.json"
 
 #define HISTORY_BYTES_MAX 1048576 /* A line has some 50 bytes, and each timeline adds one. */
 

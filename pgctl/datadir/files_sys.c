@@ -239,7 +239,8 @@ static bool is_kept_there(const char *name)
 {
     return text_equal(name, "standby.signal") || text_equal(name, "promote") ||
            text_starts_with(name, RECORD_FILE_NAME) || text_starts_with(name, FILES_RESERVE_NAME) ||
-           text_starts_with(name, FILES_STORE_NOTE_NAME);
+           text_starts_with(name, FILES_STORE_NOTE_NAME) ||
+           text_starts_with(name, FILES_DYNAMIC_NAME);
 }
 
 /* -1 with errno if it cannot be read. With CONTENT_FILES, `example` names one of them. */
@@ -394,6 +395,15 @@ static uint32_t read_version(const struct files *files)
 }
 
 #define MARKER_SIZE 96
+#define MARKER_NEXT "next" /* See files_remove_empty_dir(). */
+
+static bool marks_next_dir(const struct files *files)
+{
+    char found[MARKER_SIZE] = "";
+
+    return readlink(files->marker_path, found, sizeof found - 1) != -1 &&
+           text_equal(found, MARKER_NEXT);
+}
 
 /*
  * "<device>:<inode> <born>:<inode>" of the data directory as it is now, or only the first word if
@@ -647,7 +657,8 @@ static enum pg_data judge(const struct files *files, struct files_look *look)
     if (content == CONTENT_OURS) {
         return PG_DATA_PARTIAL; /* Somebody has emptied it while the server ran. */
     }
-    if (look->record.partial || is_marked_partial(files) || has_file(files, FILES_NEW_NAME)) {
+    if (look->record.partial || is_marked_partial(files) || marks_next_dir(files) ||
+        has_file(files, FILES_NEW_NAME)) {
         return PG_DATA_PARTIAL;
     }
     /* A base backup gets its control file last. */
@@ -837,6 +848,48 @@ enum status files_set_partial(const struct files *files, struct err *err)
     }
     /* A volume for Raft that is full is no reason to leave a replica as it is. */
     return file_replace_by_link(files->marker_path, text, err);
+}
+
+enum status files_follow_partial(const struct files *files, struct err *err)
+{
+    return !file_exists(files->data_dir) || is_marked_partial(files)
+               ? STATUS_OK
+               : files_set_partial(files, err);
+}
+
+/* A mount point or a subvolume would come back as something else. */
+static bool is_plain_dir(const struct files *files)
+{
+    char parent[FILES_PATH_SIZE];
+    struct stat above;
+    struct stat info;
+
+    files_dir_of(files->data_dir, parent);
+    return lstat(files->data_dir, &info) == 0 && S_ISDIR(info.st_mode) &&
+           stat(parent, &above) == 0 && info.st_dev == above.st_dev;
+}
+
+enum status files_remove_empty_dir(const struct files *files, struct err *err)
+{
+    enum status status;
+    bool is_removed;
+
+    if (!is_plain_dir(files)) {
+        return STATUS_OK;
+    }
+    status = file_replace_by_link(files->marker_path, MARKER_NEXT, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    files_act_begin(files);
+    is_removed = rmdir(files->data_dir) == 0;
+    files_act_end(files);
+    return is_removed ? STATUS_OK : files_set_partial(files, err);
+}
+
+bool files_awaits_dir(const struct files *files)
+{
+    return marks_next_dir(files) && !file_exists(files->data_dir);
 }
 
 enum status files_clear_partial(const struct files *files, struct err *err)

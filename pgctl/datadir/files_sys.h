@@ -138,6 +138,17 @@ MUST_CHECK enum status files_write_high_water(
  * not apply to another directory that somebody puts in its place.
  */
 MUST_CHECK enum status files_set_partial(const struct files *files, struct err *err);
+
+/* Removes the data directory if it is empty, and if PostgreSQL's user could make the same one
+ * again. The mark then applies to the next directory at its path. */
+MUST_CHECK enum status files_remove_empty_dir(const struct files *files, struct err *err);
+
+/* True if nobody has made the directory again since then. */
+bool files_awaits_dir(const struct files *files);
+
+/* Moves the mark to the directory that is at the path now, if there is one. */
+MUST_CHECK enum status files_follow_partial(const struct files *files, struct err *err);
+
 MUST_CHECK enum status files_clear_partial(const struct files *files, struct err *err);
 
 /* The new content of the configuration files. If a text is NULL, that file is left alone. */

@@ -37,6 +37,7 @@
 #include "pgctl/datadir/files_places_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/local/action/lost_uv.h"
+#include "pgctl/local/action/method_uv.h"
 #include "pgctl/local/action/recover_uv.h"
 #include "pgctl/local/action/remote_uv.h"
 #include "pgctl/local/action/rewind_uv.h"
@@ -576,18 +577,26 @@ static bool is_any_own_key(const char *key)
 }
 
 /* A command of the settings; what it needs is said in its arguments and environment. */
-static void run_custom(struct local *local, const char *name)
+static void run_custom(struct local *local);
+
+static void after_custom(struct local *local, const struct run_result *result)
 {
-    const struct node *method = tree_child(local->pg.root, name);
+    method_end(local, result, run_custom, after_method);
+}
+
+static void run_custom(struct local *local)
+{
+    const char *name = method_at(local, local->attempt);
+    const struct node *method = name == NULL ? NULL : tree_child(local->pg.root, name);
     const struct node *node = method == NULL ? NULL : tree_child(method, "command");
     const char *command = node == NULL ? NULL : node_text(node);
-    const bool no_params = method_says(&local->pg, name, "no_params");
+    const bool no_params = name != NULL && method_says(&local->pg, name, "no_params");
     struct run_spec spec;
     char conninfo[1024];
     struct text text;
 
     if (command == NULL) {
-        local_fail(local, "replica method \"%s\" has no command", name);
+        local_fail(local, "replica method \"%s\" has no command", name == NULL ? "" : name);
         return;
     }
     text_init(&text, conninfo, sizeof conninfo);
@@ -606,7 +615,8 @@ static void run_custom(struct local *local, const char *name)
         run_spec_arg(&spec, "--datadir=%s", local->files.data_dir);
         run_spec_arg(&spec, "--connstring=%s", conninfo);
     }
-    step_run_line(local, &spec, after_method);
+    step_run_line(local, &spec, after_custom);
+    method_watch(local);
 }
 
 static void next_method(struct local *local)
@@ -617,8 +627,10 @@ static void next_method(struct local *local)
         local_fail(local, "there is no method to make a replica");
     } else if (text_equal(method, "basebackup")) {
         run_basebackup(local);
+    } else if (method_says(&local->pg, method, "keep_data")) {
+        run_custom(local);
     } else {
-        run_custom(local, method);
+        method_remove_dir(local, run_custom);
     }
 }
 
@@ -970,6 +982,7 @@ void action_clone(struct local *local)
 
 void clone_cancel(struct local *local)
 {
+    method_cancel(local);
     if (local->clone != NULL) {
         atomic_store(&local->clone->is_cancelled, true);
     }

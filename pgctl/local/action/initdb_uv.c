@@ -18,6 +18,7 @@
 #include "pgctl/datadir/files_places_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/local/action/clone_uv.h"
+#include "pgctl/local/action/method_uv.h"
 #include "pgctl/local/action/recover_uv.h"
 #include "pgctl/local/check_uv.h"
 #include "pgctl/local/conf_uv.h"
@@ -306,6 +307,13 @@ static bool is_own_key(const char *key)
     return false;
 }
 
+static void run_custom(struct local *local);
+
+static void after_custom(struct local *local, const struct run_result *result)
+{
+    method_end(local, result, run_custom, after_initdb);
+}
+
 /* bootstrap.method: a command of the user's makes the data directory. */
 static void run_custom(struct local *local)
 {
@@ -324,7 +332,8 @@ static void run_custom(struct local *local)
         run_spec_arg(&spec, "--datadir=%s", local->files.data_dir);
     }
     action_add_options(custom, is_own_key, ACTION_OPTIONS_SCRIPT, &spec);
-    step_run(local, &spec, after_initdb);
+    step_run(local, &spec, after_custom);
+    method_watch(local);
 }
 
 /* Whether initdb is given one of these by the settings, as a flag or with a value. */
@@ -397,7 +406,7 @@ static void run_initdb(struct local *local, struct job *job)
     (void)job;
     local->facts.data = PG_DATA_PARTIAL;
     if (local->conf->bootstrap.custom != NULL) {
-        run_custom(local);
+        method_remove_dir(local, run_custom);
         return;
     }
     local_script_spec(local, &spec);
