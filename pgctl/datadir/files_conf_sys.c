@@ -792,6 +792,24 @@ static enum status write_all(
     return status != STATUS_OK ? status : write_copies(files, &names, false, err);
 }
 
+enum status files_write_dynamic_copy(const struct files *files, const char *json, struct err *err)
+{
+    char *old = NULL;
+    enum status status;
+
+    files_act_begin(files);
+    status = read_in(files->data_dir, FILES_DYNAMIC_NAME, &old, NULL, err);
+    if (status == STATUS_OK && !text_ends_with(old, "\n")) {
+        status = write_in(files->data_dir, FILES_DYNAMIC_NAME ".patroni", old, err);
+    }
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        status = write_in(files->data_dir, FILES_DYNAMIC_NAME, json, err);
+    }
+    files_act_end(files);
+    free(old);
+    return status;
+}
+
 enum status files_write_settings(
     const struct files *files, const struct files_settings *settings, struct err *err)
 {

@@ -132,4 +132,9 @@ MUST_CHECK enum status files_let_in(
 MUST_CHECK enum status files_clean_auto_in_pause(
     const struct files *files, bool *cleaned, struct err *err);
 
+/* Writes patroni.dynamic.json. `json` ends with a line break, which the file of Patroni does not.
+ * That file may be the last copy of Patroni's configuration, so it is kept as ".patroni". */
+MUST_CHECK enum status files_write_dynamic_copy(
+    const struct files *files, const char *json, struct err *err);
+
 #endif
