@@ -16,6 +16,13 @@ bool trial_passed(const char *output)
     return strstr(output, "WAL directory \"pg_wal\" does not exist") != NULL;
 }
 
+bool trial_lacks_library(const char *output)
+{
+    return strstr(output, "could not access file \"") != NULL ||
+           strstr(output, "could not load library \"") != NULL ||
+           strstr(output, "incompatible library \"") != NULL;
+}
+
 uint64_t trial_missing_memory(const char *output)
 {
     static const char words[] = "(currently ";

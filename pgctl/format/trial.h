@@ -44,6 +44,9 @@ uint32_t trial_read(const char *output, struct trial_complaint complaints[TRIAL_
  */
 void trial_explain_listen(const char *output, uint16_t port, char why[PG_TEXT_SIZE]);
 
+/* True if it has ended because a library is missing or made for another server. */
+bool trial_lacks_library(const char *output);
+
 /* How much shared memory it could not get; 0 if this was not the reason. */
 uint64_t trial_missing_memory(const char *output);
 

@@ -445,6 +445,19 @@ static void judge(struct check *check, const char *output)
     end_role(check);
 }
 
+/*
+ * Some libraries load only in a session, and end a server that loads them. So a trial that fails is
+ * made again without the first of those for sessions, unless it has missed a library.
+ */
+static bool leaves_library_out(struct check *check, const struct run_result *result)
+{
+    const bool may_help = check->loads_for_sessions && !result->timed_out && !result->killed &&
+                          !trial_passed(result->errors) && !trial_lacks_library(result->errors);
+
+    check->libraries_out = may_help ? check->libraries_out + 1 : 0;
+    return may_help;
+}
+
 static void on_run_done(void *owner, const struct run_result *result)
 {
     struct check *check = owner;
@@ -454,6 +467,8 @@ static void on_run_done(void *owner, const struct run_result *result)
     check->run = NULL;
     if (local->closing) {
         finish(check);
+    } else if (leaves_library_out(check, result)) {
+        begin_round(check);
     } else if (result->timed_out || result->killed || result->exit_code >= 126) {
         run_explain(result, why, sizeof why);
         log_warning("could not ask PostgreSQL about the settings: %s", why);
@@ -490,12 +505,13 @@ static void add_local_libraries(const char *names, struct text *list)
 
 /* A trial has no sessions. So the server itself loads what each session is to load: if a library is
  * not there, nobody could log in. */
-static void add_libraries(const struct check *check, struct run_spec *spec)
+static void add_libraries(struct check *check, struct run_spec *spec)
 {
     char shared[VALUE_SIZE];
     char session[VALUE_SIZE];
     char local[VALUE_SIZE];
-    char all[4 * VALUE_SIZE];
+    char all[4 * VALUE_SIZE]; /* Each name has a comma before it. */
+    const char *rest = all;
     struct text texts[3];
     struct text list;
 
@@ -506,13 +522,15 @@ static void add_libraries(const struct check *check, struct run_spec *spec)
     (void)settings_get(check->params, "shared_preload_libraries", &texts[0]);
     (void)settings_get(check->params, "session_preload_libraries", &texts[1]);
     (void)settings_get(check->params, "local_preload_libraries", &texts[2]);
-    if (texts[1].length == 0 && texts[2].length == 0) {
-        return;
-    }
-    text_addf(&list, "%s%s%s", shared, shared[0] != '\0' && session[0] != '\0' ? "," : "", session);
+    text_addf(&list, "%s%s", session[0] != '\0' ? "," : "", session);
     add_local_libraries(local, &list);
-    if (!text_overflowed(&list)) {
-        run_spec_arg(spec, "--shared_preload_libraries=%s", all[0] == ',' ? &all[1] : all);
+    for (uint32_t i = 0; i < check->libraries_out && *rest != '\0'; i++) {
+        rest += 1 + strcspn(&rest[1], ",");
+    }
+    check->loads_for_sessions = *rest != '\0' && !text_overflowed(&list);
+    if (check->loads_for_sessions) {
+        run_spec_arg(
+            spec, "--shared_preload_libraries=%s%s", shared, shared[0] != '\0' ? rest : &rest[1]);
     }
 }
 
@@ -532,7 +550,7 @@ static void add_sockets(const struct check *check, struct run_spec *spec)
     }
 }
 
-static void add_overrides(const struct check *check, const struct job *job, struct run_spec *spec)
+static void add_overrides(struct check *check, const struct job *job, struct run_spec *spec)
 {
     const char *dir = job->files.trial_dir;
 

@@ -21,6 +21,8 @@ struct check {
     bool is_second;          /* Those of the other role were on trial before. */
     bool without_memory;     /* It may get its memory only when no other server runs. */
     bool has_socket;         /* In the directory of the trial, because it has no other. */
+    bool loads_for_sessions; /* This round has such libraries, see add_libraries() ... */
+    uint32_t libraries_out;  /* ... except the first of them, this many. */
     bool listens;            /* Where the server of this node does, see check_listen(). */
     bool restarts;           /* With all that the next start has, see check_restart(). */
     bool was_asked;
