@@ -424,6 +424,16 @@ static void publish_control(struct local *local)
     local_flush(local);
 }
 
+/* It is read again at the next look, because a server that runs may just have written it. */
+static void distrust_control(struct local *local)
+{
+    const struct run_result result = {.exit_code = 1, .output = "", .errors = CONTROLDATA_DAMAGED};
+
+    local->control_known = false;
+    (void)problem_set(local, PG_PROBLEM_CONTROL_FILE, CONTROLDATA_DAMAGED);
+    give_up(local, &result, "pg_controldata");
+}
+
 static void on_control(void *owner, const struct run_result *result)
 {
     struct local *local = owner;
@@ -437,6 +447,8 @@ static void on_control(void *owner, const struct run_result *result)
         run_explain(result, why, sizeof why);
         (void)problem_set(local, PG_PROBLEM_CONTROL_FILE, "%s", why);
         give_up(local, result, "pg_controldata");
+    } else if (controldata_warns(result->output) || controldata_warns(result->errors)) {
+        distrust_control(local);
     } else if (controldata_parse(result->output, &measure->control, &err) != STATUS_OK) {
         log_error("%s", err.text);
         finish(local);
