@@ -224,7 +224,7 @@ static void test_in_a_pause_it_goes_round_the_other_one_and_restarts_for_no_slot
     assert_int_equal(lab_node(lab, 3)->pg.start_count, starts);
 }
 
-static void test_commits_never_wait_for_a_tagged_replica(void **state)
+static void test_commits_do_not_wait_for_a_replica_of_a_replica(void **state)
 {
     (void)state;
     lab = lab_new(3);
@@ -238,6 +238,38 @@ static void test_commits_never_wait_for_a_tagged_replica(void **state)
     lab_run(lab, 10000);
     assert_int_equal(cluster_newest_sync(lab_cluster(lab))->count, 1);
     assert_int_equal(upstream(3), 2);
+}
+
+static bool is_synchronous(uint64_t id)
+{
+    return sync_waits_for(lab_node(lab, PRIMARY)->ha, id);
+}
+
+static void test_commits_wait_for_a_tagged_replica_that_streams_from_the_primary(void **state)
+{
+    static const char *const names[] = {"n1", "n2", "n3", "nobody"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        const bool names_replica = text_equal(names[i], "n2");
+
+        lab = lab_new(3);
+        lab->dynamic.sync_mode = HA_SYNC_QUORUM;
+        lab->dynamic.sync_node_count = 1;
+        lab->dynamic.maximum_sync_lag_bytes = UINT64_MAX;
+        tag(3, names[i]);
+        lab_until(lab, lab_all_is_well, 10000);
+        lab_run(lab, 10000);
+        assert_int_equal(is_synchronous(3), !names_replica);
+        lab_power_off(lab, 2);
+        lab_run(lab, 10000);
+        assert_true(is_synchronous(3));
+        lab_power_on(lab, 2);
+        lab_run(lab, 15000);
+        assert_true(is_synchronous(2));
+        assert_int_equal(is_synchronous(3), !names_replica);
+        assert_int_equal(upstream(3), names_replica ? 2 : PRIMARY);
+    }
 }
 
 static void test_a_replica_without_a_stream_takes_the_new_address_of_its_upstream(void **state)
@@ -267,7 +299,8 @@ int main(void)
         cmocka_unit_test(test_a_replica_that_streams_for_want_of_an_archive_says_so),
         cmocka_unit_test(test_a_tagged_replica_can_take_over),
         cmocka_unit_test(test_in_a_pause_it_goes_round_the_other_one_and_restarts_for_no_slot),
-        cmocka_unit_test(test_commits_never_wait_for_a_tagged_replica),
+        cmocka_unit_test(test_commits_do_not_wait_for_a_replica_of_a_replica),
+        cmocka_unit_test(test_commits_wait_for_a_tagged_replica_that_streams_from_the_primary),
         cmocka_unit_test(test_a_replica_without_a_stream_takes_the_new_address_of_its_upstream),
     };
 

@@ -118,14 +118,22 @@ static void test_a_restart_happens_only_on_its_conditions(void **state)
         struct ha_restart restart;
         const char *refusal; /* NULL: it is restarted. */
     } cases[] = {
-        {PRIMARY, {.role = "replica"},        "server role does not match"                    },
-        {STANDBY, {.role = "primary"},        "server role does not match"                    },
-        {STANDBY, {.role = "standby_leader"}, "server role does not match"                    },
-        {STANDBY, {.below_version = 150004},  "server version is not lower than the one given"},
-        {STANDBY, {.pending_only = true},     "no restart is pending"                         },
-        {STANDBY, {.role = "replica"},        NULL                                            },
-        {STANDBY, {.below_version = 150005},  NULL                                            },
-        {PRIMARY, {.role = "primary"},        NULL                                            },
+        {PRIMARY,
+         {.role = "replica"},
+         "restart conditions are not satisfied: server role does not match"                  },
+        {STANDBY,
+         {.role = "primary"},
+         "restart conditions are not satisfied: server role does not match"                  },
+        {STANDBY,
+         {.role = "standby_leader"},
+         "restart conditions are not satisfied: server role does not match"                  },
+        {STANDBY, {.below_version = 150004}, "server version is not lower than the one given"},
+        {STANDBY,
+         {.pending_only = true},
+         "restart conditions are not satisfied: no restart is pending"                       },
+        {STANDBY, {.role = "replica"},       NULL                                            },
+        {STANDBY, {.below_version = 150005}, NULL                                            },
+        {PRIMARY, {.role = "primary"},       NULL                                            },
     };
 
     (void)state;
@@ -207,7 +215,8 @@ static void test_a_restart_ends_if_the_files_cannot_be_used(void **state)
     text_copy_cut(
         lab_node(lab, STANDBY)->pg.facts.why_broken, PG_TEXT_SIZE, "it belongs to user 7");
     lab_run(lab, 5000);
-    assert_answer(STANDBY, 503, "its data directory cannot be used: it belongs to user 7");
+    assert_answer(
+        STANDBY, 503, "restart failed: its data directory cannot be used: it belongs to user 7");
 }
 
 static bool standby_has_failed_often(const struct lab *any)
@@ -391,7 +400,8 @@ static void test_who_became_the_primary_is_not_restarted_for_what_a_replica_was_
     ask_restart(STANDBY, (struct ha_restart){0});
     lab_until(lab, another_serves, 5 * TTL_MS);
     assert_int_equal(lab_primary(lab), STANDBY);
-    assert_answer(STANDBY, 503, "this node became the primary before the restart began");
+    assert_answer(
+        STANDBY, 503, "restart failed: this node became the primary before the restart began");
     lab_run(lab, 1000);
     assert_int_equal(lab_cluster(lab)->epoch, 2);
 }
@@ -406,10 +416,10 @@ static void test_a_replica_is_not_restarted_while_nobody_can_be_primary(void **s
     lab_until(lab, nobody_is_granted, 5 * TTL_MS);
     ask_restart(STANDBY, (struct ha_restart){0});
     lab_until(lab, is_answered, 30000);
-    assert_answer(STANDBY, 503, "there is no primary to follow");
+    assert_answer(STANDBY, 503, "restart failed: there is no primary to follow");
     assert_int_equal(lab_primary(lab), 0);
     ask_restart(STANDBY, (struct ha_restart){0});
-    assert_answer(STANDBY, 503, "there is no primary to follow");
+    assert_answer(STANDBY, 503, "restart failed: there is no primary to follow");
 }
 
 /* --- Reinit --- */

@@ -204,7 +204,7 @@ static void test_nobody_starts_what_users_have_stopped(void **state)
     assert_true(first_is_stopped(lab));
     assert_int_equal(postgres(CANDIDATE)->facts.run, PG_RUN_STOPPED);
     assert_int_equal(state_of(PRIMARY), HA_STATE_STOPPED);
-    assert_int_equal(state_of(CANDIDATE), HA_STATE_CRASHED);
+    assert_int_equal(state_of(CANDIDATE), HA_STATE_STOPPED);
     assert_int_equal(lab_cluster(lab)->epoch, 1);
     lab_starts_by_hand(lab, PRIMARY);
     lab_until(lab, says_primary, 1000);

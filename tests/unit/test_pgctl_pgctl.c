@@ -49,12 +49,36 @@ static void test_everything_has_a_name(void **state)
     }
 }
 
+static void test_synchronous_standbys_are_sorted_by_name(void **state)
+{
+    static const char *const orders[][3] = {
+        {"a", "b", "c"},
+        {"c", "b", "a"},
+        {"b", "c", "a"}
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(orders); i++) {
+        struct pg_sync sync = {.wanted = 2, .any = true, .count = 3};
+        char names[64];
+        struct text text;
+
+        for (uint32_t j = 0; j < sync.count; j++) {
+            text_copy_cut(sync.standbys[j].name, sizeof sync.standbys[j].name, orders[i][j]);
+        }
+        text_init(&text, names, sizeof names);
+        pg_sync_names(&sync, &text);
+        assert_string_equal(names, "ANY 2 (\"a\",\"b\",\"c\")");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_slot_names_are_patronis),
         cmocka_unit_test(test_long_slot_names_are_cut_to_an_identifier),
         cmocka_unit_test(test_everything_has_a_name),
+        cmocka_unit_test(test_synchronous_standbys_are_sorted_by_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
