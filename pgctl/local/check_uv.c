@@ -34,9 +34,9 @@
 
 LOCAL_STATE(check); /* Of the settings in effect. */
 
-#define TEXT_BYTES ((size_t)256 * 1024)
+#define TEXT_BYTES ((size_t)1024 * 1024)
 #define ROUNDS_MAX 12
-#define VALUE_SIZE 1024
+#define VALUE_SIZE 8192
 
 /* A line of check.reasons, with its end. */
 #define REASON_SIZE (sizeof((struct trial_complaint *)0)->text + PG_NAME_SIZE + 64)

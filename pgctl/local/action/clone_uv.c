@@ -880,6 +880,12 @@ static void on_tablespaces(struct local *local, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning("the source does not say where its tablespaces are: %s", result->text);
     }
+    if (result->row_count > FILES_TABLESPACES_MAX) {
+        log_warning(
+            "the source has more than %d tablespaces; if the clone fails, empty the directories of "
+            "the others by hand",
+            FILES_TABLESPACES_MAX);
+    }
     for (uint32_t i = 0; i < result->row_count && i < FILES_TABLESPACES_MAX; i++) {
         struct files_tablespace *tablespace = &plan->tablespaces[plan->tablespace_count];
         const char *location = sql_cell(result, i, 1);

@@ -28,7 +28,7 @@
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
 
-#define SQL_BYTES ((size_t)64 * 1024)
+#define SQL_BYTES ((size_t)1024 * 1024)
 
 /* --- 5. The record. --- */
 
