@@ -378,9 +378,10 @@ static bool same_name(const char *pair, const char *other)
     return strncmp(pair, other, length) == 0 && other[length] == '=';
 }
 
-static bool overridden(const struct run_spec *spec, const char *pair)
+/* By a pair of `spec`, from the place `first` on. */
+static bool overridden(const struct run_spec *spec, uint32_t first, const char *pair)
 {
-    for (uint32_t i = 0; i < spec->env_count; i++) {
+    for (uint32_t i = first; i < spec->env_count; i++) {
         if (same_name(spec->env[i], pair)) {
             return true;
         }
@@ -404,12 +405,14 @@ static char **make_environment(const struct run_spec *spec)
         const bool is_ours =
             text_starts_with(environ[i], "PATRONI_") || text_starts_with(environ[i], "PGBATON_");
 
-        if (!is_ours && !overridden(spec, environ[i])) {
+        if (!is_ours && !overridden(spec, 0, environ[i])) {
             merged[used++] = environ[i];
         }
     }
     for (uint32_t i = 0; i < spec->env_count; i++) {
-        merged[used++] = spec->env[i];
+        if (!overridden(spec, i + 1, spec->env[i])) {
+            merged[used++] = spec->env[i];
+        }
     }
     return merged;
 }
