@@ -6,6 +6,7 @@
 
 #include "api/calls.h"
 #include "api/health.h"
+#include "api/history_json.h"
 #include "api/metrics.h"
 #include "api/show_json.h"
 #include "base/assert.h"
@@ -99,7 +100,10 @@ void call_history(struct exchange *exchange)
 {
     const struct show show = calls_look(exchange->api);
 
-    answer_body(exchange, API_TYPE_JSON, show_history(&show));
+    answer_body(
+        exchange, API_TYPE_JSON,
+        history_join(
+            exchange->api->earlier_history, show_history(&show), show.max_timelines_history));
 }
 
 void call_lost(struct exchange *exchange)
