@@ -647,7 +647,7 @@ void postgres_tick(struct ha *ha)
     check_system(ha);
     if (ha->fatal || ha->settings.witness) {
         if (ha->leaving) {
-            local_plan_leave(ha);
+            leave_plan(ha);
         }
         return;
     }
@@ -665,7 +665,7 @@ void postgres_tick(struct ha *ha)
     cascade_tick(ha);
     plan(ha);
     if (ha->leaving) {
-        local_plan_leave(ha);
+        leave_plan(ha);
     }
     local_plan_reload(ha);
     slots_tick(ha);
