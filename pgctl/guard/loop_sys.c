@@ -18,6 +18,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/guard/note_sys.h"
@@ -73,12 +74,15 @@ static bool carry_out(struct loop *loop, const struct deadline_update *update)
     }
     rings_set_timer(&loop->rings, update->timer_ms);
     keep_addresses(loop);
-    if (!update->watchdog) {
+    if (!update->watchdog || loop->watchdog.wanted.mode == GUARD_WATCHDOG_OFF) {
         watchdog_close(&loop->watchdog);
     } else if (update->feed) {
         watchdog_feed(&loop->watchdog);
     }
     loop->wake_ms = update->wake_ms;
+    if (loop->watchdog.is_kept) {
+        loop->wake_ms = u64_min(loop->wake_ms, loop->core.now_ms + WATCHDOG_KEPT_MS);
+    }
     loop->exit = update->exit;
     return !update->thaw || cgroup_freeze(&loop->cgroup, false);
 }
@@ -364,6 +368,8 @@ static enum guard_refusal step_to_writable(struct loop *loop, struct deadline_ev
     event.now_ms = clock_boot_ms();
     refusal = deadline_check(&loop->core, &event);
     if (refusal == GUARD_REFUSAL_NONE && !watchdog_open(&loop->watchdog)) {
+        (void)step(
+            loop, (struct deadline_event){.kind = DEADLINE_EVENT_TICK}); /* It may be kept. */
         return GUARD_REFUSAL_WATCHDOG;
     }
     /* If time ran out meanwhile, this refuses, and closes the watchdog again. */
@@ -430,6 +436,8 @@ static enum guard_refusal handle_watchdog(
     struct loop *loop, const struct guard_watchdog *request, struct err *err)
 {
     watchdog_configure(&loop->watchdog, request);
+    (void)step(
+        loop, (struct deadline_event){.kind = DEADLINE_EVENT_TICK}); /* It may be kept now. */
     /* A primary that runs already is not stopped for it; whoever asked hears that it failed. */
     if (loop->core.armed_epoch != 0 && !watchdog_open(&loop->watchdog)) {
         ERR(err, REFUSED, "%s", loop->watchdog.text);
@@ -512,7 +520,10 @@ static enum guard_refusal handle(
             loop,
             (struct deadline_event){.kind = DEADLINE_EVENT_STOP, .stop_mode = message->stop.mode});
     case GUARD_SHUTDOWN:
-        return step(loop, (struct deadline_event){.kind = DEADLINE_EVENT_SHUTDOWN});
+        /* The end of the guard would reset the machine. */
+        return loop->watchdog.is_kept
+                   ? GUARD_REFUSAL_WATCHDOG
+                   : step(loop, (struct deadline_event){.kind = DEADLINE_EVENT_SHUTDOWN});
     case GUARD_LIMIT:
         deadline_set_limit(&loop->core, message->limit.lease_ms);
         return GUARD_REFUSAL_NONE;
@@ -622,10 +633,15 @@ enum {
     POLL_PEERS
 };
 
-/* A guard with a deadline does nothing that may wait for a disk. */
+/* A guard with a deadline, or with a watchdog to feed, does nothing that may wait for a disk. */
+static bool is_on_duty(const struct loop *loop)
+{
+    return loop->core.armed_epoch != 0 || loop->watchdog.is_kept;
+}
+
 static bool looks_at_socket(const struct loop *loop)
 {
-    return loop->core.armed_epoch == 0 && clients_are_gone(&loop->clients);
+    return !is_on_duty(loop) && clients_are_gone(&loop->clients);
 }
 
 static void wait_for_something(struct loop *loop, struct pollfd fds[POLL_PEERS + CLIENTS_MAX])
@@ -688,7 +704,7 @@ static void turn(struct loop *loop)
     }
     broadcast_status(loop);
     time_sweep(loop);
-    note_flush(loop->core.armed_epoch == 0);
+    note_flush(!is_on_duty(loop));
 }
 
 void loop_run(struct loop *loop)

@@ -8,11 +8,15 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
+
+#define MISC_MAJOR 10 /* Of /dev/watchdog, which is another name for the first watchdog. */
 
 void watchdog_make_shelf(int shelf[2])
 {
@@ -134,15 +138,34 @@ static void set_timeout(struct watchdog *watchdog)
     }
 }
 
-static void look_at_device(struct watchdog *watchdog)
+/* True if the kernel says that the device has `nowayout`. Not every kernel tells it. Whether the
+ * device knows the magic "V" does not matter: one that does not is stopped by every close. */
+static bool has_no_way_out(const struct watchdog *watchdog)
 {
-    struct watchdog_info info = {0};
+    char path[64] = "/sys/class/watchdog/watchdog0/nowayout";
+    struct stat device;
+    char value = '0';
+    int fd;
 
-    if (watchdog->wanted.driver == GUARD_WATCHDOG_DEFAULT &&
-        ioctl(watchdog->fd, WDIOC_GETSUPPORT, &info) == 0 &&
-        (info.options & WDIOF_MAGICCLOSE) == 0) {
-        note(watchdog, "the device cannot be stopped: the machine is reset when PostgreSQL stops");
+    if (stat(watchdog->wanted.device, &device) == -1 || !S_ISCHR(device.st_mode)) {
+        return false;
     }
+    if (major(device.st_rdev) != MISC_MAJOR) {
+        (void)snprintf(
+            path, sizeof path, "/sys/dev/char/%u:%u/nowayout", major(device.st_rdev),
+            minor(device.st_rdev));
+    }
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd != -1) {
+        (void)!read(fd, &value, 1);
+        (void)close(fd);
+    }
+    return value == '1';
+}
+
+static void note_no_way_out(struct watchdog *watchdog, const char *result)
+{
+    note(watchdog, "it cannot be stopped, so %s; load its driver with nowayout=0", result);
 }
 
 /* Whether the device acts in time. A timeout it did not tell does not count as one. */
@@ -151,9 +174,31 @@ static bool is_quick_enough(const struct watchdog *watchdog)
     return watchdog->timeout_s > 0 && watchdog->timeout_s <= watchdog->wanted.timeout_s;
 }
 
+static bool refuses_to_stop(const struct watchdog *watchdog)
+{
+    int options = WDIOS_DISABLECARD;
+
+    return watchdog->wanted.driver == GUARD_WATCHDOG_DEFAULT &&
+           ioctl(watchdog->fd, WDIOC_SETOPTIONS, &options) == -1 && errno == EBUSY;
+}
+
+static void keep(struct watchdog *watchdog)
+{
+    watchdog->is_kept = true;
+    if (write(watchdog->fd, "1", 1) != 1) {
+        note(watchdog, "could not feed it: %s", strerror(errno));
+    } else {
+        note_no_way_out(watchdog, "the guard goes on feeding it, and its end resets the machine");
+    }
+}
+
 /* Closes without having become of use, or not being so any more. */
 static void disarm(struct watchdog *watchdog)
 {
+    if (watchdog->is_kept || refuses_to_stop(watchdog)) {
+        keep(watchdog);
+        return;
+    }
     if (write(watchdog->fd, "V", 1) != 1) {
         log_error("watchdog: could not disarm it: %s", strerror(errno));
     }
@@ -161,6 +206,25 @@ static void disarm(struct watchdog *watchdog)
     (void)close(watchdog->fd);
     watchdog->fd = -1;
     watchdog->timeout_s = 0;
+}
+
+static bool open_device(struct watchdog *watchdog)
+{
+    watchdog->state = GUARD_WATCHDOG_IS_FAILED;
+    if (watchdog->wanted.mode != GUARD_WATCHDOG_REQUIRED && has_no_way_out(watchdog)) {
+        note_no_way_out(watchdog, "it is not used");
+        return false;
+    }
+    /* O_NONBLOCK for the FIFO: without a reader it is not usable, rather than worth a wait. */
+    watchdog->fd = open(watchdog->wanted.device, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
+    if (watchdog->fd == -1) {
+        note(watchdog, "could not open \"%.128s\": %s", watchdog->wanted.device, strerror(errno));
+        return false;
+    }
+    put_on_shelf(watchdog);
+    watchdog->text[0] = '\0';
+    watchdog->state = GUARD_WATCHDOG_IS_ARMED;
+    return true;
 }
 
 bool watchdog_open(struct watchdog *watchdog)
@@ -171,20 +235,8 @@ bool watchdog_open(struct watchdog *watchdog)
     if (watchdog->wanted.mode == GUARD_WATCHDOG_OFF) {
         return true;
     }
-    if (!was_open) {
-        /* O_NONBLOCK for the FIFO: without a reader it is not usable, rather than worth a wait. */
-        watchdog->fd = open(watchdog->wanted.device, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
-        if (watchdog->fd == -1) {
-            watchdog->state = GUARD_WATCHDOG_IS_FAILED;
-            note(
-                watchdog, "could not open \"%.128s\": %s", watchdog->wanted.device,
-                strerror(errno));
-            return !required;
-        }
-        put_on_shelf(watchdog);
-        watchdog->text[0] = '\0';
-        watchdog->state = GUARD_WATCHDOG_IS_ARMED;
-        look_at_device(watchdog);
+    if (!was_open && !open_device(watchdog)) {
+        return !required;
     }
     if (!was_open || watchdog->asked_s != watchdog->wanted.timeout_s) {
         set_timeout(watchdog);
@@ -214,6 +266,7 @@ void watchdog_feed(struct watchdog *watchdog)
     if (watchdog->fd == -1) {
         return;
     }
+    watchdog->is_kept = false;
     if (write(watchdog->fd, "1", 1) != 1) {
         watchdog->state = GUARD_WATCHDOG_IS_FAILED;
         note(watchdog, "could not feed it: %s", strerror(errno));
@@ -224,8 +277,11 @@ void watchdog_feed(struct watchdog *watchdog)
 
 void watchdog_close(struct watchdog *watchdog)
 {
-    if (watchdog->fd != -1) {
-        disarm(watchdog);
+    if (watchdog->fd == -1) {
+        return;
+    }
+    disarm(watchdog);
+    if (!watchdog->is_kept) {
         watchdog->state = GUARD_WATCHDOG_IS_OFF;
         watchdog->text[0] = '\0';
     }
@@ -238,8 +294,10 @@ void watchdog_configure(struct watchdog *watchdog, const struct guard_watchdog *
 
     if (wanted->mode == GUARD_WATCHDOG_OFF || other) {
         watchdog_close(watchdog);
-        watchdog->state = GUARD_WATCHDOG_IS_OFF;
-        watchdog->text[0] = '\0';
+        if (!watchdog->is_kept) {
+            watchdog->state = GUARD_WATCHDOG_IS_OFF;
+            watchdog->text[0] = '\0';
+        }
     }
     watchdog->wanted = *wanted;
 }

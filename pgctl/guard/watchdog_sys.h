@@ -5,6 +5,11 @@
  * the guard hangs too, the machine is reset after the timeout. The guard closes the watchdog only
  * when no process of PostgreSQL is left. Then it writes the magic "V", which disarms the watchdog.
  *
+ * A driver with `nowayout` cannot be disarmed. In the mode `automatic` such a device is not opened,
+ * if the kernel tells that beforehand. Once it is open, the guard keeps it, and feeds it whenever
+ * no PostgreSQL has a deadline. So only the end of the guard resets the machine, not each
+ * switchover.
+ *
  * If the guard is killed, the kernel closes the device, and feeds the watchdog one last time when
  * it does so. PostgreSQL could run on for another timeout. So the reaper has the device open, too.
  */
@@ -19,7 +24,8 @@
 
 struct watchdog {
     struct guard_watchdog wanted;
-    int fd; /* -1 if it is not open. */
+    int fd;       /* -1 if it is not open. */
+    bool is_kept; /* It is not needed now, and could not be disarmed. */
     enum guard_watchdog_state state;
     uint32_t asked_s;          /* The timeout for which we asked last. */
     uint32_t timeout_s;        /* The timeout that the device reports. */
@@ -44,7 +50,9 @@ MUST_CHECK bool watchdog_open(struct watchdog *watchdog);
 /* Feeds the watchdog, and opens it first if necessary. */
 void watchdog_feed(struct watchdog *watchdog);
 
-/* Disarms and closes it. */
+/* Disarms and closes it. If it cannot be disarmed, it is fed instead and `is_kept`. Then call this
+ * again within WATCHDOG_KEPT_MS. */
+#define WATCHDOG_KEPT_MS 250
 void watchdog_close(struct watchdog *watchdog);
 
 #endif

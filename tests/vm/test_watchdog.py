@@ -42,7 +42,7 @@ def make_root(kernel, tmp_path_factory):
     """The file system of the machine, in memory."""
     folder = tmp_path_factory.mktemp("machine")
     root = folder / "root"
-    for name in ("bin", "dev", "proc"):
+    for name in ("bin", "dev", "proc", "sys"):
         (root / name).mkdir(parents=True)
     for program in (shutil.which("busybox"), BUILD / "pgbaton-guard", BUILD / "tests/vm/daemon"):
         shutil.copy(program, root / "bin")
@@ -58,12 +58,13 @@ def make_root(kernel, tmp_path_factory):
 
 @pytest.fixture(name="boot")
 def make_boot(kernel, root):
-    def boot(scenario):
+    def boot(scenario, mode="required", nowayout=0):
         """Runs the machine until it is reset or ends by itself. Returns what it has said."""
         said = run(
             "qemu-system-x86_64", "-accel", "tcg", "-cpu", "max", "-m", "256", "-display", "none",
             "-nic", "none", "-no-reboot", "-serial", "stdio", "-kernel", kernel, "-initrd", root,
-            "-append", f"console=ttyS0 quiet panic=-1 scenario={scenario} ttl={TTL}",
+            "-append", f"console=ttyS0 quiet panic=-1 scenario={scenario} ttl={TTL} "
+            f"mode={mode} nowayout={nowayout}",
             stdin=subprocess.DEVNULL).decode(errors="replace")
         print(said)
         return said
@@ -90,4 +91,38 @@ def test_a_hiccup_that_the_lease_tolerates_resets_nothing(boot):
 
 def test_an_orderly_stop_disarms_the_watchdog(boot):
     said = boot("stop")
+    assert last("still up", said) - last("committed", said) > TTL
+
+
+def longest_gap(said):
+    """The two commits between which the server has been silent for the longest time."""
+    times = [float(time) for time in re.findall(r"committed (\d+\.\d\d)", said)]
+    return max(zip(times, times[1:]), key=lambda pair: pair[1] - pair[0])
+
+
+def test_a_suspension_of_two_leases_resets_nothing_and_the_server_goes_on(boot):
+    said = boot("outage")
+    before, after = longest_gap(said)
+    assert after - before > TTL * 1.5
+    assert last("still up", said) - last("committed", said) < TTL
+
+
+def test_a_guard_that_hangs_during_a_suspension_resets_the_machine(boot):
+    said = boot("outage-and-hang")
+    assert "is frozen" in said and "still up" not in said
+    assert last("committed", said) < last("renewed", said) + TTL
+
+
+def test_a_jump_of_the_clock_freezes_the_server_at_once(boot):
+    said = boot("clock")
+    before, after = longest_gap(said)
+    # Without being woken, the guard would look at the clock only after a tenth of the lease.
+    assert before < last("jumped", said) + 0.05 < after
+    assert last("still up", said) - last("committed", said) < TTL
+
+
+@pytest.mark.parametrize("mode, words", [("required", "goes on feeding"), ("automatic", "not used")])
+def test_a_watchdog_that_cannot_be_stopped_resets_nothing_after_an_orderly_stop(boot, mode, words):
+    said = boot("stop", mode=mode, nowayout=1)
+    assert words in said
     assert last("still up", said) - last("committed", said) > TTL
