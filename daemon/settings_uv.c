@@ -43,6 +43,8 @@ static enum status join_addresses(struct daemon *daemon, struct err *err)
     return status;
 }
 
+#define ELECTION_MIN_BEATS 5
+
 void settings_raft(const struct daemon *daemon, struct raft_settings *settings)
 {
     const struct conf_raft *conf = &daemon->conf.conf.raft;
@@ -52,7 +54,7 @@ void settings_raft(const struct daemon *daemon, struct raft_settings *settings)
     settings->seed_count = daemon->partner_count;
     memcpy(settings->seeds, daemon->partners, sizeof daemon->partners);
     settings->heartbeat_ms = (uint64_t)conf->heartbeat_ms;
-    settings->election_min_ms = 5 * settings->heartbeat_ms;
+    settings->election_min_ms = ELECTION_MIN_BEATS * settings->heartbeat_ms;
     settings->election_max_ms = 7 * settings->heartbeat_ms;
     settings->patience_ms = 10 * settings->heartbeat_ms;
     settings->random_seed = clock_random_u64();
@@ -112,6 +114,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
         conf->tags.replicatefrom == NULL ? "" : conf->tags.replicatefrom);
     settings->has_pooler = conf->pgbouncer.hosts != NULL && conf->pgbouncer.hosts->count > 0;
     settings->hold_patience_ms = (uint64_t)conf->pgbouncer.pause_timeout_ms;
+    settings->election_ms = ELECTION_MIN_BEATS * (uint64_t)conf->raft.heartbeat_ms;
     settings->kill_budget_ms =
         conf->guard.kill_budget_ms == CONF_UNSET ? 0 : (uint64_t)conf->guard.kill_budget_ms;
     settings->initial_config = daemon->initial_config;
@@ -127,6 +130,7 @@ static void fill_dynamic(const struct conf_effective *effective, struct ha_dynam
 
     *dynamic = (struct ha_dynamic){
         .ttl_ms = (uint64_t)conf->ttl_ms,
+        .retry_timeout_ms = (uint64_t)conf->retry_timeout_ms,
         .maximum_lag_bytes = (uint64_t)conf->maximum_lag_on_failover_bytes,
         .primary_start_timeout_ms = (uint64_t)conf->primary_start_timeout_ms,
         .primary_stop_timeout_ms = (uint64_t)conf->primary_stop_timeout_ms,

@@ -18,6 +18,9 @@ struct ha_outage {
     uint64_t over_ms;       /* When the last long time without a leader ended; 0: there was none. */
 };
 
+/* True if the settings allow a suspension, and every member knows what that is. */
+bool outage_may_suspend(const struct ha *ha);
+
 /* Call it in each step. */
 void outage_watch(struct ha *ha);
 

@@ -73,6 +73,7 @@ struct engine_ops {
 
     /* These are for PostgreSQL and its guard. They are never called on a witness. */
     void (*renew)(void *owner, uint64_t epoch, uint64_t fence_at_ms, uint64_t deadline_ms);
+    void (*order)(void *owner, const struct pg_order *order); /* If the facts allow a freeze. */
     void (*start)(void *owner, const struct pg_action *action);
     void (*watch_closely)(void *owner, bool closely);
     void (*mark_forked)(void *owner);                             /* Or NULL. */

@@ -271,6 +271,11 @@ static bool is_replaceable(
     return false;
 }
 
+static bool is_suspended(const struct ha_status *status)
+{
+    return status->suspension.state == HA_SUSPENSION_FROZEN;
+}
+
 /* Somebody that is reachable has WAL and is still on its way to tell where it ends. */
 static bool worth_waiting(const struct ha *ha, const struct choose_input *input)
 {
@@ -284,7 +289,8 @@ static bool worth_waiting(const struct ha *ha, const struct choose_input *input)
             status->state == HA_STATE_START_FAILED) {
             continue;
         }
-        if (status->writable && candidate->old_primary) {
+        /* A suspended one ends soon, and may have asynchronous commits that no replica has. */
+        if (status->writable && candidate->old_primary && !is_suspended(status)) {
             continue; /* It is cut off from its voters or about to be granted again. */
         }
         if (candidate->old_primary &&
@@ -322,14 +328,15 @@ static uint64_t find_unguarded(const struct ha *ha, uint64_t except)
     return 0;
 }
 
-/* Under its lease: most often the others could not hear it for a moment. */
+/* Under its lease, or suspended: most often the others could not hear it for a moment. */
 static bool serves_still(const struct ha *ha, const struct ha_status *old)
 {
     const struct cluster_grant *last = &ha->cluster.last;
     const bool lately = ha->leader.regranted_ms != 0 &&
                         time_since(ha->now_ms, ha->leader.regranted_ms) < OLD_PRIMARY_AGAIN_MS;
 
-    return old->writable && old->writable_epoch == last->epoch && last->served && !lately &&
+    return old->writable && old->writable_epoch == last->epoch && last->served &&
+           (is_suspended(old) ? old->position.lsn != 0 : !lately) &&
            old->unfit_epoch != last->epoch;
 }
 
@@ -349,7 +356,9 @@ static bool grant_old_again(struct ha *ha)
     }
     grant(
         ha, last->node, BASIS_TIME,
-        runs_unguarded ? "the primary runs, and gets a guard again" : "the primary still serves");
+        runs_unguarded      ? "the primary runs, and gets a guard again"
+        : is_suspended(old) ? "the primary was suspended, and goes on"
+                            : "the primary still serves");
     return true;
 }
 
@@ -566,6 +575,9 @@ void next_primary_tick(struct ha *ha)
     }
     if (ha->cluster.request.kind != CLUSTER_REQUEST_FAILOVER && !ha->dynamic.standby_cluster &&
         grant_old_again(ha)) {
+        return;
+    }
+    if (outage_awaits_primary(ha)) {
         return;
     }
     basis = find_basis(ha, waited, voters);

@@ -533,7 +533,7 @@ void watch_primary_tick(struct ha *ha)
     }
     /* What was suspected of an older phase is told anew by then. */
     if (time_since(ha->now_ms, ha->log.phase_since_ms) < ha_ttl(ha) / 5 || is_preparing(ha) ||
-        !majority_suspects(ha)) {
+        !majority_suspects(ha) || outage_awaits_primary(ha)) {
         return;
     }
     (void)snprintf(

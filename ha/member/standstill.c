@@ -9,7 +9,7 @@
  * sets. If the first one jumps ahead of the second, a pause is possible. Then the lease is in doubt
  *   until a round is completed that was sent after the jump. Somebody may also have set a clock
  *   that was wrong: a primary that reaches its voters completes a round in a moment, and nothing
- *   has happened.
+ *   has happened. If the guard has frozen the server for the jump, suspension.c decides.
  */
 #include "base/number.h"
 #include "base/time.h"
@@ -77,7 +77,8 @@ const char *standstill_why_stop(const struct ha *ha)
     if (has_newer_primary(ha, u64_max(facts->start_epoch, ha->grant.ready_epoch))) {
         return "another node is primary of a newer epoch";
     }
-    if (standstill_is_in_doubt(ha) && !pause_stands(ha) && facts->start_epoch == ha->holder.epoch &&
+    if (standstill_is_in_doubt(ha) && !facts->freeze.is_frozen && !pause_stands(ha) &&
+        facts->start_epoch == ha->holder.epoch &&
         time_since(ha->now_ms, ha->vm_pause.doubt_ms) >= ha_ttl(ha) / 5) {
         return "the clock jumped, and no majority has confirmed the lease since";
     }

@@ -8,6 +8,7 @@
 #ifndef PGBATON_HA_MEMBER_SUSPENSION_H
 #define PGBATON_HA_MEMBER_SUSPENSION_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "ha/state/suspension.h"
@@ -16,13 +17,14 @@ struct ha;
 
 struct ha_suspension {
     struct ha_suspension_report report;
-    uint64_t hold_ms;     /* When the guard last got a hold; 0: it has none of this daemon. */
-    uint64_t hold_round;  /* The newest round at that time. */
-    uint64_t freeze;      /* The number of the newest freeze that this daemon knows, ... */
-    uint64_t stale_round; /* ... and the newest round that was sent before it knew. */
-    uint64_t thaw_round;  /* The guard was last asked to thaw for this completed round. */
-    uint64_t frozen_ms;   /* When the present suspension began. */
-    uint64_t thawed_ms;   /* When the last one ended with a thaw; 0: none did. */
+    bool is_held;          /* This daemon has given the guard a hold, and has not ended it. */
+    uint64_t judged_ms;    /* When it last decided on a hold, ... */
+    uint64_t judged_round; /* ... and the newest round at that time. */
+    uint64_t freeze;       /* The number of the newest freeze that this daemon knows, ... */
+    uint64_t stale_round;  /* ... and the newest round that was sent before it knew. */
+    uint64_t thaw_round;   /* The guard was last asked to thaw for this completed round. */
+    uint64_t frozen_ms;    /* When the present suspension began. */
+    uint64_t thawed_ms;    /* When the last one ended with a thaw; 0: none did. */
     enum ha_suspension_state end; /* How it ends, if the daemon has begun to kill the server. */
 };
 
