@@ -163,6 +163,28 @@ static void forget_end(struct pg_facts *facts)
     facts->redo_bytes = 0;
 }
 
+static bool can_freeze(const struct pg_model *model)
+{
+    return model->has_freezer && !model->guard.adopted;
+}
+
+static void see_freeze(struct pg_model *model)
+{
+    const struct guard_freeze *freeze = &model->guard.freeze;
+    struct pg_facts *facts = &model->facts;
+
+    if (freeze->is_frozen != facts->freeze.is_frozen && model->guard.phase == GUARD_PHASE_ARMED) {
+        model->was_up = true;
+        model->poll_ms = model->now_ms;
+        facts->sql_ok = false;
+    }
+    facts->freeze.possible = can_freeze(model);
+    facts->freeze.is_frozen = freeze->is_frozen;
+    facts->freeze.by_clock = freeze->by_clock;
+    facts->freeze.number = freeze->number;
+    facts->freeze.since_ms = freeze->since_ms;
+}
+
 static void see_guard(struct pg_model *model)
 {
     struct pg_facts *facts = &model->facts;
@@ -196,6 +218,7 @@ static void see_guard(struct pg_model *model)
     }
     facts->guard_epoch = model->guard.armed_epoch;
     facts->guard_fenced = model->guard.fenced_epoch;
+    see_freeze(model);
     facts->run = judge_run(model);
     if (facts->run == PG_RUN_STOPPED && (before != PG_RUN_STOPPED || is_new_start)) {
         const bool fenced =
@@ -296,7 +319,8 @@ static void see_fitness(struct pg_model *model)
 {
     struct pg_facts *facts = &model->facts;
     const enum pg_unfit unfit =
-        facts->run == PG_RUN_UP && model->now_ms < model->unfit_ms ? model->unfit : PG_FIT;
+        facts->run == PG_RUN_UP && !model->frozen && model->now_ms < model->unfit_ms ? model->unfit
+                                                                                     : PG_FIT;
 
     if (unfit != facts->unfit) {
         facts->unfit = unfit;
@@ -311,7 +335,7 @@ static void poll(struct pg_model *model)
     const bool answers =
         (model->server == PG_MODEL_RECOVERY || model->server == PG_MODEL_PROMOTING ||
          model->server == PG_MODEL_WRITABLE) &&
-        model->now_ms >= model->sql_stuck_ms;
+        !model->frozen && model->now_ms >= model->sql_stuck_ms;
 
     if (model->now_ms < model->poll_ms || model->unfound) {
         return;
@@ -372,7 +396,7 @@ static void measure(struct pg_model *model)
 
 static bool may_take_sync(const struct pg_model *model)
 {
-    return model->sync_due_ms != 0 && !model->unfound &&
+    return model->sync_due_ms != 0 && !model->unfound && !model->frozen &&
            (model->server == PG_MODEL_RECOVERY || model->server == PG_MODEL_WRITABLE);
 }
 
@@ -397,20 +421,52 @@ bool pg_model_is_replicated(const struct pg_model *model, uint64_t at, uint64_t 
         count += standby != NULL && standby->streaming && standby->sender == model->owner &&
                  standby->sender_start_id == model->start_id && pg_model_contains(standby, at, id);
     }
-    return !model->sync.holds && count >= model->sync.wanted;
+    return !model->sync.holds && !model->frozen && count >= model->sync.wanted;
 }
 
 /* --- Guard --- */
 
 static void stop_server(struct pg_model *model, enum guard_stop_mode mode);
 
+static void use_freezer(
+    struct pg_model *model, const struct deadline_update *update, uint64_t epoch)
+{
+    const uint64_t armed_epoch = model->guard.armed_epoch;
+
+    if (update->freeze) {
+        model->frozen = true;
+        trace(model, "guard: freezes epoch %llu", (unsigned long long)epoch);
+        model->ops->frozen(model->owner, epoch);
+    }
+    if (!update->thaw || !model->frozen) {
+        return;
+    }
+    model->frozen = false;
+    if (model->server != PG_MODEL_GONE) {
+        trace(model, "guard: thaws under epoch %llu", (unsigned long long)armed_epoch);
+        model->ops->thawed(model->owner, armed_epoch);
+        if (armed_epoch != epoch) {
+            model->ops->armed(model->owner, armed_epoch);
+            model->ops->writable(model->owner, armed_epoch);
+        }
+    }
+}
+
 static enum guard_refusal guard_feed(struct pg_model *model, struct deadline_event event)
 {
+    const uint64_t epoch = model->guard.armed_epoch;
     struct deadline_update update;
 
     ASSERT(model->guard_up && model->guard_paused_ms == 0);
     event.now_ms = model->now_ms;
+    event.wall_ms = model->has_freezer ? model->wall_ahead_ms + model->now_ms : 0;
+    deadline_set_freezer(&model->guard, can_freeze(model));
     deadline_step(&model->guard, &event, &update);
+    if (update.freeze && prng_chance(&model->prng, model->weather->fail_freeze)) {
+        (void)guard_feed(model, (struct deadline_event){.kind = DEADLINE_EVENT_FREEZER_FAILED});
+        return update.refusal;
+    }
+    use_freezer(model, &update, epoch);
     model->guard_wake_ms = update.wake_ms;
     model->guard_timer_ms = update.timer_ms;
     if (model->guard.fenced_epoch > model->fenced_told) {
@@ -459,7 +515,9 @@ static void begin_guard(struct pg_model *model)
     deadline_init(&model->guard, model->now_ms, model->weather->kill_margin_ms);
     model->guard_wake_ms = model->guard_timer_ms = TIME_NEVER;
     model->guard_paused_ms = 0;
-    model->guard_waiting = (struct deadline_event){.kind = DEADLINE_EVENT_TICK};
+    model->guard_waiting = model->order_waiting =
+        (struct deadline_event){.kind = DEADLINE_EVENT_TICK};
+    model->frozen = false;
     model->fenced_told = 0;
     model->kill_due_ms = 0;
 }
@@ -514,13 +572,18 @@ static void guard_dies(struct pg_model *model, const char *why)
 static void wake_guard(struct pg_model *model)
 {
     const struct deadline_event waiting = model->guard_waiting;
+    const struct deadline_event order = model->order_waiting;
 
     model->guard_paused_ms = 0;
-    model->guard_waiting = (struct deadline_event){.kind = DEADLINE_EVENT_TICK};
+    model->guard_waiting = model->order_waiting =
+        (struct deadline_event){.kind = DEADLINE_EVENT_TICK};
     trace(model, "the guard goes on");
     (void)guard_feed(model, waiting);
     if (model->server == PG_MODEL_GONE || model->server == PG_MODEL_ORPHANS) {
         tell_guard_gone(model);
+    }
+    if (order.kind != DEADLINE_EVENT_TICK) {
+        (void)guard_feed(model, order);
     }
 }
 
@@ -1264,7 +1327,7 @@ static void step_prepare_stop(struct pg_model *model)
     } else if (model->step == 0) {
         next_step(model, prng_between(&model->prng, 0, model->weather->checkpoint_ms));
     } else if (model->server == PG_MODEL_WRITABLE) {
-        if (model->now_ms >= model->sql_stuck_ms) {
+        if (!model->frozen && model->now_ms >= model->sql_stuck_ms) {
             query(model);
         }
         succeed(model);
@@ -1636,6 +1699,25 @@ void pg_model_renew(
     }
 }
 
+void pg_model_order(struct pg_model *model, const struct pg_order *order, uint64_t now_ms)
+{
+    const struct deadline_event event = {
+        .kind = order->kind == PG_ORDER_THAW ? DEADLINE_EVENT_THAW : DEADLINE_EVENT_HOLD,
+        .epoch = order->epoch,
+        .freeze = order->freeze,
+        .deadline = {.fence_ms = order->fence_at_ms, .end_ms = order->deadline_ms},
+    };
+
+    model->now_ms = now_ms;
+    if (model->guard_paused_ms == 0) {
+        (void)guard_feed(model, event);
+        /* The daemon hears at once of a thaw, or of a kill. */
+        model->poll_ms = order->kind == PG_ORDER_HOLD ? model->poll_ms : now_ms;
+    } else if (model->order_waiting.kind != DEADLINE_EVENT_THAW) {
+        model->order_waiting = event;
+    }
+}
+
 void pg_model_watch_closely(struct pg_model *model, bool closely)
 {
     if (closely && !model->closely) {
@@ -1867,7 +1949,7 @@ void pg_model_tick_apart(struct pg_model *model, uint64_t now_ms)
 
 bool pg_model_can_acknowledge(const struct pg_model *model)
 {
-    return model->sessions;
+    return model->sessions && !model->frozen;
 }
 
 bool pg_model_has_writable_process(const struct pg_model *model)
@@ -1882,7 +1964,7 @@ bool pg_model_is_unguarded(const struct pg_model *model)
 
 uint64_t pg_model_commit(struct pg_model *model)
 {
-    return model->sessions ? write_record(model, pg_model_timeline(model)) : 0;
+    return pg_model_can_acknowledge(model) ? write_record(model, pg_model_timeline(model)) : 0;
 }
 
 void pg_model_init(
@@ -2037,6 +2119,14 @@ void pg_model_pause_guard(struct pg_model *model, uint64_t until_ms)
         model->guard_paused_ms = until_ms;
     } else if (until_ms == 0 && model->guard_paused_ms != 0) {
         model->guard_paused_ms = 1; /* Long ago. */
+    }
+}
+
+void pg_model_set_wall_clock(struct pg_model *model, uint64_t ahead_ms)
+{
+    model->wall_ahead_ms = ahead_ms;
+    if (model->has_freezer) {
+        model->guard_wake_ms = u64_max(model->now_ms, 1);
     }
 }
 

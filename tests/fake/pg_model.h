@@ -61,6 +61,7 @@ struct pg_model_weather {
     uint32_t fail_promote;
     uint32_t fail_copy;
     uint32_t fail_cut;
+    uint32_t fail_freeze;
     uint32_t hang_stop; /* A stop does not end before the server is killed. */
     uint32_t no_end;    /* The end of WAL cannot be found in the files. */
     uint32_t kill_margin_ms;
@@ -87,11 +88,13 @@ struct pg_model_ops {
     void (*senders)(void *owner, struct pg_facts *facts);
     uint64_t (*new_id)(void *owner);
     /* These are for observers: the guard was armed for the first start or promotion of `epoch`, the
-     * server became writable, its fence began, or a server streams WAL that does not continue its
-     * own history. */
+     * server became writable, its fence began, it was frozen or thawed, or a server streams WAL
+     * that does not continue its own history. */
     void (*armed)(void *owner, uint64_t epoch);
     void (*writable)(void *owner, uint64_t epoch);
     void (*fenced)(void *owner, uint64_t epoch);
+    void (*frozen)(void *owner, uint64_t epoch);
+    void (*thawed)(void *owner, uint64_t epoch);
     void (*diverged)(void *owner, uint64_t upstream);
     /* It streams, or is rewound, although it is `torn`. */
     void (*torn)(void *owner);
@@ -138,6 +141,7 @@ struct pg_model {
     bool observed;
     bool sessions;       /* Some sessions are left that can write. */
     bool writable_start; /* It was started writable, or its promotion was asked for. */
+    bool frozen;         /* None of its processes runs. */
     bool stop_hangs;
     bool checkpoint_written; /* SHUTTING. */
     uint64_t replay_ms;
@@ -179,8 +183,11 @@ struct pg_model {
     uint64_t guard_timer_ms;             /* When the kernel kills the guard. */
     uint64_t guard_paused_ms;            /* It is stopped until then; 0: it runs. */
     struct deadline_event guard_waiting; /* A renewal that it will find when it runs again. */
-    uint64_t kill_due_ms;                /* Every process is gone; 0: nobody kills. */
-    uint64_t fenced_told;                /* As told to the owner. */
+    struct deadline_event order_waiting; /* The same for a hold or a thaw. */
+    bool has_freezer;                    /* What it starts has a cgroup. The owner sets this. */
+    uint64_t wall_ahead_ms; /* Of the wall clock. Only a guard with a freezer looks at it. */
+    uint64_t kill_due_ms;   /* Every process is gone; 0: nobody kills. */
+    uint64_t fenced_told;   /* As told to the owner. */
 
     /* The daemon's side. It is lost when the daemon ends. */
     bool attached;
@@ -224,6 +231,7 @@ void pg_model_start(struct pg_model *model, const struct pg_action *action, uint
 void pg_model_renew(
     struct pg_model *model, uint64_t epoch, uint64_t fence_at_ms, uint64_t deadline_ms,
     uint64_t now_ms);
+void pg_model_order(struct pg_model *model, const struct pg_order *order, uint64_t now_ms);
 void pg_model_watch_closely(struct pg_model *model, bool closely);
 void pg_model_set_sync(struct pg_model *model, const struct pg_sync *sync, uint64_t now_ms);
 
@@ -271,6 +279,8 @@ void pg_model_spoil(struct pg_model *model, enum pg_model_defect defect, uint64_
 void pg_model_make_unfit(struct pg_model *model, enum pg_unfit unfit, uint64_t until_ms);
 /* The guard is stopped until this time, as by SIGSTOP; 0: it runs again. */
 void pg_model_pause_guard(struct pg_model *model, uint64_t until_ms);
+/* The wall clock is this far ahead of the boot clock from now on. That wakes the guard. */
+void pg_model_set_wall_clock(struct pg_model *model, uint64_t ahead_ms);
 void pg_model_kill_guard(struct pg_model *model, uint64_t now_ms);
 /* The WAL loses up to `count` records at its end, but none before `least_lsn`. No server may run.
  */

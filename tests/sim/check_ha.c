@@ -619,16 +619,22 @@ static bool has_quorum(const struct sim_node *node, const struct sim_round *roun
     return 2 * answered > voters || all;
 }
 
+bool check_is_completed(const struct sim_node *node, const struct sim_round *round)
+{
+    return round->completed || (node->up && has_quorum(node, round));
+}
+
 /* By the membership of that moment: who joins later takes no lease back that was given. */
 static void note_completed(const struct sim_node *node, struct sim_round *round)
 {
-    round->completed = round->completed || has_quorum(node, round);
+    round->completed = check_is_completed(node, round);
 }
 
 void check_ha_sent(struct sim_node *node, const struct ha_message *message)
 {
     if (message->kind == HA_MESSAGE_STATUS && !node->witness) {
         check_pledge(node, &message->status);
+        sim_suspension_see_status(node, &message->status);
         const uint64_t gave_up =
             u64_max(message->status.failed_epoch, message->status.refused_epoch);
 
@@ -718,7 +724,7 @@ void check_lease(struct sim_node *node, uint64_t deadline_ms)
 
         if (round->start_id == node->ha->holder.start_id && round->number != 0 &&
             end_us <= round->sent_us + round->ttl_ms * 1000 + ROUNDING_US &&
-            (round->completed || has_quorum(node, round))) {
+            check_is_completed(node, round)) {
             return;
         }
     }

@@ -250,6 +250,9 @@ static void report_sync(struct tally *tally)
         count_one(tally, "synchronous modes", cases[i], coverage->cases[i]);
     }
     end_tally(tally, "synchronous modes");
+    count_one(tally, "suspensions", "a thaw in the same epoch", coverage->thaws[0]);
+    count_one(tally, "suspensions", "a thaw in the next epoch", coverage->thaws[1]);
+    end_tally(tally, "suspensions");
 }
 
 static void report_actions(struct tally *tally)

@@ -445,6 +445,10 @@ void end_check(struct world *world)
         return;
     }
     await_commits(world);
+    if (find_serving(world)->pg.has_freezer) {
+        sim_suspension_sit_out(find_serving(world));
+        await_whole(world, "after the outage");
+    }
     switch_over(world);
     await_whole(world, "after the switchover");
     await_commits(world);

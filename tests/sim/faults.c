@@ -67,6 +67,7 @@ const char *fault_name(enum sim_fault fault)
         [SIM_FAULT_SYNC_CONFIG] = "other synchronous settings",
         [SIM_FAULT_SYNC_STEP] = "a death in the next change of the synchronous rule",
         [SIM_FAULT_TEST_COPY] = "the timeline of a test copy in the archive",
+        [SIM_FAULT_OUTAGE] = "outage of all links",
     };
 
     ASSERT(fault < SIM_FAULTS);
@@ -98,6 +99,9 @@ static struct sim_node *pick_victim(struct world *world)
 {
     struct sim_node *primary = find_primary(world);
 
+    for (uint32_t i = 0; i < world->node_count && primary == NULL; i++) {
+        primary = world->nodes[i].pg.frozen ? &world->nodes[i] : NULL;
+    }
     return primary != NULL && prng_chance(&world->prng, 50) ? primary : pick(world);
 }
 
@@ -879,8 +883,8 @@ static void inject(struct world *world, enum sim_fault fault)
                                                 : -(int32_t)world->swarm.drift_ppm);
         return;
     case SIM_FAULT_WALL_CLOCK:
-        node->wall_ms =
-            SIM_WALL_MS + prng_between(&world->prng, 0, 2 * WALL_STEP_MS) - WALL_STEP_MS;
+        sim_set_wall_clock(
+            node, SIM_WALL_MS + prng_between(&world->prng, 0, 2 * WALL_STEP_MS) - WALL_STEP_MS);
         return;
     case SIM_FAULT_SWITCHOVER:
         ask_for_primary(world, CLUSTER_REQUEST_SWITCHOVER);
@@ -927,6 +931,9 @@ static void inject(struct world *world, enum sim_fault fault)
         return;
     case SIM_FAULT_TEST_COPY:
         replay_test_copy(world);
+        return;
+    case SIM_FAULT_OUTAGE:
+        sim_outage(world, 2 * span(world));
         return;
     case SIM_FAULTS:
         break;

@@ -131,6 +131,7 @@ static bool configure(void *owner, const char *json, size_t size, struct ha_dyna
     CHECK(node, json[size] == '\0' && read_dynamic(json, dynamic), "the configuration is damaged");
     dynamic->primary_probe_timeout_ms = node->world->swarm.primary_probe_timeout_ms;
     dynamic->keeps_primary = node->world->swarm.keeps_primary;
+    dynamic->retry_timeout_ms = node->world->swarm.retry_timeout_ms;
     dynamic->strict_reads = node->world->swarm.strict_reads;
     dynamic->maximum_sync_lag_bytes = node->world->swarm.maximum_sync_lag_bytes;
     coverage->cases[SIM_CASE_COUNT] += dynamic->sync_node_count != node->dynamic.sync_node_count;
@@ -146,6 +147,14 @@ static void renew(void *owner, uint64_t epoch, uint64_t fence_at_ms, uint64_t de
 
     check_lease(node, deadline_ms);
     pg_model_renew(&node->pg, epoch, fence_at_ms, deadline_ms, clock_ms(node));
+}
+
+static void give_order(void *owner, const struct pg_order *order)
+{
+    struct sim_node *node = owner;
+
+    sim_suspension_see_order(node, order);
+    pg_model_order(&node->pg, order, clock_ms(node));
 }
 
 static void start(void *owner, const struct pg_action *action)
@@ -333,6 +342,7 @@ static void proposes(void *owner, const struct command *command)
         node->world, node, "proposes %s, epoch %llu: %s", command_name(command->kind),
         (unsigned long long)command->epoch, command->reason);
     check_grant_proposed(node, command);
+    sim_suspension_see_proposed(node, command);
     sim_sync_see_proposed(node, command);
 }
 
@@ -403,6 +413,7 @@ static const struct engine_ops engine_ops = {
     .raft_stepped = raft_stepped,
     .configure = configure,
     .renew = renew,
+    .order = give_order,
     .start = start,
     .watch_closely = watch_closely,
     .mark_forked = mark_forked,
@@ -476,8 +487,8 @@ static const struct pg_model *reach(void *owner, uint64_t id)
                    : NULL;
     }
 
-    return to != NULL && !to->witness && !sim_is_frozen(to) && !sim_is_frozen(node) &&
-                   net_reaches(node->world, node->number, to->number)
+    return to != NULL && !to->witness && !to->pg.frozen && !sim_is_frozen(to) &&
+                   !sim_is_frozen(node) && net_reaches(node->world, node->number, to->number)
                ? &to->pg
                : NULL;
 }
@@ -525,6 +536,16 @@ static void on_writable(void *owner, uint64_t epoch)
 static void on_fenced(void *owner, uint64_t epoch)
 {
     check_fenced(owner, epoch);
+}
+
+static void on_frozen(void *owner, uint64_t epoch)
+{
+    sim_suspension_see_frozen(owner, epoch);
+}
+
+static void on_thawed(void *owner, uint64_t epoch)
+{
+    sim_suspension_see_thawed(owner, epoch);
 }
 
 /* Nobody has applied more of the epochs. */
@@ -586,6 +607,8 @@ static const struct pg_model_ops pg_ops = {
     .armed = on_armed,
     .writable = on_writable,
     .fenced = on_fenced,
+    .frozen = on_frozen,
+    .thawed = on_thawed,
     .diverged = on_diverged,
     .torn = on_torn,
     .trace = on_trace,
@@ -673,6 +696,7 @@ static void fill_ha_settings(struct sim_node *node, struct ha_settings *settings
     settings->sync_priority = world->swarm.sync_priority[node->number];
     settings->has_pooler = (world->swarm.pooler_mask >> node->number & 1) != 0;
     settings->hold_patience_ms = 5000;
+    settings->election_ms = 5 * world->swarm.heartbeat_ms;
     settings->initial_config = world->first_config;
     CHECK(
         node, read_dynamic(world->first_config, &settings->initial_dynamic),
@@ -699,6 +723,8 @@ void node_init(struct sim_node *node)
     pg_model_init(
         &node->pg, &pg_ops, node, &node->world->swarm.pg, prng_next(&node->world->prng),
         clock_ms(node));
+    node->pg.has_freezer = (node->world->swarm.freezer_mask >> node->number & 1) != 0;
+    pg_model_set_wall_clock(&node->pg, node->wall_ms);
 }
 
 static uint64_t new_remote_id(void *owner)

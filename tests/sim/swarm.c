@@ -170,4 +170,5 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
         swarm->fault_weight[SIM_FAULT_TEST_COPY] = 5;
     }
     swarm->keeps_primary = prng_chance(&prng, 25);
+    sim_suspension_draw(swarm, seed);
 }

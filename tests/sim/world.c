@@ -77,7 +77,7 @@ static void clock_go_on(struct sim_node *node)
     node->clock.from_us = world->now_us;
     node->clock.stands = false;
     if (prng_chance(&world->prng, 50)) {
-        node->wall_ms += stood_us / 1000;
+        sim_set_wall_clock(node, node->wall_ms + stood_us / 1000);
     }
     node->woke_us = world->now_us;
     /* A store that was emptied does not know with which ttl the guard was given its lease. */

@@ -5,7 +5,8 @@
  * One seed determines everything: how the world is made (swarm.c), what fails and when (faults.c),
  * and each delay. Reading order: world.c (time and its events), node.c (one daemon: the engine of
  * node/ and what surrounds it), net.c, check_raft.c and check_ha.c (what must always be true),
- * end.c (what must become true after the faults), sync.c, alone.c, coverage.c, trace.c, main.c.
+ * end.c (what must become true after the faults), sync.c, suspension.c, alone.c, coverage.c,
+ * trace.c, main.c.
  *
  * True time is in microseconds; a node sees milliseconds of its own clock. A check that fails
  * ends the process.
@@ -89,6 +90,7 @@ enum sim_fault {
     SIM_FAULT_SYNC_CONFIG, /* Another mode, number of standbys, or synchronous_mode_strict. */
     SIM_FAULT_SYNC_STEP,   /* A daemon dies after a step of the next change of the rule. */
     SIM_FAULT_TEST_COPY,   /* An archive brings a replica the timeline of a copy of the cluster. */
+    SIM_FAULT_OUTAGE,      /* Of all links. They come back one by one. */
     SIM_FAULTS,
 };
 
@@ -169,6 +171,8 @@ struct swarm {
     uint64_t transaction_ms; /* ... whose clients need so long to come to an end. */
     bool alone_early;        /* A node goes on alone before the cluster is well again. */
     bool service;            /* The system starts PostgreSQL with the machine, before the daemon. */
+    uint32_t freezer_mask;   /* Nodes whose guard has a cgroup. */
+    uint64_t retry_timeout_ms;
     struct pg_model_weather pg;
 };
 
@@ -233,6 +237,7 @@ struct sim_node {
     uint64_t suspended_us; /* Until; 0: not. */
     uint64_t woke_us;      /* When its clocks last ran again after a standstill; 0: never. */
     uint64_t beside_us;    /* Since when it writes beside its successor; 0: it does not. */
+    uint64_t jumped_us;    /* When its wall clock was last set far ahead; 0: never. */
     uint64_t misled_us;    /* Until when an old lease may run by its own clock. */
 
     /* Disk of the raft store. */
@@ -280,6 +285,8 @@ struct sim_node {
     uint64_t gave_up_us;   /* ... and when it first did. */
     uint64_t unguarded_us; /* Since when it could end its unguarded server; 0: no. */
     uint64_t told_gone;    /* Rule 14: newest epoch whose server it has reported as gone. */
+    uint64_t frozen_us;    /* When its guard last froze its server, ... */
+    uint64_t frozen_epoch; /* ... and under which epoch. */
     uint64_t disturbed_us; /* Since when nothing is wrong with its daemon, machine or PostgreSQL. */
     uint64_t upgraded_us;  /* When its daemon was ended for a moment, while it was primary ... */
     uint64_t upgraded_boot;                 /* ... which was this start of the daemon ... */
@@ -516,6 +523,20 @@ bool sim_sync_fits_settings(const struct sim_node *primary);
 /* Call this when the node says that it suspects the primary of this epoch. */
 void sim_sync_check_suspicion(struct sim_node *node, uint64_t epoch);
 
+/* --- suspension.c --- */
+
+void sim_suspension_draw(struct swarm *swarm, uint64_t seed);
+void sim_outage(struct world *world, uint64_t span_us);
+/* From now on the wall clock is this far ahead of the node's own clock. */
+void sim_set_wall_clock(struct sim_node *node, uint64_t wall_ms);
+void sim_suspension_see_frozen(struct sim_node *node, uint64_t epoch);
+void sim_suspension_see_thawed(struct sim_node *node, uint64_t epoch);
+void sim_suspension_see_order(struct sim_node *node, const struct pg_order *order);
+void sim_suspension_see_status(struct sim_node *node, const struct ha_status *status);
+void sim_suspension_see_proposed(struct sim_node *node, const struct command *command);
+/* In a cluster that is well, all links fail for some seconds. The primary has to survive that. */
+void sim_suspension_sit_out(struct sim_node *primary);
+
 /* --- end.c --- */
 
 void end_check(struct world *world);
@@ -552,6 +573,7 @@ void check_ha_sent(struct sim_node *node, const struct ha_message *message);
 void check_ha_received(struct sim_node *node, const struct ha_message *message);
 void check_ha_log(struct sim_node *node); /* When it may have changed. */
 void check_wait(struct sim_node *node, uint64_t epoch);
+bool check_is_completed(const struct sim_node *node, const struct sim_round *round);
 void check_lease(struct sim_node *node, uint64_t deadline_ms);
 void check_start(struct sim_node *node, const struct pg_action *action);
 void check_armed(struct sim_node *node, uint64_t epoch);
@@ -575,6 +597,7 @@ struct coverage {
     uint64_t faults[SIM_FAULTS];
     uint64_t deaths[SIM_CHANGES][SIM_STEPS];
     uint64_t cases[SIM_CASES];
+    uint64_t thaws[2]; /* In the same epoch, and in the next one. */
     uint64_t edges[SIM_MACHINES][SIM_STATES_MAX][SIM_STATES_MAX];
     uint64_t acknowledged;
     uint64_t lost;
