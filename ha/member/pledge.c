@@ -53,6 +53,27 @@ static bool is_the_only_one(const struct ha *ha)
 }
 
 /*
+ * The cluster starts after a shutdown, and a start as a standby would empty the unlogged tables of
+ * its last primary. Rule 34 allows that one to go on in place: a clean shutdown is the end of an
+ * epoch, so no other node has more of it. Only in a pause people can make such files in the middle
+ * of an epoch, and the revocation tells that the primary came further than those.
+ */
+static bool was_shut_down_last(const struct ha *ha)
+{
+    const struct cluster_grant *last = &ha->cluster.last;
+    const struct pg_facts *facts = &ha->facts;
+
+    return last->served && last->node == ha->self && ha->grant.ready_epoch != last->epoch &&
+           !last->standby && !ha->dynamic.standby_cluster && facts->run == PG_RUN_STOPPED &&
+           facts->shut_down_cleanly && facts->was_primary &&
+           facts->record.data_dir_id == last->data_dir_id &&
+           facts->record.marker_epoch == last->epoch &&
+           facts->wal_end.timeline == last->served_at.timeline &&
+           facts->wal_end.lsn >= ha->cluster.flushed_lsn &&
+           !datadir_has(ha, FLAWS_NO_END | FLAW_FORKED | FLAW_OLD_BACKUP);
+}
+
+/*
  * With synchronous commits the receiver is stopped at once: what the old primary still writes it
  * cannot acknowledge without us. In asynchronous mode we would lose what a primary that still
  * serves commits until its fence. So this waits until the old primary is gone, or its lease is
@@ -119,7 +140,7 @@ static void pledge(struct ha *ha)
         datadir_has(ha, FLAWS_FOREIGN_WAL) || !action_may_start(ha)) {
         return;
     }
-    if (is_fresh(ha) || is_no_standby(ha) || is_the_only_one(ha)) {
+    if (is_fresh(ha) || is_no_standby(ha) || is_the_only_one(ha) || was_shut_down_last(ha)) {
         pledge_with(ha, facts->wal_end.lsn != 0 ? facts->wal_end : facts->control_end);
         return;
     }
