@@ -51,7 +51,8 @@ class Server:
         self.log = directory.with_suffix(".log")
 
     def start(self):
-        options = (*SETTINGS, f"port={self.port}", f"unix_socket_directories={self.directory}")
+        sockets = self.directory.parent  # pg_rewind could not copy one from the data directory.
+        options = (*SETTINGS, f"port={self.port}", f"unix_socket_directories={sockets}")
         self.process = subprocess.Popen(
             as_postgres([
                 str(lab.POSTGRES_PROGRAMS / "postgres"), "-D", str(self.directory),
