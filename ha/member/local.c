@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/member/member.h"
@@ -19,10 +18,6 @@
 
 /* The words of Patroni. */
 #define NOT_SATISFIED "restart conditions are not satisfied: "
-
-#define LEAVE_PATIENCE_MS 20000
-#define LEAVE_LEADER_MS   2000
-#define LEAVE_HANDOVER_MS 3000 /* PostgreSQL is stopped, and nobody takes over. */
 
 /* At other times the cluster starts it by itself. */
 static bool is_stopped_in_pause(const struct ha *ha)
@@ -386,49 +381,6 @@ static void make_way_for_reinit(struct ha *ha)
             "to rebuild this replica at once");
     }
     ha->reinit.forced = false;
-}
-
-/* Leadership is worth a moment: without a leader nothing is decided for an election time. */
-static bool leads_others(const struct ha *ha)
-{
-    return ha->raft.leader && ha->raft.member_count > 1 &&
-           time_since(ha->now_ms, u64_max(ha->leaving_ms, ha->facts.stopped_since_ms)) <
-               LEAVE_LEADER_MS;
-}
-
-void local_plan_leave(struct ha *ha)
-{
-    const bool handed_over = !ha_is_granted(ha) || ha->cluster.last.standby;
-    const bool is_prepared = ha->action.kind == PG_ACTION_PREPARE_STOP || hold_is_asked(ha);
-    const uint64_t patience_ms = LEAVE_PATIENCE_MS + (is_prepared ? HA_PREPARE_STOP_MS : 0);
-    const bool too_long = time_since(ha->now_ms, ha->leaving_ms) > patience_ms;
-
-    if (ha->settings.witness || !ha->facts_known) {
-        ha->update->left = true;
-        return;
-    }
-    if (ha->action.kind != PG_ACTION_NONE && !too_long) {
-        return;
-    }
-    if (pause_stands(ha)) { /* PostgreSQL goes on without us. */
-        ha->update->left =
-            handed_over || ha->facts.run != PG_RUN_UP || pause_is_free(ha) || too_long;
-        return;
-    }
-    if (ha->facts.run == PG_RUN_STOPPED) {
-        ha->update->left =
-            ha->raft.member_count <= 1 ||
-            time_since(ha->now_ms, ha->facts.stopped_since_ms) >= LEAVE_HANDOVER_MS ||
-            ((handed_over || ha->cluster.phase == CLUSTER_NONE) && !leads_others(ha) &&
-             ha->hold.since_ms == 0); /* Clients of this node wait for the next primary. */
-    } else if ((handed_over || too_long) && ha->action.kind != PG_ACTION_STOP) {
-        if (!handed_over && ha->cluster.phase == CLUSTER_GRANTED) {
-            postgres_give_up_grant(ha, ha->cluster.epoch, "its daemon is being stopped");
-        }
-        action_start(
-            ha, (struct pg_action){.kind = PG_ACTION_STOP, .stop = PG_STOP_FAST},
-            "the daemon is being stopped");
-    }
 }
 
 /* What starts or changes its role gets new files anyway. */

@@ -1,0 +1,358 @@
+/*
+ * Daemons that are stopped in order: their release, the votes that the primary takes and returns,
+ * and what people read meanwhile.
+ */
+#include <string.h>
+
+#include "ha/ha_impl.h"
+#include "tests/lib/ha_lab.h"
+
+#define PRIMARY 1
+#define SOON_MS 1500
+
+static struct lab *lab;
+
+static void start_with(uint32_t count, enum ha_sync_mode mode, uint64_t ttl_ms)
+{
+    lab = lab_new(count);
+    lab->dynamic.sync_mode = mode;
+    lab->dynamic.sync_node_count = 1;
+    lab->dynamic.maximum_sync_lag_bytes = UINT64_MAX;
+    lab->dynamic.ttl_ms = ttl_ms;
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run_long(lab, 2 * ttl_ms);
+    assert_int_equal(lab_primary(lab), PRIMARY);
+}
+
+static void start(uint32_t count)
+{
+    start_with(count, HA_SYNC_OFF, 2000);
+}
+
+/* Each daemon ends as soon as it may. */
+static void step(void)
+{
+    lab_step(lab);
+    for (uint64_t id = 1; id <= lab->node_count; id++) {
+        if (lab_node(lab, id)->up && lab_node(lab, id)->left) {
+            lab_daemon_dies(lab, id);
+            lab_node(lab, id)->left = false;
+        }
+    }
+}
+
+/* Stops the nodes with these digits at the same time. Returns how long that took. */
+static uint64_t stop(const char *nodes)
+{
+    const uint64_t begin_ms = lab->now_ms;
+
+    for (const char *at = nodes; *at != '\0'; at++) {
+        lab_local(lab, (uint64_t)(*at - '0'), HA_LOCAL_LEAVE, 0);
+    }
+    for (const char *at = nodes; *at != '\0'; at++) {
+        while (lab_node(lab, (uint64_t)(*at - '0'))->up) {
+            assert_true(lab->now_ms < begin_ms + 60000);
+            step();
+        }
+    }
+    return lab->now_ms - begin_ms;
+}
+
+static void assert_voters(const char *expected)
+{
+    char voters[LAB_NODES_MAX + 1] = "";
+
+    for (uint64_t id = 1; id <= lab->node_count; id++) {
+        if (!lab_node(lab, id)->is_learner) {
+            voters[strlen(voters)] = (char)('0' + id);
+        }
+    }
+    assert_string_equal(voters, expected);
+}
+
+static void assert_serves_on(uint64_t id)
+{
+    const uint64_t epoch = lab_cluster(lab)->epoch;
+
+    lab_run_long(lab, 3 * lab->dynamic.ttl_ms);
+    assert_int_equal(lab_primary(lab), id);
+    assert_int_equal(lab_cluster(lab)->epoch, epoch);
+}
+
+static const struct ha_view *view_of(uint64_t id)
+{
+    static struct ha_view view;
+
+    ha_view(lab_node(lab, id)->ha, lab->now_ms, &view);
+    return &view;
+}
+
+static void test_the_first_stop_changes_nothing(void **state)
+{
+    (void)state;
+    start(3);
+    assert_in_range(stop("3"), 0, SOON_MS);
+    assert_voters("123");
+    assert_serves_on(PRIMARY);
+    assert_string_equal(view_of(PRIMARY)->members[0].problem, "");
+}
+
+static void test_the_primary_serves_alone_and_returns_the_votes(void **state)
+{
+    (void)state;
+    for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
+        start_with(3, mode, 2000);
+        stop("3");
+        assert_in_range(stop("2"), 0, SOON_MS);
+        assert_voters("1");
+        assert_serves_on(PRIMARY);
+        assert_non_null(strstr(view_of(PRIMARY)->members[0].problem, "it is alone"));
+        assert_int_equal(lab_node(lab, PRIMARY)->pg.sync.wanted, 0);
+        lab_daemon_starts(lab, 2);
+        lab_daemon_starts(lab, 3);
+        lab_until(lab, lab_all_is_well, 5000);
+        assert_serves_on(PRIMARY);
+        assert_voters("123");
+        assert_null(strstr(view_of(PRIMARY)->members[0].problem, "it is alone"));
+    }
+}
+
+static void test_two_that_stop_together_are_not_both_the_first(void **state)
+{
+    (void)state;
+    start(3);
+    assert_in_range(stop("23"), 0, SOON_MS);
+    assert_voters("1");
+    assert_serves_on(PRIMARY);
+}
+
+static void test_it_does_not_matter_why_a_voter_is_absent(void **state)
+{
+    (void)state;
+    start_with(3, HA_SYNC_OFF, 30000);
+    lab_node(lab, 3)->cut = true;
+    lab_run(lab, 3000);
+    assert_in_range(stop("2"), 0, SOON_MS);
+    assert_voters("1");
+    assert_serves_on(PRIMARY);
+}
+
+static void test_no_more_votes_are_taken_than_the_majority_needs(void **state)
+{
+    (void)state;
+    start(5);
+    stop("45");
+    assert_voters("12345");
+    stop("3");
+    assert_voters("123");
+    assert_serves_on(PRIMARY);
+    stop("2");
+    assert_voters("1");
+    assert_serves_on(PRIMARY);
+}
+
+static void test_a_witness_waits_for_its_release(void **state)
+{
+    (void)state;
+    lab = lab_new(3);
+    lab_daemon_dies(lab, 3);
+    lab_node(lab, 3)->settings.witness = true;
+    lab_daemon_starts(lab, 3);
+    lab_until(lab, lab_somebody_serves, 10000);
+    lab_run(lab, 4000);
+    stop("2");
+    assert_in_range(stop("3"), 0, SOON_MS);
+    assert_voters("1");
+    assert_serves_on(PRIMARY);
+}
+
+static void test_a_primary_that_hands_over_stays_until_its_successor_has_a_majority(void **state)
+{
+    (void)state;
+    start(3);
+    stop("2");
+    lab_node(lab, 3)->pg.promote_ms = 8000;
+    stop("1");
+    assert_voters("3");
+    assert_serves_on(3);
+}
+
+static void test_a_voter_that_has_just_come_back_need_not_wait_for_a_long_round(void **state)
+{
+    (void)state;
+    start_with(3, HA_SYNC_OFF, 100000);
+    stop("23");
+    lab_run_long(lab, 10500); /* It misses a round. */
+    lab_daemon_starts(lab, 2);
+    lab_run(lab, 500);
+    assert_voters("12");
+    assert_in_range(stop("2"), 0, SOON_MS);
+    assert_voters("1");
+}
+
+static bool second_has_a_vote(const struct lab *any)
+{
+    return !any->nodes[1].is_learner;
+}
+
+/* Rule 25: its lease was not given by a majority of the voters that it has now. */
+static void test_no_vote_is_taken_before_a_new_voter_has_answered(void **state)
+{
+    (void)state;
+    start(3);
+    stop("23");
+    lab_run(lab, 1000);
+    lab_node(lab, 2)->unnamed = true; /* So it answers no round. */
+    lab_daemon_starts(lab, 2);
+    lab_until(lab, second_has_a_vote, 1000);
+    lab_node(lab, 2)->deaf = true;
+    lab_node(lab, 2)->unnamed = false;
+    lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
+    lab_run(lab, 1000);
+    assert_true(ha_known_status(lab_node(lab, PRIMARY)->ha, 2)->awaits_release);
+    assert_voters("12");
+}
+
+static void test_a_learner_that_leaves_gets_no_vote(void **state)
+{
+    (void)state;
+    start(3);
+    stop("3");
+    lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
+    lab_run(lab, 2000); /* Its daemon is slow to end. */
+    assert_true(lab_node(lab, 2)->left);
+    assert_voters("1");
+}
+
+static void test_a_node_that_is_not_released_ends_after_five_seconds(void **state)
+{
+    (void)state;
+    start(3);
+    lab->log_stalled = true;
+    assert_in_range(stop("3"), 5000, 5000 + SOON_MS);
+    assert_voters("123");
+}
+
+static void test_a_node_without_a_majority_does_not_wait(void **state)
+{
+    (void)state;
+    start(3);
+    lab_power_off(lab, 1);
+    lab_power_off(lab, 2);
+    assert_in_range(stop("3"), 0, SOON_MS);
+}
+
+static void test_no_vote_is_taken_in_a_pause(void **state)
+{
+    (void)state;
+    start(3);
+    lab->dynamic.pause = true;
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_node(lab, id)->ha->config_dirty = true;
+    }
+    lab_run(lab, 1000);
+    assert_int_not_equal(lab_cluster(lab)->pause_index, 0);
+    assert_in_range(stop("23"), 0, SOON_MS);
+    assert_voters("123");
+    assert_serves_on(PRIMARY);
+}
+
+static void test_no_vote_is_taken_beside_an_older_version(void **state)
+{
+    (void)state;
+    start(3);
+    lab_node(lab, 3)->old_version = true;
+    lab_run(lab, 2000);
+    lab_power_off(lab, 3);
+    assert_in_range(stop("2"), 0, SOON_MS);
+    assert_voters("123");
+}
+
+static void test_a_slow_primary_keeps_its_lease_while_all_nodes_stop(void **state)
+{
+    (void)state;
+    for (uint64_t leader = 1; leader <= 2; leader++) {
+        start(3);
+        lab_node(lab, PRIMARY)->pg.prepare_ms = 10000;
+        lab->leader = leader;
+        lab->term++;
+        assert_in_range(stop("123"), 10000, 10000 + SOON_MS);
+        assert_voters("1");
+        assert_true(lab_node(lab, PRIMARY)->pg.facts.shut_down_cleanly);
+    }
+}
+
+static void test_the_replicas_wait_for_the_last_primary(void **state)
+{
+    (void)state;
+    start(3);
+    stop("23");
+    assert_in_range(stop("1"), 0, SOON_MS);
+    lab_daemon_starts(lab, 2);
+    lab_daemon_starts(lab, 3);
+    lab_run(lab, 10000);
+    assert_int_equal(lab_primary(lab), 0);
+    assert_non_null(strstr(view_of(2)->problem, "waits for the last primary \"n1\""));
+    assert_non_null(strstr(view_of(2)->problem, "recover"));
+    lab_daemon_starts(lab, PRIMARY);
+    lab_until(lab, lab_all_is_well, 5000);
+    assert_serves_on(PRIMARY);
+    assert_voters("123");
+    assert_string_equal(view_of(2)->problem, "");
+}
+
+/* A start as a standby would empty its unlogged tables. */
+static void test_the_last_primary_starts_alone_and_without_a_recovery(void **state)
+{
+    (void)state;
+    start_with(3, HA_SYNC_QUORUM, 2000);
+    stop("23");
+    stop("1");
+    lab_daemon_starts(lab, PRIMARY);
+    lab_until(lab, lab_somebody_serves, SOON_MS);
+    assert_int_equal(lab_node(lab, PRIMARY)->pg.timeline, 1);
+    assert_false(lab_cluster(lab)->last.promotes);
+}
+
+/* Rule 34: the replicas have more of this timeline. */
+static void test_an_old_copy_of_the_last_primary_begins_a_new_timeline(void **state)
+{
+    struct lab_pg *pg;
+
+    (void)state;
+    start(3);
+    stop("23");
+    stop("1");
+    pg = &lab_node(lab, PRIMARY)->pg;
+    pg->lsn -= 100000;
+    pg->facts.wal_end.lsn = pg->facts.control_end.lsn = pg->lsn;
+    lab_daemon_starts(lab, PRIMARY);
+    lab_until(lab, lab_somebody_serves, 5000);
+    assert_int_not_equal(pg->timeline, 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_first_stop_changes_nothing),
+        cmocka_unit_test(test_the_primary_serves_alone_and_returns_the_votes),
+        cmocka_unit_test(test_two_that_stop_together_are_not_both_the_first),
+        cmocka_unit_test(test_it_does_not_matter_why_a_voter_is_absent),
+        cmocka_unit_test(test_no_more_votes_are_taken_than_the_majority_needs),
+        cmocka_unit_test(test_a_witness_waits_for_its_release),
+        cmocka_unit_test(test_a_primary_that_hands_over_stays_until_its_successor_has_a_majority),
+        cmocka_unit_test(test_a_voter_that_has_just_come_back_need_not_wait_for_a_long_round),
+        cmocka_unit_test(test_no_vote_is_taken_before_a_new_voter_has_answered),
+        cmocka_unit_test(test_a_learner_that_leaves_gets_no_vote),
+        cmocka_unit_test(test_a_node_that_is_not_released_ends_after_five_seconds),
+        cmocka_unit_test(test_a_node_without_a_majority_does_not_wait),
+        cmocka_unit_test(test_no_vote_is_taken_in_a_pause),
+        cmocka_unit_test(test_no_vote_is_taken_beside_an_older_version),
+        cmocka_unit_test(test_a_slow_primary_keeps_its_lease_while_all_nodes_stop),
+        cmocka_unit_test(test_the_replicas_wait_for_the_last_primary),
+        cmocka_unit_test(test_the_last_primary_starts_alone_and_without_a_recovery),
+        cmocka_unit_test(test_an_old_copy_of_the_last_primary_begins_a_new_timeline),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
