@@ -134,6 +134,12 @@ def assert_all_run(running):
 # --- Faults. ---
 
 
+def may_follow(earlier, kinds):
+    """People have to help if a majority loses its Raft stores, and that may be the primary alone."""
+    is_weak = any(fault.forgets or fault.stops for fault in earlier)
+    return [fault for fault in kinds if not (is_weak and fault.forgets)]
+
+
 def hit(lab, rng, notes, kinds):
     """One or two faults on different nodes, often one on the primary; some time; and their end.
 
@@ -142,18 +148,21 @@ def hit(lab, rng, notes, kinds):
     primary = lab.primary()
     # Kinds that were rare up to now come first, so that a short drill has all of them.
     chosen = sorted(kinds, key=lambda fault: hits[fault] + 2 * rng.random())[: rng.choice([1, 1, 2])]
-    if all(fault.forgets for fault in chosen):
+    if chosen[-1] not in may_follow(chosen[:1], kinds) or (chosen[0].forgets and chosen[-1].stops):
         chosen = chosen[:1]
     hits.update(chosen)
     victims = rng.sample(list(lab.nodes), len(lab.nodes))
     if primary and rng.random() < 0.5:
         victims.sort(key=lambda name: name != primary)
+    ends = []
     with contextlib.ExitStack() as undo:
         for fault, name in zip(chosen, victims):
             notes.add(fault.name, on=name, role="primary" if name == primary else "standby")
             with contextlib.suppress(ProcessLookupError):  # It ended by the fault before.
-                fault.hit(lab, name, rng, undo)
-        time.sleep(rng.choice([0.0, 0.5, 1.5, 3.0, 6.0]))  # The length of the fault is part of it.
+                ends.append(fault.hit(lab, name, rng, undo))
+        usual_end = time.monotonic() + rng.choice([0.0, 0.5, 1.5, 3.0, 6.0])
+        end = max(filter(None, ends), default=usual_end)
+        time.sleep(max(0, end - time.monotonic()))  # The length of the fault is part of it.
         faults.heal(lab)
     notes.add("heal")
     return chosen, victims[0]
@@ -184,19 +193,21 @@ def episode(lab, rng, notes, kinds):
     primary = lab.wait_for_primary()
     before = lab.epoch(), lab.nodes[primary].postmaster()
     chosen, victim = hit(lab, rng, notes, kinds)
-    is_alone = len(chosen) == 1 and chosen[0].hits_one and victim != primary
+    is_alone = len(chosen) == 1 and (
+        chosen[0].spares_primary or (chosen[0].hits_one and victim != primary)
+    )
     more = kinds if kinds is KINDS and not is_alone else []
     while more and rng.random() < 0.3:
-        if any(fault.forgets for fault in chosen):
-            more = [fault for fault in more if not fault.forgets]
+        more = may_follow(chosen, more)
         lab.start()
         chosen, _ = hit(lab, rng, notes, more)
     lab.recover()
+    lab.wait_for(lambda: lab.voters() == set(lab.nodes), "a vote for every node")
     notes.add("whole")
     note_reports(lab, notes)
     if is_alone:
         after = lab.epoch(), lab.nodes[primary].postmaster()
-        assert after == before, f"{chosen[0].name} of the standby {victim} changed the primary"
+        assert after == before, f"{chosen[0].name} (drawn: {victim}) changed the primary"
 
 
 # --- What is left at the end. ---

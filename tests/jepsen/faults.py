@@ -1,35 +1,38 @@
 """Faults for the drills. Each is a function of the lab, a node, a source of chance, and `undo`.
 
 What heal() and Lab.recover() do not undo is left to `undo`, an ExitStack that the drill closes when
-the fault is over.
+the fault is over. A fault that has a length of its own returns when it ends, by time.monotonic().
 """
 
 import collections
 import contextlib
 import http.client
+import itertools
 import os
 import re
 import shutil
 import signal
+import subprocess
 import time
 
 from hardware import OTHER_BUILD
-from lab import ANSWER_LATEST, BUILD, POSTGRES_PORT, REST_PORT, full
+from lab import ANSWER_LATEST, BUILD, PATIENCE, POSTGRES_PORT, REST_PORT, full
 
 # `costs_rows`: without synchronous replication it may lose the last commits. `hits_one`: if the node
 # is a standby, the primary must not notice anything. `forgets`: the node has lost its Raft store.
-# If a majority has lost it, people have to help.
-Fault = collections.namedtuple("Fault", "name hit costs_rows hits_one forgets")
+# If a majority has lost it, people have to help. `stops`: daemons end in order, so the primary may
+# be left as the only voter. `spares_primary`: it must not notice anything, whichever node is drawn.
+Fault = collections.namedtuple("Fault", "name hit costs_rows hits_one forgets stops spares_primary")
 
 FAULTS = []
 
 PAGE_BYTES = 4096  # of LMDB
 
 
-def fault(costs_rows=True, hits_one=True, forgets=False):
+def fault(costs_rows=True, hits_one=True, forgets=False, stops=False, spares_primary=False):
     def register(hit):
         name = hit.__name__.replace("_", "-")
-        FAULTS.append(Fault(name, hit, costs_rows, hits_one, forgets))
+        FAULTS.append(Fault(name, hit, costs_rows, hits_one, forgets, stops, spares_primary))
         return hit
 
     return register
@@ -94,6 +97,22 @@ def leave_a_bridge(lab, name, rng, undo):
     separate(lab, others[:middle], others[middle:])
 
 
+@fault(hits_one=False)
+def cut_all_links(lab, name, rng, undo):
+    """A switch reboots, for 1 to 30 s: less than a lease, less than a suspension, or longer.
+
+    In half of the cases the clients are behind it too.
+    """
+    end = time.monotonic() + rng.uniform(*rng.choice([(1, 3), (3, 10), (10, 30)]))
+    if rng.random() < 0.5:
+        for each in lab.nodes:
+            lab.net.cut(each)
+    else:
+        for each, other in itertools.combinations(lab.nodes, 2):
+            lab.net.cut(each, other)
+    return end
+
+
 @fault()
 def flap(lab, name, rng, undo):
     """The cable comes and goes."""
@@ -152,9 +171,43 @@ def restart_the_daemon(lab, name, rng, undo):
     lab.start(name)
 
 
-@fault(costs_rows=False)
+def stop_in_order(lab, names, rng, undo):
+    """At the same time, or with pauses. Returns when they have had the time to end."""
+    for name in names:
+        lab.signal_daemon(name, signal.SIGTERM)
+        undo.callback(lab.nodes[name].daemon.wait, PATIENCE)  # Only then can it be started again.
+        time.sleep(rng.choice([0, 0, 0.05, 0.3, 2]))
+    return time.monotonic() + rng.choice([0, 3, 6])
+
+
+@fault(costs_rows=False, stops=True)
 def stop_the_daemon(lab, name, rng, undo):
-    lab.signal_daemon(name, signal.SIGTERM)
+    stop_in_order(lab, [name], rng, undo)
+
+
+# A replica that left early may take over at the next start, before the last primary is back.
+@fault(hits_one=False, stops=True)
+def stop_some_daemons(lab, name, rng, undo):
+    """Any set of them, in any order."""
+    return stop_in_order(lab, rng.sample(list(lab.nodes), rng.randint(2, len(lab.nodes))), rng, undo)
+
+
+@fault(costs_rows=False, hits_one=False, spares_primary=True, stops=True)
+def stop_all_replicas(lab, name, rng, undo):
+    names = lab.replicas()
+    return stop_in_order(lab, rng.sample(names, len(names)), rng, undo)
+
+
+@fault(hits_one=False, stops=True)
+def shut_down_and_start(lab, name, rng, undo):
+    """All nodes stop in one order and start in another one, the last of them late."""
+    stop_in_order(lab, rng.sample(list(lab.nodes), len(lab.nodes)), rng, undo)
+    for node in lab.nodes.values():
+        with contextlib.suppress(subprocess.TimeoutExpired):  # Another fault may hold it up.
+            node.daemon.wait(ANSWER_LATEST)
+    for each in rng.sample(list(lab.nodes), len(lab.nodes) - 1):
+        lab.start(each)
+        time.sleep(rng.choice([0, 0.5, 3]))
 
 
 @fault()
@@ -392,6 +445,26 @@ def upgrade(lab, name, rng, undo):
     names = sorted(lab.nodes, key=lambda each: (each == primary, each))
     undo.callback(replace_programs, lab, names[::-1], BUILD)
     replace_programs(lab, names, OTHER_BUILD)
+
+
+def mix_versions(lab, rng, undo):
+    """Some nodes, but not all, get another build for the time of the fault."""
+    names = rng.sample(list(lab.nodes), rng.randint(1, len(lab.nodes) - 1))
+    undo.callback(replace_programs, lab, names, BUILD)
+    replace_programs(lab, names, OTHER_BUILD)
+    time.sleep(rng.choice([0, 2]))  # The leader may not know their versions yet.
+
+
+@fault(hits_one=False)
+def cut_all_links_of_two_versions(lab, name, rng, undo):
+    mix_versions(lab, rng, undo)
+    return cut_all_links(lab, name, rng, undo)
+
+
+@fault(hits_one=False, stops=True)
+def stop_daemons_of_two_versions(lab, name, rng, undo):
+    mix_versions(lab, rng, undo)
+    return stop_some_daemons(lab, name, rng, undo)
 
 
 NAMED = {fault.name: fault for fault in FAULTS}
