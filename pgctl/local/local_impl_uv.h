@@ -101,7 +101,7 @@ struct local_awaits {
     X(last_primary) X(libraries) X(logical) X(look) X(lost) X(measure) X(missing) X(monitors) \
     X(mute) X(priority) X(probe) X(promotion) X(recovery) X(replay) X(replay_pause) X(reports) \
     X(rewind) X(rights) X(room) X(sessions) X(slot_keeping) X(steps) X(stop) X(sync_names) X(tail) \
-    X(unconfirmed) X(watcher)
+    X(unconfirmed) X(watcher) X(dynamic_copy) X(receiver)
 /* clang-format on */
 #define LOCAL_STATE(name) const size_t name##_state_bytes = sizeof(struct name)
 #define X(name)           extern const size_t name##_state_bytes;

@@ -8,6 +8,7 @@
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
+#include "pgctl/local/monitor/dynamic_copy_uv.h"
 #include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
@@ -18,6 +19,7 @@
 #include "pgctl/local/monitor/old_copy_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
+#include "pgctl/local/monitor/receiver_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/monitor/unconfirmed_uv.h"
@@ -46,42 +48,47 @@ struct monitor {
 
 static const struct monitor table[] = {
     {.run = watch_keep_signals  },
-    {                                    .run = high_water_watch                          },
-    {                .run = old_copy_watch  },
-    {                                  .run = watch_ask_settings    },
-    {                                       .run = pause_watch,  .forget = pause_forget},
-    { .run = sessions_watch,           .forget = sessions_forget, .waits = IN_HASTE | LOCKED},
-    {                 .run = held_watch,         .forget = held_forget},
-    {               .run = replay_watch,       .forget = replay_forget},
-    {                      .run = keep_out_watch,        .waits = BUSY},
-    {          .run = missing_watch,          .forget = missing_forget},
-    {                .run = edits_watch,        .forget = edits_forget},
-    {                                         .run = backlog_watch  },
-    {                                      .run = archive_watch, .forget = archive_forget},
-    {     .run = libraries_watch,        .forget = libraries_forget, .waits = IN_HASTE | BUSY},
-    {                                         .run = locales_watch,
+    {                                            .run = high_water_watch                          },
+    {                        .run = old_copy_watch  },
+    {                                          .run = watch_ask_settings    },
+    {                                               .run = pause_watch,  .forget = pause_forget},
+    {         .run = sessions_watch,           .forget = sessions_forget, .waits = IN_HASTE | LOCKED},
+    {                         .run = held_watch,         .forget = held_forget},
+    {                       .run = replay_watch,       .forget = replay_forget},
+    {                              .run = keep_out_watch,        .waits = BUSY},
+    {                  .run = missing_watch,          .forget = missing_forget},
+    {                        .run = edits_watch,        .forget = edits_forget},
+    {                                                 .run = backlog_watch  },
+    {                                              .run = archive_watch, .forget = archive_forget},
+    {             .run = libraries_watch,        .forget = libraries_forget, .waits = IN_HASTE | BUSY},
+    {                                                 .run = locales_watch,
      .forget = locales_forget,
      .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = LOCALES_MS},
-    {                                         .run = checkpoint_after_promotion                          },
-    {              .run = checkpoint_watch,                           .forget = checkpoint_forget},
-    {                                 .run = promote_archive_skipped,                           .waits = BUSY},
-    {                                              .run = slots_tend        },
-    {          .run = logical_tend,           .forget = logical_forget},
-    {                                         .run = sync_watch     },
-    {               .run = sync_tend,                           .forget = sync_forget},
-    {          .run = unconfirmed_watch                          },
+    {                                                 .run = checkpoint_after_promotion                          },
+    {                      .run = checkpoint_watch,                           .forget = checkpoint_forget},
+    {                                         .run = promote_archive_skipped,                           .waits = BUSY},
+    {                                                      .run = slots_tend        },
+    {                  .run = logical_tend,           .forget = logical_forget},
+    {                                                 .run = sync_watch     },
+    {                       .run = sync_tend,                           .forget = sync_forget},
+    {                        .run = unconfirmed_watch                          },
+    {                                              .run = receiver_watch,    .waits = BUSY},
+    {                                                .run = dynamic_copy_watch,
+     .forget = dynamic_copy_forget,
+     .waits = IN_HASTE | BUSY,
+     .every_ms = LOCAL_TICK_MS},
 
-    {                                    .moment = MONITOR_EACH_TICK,                           .run = watch_show_replay},
-    {                                    .moment = MONITOR_EACH_TICK,     .run = missing_watch_start},
-    {                                        .moment = MONITOR_EACH_TICK,        .run = probe_tick, .forget = probe_forget},
-    {                                        .moment = MONITOR_EACH_TICK,    .run = archive_tick},
-    {                          .moment = MONITOR_EACH_TICK, .run = watch_look_again, .waits = BUSY},
-    {            .moment = MONITOR_EACH_TICK, .run = replay_end_logins},
-    {           .moment = MONITOR_EACH_TICK, .run = replay_end_clients},
-    {           .moment = MONITOR_EACH_TICK, .run = held_watch_standby},
-    {           .moment = MONITOR_EACH_TICK, .run = held_watch_primary},
-    { .moment = MONITOR_EACH_TICK,                .run = sessions_tick},
+    {                    .moment = MONITOR_EACH_TICK, .run = watch_show_replay},
+    {                  .moment = MONITOR_EACH_TICK, .run = missing_watch_start},
+    { .moment = MONITOR_EACH_TICK,                           .run = probe_tick, .forget = probe_forget},
+    {                                            .moment = MONITOR_EACH_TICK,                           .run = archive_tick},
+    {                                            .moment = MONITOR_EACH_TICK,              .run = watch_look_again, .waits = BUSY},
+    {                                                         .moment = MONITOR_EACH_TICK,   .run = replay_end_logins},
+    {                                            .moment = MONITOR_EACH_TICK,  .run = replay_end_clients},
+    {                                            .moment = MONITOR_EACH_TICK,  .run = held_watch_standby},
+    {                                            .moment = MONITOR_EACH_TICK,  .run = held_watch_primary},
+    {                                            .moment = MONITOR_EACH_TICK,       .run = sessions_tick},
 };
 
 struct monitors {
