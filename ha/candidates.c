@@ -183,6 +183,15 @@ static bool has_later_timeline(const struct ha *ha, const struct ha_status *stat
            status->position.timeline > old->stopped.end.timeline;
 }
 
+/* What the last primary had after a backup may be on a node that is not heard now. */
+static bool is_unproven(const struct ha *ha, const struct ha_status *status, bool has_everything)
+{
+    const struct cluster *cluster = &ha->cluster;
+
+    return (!ha->dynamic.standby_cluster || cluster->sync_count > 0) &&
+           (status->restored || status->was_reset || !has_everything);
+}
+
 /* `status` is NULL for a node that was not heard lately. */
 static void add(
     const struct ha *ha, struct choose_input *input, uint64_t node, const struct ha_status *status)
@@ -225,10 +234,8 @@ static void add(
                               status->system_identifier != cluster->system_identifier;
     candidate->strayed = is_of_another_era(cluster, status->marker_epoch) ||
                          (input->moment == CHOOSE_STOPPED && has_later_timeline(ha, status));
-    /* What the last primary had after the backup may be on a node that is not heard now. */
-    candidate->unproven = input->moment == CHOOSE_REVOKED &&
-                          (!ha->dynamic.standby_cluster || cluster->sync_count > 0) &&
-                          (status->restored || status->was_reset || !sync_has_everything(ha, node));
+    candidate->unproven =
+        input->moment == CHOOSE_REVOKED && is_unproven(ha, status, sync_has_everything(ha, node));
     candidate->torn = status->torn;
     candidate->marker_epoch = status->marker_epoch;
     candidate->position =
@@ -259,6 +266,42 @@ void candidates_find(const struct ha *ha, enum choose_moment moment, struct choo
     candidates_begin(ha, moment, input);
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         candidates_add(ha, input, ha->raft.members[i].id);
+    }
+}
+
+/* The statuses of two nodes are up to a second apart, and under load that looks like a lag. The
+ * primary reads its own position and those of its standbys in the same moment. */
+bool candidates_foresee_end(const struct ha *ha, uint64_t node, struct pg_position *end)
+{
+    const struct cluster_member *member = cluster_find(&ha->cluster, node);
+    const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);
+    const struct ha_status *status = ha_fresh_status(ha, node);
+
+    if (status == NULL || node == ha->cluster.last.node || status->run != PG_RUN_UP ||
+        !status->in_recovery || status->shut_out || status->position.lsn == 0) {
+        return false;
+    }
+    *end = status->position;
+    if (member != NULL && primary != NULL && status->streaming) {
+        end->lsn = u64_max(end->lsn, primary->confirmed[member - ha->cluster.members]);
+    }
+    return true;
+}
+
+void candidates_foresee(const struct ha *ha, struct choose_input *input)
+{
+    candidates_begin(ha, CHOOSE_REVOKED, input);
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const uint64_t node = ha->raft.members[i].id;
+        const struct ha_status *status =
+            node == ha->cluster.last.node ? NULL : ha_fresh_status(ha, node);
+        struct choose_candidate *candidate = &input->candidates[i];
+
+        add(ha, input, node, status);
+        if (status != NULL) {
+            candidate->pledged = candidates_foresee_end(ha, node, &candidate->position);
+            candidate->unproven = is_unproven(ha, status, sync_would_have_everything(ha, node));
+        }
     }
 }
 

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/sync_proof.h"
 #include "pgctl/standby_name.h"
 
 #define LOST_MS   1000 /* A standby that lost its stream may have it back by then. */
@@ -27,6 +28,10 @@
 
 /* One that joins makes commits wait for it. It may not lack more than this. */
 #define JOIN_LAG_BYTES (UINT64_C(16) << 20)
+
+/* With these words begins a proof that does not cover all commits. The log keeps only the text. */
+#define PROOF_NONE    "none, commits may be lost: "
+#define PROOF_IN_PART "with a lower synchronous_commit, commits may be lost; other "
 
 /* Where the WAL of a node ends. */
 struct end {
@@ -446,6 +451,21 @@ static bool find_end(const struct ha *ha, uint64_t node, uint64_t data_dir_id, s
            status->stopped.epoch == last->epoch && status->stopped.end_final;
 }
 
+/* The same as it would be known if the primary were lost now. */
+static bool foresee_end(const struct ha *ha, uint64_t node, uint64_t data_dir_id, struct end *end)
+{
+    const struct ha_status *status = ha_fresh_status(ha, node);
+
+    if (!candidates_foresee_end(ha, node, &end->at) || status->member.data_dir_id != data_dir_id ||
+        status->lost_wal) {
+        return false;
+    }
+    end->marker_epoch = cluster_marker_at(&ha->cluster, status->marker_epoch, NULL, end->at);
+    return true;
+}
+
+typedef bool end_finder(const struct ha *ha, uint64_t node, uint64_t data_dir_id, struct end *end);
+
 static bool is_behind(struct end a, struct end b)
 {
     return a.marker_epoch != b.marker_epoch ? a.marker_epoch < b.marker_epoch : a.at.lsn < b.at.lsn;
@@ -505,7 +525,8 @@ static bool lacks_bypassed(const struct ha *ha, struct end end)
     return is_behind(end, bypassed);
 }
 
-static bool is_proven(const struct ha *ha, const struct cluster_sync *rule, struct end end)
+static bool is_proven(
+    const struct ha *ha, end_finder *find, const struct cluster_sync *rule, struct end end)
 {
     struct end other;
     uint32_t count = 0;
@@ -513,14 +534,14 @@ static bool is_proven(const struct ha *ha, const struct cluster_sync *rule, stru
     if (was_proven(ha, rule, end)) {
         return true;
     }
-    if (find_end(ha, rule->owner, rule->data_dir_id, &other) && has_all_of(end, other) &&
+    if (find(ha, rule->owner, rule->data_dir_id, &other) && has_all_of(end, other) &&
         !was_rolled_back(ha, rule->owner, other)) {
         return true; /* The primary itself had all that it acknowledged. */
     }
     for (uint32_t i = 0; i < rule->count; i++) {
         const struct cluster_standby *standby = &rule->standbys[i];
 
-        if (find_end(ha, standby->node, standby->data_dir_id, &other)) {
+        if (find(ha, standby->node, standby->data_dir_id, &other)) {
             if (standby->node == rule->owner ? !has_all_of(end, other) : is_behind(end, other)) {
                 return false;
             }
@@ -531,25 +552,34 @@ static bool is_proven(const struct ha *ha, const struct cluster_sync *rule, stru
     return count + rule->wanted > rule->count && !lacks_bypassed(ha, end);
 }
 
-bool sync_has_everything(const struct ha *ha, uint64_t node)
+static bool has_everything(const struct ha *ha, end_finder *find, uint64_t node)
 {
     const struct cluster *cluster = &ha->cluster;
     const struct ha_status *status = ha_fresh_status(ha, node);
     struct end end;
 
-    if (status == NULL || !find_end(ha, node, status->member.data_dir_id, &end)) {
+    if (status == NULL || !find(ha, node, status->member.data_dir_id, &end)) {
         return cluster->sync_count == 0;
     }
     for (uint32_t i = 0; i < cluster->sync_count; i++) {
-        if (cluster->sync[i].wanted > 0 && !is_proven(ha, &cluster->sync[i], end)) {
+        if (cluster->sync[i].wanted > 0 && !is_proven(ha, find, &cluster->sync[i], end)) {
             return false;
         }
     }
     return true;
 }
 
-/* A role, a database or a file says that commits wait for no standby. */
-static bool some_commit_alone(const struct ha *ha)
+bool sync_has_everything(const struct ha *ha, uint64_t node)
+{
+    return has_everything(ha, find_end, node);
+}
+
+bool sync_would_have_everything(const struct ha *ha, uint64_t node)
+{
+    return has_everything(ha, foresee_end, node);
+}
+
+bool sync_some_commit_alone(const struct ha *ha)
 {
     for (uint32_t i = 0; i < ha->peer_count; i++) {
         if (ha->peers[i].heard_ms != 0 && ha->peers[i].status.commits_alone) {
@@ -614,9 +644,9 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
     if ((status == NULL || !status->writable) &&
         !((sync_covers_all(ha) || has_all_of_last(ha, grantee)) &&
           sync_has_everything(ha, grantee))) {
-        text_add(&text, "none, commits may be lost: ");
-    } else if (some_commit_alone(ha)) {
-        text_add(&text, "with a lower synchronous_commit, commits may be lost; other ");
+        text_add(&text, PROOF_NONE);
+    } else if (sync_some_commit_alone(ha)) {
+        text_add(&text, PROOF_IN_PART);
     }
     describe_rules(ha, &text);
     text_add(&text, "; WAL ends:");
@@ -630,10 +660,16 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
     }
 }
 
+bool sync_proof_holds(const struct cluster_grant *grant)
+{
+    return grant->proof[0] != '\0' && !text_starts_with(grant->proof, PROOF_NONE) &&
+           !text_starts_with(grant->proof, PROOF_IN_PART);
+}
+
 bool sync_may_be_proven(const struct ha *ha, const struct cluster_sync *rule)
 {
     return sync_covers_all(ha) && rule->wanted > 0 && !ha->dynamic.strict_reads &&
-           !some_commit_alone(ha) && leader_all_know(ha, COMMAND_OVER);
+           !sync_some_commit_alone(ha) && leader_all_know(ha, COMMAND_OVER);
 }
 
 bool sync_standbys_prove(const struct ha *ha)
@@ -641,7 +677,7 @@ bool sync_standbys_prove(const struct ha *ha)
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
 
     return sync_covers_all(ha) && !has_standby(newest, newest->owner) &&
-           !ha->dynamic.strict_reads && !some_commit_alone(ha);
+           !ha->dynamic.strict_reads && !sync_some_commit_alone(ha);
 }
 
 bool sync_covers_all(const struct ha *ha)

@@ -217,4 +217,5 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
     add_unnamed(ha, now_ms, view);
     sort_members(view);
     judge_members(ha, view);
+    forecast_make(ha, &view->forecast);
 }

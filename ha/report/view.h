@@ -7,6 +7,7 @@
 #ifndef PGBATON_HA_VIEW_H
 #define PGBATON_HA_VIEW_H
 
+#include "ha/report/forecast.h"
 #include "ha/state/cluster.h"
 #include "ha/state/message.h"
 
@@ -83,6 +84,7 @@ struct ha_view {
     const struct pg_facts *facts; /* Of this node. */
     uint64_t wal_epoch;           /* The newest epoch of which this node has WAL ... */
     uint64_t wal_end;             /* ... and where it ends; 0: not known. */
+    struct forecast forecast;
     uint32_t member_count;
     struct ha_member_view members[CLUSTER_MEMBERS_MAX]; /* Sorted by name. */
 };
