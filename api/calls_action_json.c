@@ -11,6 +11,7 @@
 #include "api/route.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "ha/events/event.h"
 
 /* The stop, and then as long as primary_start_timeout is unless the caller says otherwise. */
 #define RESTART_STOP_MS  UINT64_C(60000)
@@ -40,6 +41,10 @@ static void change_primary(struct exchange *exchange, enum cluster_request_kind 
     }
     command->kind = COMMAND_REQUEST_SET;
     command->request.id = calls_new_id();
+    calls_record(
+        exchange, EVENT_REQUEST, command->request.id,
+        change.kind == CLUSTER_REQUEST_FAILOVER ? "a failover was asked for"
+                                                : "a switchover was asked for");
     answer_later(exchange, command->request.id);
 }
 

@@ -57,6 +57,7 @@ struct daemon {
     struct local *local;         /* NULL on a witness. */
     struct pgbouncer *pgbouncer; /* NULL: there is none on this machine. */
     struct api_server *api;
+    struct events *events; /* NULL while this node waits to join. */
 
     /* Not NULL: this node has a new address and waits to join. Only the mesh runs meanwhile. */
     struct mover *mover;

@@ -22,6 +22,7 @@
 #include "conf/environment_sys.h"
 #include "conf/tree_json.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/events_uv.h"
 #include "daemon/limit_sys.h"
 #include "daemon/memory_sys.h"
 #include "raft/store_lmdb.h"
@@ -107,6 +108,7 @@ static void on_before_wait(uv_prepare_t *handle)
 
     clients_lead(daemon);
     postgres_keep_address(daemon);
+    events_look(daemon);
     span_ms = time_since(engine_wake_ms(daemon->engine), clock_boot_ms());
     /* libuv's clock only wakes us. What is due is decided by CLOCK_BOOTTIME, in the cores. */
     uv_update_time(&daemon->loop);
@@ -308,6 +310,7 @@ void daemon_stop(struct daemon *daemon, int exit_status)
     uv_close((uv_handle_t *)&daemon->on_term, NULL);
     uv_close((uv_handle_t *)&daemon->on_int, NULL);
     uv_close((uv_handle_t *)&daemon->on_hup, NULL);
+    events_close(daemon);
     move_close(daemon);
     machine_close(daemon);
     clients_close(daemon);
@@ -328,6 +331,7 @@ void daemon_stop(struct daemon *daemon, int exit_status)
 
 static void release(struct daemon *daemon)
 {
+    events_release(daemon);
     free(daemon->mover);
     free(daemon->engine);
     conf_effective_destroy(daemon->effective);
@@ -396,6 +400,7 @@ static enum status start(struct daemon *daemon, struct err *err)
     if (status != STATUS_OK || daemon->mover != NULL) {
         return status;
     }
+    events_open(daemon);
     status = postgres_open(daemon, err);
     if (status == STATUS_OK && daemon->conf.conf.pgbouncer.hosts != NULL) {
         daemon->pgbouncer = pgbouncer_open(&daemon->loop, &daemon->conf.conf.pgbouncer);

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "conf/hba.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/events_uv.h"
 #include "ha/request.h"
 
 static void on_health(void *owner, struct ha_health *health)
@@ -70,6 +71,7 @@ static void on_raft(void *owner, struct api_raft *raft)
         .left_out = raft_is_left_out(core),
         .log_lines_lost = log_sys_lost(),
         .machine = &daemon->machine,
+        .events = events_store(daemon),
     };
     list_peers(daemon->mesh, raft);
 }

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/events_uv.h"
 #include "raft/note_text.h"
 
 /* An operator wants to read these. All other notes of Raft are for people who look for a bug. */
@@ -73,7 +74,7 @@ static enum log_level ha_level(enum ha_note_kind kind)
 
 void notes_ha(void *owner, const struct ha_note *note)
 {
-    (void)owner;
+    events_noted(owner, note);
     if (note->epoch == 0) {
         log_write(ha_level(note->kind), "%s: %s", ha_note_text(note->kind), note->text);
     } else {

@@ -5,6 +5,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/events_uv.h"
 
 static void on_received(
     void *owner, uint64_t from_id, enum frame_channel channel, const uint8_t *bytes, uint32_t size)
@@ -18,6 +19,8 @@ static void on_received(
             "this node is no member yet, so it ignores peer %016llx", (unsigned long long)from_id);
     } else if (channel == FRAME_CHANNEL_API) {
         http_received(daemon, from_id, bytes, size);
+    } else if (channel == FRAME_CHANNEL_EVENTS) {
+        events_received(daemon, from_id, bytes, size);
     } else if (channel == FRAME_CHANNEL_WAL) {
         postgres_received(daemon, from_id, bytes, size);
     } else {
@@ -31,6 +34,7 @@ static void on_peer_up(void *owner, uint64_t id)
 
     log_debug("peer %016llx is connected", (unsigned long long)id);
     if (daemon->mover == NULL) {
+        events_peer_up(daemon, id);
         engine_peer_up(daemon->engine, daemon_time(), id);
     }
 }
@@ -41,6 +45,7 @@ static void on_peer_down(void *owner, uint64_t id, const struct err *why)
 
     log_debug("peer %016llx: %s", (unsigned long long)id, why->text);
     if (daemon->mover == NULL) {
+        events_peer_down(daemon, id, why);
         engine_peer_down(daemon->engine, daemon_time(), id);
     }
 }

@@ -3,6 +3,7 @@
  */
 #include "base/clock_sys.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/events_uv.h"
 #include "ha/report/view.h"
 
 static void on_facts(void *owner, const struct pg_facts *facts)
@@ -14,6 +15,7 @@ static void on_done(void *owner, const struct pg_action_done *done)
 {
     struct daemon *daemon = owner;
 
+    events_done(daemon, done);
     daemon_feed(daemon, (struct ha_event){.kind = HA_EVENT_DONE, .done = done});
     if (!daemon->closing) {
         daemon_await_calm(daemon);

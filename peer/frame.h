@@ -29,6 +29,7 @@ enum frame_channel {
     FRAME_CHANNEL_API,      /* See api/passed_json.h. */
     FRAME_CHANNEL_WAL,      /* See pgctl/format/tail.h. */
     FRAME_CHANNEL_MOVE,     /* See daemon/move.h. */
+    FRAME_CHANNEL_EVENTS,   /* See ha/events/event_msgpack.h. */
     FRAME_CHANNELS,
 };
 

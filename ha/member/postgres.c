@@ -479,6 +479,7 @@ static void report_stopped(struct ha *ha)
             .planned = ha->grant.stopping_epoch == last->epoch ||
                        (ha->restart.wanted && ha->dynamic.pause),
             .restart = ha->restart.wanted,
+            .fenced = facts->guard_fenced == last->epoch,
             .end = stopped->end_final && ha->grant.stopping_epoch == last->epoch
                        ? stopped->end
                        : (struct pg_position){.lsn = 0},

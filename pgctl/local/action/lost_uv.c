@@ -106,6 +106,9 @@ static void after_finish(struct local *local, struct job *job)
             "`pgbatonctl lost` and \"%s\"",
             report->transactions, report->first_commit, report->last_commit, args->lost_wal.dir);
         lost_read(local);
+    } else if (args->lost_wal.first_lsn <= report->from_lsn) {
+        local->facts.nothing_lost_lsn = report->from_lsn;
+        local_flush(local);
     }
     if (args->lost_wal.first_lsn > report->from_lsn && report->timeline > 1) {
         /* The segments before these are of an earlier timeline, which gets its own report. */

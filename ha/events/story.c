@@ -1,0 +1,203 @@
+#include "ha/events/story.h"
+
+#include <inttypes.h>
+
+#include "base/amount.h"
+#include "base/assert.h"
+#include "base/time.h"
+#include "base/when.h"
+
+static const struct {
+    const char *word;
+    bool is_planned;
+    const char *text;
+} causes[] = {
+#define X(code, word, planned, text) [EVENT_CAUSE_##code] = {(word), (planned), (text)},
+    EVENT_CAUSE_MAP(X)
+#undef X
+};
+
+enum event_cause story_cause(const struct event_change *change)
+{
+    const enum event_cause own = change->testimony.cause;
+
+    return own == EVENT_CAUSE_UNKNOWN || causes[change->outage.cause].is_planned
+               ? change->outage.cause
+               : own;
+}
+
+const char *story_cause_word(enum event_cause cause)
+{
+    ASSERT(cause < EVENT_CAUSES);
+    return causes[cause].word;
+}
+
+bool story_is_planned(const struct event_change *change)
+{
+    return causes[story_cause(change)].is_planned;
+}
+
+uint64_t story_since_wall_ms(const struct event_change *change)
+{
+    return time_since(change->outage.since_wall_ms, change->testimony.earlier_ms);
+}
+
+uint64_t story_duration_ms(const struct event_change *change)
+{
+    return time_add(change->outage.duration_ms, change->testimony.earlier_ms);
+}
+
+void story_add_time(uint64_t wall_ms, struct text *out)
+{
+    struct when when;
+
+    when_from_wall_ms(wall_ms, 0, &when);
+    text_addf(
+        out, "%04d-%02d-%02d %02d:%02d:%02d UTC", when.year, when.month, when.day, when.hour,
+        when.minute, when.second);
+}
+
+void story_add_title(const struct event_change *change, struct text *out)
+{
+    const enum event_cause cause = story_cause(change);
+
+    if (change->head.id == 0) {
+        text_addf(out, "No node is known to be primary. The last one was %s", change->from);
+    } else if (text_equal(change->from, change->to)) {
+        text_addf(out, "%s went on as the primary", change->to);
+    } else {
+        text_addf(
+            out, "%s from %s to %s",
+            causes[cause].is_planned && cause != EVENT_CAUSE_FAILOVER ? "Switchover" : "Failover",
+            change->from, change->to);
+    }
+}
+
+void story_add_cause(const struct event_change *change, struct text *out)
+{
+    const struct event_testimony *own = &change->testimony;
+    const enum event_cause cause = story_cause(change);
+
+    text_add(out, causes[cause].text);
+    if (cause == own->cause && own->detail[0] != '\0') {
+        text_addf(out, " %s", own->detail);
+    } else if (cause == change->outage.cause && change->outage.detail[0] != '\0') {
+        text_addf(out, ": %s", change->outage.detail);
+    }
+    if (own->was_suspended) {
+        text_add(out, "; its guard suspended PostgreSQL");
+    } else if (own->was_fenced || change->outage.cause == EVENT_CAUSE_GUARD) {
+        text_add(out, "; its guard ended PostgreSQL");
+    }
+}
+
+void story_add_writes(const struct event_change *change, struct text *out)
+{
+    if (change->outage.kept_serving) {
+        text_add(out, "did not stop");
+        return;
+    }
+    text_add(out, change->outage.is_minimum ? "stopped before " : "stopped at ");
+    story_add_time(story_since_wall_ms(change), out);
+    text_add(out, change->outage.is_minimum ? ", for at least " : ", for ");
+    amount_add_span(out, story_duration_ms(change));
+    text_add(out, change->head.id == 0 ? " so far" : "");
+}
+
+void story_add_note(const struct event_note *note, struct text *out)
+{
+    text_addf(out, "%s: %s", note->name, note->text);
+    if (note->caller[0] != '\0') {
+        text_addf(out, " by %s", note->caller);
+    }
+    if (note->repeats > 0) {
+        text_addf(out, " (the last of %" PRIu64 " like it)", (uint64_t)note->repeats + 1);
+    }
+}
+
+static const char *judge(const struct event_change *change, const struct event_candidate *candidate)
+{
+    if (text_equal(candidate->name, change->to)) {
+        return "was chosen";
+    }
+    if (candidate->why_not[0] != '\0') {
+        return candidate->why_not;
+    }
+    if (change->head.id == 0) {
+        return "may take over";
+    }
+    if (change->choice.request_id != 0 || text_equal(change->from, change->to)) {
+        return "could have taken over too";
+    }
+    return candidate->lsn < change->start_lsn ? "had less WAL"
+                                              : "had no less WAL, but came later in the order";
+}
+
+void story_add_candidate(
+    const struct event_change *change, const struct event_candidate *candidate, struct text *out)
+{
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    text_add(out, judge(change, candidate));
+    if (candidate->lsn == 0) {
+        return;
+    }
+    pg_lsn_print(candidate->lsn, lsn);
+    text_addf(out, " (at %s", lsn);
+    if (candidate->lag_bytes > 0) {
+        text_add(out, ", ");
+        amount_add_bytes(out, candidate->lag_bytes);
+        text_add(out, " behind");
+    }
+    text_add(out, ")");
+}
+
+static void add_no_loss(const struct event_change *change, struct event_loss loss, struct text *out)
+{
+    switch (change->choice.proof) {
+    case EVENT_PROOF_SAME_FILES:
+        text_addf(out, "nothing: %s went on with its own files", change->to);
+        return;
+    case EVENT_PROOF_STANDBY:
+        text_addf(out, "nothing: %s led a standby cluster, and took no writes", change->from);
+        return;
+    case EVENT_PROOF_SYNCHRONOUS:
+        text_addf(out, "nothing that a client was told of: %s", change->proof);
+        return;
+    case EVENT_PROOF_ALL_WAL:
+    case EVENT_PROOF_NONE:
+    case EVENT_PROOFS:
+        break;
+    }
+    if (change->testimony.lost_nothing && loss.bytes > 0) {
+        text_addf(out, "nothing: the WAL that only %s had has no transaction", change->from);
+    } else {
+        text_addf(out, "nothing: %s had all WAL of %s", change->to, change->from);
+    }
+}
+
+void story_add_loss(const struct event_change *change, struct event_loss loss, struct text *out)
+{
+    if (loss.state == EVENT_LOSS_CERTAIN) {
+        const struct pg_lost_wal *wal = &loss.report->wal;
+
+        text_addf(
+            out, "%" PRIu64 " transaction%s that only %s had (", wal->transactions,
+            wal->transactions == 1 ? "" : "s", loss.report->name);
+        amount_add_bytes(out, loss.bytes);
+        text_add(out, " of WAL)");
+        return;
+    }
+    ASSERT(change != NULL);
+    if (loss.state == EVENT_LOSS_NONE) {
+        add_no_loss(change, loss, out);
+        return;
+    }
+    text_addf(out, "perhaps the last commits of %s", change->from);
+    if (loss.bytes > 0) {
+        text_add(out, change->testimony.end_lsn != 0 ? " (" : " (at least ");
+        amount_add_bytes(out, loss.bytes);
+        text_add(out, " of WAL)");
+    }
+    text_addf(out, "; %s counts them when it joins again", change->from);
+}

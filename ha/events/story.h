@@ -1,0 +1,38 @@
+/*
+ * ha/events/story.h - events in words. `why`, `list`, `check` and the status page all show these
+ * sentences. Pure.
+ */
+#ifndef PGBATON_HA_EVENTS_STORY_H
+#define PGBATON_HA_EVENTS_STORY_H
+
+#include "base/text.h"
+#include "ha/events/event.h"
+
+#define STORY_TEXT_SIZE 640
+
+/* The best cause that is known: that of the old primary, or else what the others have seen. */
+enum event_cause story_cause(const struct event_change *change);
+const char *story_cause_word(enum event_cause cause);
+bool story_is_planned(const struct event_change *change);
+
+/* When writes stopped, and for how long. */
+uint64_t story_since_wall_ms(const struct event_change *change);
+uint64_t story_duration_ms(const struct event_change *change);
+
+/* Each of these adds one line without its end. A change that is still open has the id 0. */
+void story_add_title(const struct event_change *change, struct text *out);
+void story_add_cause(const struct event_change *change, struct text *out); /* "its daemon ..." */
+void story_add_writes(const struct event_change *change, struct text *out);
+void story_add_note(const struct event_note *note, struct text *out);
+
+/* Why a candidate was chosen or passed over, and where its WAL ended. */
+void story_add_candidate(
+    const struct event_change *change, const struct event_candidate *candidate, struct text *out);
+
+/* What was lost, or why nothing was. `change` is NULL for a loss that no change explains. */
+void story_add_loss(const struct event_change *change, struct event_loss loss, struct text *out);
+
+/* "2026-08-01 03:00:30 UTC" */
+void story_add_time(uint64_t wall_ms, struct text *out);
+
+#endif
