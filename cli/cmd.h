@@ -14,6 +14,7 @@ ctl_command cmd_check;
 ctl_command cmd_list;
 ctl_command cmd_topology;
 ctl_command cmd_history;
+ctl_command cmd_why;
 ctl_command cmd_lost;
 ctl_command cmd_dsn;
 ctl_command cmd_version;

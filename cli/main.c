@@ -18,6 +18,7 @@ static const struct {
     {"list",            cmd_list,            "show the members"                                  },
     {"topology",        cmd_topology,        "show the members as a tree below the leader"       },
     {"history",         cmd_history,         "show the changes of the primary"                   },
+    {"why",             cmd_why,             "explain the last change of the primary"            },
     {"lost",            cmd_lost,            "show transactions that failovers have lost"        },
     {"dsn",             cmd_dsn,             "print how to connect to a member"                  },
     {"query",           cmd_query,           "run SQL on a member"                               },

@@ -1,13 +1,29 @@
-/* The commands that only tell: history, lost, dsn, version. */
+/* The commands that only tell: history, dsn, version. */
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/name.h"
 #include "cli/cmd.h"
+#include "cli/events.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/show.h"
+#include "cli/output/why.h"
 #include "cli/select.h"
+
+/* Nodes of an older version keep no events, and then the table is all. */
+static int show_history(struct ctl *ctl, const struct node *history, enum rows_form form)
+{
+    const int status = show_history_table(ctl, history, form);
+    struct node *root = NULL;
+    struct err err;
+
+    if (status != CTL_OK || form != ROWS_PRETTY || events_get(ctl, &root, &err) != STATUS_OK) {
+        return status;
+    }
+    why_add_interruptions(tree_child(root, "events"), &ctl->text);
+    return ctl_print(ctl);
+}
 
 int cmd_history(struct ctl *ctl, int argc, char **argv)
 {
@@ -33,81 +49,7 @@ int cmd_history(struct ctl *ctl, int argc, char **argv)
         ctl_get(ctl, verbose ? "/state" : "/history", &history, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return verbose ? show_grants_table(ctl, history, form) : show_history_table(ctl, history, form);
-}
-
-/* What the members report. False if one of them does not answer. */
-static bool collect_lost(struct ctl *ctl, const struct node *cluster, struct node *rows)
-{
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *member = members == NULL ? NULL : members->first;
-    bool all = true;
-
-    for (; member != NULL; member = member->next) {
-        struct node *reports = NULL;
-        struct err err;
-
-        if (ctl_get_from(ctl, member, "/lost", &reports, &err) == STATUS_OK) {
-            rows_add_lost(&ctl->tree, rows, member_field(member, "name"), reports);
-        } else {
-            (void)ctl_fail(&err);
-            all = false;
-        }
-    }
-    return all;
-}
-
-int cmd_lost(struct ctl *ctl, int argc, char **argv)
-{
-    static const char usage[] = "lost [OPTION]... [CLUSTER]";
-    enum rows_form form = ROWS_PRETTY;
-    const char *format = "pretty";
-    const struct options_spec specs[] = {
-        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
-    };
-    struct node *cluster = NULL;
-    struct rows_layout layout;
-    struct node *rows;
-    struct err err;
-    bool all;
-    int first;
-    int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
-
-    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &form)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
-    }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    rows = tree_list(&ctl->tree);
-    all = collect_lost(ctl, cluster, rows);
-    if (rows == NULL || tree_full(&ctl->tree)) {
-        return ctl_error("there are too many reports to be shown");
-    }
-    if (form == ROWS_PRETTY && rows->first == NULL) {
-        text_add(
-            &ctl->text, all ? "No member has reported a lost transaction.\n"
-                            : "No member that answers has reported a lost transaction.\n");
-        text_add(
-            &ctl->text, "A member looks for them when it is rewound or rebuilt, in the WAL that it "
-                        "still has.\n");
-        status = ctl_print(ctl);
-        return all ? status : CTL_FAILED;
-    }
-    rows_lost_layout(&layout);
-    status = show_rows(ctl, rows, &layout, form);
-    if (status == CTL_OK && form == ROWS_PRETTY) {
-        text_add(
-            &ctl->text,
-            "The reports are on these members, usually in <data_dir>.lost, with the WAL\n"
-            "if it fits into postgresql.lost_wal_keep_size.\n"
-            "Clients may have been told that these were committed, unless they still waited for a "
-            "synchronous replica.\n");
-        status = ctl_print(ctl);
-    }
-    return all ? status : CTL_FAILED;
+    return verbose ? show_grants_table(ctl, history, form) : show_history(ctl, history, form);
 }
 
 static const struct node *find_for_dsn(

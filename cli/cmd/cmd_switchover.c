@@ -8,6 +8,7 @@
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
+#include "cli/output/outlook.h"
 #include "cli/output/show.h"
 #include "cli/prompt_sys.h"
 #include "cli/schedule.h"
@@ -202,6 +203,18 @@ static const struct node *find_untold(const struct node *cluster, const struct n
     return NULL;
 }
 
+static void tell_loss(const struct change *change, const struct node *cluster)
+{
+    char line[QUESTION_SIZE];
+    struct text text;
+
+    text_init(&text, line, sizeof line);
+    if (!change->planned) {
+        outlook_add_failover(cluster, change->candidate, &text);
+    }
+    (void)fputs(line, stdout);
+}
+
 /* With --force it is told all the same: people read it when they wonder about lost rows. */
 static void tell_who_is_ahead(const struct change *change, const struct node *cluster)
 {
@@ -280,6 +293,7 @@ static int prepare(struct change *change, const struct node *cluster)
     status = change->planned ? ask_leader(change, leader) : CTL_OK;
     status = status != CTL_OK ? status : ask_candidate(change, cluster);
     if (status == CTL_OK) {
+        tell_loss(change, cluster);
         tell_who_is_ahead(change, cluster);
         status = confirm_asynchronous(change, cluster);
     }

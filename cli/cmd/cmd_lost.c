@@ -1,0 +1,172 @@
+/* Transactions that failovers have lost, and how people acknowledge that. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "cli/cmd.h"
+#include "cli/events.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/output/outlook.h"
+#include "cli/output/show.h"
+#include "conf/tree_json.h"
+
+/* What this member has told the others while it ran. */
+static void add_told(
+    struct ctl *ctl, const struct node *events, const char *name, struct node *rows)
+{
+    const struct node *reports = tree_child(events, "reports");
+
+    for (const struct node *report = reports == NULL ? NULL : reports->first;
+         report != NULL && rows != NULL; report = report->next) {
+        if (text_equal(member_field(report, "member"), name)) {
+            tree_append(rows, tree_copy(&ctl->tree, report));
+        }
+    }
+}
+
+/* What the members report. False if nothing is known of one of them. */
+static bool collect(
+    struct ctl *ctl, const struct node *cluster, const struct node *events, struct node *rows)
+{
+    const struct node *members = tree_child(cluster, "members");
+    const struct node *member = members == NULL ? NULL : members->first;
+    bool all = true;
+
+    for (; member != NULL; member = member->next) {
+        const char *name = member_field(member, "name");
+        struct node *reports = NULL;
+        struct err err;
+
+        if (ctl_get_from(ctl, member, "/lost", &reports, &err) == STATUS_OK) {
+            rows_add_lost(&ctl->tree, rows, name, reports);
+        } else if (events != NULL) {
+            add_told(ctl, events, name, rows);
+            (void)fprintf(
+                stderr, "\"%s\" does not answer, so this is what it has told the others.\n", name);
+        } else {
+            (void)ctl_fail(&err);
+            all = false;
+        }
+    }
+    return all;
+}
+
+static void add_unacknowledged(struct ctl *ctl, const struct node *events)
+{
+    const struct node *losses = tree_child(events, "losses");
+
+    if (losses != NULL && losses->first != NULL) {
+        outlook_add_losses(losses, "", &ctl->text);
+        text_add(
+            &ctl->text,
+            "`list` and `check` say so until you run `" CTL_NAME " lost --acknowledge`.\n");
+    }
+}
+
+static int show_reports(struct ctl *ctl, const struct node *cluster, enum rows_form form)
+{
+    struct node *rows = tree_list(&ctl->tree);
+    struct node *events = NULL;
+    struct rows_layout layout;
+    struct err err;
+    /* Nodes of an older version have only their own reports. */
+    const bool has_events = events_get(ctl, &events, &err) == STATUS_OK;
+    const bool all = collect(ctl, cluster, has_events ? events : NULL, rows);
+    int status = CTL_OK;
+
+    if (rows == NULL || tree_full(&ctl->tree)) {
+        return ctl_error("there are too many reports to be shown");
+    }
+    if (form == ROWS_PRETTY && rows->first == NULL) {
+        text_add(
+            &ctl->text, all ? "No member has reported a lost transaction.\n"
+                            : "No member that answers has reported a lost transaction.\n");
+        text_add(
+            &ctl->text, "A member looks for them when it is rewound or rebuilt, in the WAL that it "
+                        "still has.\n");
+    } else {
+        rows_lost_layout(&layout);
+        status = show_rows(ctl, rows, &layout, form);
+    }
+    if (status == CTL_OK && form == ROWS_PRETTY && rows->first != NULL) {
+        text_add(
+            &ctl->text,
+            "The reports are on these members, usually in <data_dir>.lost, with the WAL\n"
+            "if it fits into postgresql.lost_wal_keep_size.\n"
+            "Clients may have been told that these were committed, unless they still waited for a "
+            "synchronous replica.\n");
+    }
+    if (status == CTL_OK && form == ROWS_PRETTY) {
+        add_unacknowledged(ctl, events);
+        status = ctl_print(ctl);
+    }
+    return all ? status : CTL_FAILED;
+}
+
+static int tell_acknowledged(struct ctl *ctl, struct client_answer *answer, enum rows_form form)
+{
+    const char *body = ctl_answer_text(answer);
+    struct node *losses = NULL;
+    struct err err;
+
+    if (answer->code == 501) {
+        return ctl_error("this node has an older version, which announces no losses: ask another "
+                         "one with -d HOST");
+    }
+    if (answer->code != 200) {
+        return ctl_error("nothing was acknowledged: %ld, %s", answer->code, body);
+    }
+    if (tree_json_parse(&ctl->tree, body, strlen(body), &losses, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (form == ROWS_JSON || form == ROWS_YAML) {
+        return show_data(ctl, losses, form);
+    }
+    text_add(
+        &ctl->text,
+        losses->first == NULL ? "There is no loss to acknowledge.\n" : "Acknowledged:\n");
+    outlook_add_losses(losses, "  ", &ctl->text);
+    return ctl_print(ctl);
+}
+
+static int acknowledge(struct ctl *ctl, enum rows_form form)
+{
+    const struct ctl_request request = {
+        .method = "POST", .path = "/acknowledge", .timeout_ms = CTL_QUERY_MS};
+    struct client_answer answer;
+    struct err err;
+    const int status = ctl_send(ctl, &request, &answer, &err) == STATUS_OK
+                           ? tell_acknowledged(ctl, &answer, form)
+                           : ctl_fail(&err);
+
+    client_answer_deinit(&answer);
+    return status;
+}
+
+int cmd_lost(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "lost [OPTION]... [CLUSTER]";
+    enum rows_form form = ROWS_PRETTY;
+    const char *format = "pretty";
+    bool acknowledges = false;
+    const struct options_spec specs[] = {
+        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
+        OPTION_FLAG(
+            "acknowledge", 0, &acknowledges,
+            "end the warnings about the losses so far; the reports stay"),
+    };
+    struct node *cluster = NULL;
+    struct err err;
+    int first;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &form)) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return acknowledges ? acknowledge(ctl, form) : show_reports(ctl, cluster, form);
+}

@@ -1,0 +1,83 @@
+/* Why the primary has changed, and what the daemons have done by themselves. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "cli/cmd.h"
+#include "cli/events.h"
+#include "cli/options_sys.h"
+#include "cli/output/show.h"
+#include "cli/output/why.h"
+
+static bool is_number(const char *word)
+{
+    return word[0] != '\0' && word[strspn(word, "0123456789")] == '\0';
+}
+
+static int show_one(struct ctl *ctl, const struct node *events, uint64_t epoch, enum rows_form form)
+{
+    const struct node *event = why_find(events, epoch);
+
+    if (event == NULL && epoch != 0) {
+        return ctl_error(
+            "no change to epoch %" PRIu64 " is known; `" CTL_NAME
+            " why --all` shows those that are",
+            epoch);
+    }
+    if (event == NULL) {
+        return ctl_error("the cluster has not had a primary yet; `" CTL_NAME " list` says why");
+    }
+    if (form != ROWS_PRETTY) {
+        return show_data(ctl, tree_copy(&ctl->tree, event), form);
+    }
+    why_add_story(events, event, &ctl->text);
+    return ctl_print(ctl);
+}
+
+static int show_all(struct ctl *ctl, struct node *events, enum rows_form form)
+{
+    if (form != ROWS_PRETTY) {
+        return show_data(ctl, events, form);
+    }
+    why_add_all(events, &ctl->text);
+    return ctl_print(ctl);
+}
+
+int cmd_why(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "why [OPTION]... [CLUSTER] [EPOCH]";
+    enum rows_form form = ROWS_PRETTY;
+    const char *format = "pretty";
+    bool all = false;
+    const struct options_spec specs[] = {
+        OPTION_FLAG("all", 'a', &all, "every event that is kept, one in a line"),
+        OPTION_VALUE("format", 'f', &format, "pretty|json|yaml", "the form of the output"),
+    };
+    struct node *cluster = NULL;
+    struct node *root = NULL;
+    uint64_t epoch = 0;
+    struct err err;
+    int first;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const bool has_epoch = result == OPTIONS_OK && argc > first && is_number(argv[argc - 1]);
+    const int names = argc - first - (has_epoch ? 1 : 0);
+
+    if (result != OPTIONS_OK || names > 1 || (all && has_epoch) || !show_form(format, &form) ||
+        form == ROWS_TSV) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    errno = 0;
+    epoch = has_epoch ? strtoull(argv[argc - 1], NULL, 10) : 0;
+    if (has_epoch && (epoch == 0 || errno != 0)) {
+        return ctl_error("there is no epoch %s: they count from 1", argv[argc - 1]);
+    }
+    if (ctl_cluster(ctl, names == 1 ? argv[first] : NULL, &cluster, &err) != STATUS_OK ||
+        events_get(ctl, &root, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return all ? show_all(ctl, tree_child_mutable(root, "events"), form)
+               : show_one(ctl, tree_child(root, "events"), epoch, form);
+}

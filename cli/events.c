@@ -1,0 +1,16 @@
+#include "cli/events.h"
+
+/* An older version takes a path that it does not know for a health check. */
+enum status events_get(struct ctl *ctl, struct node **root, struct err *err)
+{
+    for (uint32_t i = 0; i < ctl->nodes.count; i++) {
+        if (ctl_get_at(ctl, ctl->nodes.urls[i], "/events", root, NULL, err) == STATUS_OK &&
+            tree_child(*root, "events") != NULL && tree_child(*root, "events")->kind == NODE_LIST) {
+            return STATUS_OK;
+        }
+    }
+    *root = NULL;
+    return ERR(
+        err, NOT_FOUND,
+        "no node that answers keeps events: install this version on the nodes, or use `history`");
+}

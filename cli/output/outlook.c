@@ -1,0 +1,71 @@
+#include "cli/output/outlook.h"
+
+#include "base/amount.h"
+#include "cli/member.h"
+#include "cli/output/visible.h"
+
+static const struct node *first_of(const struct node *list)
+{
+    return list == NULL || list->kind != NODE_LIST ? NULL : list->first;
+}
+
+void outlook_add_losses(const struct node *losses, const char *indent, struct text *out)
+{
+    for (const struct node *loss = first_of(losses); loss != NULL; loss = loss->next) {
+        text_add(out, indent);
+        visible_add(out, member_field(loss, "text"));
+        text_add(out, ".\n");
+    }
+}
+
+void outlook_add_footer(const struct node *cluster, struct text *out)
+{
+    const struct node *forecast = tree_child(cluster, "forecast");
+    const struct node *losses = tree_child(cluster, "losses");
+
+    if (member_field(forecast, "primary")[0] != '\0') {
+        text_add(out, " ");
+        visible_add(out, member_field(forecast, "text"));
+        text_add(out, "\n");
+    }
+    if (first_of(losses) != NULL) {
+        outlook_add_losses(losses, " ", out);
+        text_add(out, " To end this notice, " OUTLOOK_LOSS_HELP ".\n");
+    }
+}
+
+static const struct node *find_candidate(const struct node *forecast, const char *name)
+{
+    const struct node *one = first_of(tree_child(forecast, "candidates"));
+
+    while (one != NULL && !text_equal(member_field(one, "name"), name)) {
+        one = one->next;
+    }
+    return one;
+}
+
+void outlook_add_failover(const struct node *cluster, const char *name, struct text *out)
+{
+    const struct node *forecast = tree_child(cluster, "forecast");
+    const struct node *candidate = find_candidate(forecast, name);
+    const uint64_t lag_bytes = member_number(candidate, "lag_bytes");
+
+    if (member_field(candidate, "lsn")[0] == '\0') {
+        return;
+    }
+    text_add(
+        out, member_leader_hands_over(cluster)
+                 ? "Nothing is lost if the primary still runs and hands over. Otherwise a failover"
+                 : "A failover");
+    text_add(out, " to \"");
+    visible_add(out, name);
+    if (member_flag(forecast, "synchronous") && member_flag(candidate, "eligible")) {
+        text_add(out, "\" loses no commit.\n");
+    } else if (lag_bytes == 0) {
+        text_add(out, "\" loses 0 bytes of the WAL that the last primary has reported.\n");
+    } else {
+        text_add(out, "\" loses at least ");
+        amount_add_bytes(out, lag_bytes);
+        text_add(out, " of WAL.\n");
+    }
+}

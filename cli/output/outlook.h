@@ -1,0 +1,25 @@
+/*
+ * cli/output/outlook.h - the forecast and the losses of GET /cluster, as lines for people. Pure.
+ *
+ * A node of an older version tells neither, and then nothing is added.
+ */
+#ifndef PGBATON_CLI_OUTLOOK_H
+#define PGBATON_CLI_OUTLOOK_H
+
+#include "base/name.h"
+#include "base/text.h"
+#include "conf/tree.h"
+
+/* What helps against a loss that nobody has acknowledged. */
+#define OUTLOOK_LOSS_HELP "see `" CTL_NAME " lost`, and then run `" CTL_NAME " lost --acknowledge`"
+
+/* Adds the lines below the table of members. */
+void outlook_add_footer(const struct node *cluster, struct text *out);
+
+/* Adds a line for each of these losses. Each begins with `indent`. `losses` may be NULL. */
+void outlook_add_losses(const struct node *losses, const char *indent, struct text *out);
+
+/* Adds a line that says what a failover to this member would lose, if that is known. */
+void outlook_add_failover(const struct node *cluster, const char *name, struct text *out);
+
+#endif
