@@ -201,6 +201,8 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
     view->round_number = ha->holder.number;
     view->completed_number = ha->holder.completed_number;
     view->completed_ago_ms = time_since(now_ms, u64_max(ha->rounds.seen_ms, ha->start_ms));
+    view->longest_silence_ms = silence_longest_ms(&ha->silence, now_ms, ha_ttl(ha));
+    view->watched_ms = u64_min(time_since(now_ms, ha->start_ms), SILENCE_HOURS * SILENCE_HOUR_MS);
     view->no_grant_reason = explain_no_grant(ha, now_ms);
     explain_cluster(ha, now_ms, view->problem, sizeof view->problem);
     view->facts = &ha->facts;

@@ -78,6 +78,8 @@ struct ha_view {
     uint64_t round_number;
     uint64_t completed_number;
     uint64_t completed_ago_ms;
+    uint64_t longest_silence_ms; /* Between two completed rounds ... */
+    uint64_t watched_ms;         /* ... in this time, which is at most a day. */
     const char *no_grant_reason; /* Why no node is granted, or "". */
     /* Why no node is primary, or that another cluster may have one too, and what helps; or "". */
     char problem[HA_PROBLEM_SIZE];
