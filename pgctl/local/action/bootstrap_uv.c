@@ -17,7 +17,7 @@
 #include "pgctl/local/step_uv.h"
 #include "pgctl/local/watch_uv.h"
 
-#define SQL_BYTES ((size_t)64 * 1024)
+#define SQL_BYTES ((size_t)4 * 1024 * 1024)
 
 /* The daemon's own three: they may be among the users of the settings, too. */
 #define ROLES_MADE_MAX 3
@@ -108,7 +108,7 @@ static void add_user(struct roles *roles, const struct node *user, bool membersh
     const struct node *password = user->kind == NODE_MAP ? tree_child(user, "password") : NULL;
     const struct node *list = user->kind == NODE_MAP ? tree_child(user, "options") : NULL;
     bool says_login = false;
-    char options[512];
+    char options[1024];
     struct text text;
 
     text_init(&text, options, sizeof options);
@@ -219,7 +219,7 @@ static void run_command(struct local *local)
     const struct session session = {.server_major = local->data_version, .is_superuser = true};
     struct run_spec spec;
     char host[CONF_HOST_MAX];
-    char conninfo[1024];
+    char conninfo[4096];
     char options[SESSION_OPTIONS_SIZE];
     struct text text;
 

@@ -6,7 +6,7 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
-#define LOCAL_CONNINFO_SIZE 1536
+#define LOCAL_CONNINFO_SIZE 4096
 
 /* What people change in the configuration files. */
 struct edits {
