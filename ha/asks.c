@@ -2,12 +2,14 @@
  * What the outside asked this node for and the log has to decide: carried to whoever leads,
  * again and again under the same id, until its outcome is in the applied state.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "ha/config_size.h"
 #include "ha/ha_impl.h"
 #include "ha/leader/leader.h"
 
@@ -21,9 +23,20 @@ static uint64_t ask_id(const struct command *command)
 
 void asks_add(struct ha *ha, const struct command *command)
 {
+    const char *old_member = config_is_too_large_for(ha, command);
     struct ha_ask *ask = NULL;
 
     ASSERT(ask_id(command) != 0);
+    if (old_member != NULL) { /* It may be the leader, which would not even answer. */
+        char text[CLUSTER_NAME_SIZE + 100];
+
+        (void)snprintf(
+            text, sizeof text,
+            "member \"%.63s\" takes a configuration of at most %u bytes; upgrade it first",
+            old_member, CLUSTER_SMALL_CONFIG_SIZE - 1);
+        asks_reply(ha, ask_id(command), 400, text);
+        return;
+    }
     for (uint32_t i = 0; i < HA_ASKS_MAX && ask == NULL; i++) {
         ask = ha->asks[i].id == 0 ? &ha->asks[i] : NULL;
     }
@@ -119,7 +132,7 @@ static const char *why_not(const struct ha *ha, const struct command *command)
 {
     const struct cluster *cluster = &ha->cluster;
 
-    if (!leader_all_know(ha, command->kind)) {
+    if (!leader_all_know(ha, command->kind) || config_is_too_large_for(ha, command) != NULL) {
         return "a member runs an older version, which does not know this request";
     }
     switch (command->kind) {

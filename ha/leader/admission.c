@@ -4,7 +4,8 @@
  * No two members have the same name or the same addresses. A settings file that was copied and not
  * changed everywhere would make a member that nobody sees in the table, or one whose clients and
  * replicas reach another node. And no new member runs a version that is too old for what the
- * cluster uses: as a leader or primary it would break promises that it does not know.
+ * cluster uses: as a leader or primary it would break promises that it does not know. A full
+ * cluster takes no new member at all.
  */
 #include <stdio.h>
 
@@ -19,6 +20,7 @@
 /* As HTTP, like all codes of outcomes. */
 #define CODE_TAKEN   409
 #define CODE_TOO_OLD 426
+#define CODE_FULL    507
 
 /* The member that has what the node claims; NULL: none. */
 static const struct cluster_member *find_rival(
@@ -40,19 +42,29 @@ static const struct cluster_member *find_rival(
     return NULL;
 }
 
+static const char *remedy(uint32_t code)
+{
+    if (code == CODE_FULL) {
+        return "remove another one first: " CTL_NAME " member remove NAME";
+    }
+    return code == CODE_TOO_OLD ? "install the version that the other nodes have"
+                                : "give this node its own in its settings and restart its daemon, "
+                                  "or, if it replaces "
+                                  "that member, remove the old one first: " CTL_NAME
+                                  " member remove NAME";
+}
+
 static void note_refusal(struct ha *ha, uint64_t leader, uint32_t code, const char *text)
 {
+    (void)snprintf(
+        ha->admission.refusal, sizeof ha->admission.refusal,
+        "the cluster refuses this node: %s; %s", text, remedy(code));
     if (ha->admission.not_admitted_ms != 0 &&
         time_since(ha->now_ms, ha->admission.not_admitted_ms) < AGAIN_AFTER_MS) {
         return;
     }
     ha->admission.not_admitted_ms = ha->now_ms;
-    ha_note(
-        ha, HA_NOTE_NOT_ADMITTED, 0, leader, "%s; %s", text,
-        code == CODE_TOO_OLD
-            ? "install the version that the other nodes have"
-            : "give this node its own in its settings and restart its daemon, or, if it replaces "
-              "that member, remove the old one first: " CTL_NAME " member remove NAME");
+    ha_note(ha, HA_NOTE_NOT_ADMITTED, 0, leader, "%s; %s", text, remedy(code));
 }
 
 static void tell(struct ha *ha, uint64_t node, uint32_t code, const char *text)
@@ -83,6 +95,11 @@ bool admission_refuses(struct ha *ha, uint64_t node, const uint64_t claims[CLUST
     const struct cluster_member *rival = find_rival(ha, node, claims, &which);
     char text[CLUSTER_REASON_SIZE];
 
+    if (rival == NULL && ha->raft.member_count == CLUSTER_MEMBERS_MAX && !ha_in_raft(ha, node)) {
+        (void)snprintf(text, sizeof text, "a cluster has at most %d members", CLUSTER_MEMBERS_MAX);
+        tell(ha, node, CODE_FULL, text);
+        return true;
+    }
     if (rival == NULL) {
         return false;
     }

@@ -448,6 +448,30 @@ static void test_too_many_asks_at_a_time_are_turned_away(void **state)
 
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
+static void test_a_large_configuration_waits_until_no_member_is_old(void **state)
+{
+    static char text[CLUSTER_SMALL_CONFIG_SIZE + 1];
+
+    (void)state;
+    lab_node(lab, 3)->old_version = true;
+    lab_run(lab, 2000);
+    memset(text, ' ', sizeof text - 1);
+    ask(2, configuration(text, 1, 7));
+    assert_reply(
+        2, 7, 400, "member \"n3\" takes a configuration of at most 49151 bytes; upgrade it first");
+    ask(2, configuration(&text[1], 1, 8));
+    lab_run(lab, 100);
+    assert_reply(2, 8, 200, "configuration changed");
+    assert_true(cluster_level_in_use(lab_cluster(lab)) < CLUSTER_LEVEL_LARGE_CONFIG);
+
+    lab_node(lab, 3)->old_version = false;
+    lab_run(lab, 2000);
+    ask(2, configuration(text, 2, 9));
+    lab_run(lab, 100);
+    assert_reply(2, 9, 200, "configuration changed");
+    assert_int_equal(cluster_level_in_use(lab_cluster(lab)), CLUSTER_LEVEL_LARGE_CONFIG);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -474,6 +498,7 @@ int main(void)
         TEST(test_without_a_leader_the_one_who_asks_is_told_in_the_end),
         TEST(test_without_a_majority_the_one_who_asks_is_told_so),
         TEST(test_too_many_asks_at_a_time_are_turned_away),
+        TEST(test_a_large_configuration_waits_until_no_member_is_old),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
