@@ -2,14 +2,13 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "base/hosts_sys.h"
+#include "base/sparse.h"
 #include "base/text.h"
-
-#define V4_OFFSET_BITS 96
+#include "conf/network_sys.h"
 
 /* ::ffff:a.b.c.d */
 static void map_v4(const void *v4, struct auth_address *address)
@@ -39,50 +38,16 @@ bool allow_address(const struct sockaddr *from, struct auth_address *address)
     return false;
 }
 
-static bool parse_prefix(const char *text, unsigned long max, unsigned long *bits)
-{
-    char *end;
-
-    if (*text < '0' || *text > '9') {
-        return false;
-    }
-    *bits = strtoul(text, &end, 10);
-    return *end == '\0' && *bits <= max;
-}
-
 bool allow_parse(const char *text, struct auth_net *net)
 {
-    const char *slash = strchr(text, '/');
-    const size_t length = slash == NULL ? strlen(text) : (size_t)(slash - text);
-    char host[INET6_ADDRSTRLEN];
-    struct in6_addr v6;
-    struct in_addr v4;
-    unsigned long bits;
+    struct network network;
 
-    if (length >= sizeof host) {
+    if (!network_parse(text, &network)) {
         return false;
     }
-    memcpy(host, text, length);
-    host[length] = '\0';
-    if (inet_pton(AF_INET, host, &v4) == 1) {
-        bits = 32;
-        if (slash != NULL && !parse_prefix(slash + 1, 32, &bits)) {
-            return false;
-        }
-        map_v4(&v4, &net->address);
-        net->prefix_bits = (uint8_t)(V4_OFFSET_BITS + bits);
-        return true;
-    }
-    if (inet_pton(AF_INET6, host, &v6) == 1) {
-        bits = 128;
-        if (slash != NULL && !parse_prefix(slash + 1, 128, &bits)) {
-            return false;
-        }
-        memcpy(net->address.bytes, &v6, sizeof net->address.bytes);
-        net->prefix_bits = (uint8_t)bits;
-        return true;
-    }
-    return false;
+    memcpy(net->address.bytes, network.bytes, sizeof net->address.bytes);
+    net->prefix_bits = network.prefix_bits;
+    return true;
 }
 
 static const struct allow_host *find_host(const struct allow *allow, const char *name)
@@ -127,7 +92,7 @@ bool allow_set(struct allow *allow, const struct conf_restapi *settings, const s
     const struct node *list = settings->allowlist;
     bool fits = true;
 
-    memset(allow, 0, sizeof *allow);
+    sparse_clear(allow, sizeof *allow);
     allow->active = (list != NULL && list->count > 0) || settings->allowlist_include_members;
     for (const struct node *item = list == NULL ? NULL : list->first; item != NULL;
          item = item->next) {

@@ -12,10 +12,11 @@
 
 #include "api/auth.h"
 #include "conf/conf.h"
+#include "conf/limits.h"
 #include "ha/report/view.h"
 
-#define ALLOW_NETS_MAX      64
-#define ALLOW_HOSTS_MAX     32
+#define ALLOW_NETS_MAX      (LIMITS_ALLOWED + CLUSTER_MEMBERS_MAX)
+#define ALLOW_HOSTS_MAX     (LIMITS_ALLOWED_NAMES + CLUSTER_MEMBERS_MAX)
 #define ALLOW_ADDRESSES_MAX 8
 
 struct allow_host {

@@ -7,6 +7,7 @@
 
 #include "api/calls.h"
 #include "base/text.h"
+#include "conf/limits_json.h"
 #include "conf/tree_json.h"
 
 #define NOT_READ                                                                          \
@@ -31,17 +32,34 @@ void call_config_get(struct exchange *exchange)
     answer_etag(exchange, cluster->config_version);
 }
 
+/* What was too large before does not speak against a change of something else. */
+static void check_limits(
+    const struct node *config, const struct node *before, struct problems *problems)
+{
+    struct problems *old = calls_allocate(sizeof *old);
+
+    problems_init(old);
+    limits_check(before, true, old);
+    problems_refuse_mistakes(old, 0);
+    limits_check(config, true, problems);
+    problems_refuse_mistakes(problems, 0);
+    problems_forgive(problems, old);
+    free(old);
+}
+
 /* Answers with all that is wrong with it, one line each. */
 static bool is_valid(
     struct exchange *exchange, const struct node *config, const struct node *before)
 {
     struct problems *problems = calls_allocate(sizeof *problems);
-    char reasons[4096];
+    char reasons[PROBLEMS_MAX * sizeof problems->items[0].text + 1];
     struct text text;
     bool valid;
 
     problems_init(problems);
-    valid = conf_dynamic_validate(exchange->tree, config, before, problems);
+    check_limits(config, before, problems);
+    valid = conf_dynamic_validate(exchange->tree, config, before, problems) &&
+            problems->error_count == 0;
     if (!valid) {
         text_init(&text, reasons, sizeof reasons);
         for (uint32_t i = 0; i < problems->count; i++) {
@@ -106,8 +124,12 @@ static void set_config(
     config = calls_allocate(CLUSTER_CONFIG_SIZE);
     text_init(&text, config, CLUSTER_CONFIG_SIZE);
     if (tree_full(exchange->tree) || tree_json_print(wanted, 0, &text, &err) != STATUS_OK) {
+        text_init(&text, config, CLUSTER_CONFIG_SIZE);
+        text_addf(
+            &text, "the configuration is too large; give at most %u bytes as JSON",
+            CLUSTER_CONFIG_SIZE - 1);
+        answer_sentence(exchange, 400, config);
         free(config);
-        answer_sentence(exchange, 400, "the configuration is too large");
         return;
     }
     answer_body(exchange, API_TYPE_JSON, config);

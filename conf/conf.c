@@ -313,7 +313,7 @@ static void check_databases(const struct node *databases, struct problems *probl
     if (databases->count > CONF_DATABASES_MAX) {
         problem_error(
             problems, databases, "has more than %d items; \"*\" stands for all other databases",
-            CONF_DATABASES_MAX - 1);
+            CONF_DATABASES_MAX);
     }
     for (const struct node *at = databases->first; at != NULL; at = at->next) {
         const char *options = at->kind == NODE_NULL ? "" : node_text(at);
@@ -324,7 +324,8 @@ static void check_databases(const struct node *databases, struct problems *probl
             problem_error(
                 problems, at,
                 "is not right; give PgBouncer's options of one database in one line, "
-                "such as pool_size=50");
+                "such as pool_size=50, and with the name at most %d bytes",
+                CONF_DATABASE_SIZE - 1);
         } else if (at->key[strspn(at->key, CONF_DATABASE_LETTERS)] != '\0') {
             problem_mistake(
                 problems, at,
@@ -467,6 +468,19 @@ static void check_raft(
     }
 }
 
+static void check_headers(const struct node *headers, struct problems *problems)
+{
+    for (const struct node *at = headers == NULL ? NULL : headers->first; at != NULL;
+         at = at->next) {
+        if (at->kind != NODE_NULL && (at->text == NULL || strpbrk(at->text, "\r\n") != NULL ||
+                                      at->key[0] == '\0' || strpbrk(at->key, ": \t\r\n") != NULL)) {
+            problem_mistake(
+                problems, at,
+                "is not sent; give a name without blanks or colons, and a text of one line");
+        }
+    }
+}
+
 static void check_restapi(
     const struct conf *conf, const char *file, enum conf_check check, struct problems *problems)
 {
@@ -480,6 +494,8 @@ static void check_restapi(
             problems, file, "restapi.connect_address: missing; give one such as 10.0.0.1:8008");
     }
     check_reachable(conf, "restapi.connect_address", &restapi->connect_address, check, problems);
+    check_headers(restapi->http_extra_headers, problems);
+    check_headers(restapi->https_extra_headers, problems);
     if (restapi->verify_client != CONF_VERIFY_NONE &&
         (restapi->certfile == NULL || restapi->cafile == NULL)) {
         problem_error(
@@ -575,6 +591,17 @@ static void check_role_option(
     check_role_names(conf, user, node, &option, problems);
 }
 
+/* A role without its password would be made all the same. */
+static void check_user_keys(const struct node *user, struct problems *problems)
+{
+    for (const struct node *at = user->first; at != NULL; at = at->next) {
+        if (!text_equal(at->key, "password") && !text_equal(at->key, "options")) {
+            problem_warning(
+                problems, at, "is ignored, because a user has only password and options");
+        }
+    }
+}
+
 static void check_users(const struct conf *conf, struct problems *problems)
 {
     const struct node *users = conf->bootstrap.users;
@@ -590,6 +617,7 @@ static void check_users(const struct conf *conf, struct problems *problems)
                 problems, at, "is not a user; give a map of password: text and options: list");
             continue;
         }
+        check_user_keys(at, problems);
         for (const struct node *one = options == NULL ? NULL : options->first; one != NULL;
              one = one->next) {
             check_role_option(conf, at, one, problems);
@@ -682,7 +710,7 @@ static void check_postgresql(
     pgparams_check_local(
         conf->postgresql.recovery_conf, NULL, check == CONF_CHECK_STRICT, problems);
     env_check_variables(conf->postgresql.environment, problems);
-    hba_check_form(conf->root, problems);
+    hba_check_form(conf->root, check == CONF_CHECK_STRICT, problems);
     hba_check(conf, check == CONF_CHECK_STRICT, problems);
 }
 
@@ -741,6 +769,11 @@ static void settle_priority(
 {
     const struct node *flag = tree_get(conf->root, flag_key);
 
+    if (*priority > INT32_MAX || *priority < INT32_MIN) {
+        *priority = *priority > 0 ? INT32_MAX : INT32_MIN;
+        problem_warning(
+            problems, tree_get(conf->root, priority_key), "counts as %lld", (long long)*priority);
+    }
     if (flag == NULL) {
         *is_out = *priority <= 0;
         return;
@@ -825,8 +858,9 @@ static void split_login(
 }
 
 /* One list for all nodes is handy, and has each node's own address. */
-static void remove_self(struct conf_raft *raft)
+static void remove_self(struct conf *conf, struct problems *problems)
 {
+    struct conf_raft *raft = &conf->raft;
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < raft->partner_addrs.count; i++) {
@@ -835,6 +869,12 @@ static void remove_self(struct conf_raft *raft)
         }
     }
     raft->partner_addrs.count = kept;
+    if (kept > CONF_PARTNERS_MAX) {
+        raft->partner_addrs.count = CONF_PARTNERS_MAX;
+        problem_error(
+            problems, tree_get(conf->root, "raft.partner_addrs"), CONF_TOO_MANY_PARTNERS,
+            CONF_PARTNERS_MAX);
+    }
 }
 
 static void fill_in(struct conf *conf, struct tree *tree, struct problems *problems)
@@ -844,7 +884,7 @@ static void fill_in(struct conf *conf, struct tree *tree, struct problems *probl
     conf->log.format =
         compat_log_format(tree, conf->log.fields, conf->log.type == CONF_LOG_JSON, problems);
     conf->restapi.ciphers = compat_ciphers(tree_get(conf->root, "restapi.ciphers"), problems);
-    remove_self(&conf->raft);
+    remove_self(conf, problems);
     if (conf->raft.bind_addr.host[0] == '\0') {
         conf->raft.bind_addr = conf->raft.self_addr;
     }
@@ -872,10 +912,21 @@ static void fill_in(struct conf *conf, struct tree *tree, struct problems *probl
     tags->all = published_tags(tree, tags->all);
 }
 
+static void check_first_settings(
+    const struct conf *conf, struct tree *tree, struct problems *problems)
+{
+    check_bootstrap(conf, problems);
+    if (conf->bootstrap.dcs != NULL) {
+        struct conf_dynamic dynamic;
+
+        conf_dynamic_read(&dynamic, tree, conf->bootstrap.dcs, problems);
+        conf_dynamic_check_slots(&dynamic, problems);
+    }
+}
+
 void conf_check_new(const struct conf *conf, struct tree *tree, struct problems *problems)
 {
     check_raft_password(conf, problems);
-    check_bootstrap(conf, problems);
     check_listen(conf, problems);
     check_apart(conf, problems);
     if (conf->raft.partner_addrs.count == 0 && conf->raft.self_addr.host[0] != '\0') {
@@ -885,12 +936,7 @@ void conf_check_new(const struct conf *conf, struct tree *tree, struct problems 
             "other "
             "nodes if it is to be one of several");
     }
-    if (conf->bootstrap.dcs != NULL) {
-        struct conf_dynamic dynamic;
-
-        conf_dynamic_read(&dynamic, tree, conf->bootstrap.dcs, problems);
-        conf_dynamic_check_slots(&dynamic, problems);
-    }
+    check_first_settings(conf, tree, problems);
 }
 
 void conf_read(
@@ -899,6 +945,7 @@ void conf_read(
 {
     const struct conf_table local = conf_table(CONF_TABLE_LOCAL);
     const uint32_t first = problems->count;
+    const uint32_t errors = problems->error_count;
 
     ASSERT(root->kind == NODE_MAP);
     *conf = (struct conf){.root = root};
@@ -910,6 +957,13 @@ void conf_read(
     if (level == CONF_CHECK_STRICT) {
         conf_check_new(conf, tree, problems);
         problems_refuse_mistakes(problems, first);
+    } else if (level == CONF_CHECK_START && problems->error_count > errors) {
+        /* The caller will not get as far as conf_check_new(), and one run should name everything.
+         */
+        const uint32_t next = problems->count;
+
+        check_first_settings(conf, tree, problems);
+        problems_tolerate(problems, next);
     }
     if (tree_full(tree)) {
         problem_missing(

@@ -26,6 +26,8 @@
 #define CONF_SLOTS_MAX    256
 #define CONF_POOLERS_MAX  16
 
+#define CONF_TOO_MANY_PARTNERS "more than %d addresses beside that of this node; give fewer"
+
 /* For the databases of a PgBouncer: how many, and the bytes of the name and the options of one. */
 #define CONF_DATABASES_MAX 100
 #define CONF_DATABASE_SIZE 300
@@ -76,7 +78,7 @@ enum conf_sync_mode {
 
 struct conf_addresses {
     uint32_t count;
-    struct conf_address items[CONF_PARTNERS_MAX];
+    struct conf_address items[CONF_PARTNERS_MAX + 1]; /* The node itself may be one. */
 };
 
 struct conf_login {

@@ -81,6 +81,21 @@ static void fill_slot(struct conf_slot *slot, const struct node *node)
     slot->cluster_type = node_text(tree_child(node, "cluster_type"));
 }
 
+/* A slot whose `database` is misspelt would be a physical one. Others may keep their own keys here.
+ */
+static void check_slot_keys(const struct node *slot, struct problems *problems)
+{
+    static const char *const names[] = {"name", "type", "database", "plugin", "cluster_type"};
+
+    for (const struct node *at = slot->first; at != NULL; at = at->next) {
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+            if (!text_equal(at->key, names[i]) && text_is_near(at->key, names[i])) {
+                problem_warning(problems, at, "has no effect; do you mean \"%s\"?", names[i]);
+            }
+        }
+    }
+}
+
 static bool check_slot(
     const struct conf_slot *slot, const struct node *node, struct problems *problems)
 {
@@ -110,6 +125,7 @@ static void read_slot(struct conf_slots *slots, const struct node *node, struct 
     struct conf_slot slot = {.name = node->key, .type = CONF_SLOT_PHYSICAL};
 
     if (node->kind == NODE_MAP) {
+        check_slot_keys(node, problems);
         fill_slot(&slot, node);
         slot.type = slot_type(
             node,
@@ -163,6 +179,7 @@ static void read_matchers(struct conf_dynamic *dynamic, struct problems *problem
                 node_kind_text(at->kind));
             continue;
         }
+        check_slot_keys(at, problems);
         fill_slot(&slot, at);
         slot.type = slot_type(at, -1, problems);
         if (slots->count == CONF_SLOTS_MAX) {

@@ -6,9 +6,9 @@
 #include "conf/problem.h"
 #include "conf/tree_json.h"
 
-/* Most texts need little. Where every brace becomes a node the longest one needs nearly 4 MB. */
+/* Most texts need little. Where every brace becomes a node the longest one needs nearly 32 MB. */
 #define TREE_BYTES_FIRST ((size_t)64 << 10)
-#define TREE_BYTES_MAX   ((size_t)4 << 20)
+#define TREE_BYTES_MAX   ((size_t)64 << 20)
 
 /* FULL if that much memory is too little. */
 static enum status read_into(

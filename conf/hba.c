@@ -189,13 +189,14 @@ static enum match match_type(const struct word *type)
                : MATCH_NO;
 }
 
-/* Whether the line is about this replica, and if so, whether it refuses. */
-static enum match match_line(const char *at, const char *user, const char *host, bool *rejects)
+/* Whether the line is about this login, and if so, which method it has. */
+static enum match match_line(
+    const char *at, word_match *database, const char *user, const char *host, struct word *method)
 {
     struct word word;
     enum match match;
 
-    *rejects = false;
+    method->text[0] = '\0';
     at += strspn(at, SPACES);
     (void)take_word(&at, &word);
     at += strspn(at, SPACES);
@@ -203,11 +204,10 @@ static enum match match_line(const char *at, const char *user, const char *host,
     if (match == MATCH_NO || text_starts_with(word.text, "include")) {
         return match;
     }
-    match = least(match, match_field(&at, match_database, NULL));
+    match = least(match, match_field(&at, database, NULL));
     match = least(match, match_field(&at, match_user, user));
     match = least(match, match_address(&at, host));
-    (void)take_word(&at, &word);
-    *rejects = text_equal(word.text, "reject");
+    (void)take_word(&at, method);
     return match;
 }
 
@@ -222,8 +222,10 @@ struct hearing {
 /* The first line that matches decides: then it returns false. */
 static bool hear(struct hearing *hearing, const char *line)
 {
-    bool rejects = false;
-    const enum match match = match_line(line, hearing->user, hearing->host, &rejects);
+    struct word method;
+    const enum match match =
+        match_line(line, match_database, hearing->user, hearing->host, &method);
+    const bool rejects = text_equal(method.text, "reject");
 
     if (match == MATCH_YES) {
         hearing->answer = !rejects ? HBA_LET_IN : hearing->is_unsure ? HBA_UNKNOWN : HBA_REFUSED;
@@ -262,6 +264,32 @@ enum hba_answer hba_ask_file(const char *text, const char *user, const char *hos
         text += length + (text[length] == '\n' ? 1 : 0);
     }
     return hearing.answer;
+}
+
+static enum match match_all(const struct word *word, const char *wanted)
+{
+    (void)wanted;
+    return !word->is_quoted && text_equal(word->text, "all") ? MATCH_YES : MATCH_NO;
+}
+
+const struct node *hba_find_method(
+    const struct node *lines, const char *user, bool replicates, const char *host,
+    const char *method)
+{
+    for (const struct node *line = lines == NULL ? NULL : lines->first; line != NULL;
+         line = line->next) {
+        struct word found;
+        const enum match match =
+            node_text(line) == NULL
+                ? MATCH_NO
+                : match_line(
+                      line->text, replicates ? match_database : match_all, user, host, &found);
+
+        if (match != MATCH_NO) {
+            return text_equal(found.text, method) && match == MATCH_YES ? line : NULL;
+        }
+    }
+    return NULL;
 }
 
 const char *hba_address(const char *host, char text[HBA_ADDRESS_SIZE])
@@ -346,6 +374,13 @@ static void check_method(const char *at, struct text *why)
     }
 }
 
+static bool has_several_lines(const char *text)
+{
+    const char *end = text + strcspn(text, "\n");
+
+    return end[strspn(end, SPACES)] != '\0';
+}
+
 /* What is wrong with a line, and what would be right; nothing if it looks good. */
 static void find_fault(const char *at, struct text *why)
 {
@@ -354,7 +389,8 @@ static void find_fault(const char *at, struct text *why)
     struct word type;
 
     at += strspn(at, SPACES);
-    if (*at == '\0' || *at == '#' || strchr(at, '\\') != NULL || text_starts_with(at, "include")) {
+    if (*at == '\0' || *at == '#' || strchr(at, '\\') != NULL || has_several_lines(at) ||
+        text_starts_with(at, "include")) {
         return;
     }
     (void)take_word(&at, &type);
@@ -370,7 +406,7 @@ static void find_fault(const char *at, struct text *why)
     }
 }
 
-void hba_check_form(const struct node *root, struct problems *problems)
+void hba_check_form(const struct node *root, bool is_new, struct problems *problems)
 {
     static const char *const paths[] = {
         "bootstrap.pg_hba",          "bootstrap.dcs.postgresql.pg_hba",
@@ -391,7 +427,8 @@ void hba_check_form(const struct node *root, struct problems *problems)
                 find_fault(at->text, &why);
             }
             if (why.length > 0) {
-                problem_warning(problems, at, "PostgreSQL refuses this line: %s", fault);
+                (is_new ? problem_mistake
+                        : problem_warning)(problems, at, "PostgreSQL refuses this line: %s", fault);
             }
         }
     }

@@ -27,6 +27,12 @@ enum hba_answer hba_ask(const struct node *lines, const char *user, const char *
 /* The same for `text`, which is that of a whole file. */
 enum hba_answer hba_ask_file(const char *text, const char *user, const char *host);
 
+/* The line that surely decides about this login, if it has this method; else NULL. A user that does
+ * not replicate counts as one of any database. */
+const struct node *hba_find_method(
+    const struct node *lines, const char *user, bool replicates, const char *host,
+    const char *method);
+
 /* The lines that replicas meet, which are those of the primary; NULL: the settings have none. */
 const struct node *hba_lines(const struct conf_postgresql *postgresql);
 
@@ -39,8 +45,9 @@ const struct node *hba_lines(const struct conf_postgresql *postgresql);
 #define HBA_ADDRESS_SIZE (CONF_HOST_MAX + 4)
 const char *hba_address(const char *host, char text[HBA_ADDRESS_SIZE]);
 
-/* Warns of lines with which PostgreSQL would not start, wherever the settings have them. */
-void hba_check_form(const struct node *root, struct problems *problems);
+/* Warns of lines with which PostgreSQL would not start, wherever the settings have them. With
+ * `is_new` they are mistakes. */
+void hba_check_form(const struct node *root, bool is_new, struct problems *problems);
 
 /* Warns if the settings of this node let no replica in, or no pg_rewind. With `is_new`, those of a
  * new cluster count too. */

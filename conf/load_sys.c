@@ -12,12 +12,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "conf/env.h"
+#include "conf/first_cluster.h"
+#include "conf/limits_json.h"
+#include "conf/network_sys.h"
 #include "conf/table.h"
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
+
+/* Nearly all settings need less. In a larger block the kernel would put a huge page. */
+#define FIRST_MEMORY_BYTES ((size_t)1 << 20)
 
 struct loader {
     struct tree *tree;
@@ -212,18 +219,17 @@ static enum status parse_branch(
     const bool whole = is_map ? value[0] == '{' : value[0] == '-' || strchr(value, '[') != NULL;
     const char *open = is_map ? "{" : "[";
     const char *close = is_map ? "}" : "]";
-    char text[8192];
+    const size_t size = strlen(value) + sizeof "[]";
+    char *text = malloc(size);
     struct text builder;
     struct err err;
     enum status status = STATUS_OK;
 
-    text_init(&builder, text, sizeof text);
+    ASSERT(text != NULL);
+    text_init(&builder, text, size);
     text_addf(&builder, "%s%s%s", whole ? "" : open, value, whole ? "" : close);
-    if (text_overflowed(&builder)) {
-        problem_missing(loader->problems, variable->name, "longer than %zu bytes", sizeof text);
-        return STATUS_INVALID;
-    }
     status = tree_yaml_parse(loader->tree, text, builder.length, file, node, &err);
+    free(text);
     return status == STATUS_OK ? STATUS_OK : report(loader, &err);
 }
 
@@ -415,35 +421,80 @@ static void complete_paths(struct loader *loader)
     free(here);
 }
 
-enum status conf_load(
-    struct conf_file *file, const char *path, const char *const *environment, enum conf_check check,
-    struct problems *problems)
+static bool has_file(const char *dir, const char *name)
+{
+    char path[4096];
+    struct text text;
+
+    text_init(&text, path, sizeof path);
+    text_addf(&text, "%s/%s", dir == NULL ? "" : dir, name);
+    return access(path, F_OK) == 0;
+}
+
+/* The checks that need a library, or a look at this machine. */
+static void check_more(const struct conf *conf, enum conf_check check, struct problems *problems)
+{
+    const uint32_t first = problems->count;
+
+    if (check == CONF_CHECK_CTL) {
+        return;
+    }
+    limits_check(conf->root, false, problems);
+    network_check_allowlist(conf->restapi.allowlist, problems);
+    if (!has_file(conf->postgresql.data_dir, "PG_VERSION") &&
+        !has_file(conf->raft.data_dir, "data.mdb")) {
+        first_cluster_check(conf, problems);
+    }
+    if (check == CONF_CHECK_STRICT) {
+        problems_refuse_mistakes(problems, first);
+    }
+}
+
+/* `file->tree` says afterwards whether the memory was too small. */
+static enum status load_into(
+    struct conf_file *file, size_t memory_bytes, const char *path, const char *const *environment,
+    enum conf_check check, struct problems *problems)
 {
     const uint32_t errors_before = problems->error_count;
     struct loader loader = {.tree = &file->tree, .check = check, .problems = problems};
     enum status status = STATUS_OK;
 
-    *file = (struct conf_file){.memory = malloc(CONF_MEMORY_BYTES)};
+    *file = (struct conf_file){.memory = malloc(memory_bytes)};
     if (file->memory == NULL) {
         problem_missing(problems, path, "no memory for the settings");
         return STATUS_FULL;
     }
-    tree_init(&file->tree, file->memory, CONF_MEMORY_BYTES);
+    tree_init(&file->tree, file->memory, memory_bytes);
     status = gather(&loader, path, environment);
     complete_paths(&loader);
     file->root = loader.root;
     /* With a file missing, complaints about missing settings would only mislead. */
     if (status == STATUS_OK && !tree_full(&file->tree)) {
         conf_read(&file->conf, &file->tree, loader.root, path, check, problems);
+        check_more(&file->conf, check, problems);
     }
     if (status == STATUS_OK && problems->error_count > errors_before) {
         status = STATUS_INVALID;
     }
     if (status == STATUS_OK && tree_full(&file->tree)) {
         problem_missing(
-            problems, path, "the settings are larger than %zu bytes; shorten them",
-            CONF_MEMORY_BYTES);
+            problems, path, "the settings are larger than %zu bytes; shorten them", memory_bytes);
         status = STATUS_FULL;
+    }
+    return status;
+}
+
+enum status conf_load(
+    struct conf_file *file, const char *path, const char *const *environment, enum conf_check check,
+    struct problems *problems)
+{
+    const struct problems before = *problems;
+    enum status status = load_into(file, FIRST_MEMORY_BYTES, path, environment, check, problems);
+
+    if (tree_full(&file->tree)) {
+        conf_unload(file);
+        *problems = before;
+        status = load_into(file, CONF_MEMORY_BYTES, path, environment, check, problems);
     }
     if (status != STATUS_OK) {
         conf_unload(file);
@@ -521,17 +572,15 @@ static bool was_member(const char *path, const char *const *environment)
 {
     struct problems problems;
     struct conf_file file;
-    char store[4096];
-    struct text text;
+    bool has_store;
 
     problems_init(&problems);
     if (conf_load(&file, path, environment, CONF_CHECK_CTL, &problems) != STATUS_OK) {
         return false;
     }
-    text_init(&text, store, sizeof store);
-    text_addf(&text, "%s/data.mdb", file.conf.raft.data_dir);
+    has_store = has_file(file.conf.raft.data_dir, "data.mdb");
     conf_unload(&file);
-    return access(store, F_OK) == 0;
+    return has_store;
 }
 
 /* Packages replace the daemon only if this passes. So a member passes if it would start. */

@@ -10,10 +10,10 @@
 #include "conf/tree.h"
 
 /* Memory for the texts of all files and for the trees that are made from them. */
-#define CONF_MEMORY_BYTES ((size_t)1 << 20)
+#define CONF_MEMORY_BYTES ((size_t)16 << 20)
 
 /* The largest size of one file. */
-#define CONF_FILE_BYTES ((size_t)256 << 10)
+#define CONF_FILE_BYTES ((size_t)1 << 20)
 
 /* It owns the memory into which `conf` points. */
 struct conf_file {

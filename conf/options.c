@@ -133,3 +133,79 @@ void options_check(
         }
     }
 }
+
+/* Those of versions 13 to 18. initdb takes the beginning of a name too. */
+static const char *const initdb_names[] = {
+    "allow-group-access",
+    "auth",
+    "auth-host",
+    "auth-local",
+    "builtin-locale",
+    "data-checksums",
+    "debug",
+    "discard-caches",
+    "encoding",
+    "icu-locale",
+    "icu-rules",
+    "lc-collate",
+    "lc-ctype",
+    "lc-messages",
+    "lc-monetary",
+    "lc-numeric",
+    "lc-time",
+    "locale",
+    "locale-provider",
+    "no-clean",
+    "noclean",
+    "no-data-checksums",
+    "no-instructions",
+    "no-locale",
+    "no-sync",
+    "nosync",
+    "no-sync-data-files",
+    "set",
+    "sync-method",
+    "text-search-config",
+    "username",
+    "wal-segsize",
+    "waldir"};
+
+/* The option that was meant; NULL if the name is right, or may be one of another vendor. */
+static const char *find_meant(const char *name)
+{
+    const char *meant = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(initdb_names); i++) {
+        if (text_starts_with(initdb_names[i], name)) {
+            return NULL;
+        }
+        if (strlen(name) <= strlen(initdb_names[i]) + 1 && text_is_near(name, initdb_names[i])) {
+            meant = meant == NULL ? initdb_names[i] : meant;
+        }
+    }
+    return meant;
+}
+
+void options_check_initdb(const struct node *options, struct problems *problems)
+{
+    for (const struct node *at = options == NULL ? NULL : options->first; at != NULL;
+         at = at->next) {
+        const struct option option = read_option(at);
+        char name[64];
+        struct text text;
+
+        if (option.name == NULL || is_short(&option)) {
+            continue;
+        }
+        text_init(&text, name, sizeof name);
+        text_add_bytes(&text, option.name, strcspn(option.name, "= "));
+        if (text_equal(name, "pwprompt") || text_equal(name, "show")) {
+            problem_mistake(
+                problems, at, "with \"%s\" initdb makes no database by itself; remove it", name);
+        } else if (find_meant(name) != NULL) {
+            problem_mistake(
+                problems, at, "initdb has no option \"%s\"; do you mean \"%s\"?", name,
+                find_meant(name));
+        }
+    }
+}

@@ -26,4 +26,7 @@ const struct node *options_without_dashes(struct tree *tree, const struct node *
 void options_check(
     const struct node *options, enum options_program program, struct problems *problems);
 
+/* Adds a mistake for each option of initdb that is misspelt, or with which it makes no database. */
+void options_check_initdb(const struct node *options, struct problems *problems);
+
 #endif

@@ -17,11 +17,13 @@
 #include <stdint.h>
 
 #include "conf/conf.h"
+#include "conf/limits.h"
 #include "conf/problem.h"
 #include "conf/tree.h"
 
-#define PGPARAMS_MAX          400
-#define PGPARAMS_RECOVERY_MAX 24
+/* The maps of the cluster, of the node and of a role, and what the daemon adds. */
+#define PGPARAMS_MAX          (3 * LIMITS_PARAMETERS + 32)
+#define PGPARAMS_RECOVERY_MAX (LIMITS_RECOVERY_SETTINGS + 16)
 
 enum pgparams_role {
     PGPARAMS_ROLE_REPLICA, /* Also a server that was demoted or does not run yet. */

@@ -4,6 +4,15 @@
 
 #include "base/text.h"
 
+#define LONG_TEXT_SIZE 16384
+#define WARNINGS_MAX   (PROBLEMS_MAX - 16) /* Warnings must not take the places of what is wrong. */
+
+enum grade {
+    GRADE_WARNING,
+    GRADE_MISTAKE,
+    GRADE_ERROR,
+};
+
 void problems_init(struct problems *problems)
 {
     problems->error_count = 0;
@@ -28,27 +37,32 @@ static void add_place(struct text *text, const struct node *node)
 
 PRINTF(5, 0)
 static void add(
-    struct problems *problems, bool is_error, const struct node *node, const char *file,
+    struct problems *problems, enum grade grade, const struct node *node, const char *file,
     const char *format, va_list args)
 {
+    const bool is_error = grade == GRADE_ERROR;
+    char whole[LONG_TEXT_SIZE];
     struct problem *problem = NULL;
     struct text text;
 
     problems->error_count += is_error;
     problems->warning_count += !is_error;
-    if (problems->count == PROBLEMS_MAX) {
+    if (problems->count >= (grade == GRADE_WARNING ? WARNINGS_MAX : PROBLEMS_MAX)) {
         return;
     }
     problem = &problems->items[problems->count++];
     problem->is_error = is_error;
-    problem->is_mistake = false;
-    text_init(&text, problem->text, sizeof problem->text);
+    problem->is_mistake = grade == GRADE_MISTAKE;
+    text_init(&text, whole, sizeof whole);
     if (node != NULL) {
         add_place(&text, node);
     } else if (file != NULL) {
         text_addf(&text, "%s: ", file);
     }
     text_addv(&text, format, args);
+    /* The remedy comes after the user's value, which may be long and may have any byte. */
+    text_copy_short(problem->text, sizeof problem->text, whole);
+    text_flatten(problem->text);
 }
 
 void problem_error(struct problems *problems, const struct node *node, const char *format, ...)
@@ -56,7 +70,7 @@ void problem_error(struct problems *problems, const struct node *node, const cha
     va_list args;
 
     va_start(args, format);
-    add(problems, true, node, NULL, format, args);
+    add(problems, GRADE_ERROR, node, NULL, format, args);
     va_end(args);
 }
 
@@ -65,21 +79,17 @@ void problem_warning(struct problems *problems, const struct node *node, const c
     va_list args;
 
     va_start(args, format);
-    add(problems, false, node, NULL, format, args);
+    add(problems, GRADE_WARNING, node, NULL, format, args);
     va_end(args);
 }
 
 void problem_mistake(struct problems *problems, const struct node *node, const char *format, ...)
 {
-    const uint32_t place = problems->count;
     va_list args;
 
     va_start(args, format);
-    add(problems, false, node, NULL, format, args);
+    add(problems, GRADE_MISTAKE, node, NULL, format, args);
     va_end(args);
-    if (place < problems->count) {
-        problems->items[place].is_mistake = true;
-    }
 }
 
 void problem_missing(struct problems *problems, const char *file, const char *format, ...)
@@ -87,7 +97,7 @@ void problem_missing(struct problems *problems, const char *file, const char *fo
     va_list args;
 
     va_start(args, format);
-    add(problems, true, NULL, file, format, args);
+    add(problems, GRADE_ERROR, NULL, file, format, args);
     va_end(args);
 }
 
@@ -96,7 +106,7 @@ void problem_notice(struct problems *problems, const char *file, const char *for
     va_list args;
 
     va_start(args, format);
-    add(problems, false, NULL, file, format, args);
+    add(problems, GRADE_WARNING, NULL, file, format, args);
     va_end(args);
 }
 

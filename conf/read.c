@@ -254,9 +254,8 @@ static void store_addresses(
     struct conf_addresses *field = (void *)(reader->target + key->offset);
 
     for (const struct node *child = list->first; child != NULL; child = child->next) {
-        if (field->count == CONF_PARTNERS_MAX) {
-            problem_error(
-                reader->problems, child, "more than %d addresses; give fewer", CONF_PARTNERS_MAX);
+        if (field->count == ARRAY_SIZE(field->items)) {
+            problem_error(reader->problems, list, CONF_TOO_MANY_PARTNERS, CONF_PARTNERS_MAX);
             return;
         }
         if (child->text == NULL ||
@@ -368,6 +367,25 @@ static void check_filled_in(
     }
 }
 
+/*
+ * YAML's | and > and a secret that was read from a file bring a line break along. It would end the
+ * line of a password file, and no path or name is meant to have one. Other secrets work with it.
+ */
+static void check_one_line(
+    const struct reader *reader, const struct conf_key *key, const struct node *node)
+{
+    const bool is_login =
+        key->type == CONF_TYPE_SECRET && text_starts_with(key->path, "authentication.");
+
+    if ((key->type == CONF_TYPE_TEXT || key->type == CONF_TYPE_SECRET) &&
+        strpbrk(node->text, "\r\n") != NULL) {
+        (is_login || key->type == CONF_TYPE_TEXT ? problem_mistake : problem_warning)(
+            reader->problems, node,
+            "has a line break, which is part of the value; write it in one line, or after |- in "
+            "place of |");
+    }
+}
+
 static void read_key(
     const struct reader *reader, const struct conf_key *key, const struct node *root)
 {
@@ -390,6 +408,7 @@ static void read_key(
         return;
     } else {
         check_filled_in(reader, key, node);
+        check_one_line(reader, key, node);
     }
 }
 

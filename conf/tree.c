@@ -482,18 +482,15 @@ struct node *tree_copy(struct tree *tree, const struct node *node)
     return root;
 }
 
-/* The node of `b` that stands where `at`, a child in `a`, stands. */
-static const struct node *counterpart(const struct node *at, const struct node *b)
+/* The node of `b` that stands where `at`, a child in `a`, stands. `previous` is the last answer for
+ * a sibling, if there was one. */
+static const struct node *counterpart(
+    const struct node *at, const struct node *b, const struct node *previous)
 {
-    const struct node *child = b->first;
-
     if (at->parent->kind == NODE_MAP) {
         return tree_child(b, at->key);
     }
-    for (uint32_t place = place_in_list(at); place > 0 && child != NULL; place--) {
-        child = child->next;
-    }
-    return child;
+    return at == at->parent->first || previous == NULL ? b->first : previous->next;
 }
 
 static bool equal_one(const struct node *a, const struct node *b)
@@ -509,7 +506,8 @@ static bool equal_one(const struct node *a, const struct node *b)
 
 bool tree_equal(const struct node *a, const struct node *b)
 {
-    const struct node *other = b; /* Stands in `b` where the walk stands in `a`. */
+    const struct node *other = b;   /* Stands in `b` where the walk stands in `a`. */
+    const struct node *done = NULL; /* The last node of `b` that was compared in full. */
     struct tree_walk walk;
 
     if (a == NULL || b == NULL) {
@@ -518,16 +516,18 @@ bool tree_equal(const struct node *a, const struct node *b)
     tree_walk_init(&walk, a);
     while (tree_walk_next(&walk)) {
         if (walk.leaving) {
+            done = other;
             other = walk.node == a ? b : other->parent;
             continue;
         }
         if (walk.node != a) {
-            other = counterpart(walk.node, other);
+            other = counterpart(walk.node, other, done);
         }
         if (other == NULL || !equal_one(walk.node, other)) {
             return false;
         }
         if (!is_branch(walk.node)) {
+            done = other;
             other = other->parent;
         }
     }

@@ -13,7 +13,7 @@
 #include "conf/plain.h"
 
 /* More than any file needs, and few enough to be looked through. */
-#define ANCHORS_MAX 64
+#define ANCHORS_MAX 1000
 
 /* "&name" before a value; "*name" stands for a copy of it. */
 struct anchor {
@@ -99,7 +99,7 @@ static enum status add_anchor(
         return STATUS_OK;
     }
     if (reader->anchor_count == ANCHORS_MAX) {
-        return refuse(reader, event, "more than 64 anchors", err);
+        return refuse(reader, event, "more than 1000 anchors", err);
     }
     anchor->name = tree_text(reader->tree, (const char *)name);
     anchor->node = node;
@@ -307,7 +307,7 @@ static enum status take_alias(struct reader *reader, const yaml_event_t *event, 
         return refuse(reader, event, "an alias of a value that contains the alias", err);
     }
     if (reader->depth + height_of(node) > TREE_DEPTH_MAX) {
-        return refuse(reader, event, "nested too deep", err);
+        return refuse(reader, event, "nested too deep; give at most 24 levels", err);
     }
     /* The size of the tree is what keeps a small file from becoming a large one. */
     return place(reader, event, tree_copy(reader->tree, node), err);
@@ -325,7 +325,7 @@ static enum status take_begin(
         return refuse(reader, event, plain_key, err);
     }
     if (reader->depth == TREE_DEPTH_MAX) {
-        return refuse(reader, event, "nested too deep", err);
+        return refuse(reader, event, "nested too deep; give at most 24 levels", err);
     }
     node = is_map ? tree_map(reader->tree) : tree_list(reader->tree);
     status = place(reader, event, node, err);

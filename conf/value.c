@@ -124,6 +124,11 @@ bool value_mode(const char *text, int64_t *mode)
     if (*at == '\0' || strlen(at) > 5) {
         return false;
     }
+    /* A YAML writer puts 0640 as 416. People leave out the 0 of 640, 600 and 400. */
+    if (text[0] >= '1' && text[strspn(text, "04")] != '\0' && value_count(text, mode) &&
+        *mode >= 0400 && *mode <= 0777) {
+        return true;
+    }
     for (; *at != '\0'; at++) {
         if (*at < '0' || *at > '7') {
             return false;

@@ -36,6 +36,7 @@ static void test_networks_and_addresses_are_read(void **state)
     } cases[] = {
         {"10.0.0.1",                                               128},
         {"10.0.0.0/24",                                            120},
+        {"10.0.0.0/255.255.254.0",                                 119},
         {"0.0.0.0/0",                                              96 },
         {"::1",                                                    128},
         {"fd00::/8",                                               8  },
@@ -144,9 +145,12 @@ static void test_a_host_allows_nobody_before_it_was_found(void **state)
 
 static void test_too_many_entries_are_told(void **state)
 {
-    struct node *list = tree_list(&node.tree);
+    static char memory[32768];
+    struct node *list;
 
     (void)state;
+    tree_init(&node.tree, memory, sizeof memory);
+    list = tree_list(&node.tree);
     for (uint32_t i = 0; i <= ALLOW_HOSTS_MAX; i++) {
         char name[16];
         struct text text;

@@ -110,7 +110,7 @@ static void test_a_line_that_postgresql_refuses_is_told(void **state)
         (void)snprintf(yaml, sizeof yaml, "bootstrap: {pg_hba: ['%s']}", cases[i].line);
         print_message("%s\n", cases[i].line);
         problems_init(problems);
-        hba_check_form(settings_parse(settings, yaml), problems);
+        hba_check_form(settings_parse(settings, yaml), false, problems);
         assert_int_equal(problems->warning_count, cases[i].why == NULL ? 0 : 1);
         if (cases[i].why != NULL) {
             assert_non_null(strstr(problems->items[0].text, "bootstrap.pg_hba[0]: PostgreSQL "));

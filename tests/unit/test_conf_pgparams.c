@@ -379,15 +379,18 @@ static void test_feedback_is_forced_where_logical_slots_need_it(void **state)
 static void test_more_parameters_than_there_is_room_for_are_an_error(void **state)
 {
     struct world *world = new_world("", "{}");
-    struct node *parameters = tree_map(&world->settings->tree);
+    static char memory[PGPARAMS_MAX * 128];
+    struct node *parameters;
+    struct tree tree;
 
     (void)state;
+    tree_init(&tree, memory, sizeof memory);
+    parameters = tree_map(&tree);
     for (int i = 0; i < PGPARAMS_MAX; i++) {
         char name[16];
 
         (void)snprintf(name, sizeof name, "x.p%d", i);
-        tree_put(
-            &world->settings->tree, parameters, name, tree_string(&world->settings->tree, "1"));
+        tree_put(&tree, parameters, name, tree_string(&tree, "1"));
     }
     world->postgresql.parameters = parameters;
     compute(world);

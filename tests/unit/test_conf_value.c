@@ -255,6 +255,32 @@ static void test_wildcard_and_loopback(void **state)
     assert_false(value_is_loopback("12.0.0.1"));
 }
 
+static void test_a_mode_is_read_as_people_and_as_yaml_writers_give_it(void **state)
+{
+    static const struct {
+        const char *text;
+        int64_t mode;
+    } cases[] = {
+        {"416",  0640},
+        {"384",  0600},
+        {"420",  0644},
+        {"432",  0660},
+        {"640",  0640},
+        {"600",  0600},
+        {"400",  0400},
+        {"440",  0440},
+        {"0416", 0416}
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        int64_t mode = 0;
+
+        assert_true(value_mode(cases[i].text, &mode));
+        assert_int_equal(mode, cases[i].mode);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +294,7 @@ int main(void)
         cmocka_unit_test(test_a_host_longer_than_the_field_is_refused),
         cmocka_unit_test(test_an_address_is_printed_as_a_url_has_it),
         cmocka_unit_test(test_wildcard_and_loopback),
+        cmocka_unit_test(test_a_mode_is_read_as_people_and_as_yaml_writers_give_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

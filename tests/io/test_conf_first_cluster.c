@@ -1,0 +1,130 @@
+/*
+ * What --validate-config accepts forms a cluster, and one run names all that is wrong.
+ */
+#include <string.h>
+
+#include "tests/lib/node_file.h"
+
+#define PG(yaml)        "postgresql: {" yaml "}\n"
+#define USERS(yaml)     PG("authentication: {" yaml "}")
+#define BOOTSTRAP(yaml) "bootstrap: {" yaml "}\n"
+#define ALLOW(yaml)     "restapi: {allowlist: [" yaml "]}"
+#define MD5             PG("parameters: {password_encryption: md5}")
+
+static const struct {
+    const char *yaml;
+    const char *refusal; /* NULL: it is accepted. */
+} cases[] = {
+    {MD5,                                                                                          "with md5 the role \"rep\" cannot log in"  },
+    {BOOTSTRAP("dcs: {postgresql: {parameters: {password_encryption: MD5}}}"),
+     "with md5 the role \"rep\""                                                                                                              },
+    {MD5 BOOTSTRAP("pg_hba: [host replication all all md5, host all all all scram-sha-256]"),
+     "with md5 the role \"postgres\""                                                                                                         },
+    {MD5 BOOTSTRAP("pg_hba: [host replication all all md5, host all app all scram-sha-256]"),      NULL                                       },
+    {MD5 BOOTSTRAP("method: own, own: {command: restore}"),                                        NULL                                       },
+    {BOOTSTRAP("users: {pg_app: {}}"),                                                             "users.pg_app: PostgreSQL makes no role"   },
+    {BOOTSTRAP("users: {public: {}}"),                                                             "users.public: PostgreSQL makes no role"   },
+    {BOOTSTRAP("users: {'': {}}"),                                                                 "PostgreSQL makes no role \"\""            },
+    {BOOTSTRAP("users: {pgapp: {options: [in role pg_monitor]}}"),                                 NULL                                       },
+    {USERS("replication: {username: pg_replicator}"),                                              "replication.username: PostgreSQL makes no"},
+    {USERS("superuser: {username: pg_admin}"),                                                     "superuser.username: PostgreSQL makes no"  },
+    {USERS("rewind: {username: none}"),                                                            "rewind.username: PostgreSQL makes no"     },
+    {USERS("superuser: {password: \"a\\n\"}"),                                                     "superuser.password: has a line break"     },
+    {USERS("replication: {password: \"a\\rb\"}"),                                                  "replication.password: has a line break"   },
+    {USERS("replication: {username: \"rep\\n\"}"),                                                 "replication.username: has a line break"   },
+    {"postgresql:\n  data_dir: >\n    /data\n",                                                    "data_dir: has a line break"               },
+    {USERS("replication: {username: postgres}"),                                                   "can have only one password"               },
+    {USERS("replication: {username: postgres, password: a}"),                                      NULL                                       },
+    {USERS("rewind: {username: rep, password: c}"),                                                "can have only one password"               },
+    {USERS("replication: {password: null}"),                                                       "has no password, so no replica"           },
+    {USERS("replication: {password: null}") BOOTSTRAP("pg_hba: [host replication all all trust]"),
+     NULL                                                                                                                                     },
+    {USERS("replication: {sslmode: require}"),                                                     "the new cluster has no TLS"               },
+    {PG("authentication: {replication: {sslmode: require}}, parameters: {ssl: on}"),               NULL                                       },
+    {BOOTSTRAP("pg_hba: [host all all 10.0.0.2 md5]"),                                             "PostgreSQL refuses this line"             },
+    {BOOTSTRAP("pg_hba: [\"local all all peer\\nhost all all all md5\"]"),                         NULL                                       },
+    {BOOTSTRAP("initdb: [data_checksums]"),                                                        "do you mean \"data-checksums\""           },
+    {BOOTSTRAP("initdb: [{encodeing: UTF8}]"),                                                     "do you mean \"encoding\""                 },
+    {BOOTSTRAP("initdb: [pwprompt]"),                                                              "initdb makes no database"                 },
+    {BOOTSTRAP("initdb: [data-checksum, --locale=C, no-redwood-compat]"),                          NULL                                       },
+    {ALLOW("10.0.0.0/33"),                                                                         "\"10.0.0.0/33\" allows nobody"            },
+    {ALLOW("'fd00::/129'"),                                                                        "allows nobody"                            },
+    {ALLOW("10.0.0.0/255.0.255.0"),                                                                "allows nobody"                            },
+    {ALLOW("10.0.0/24"),                                                                           "allows nobody"                            },
+    {ALLOW("10.0.0.300"),                                                                          "allows nobody"                            },
+    {ALLOW("10.0.0.*"),                                                                            "allows nobody"                            },
+    {ALLOW("'10.0.0.1:8008'"),                                                                     "allows nobody"                            },
+    {ALLOW("db1/24"),                                                                              "allows nobody"                            },
+    {ALLOW("10.0.0.0/255.255.255.0, 10.0.0.1, '::1', db-1.example"),                               NULL                                       },
+    {"restapi: {http_extra_headers: {'X Y': a}}",                                                  "is not sent"                              },
+};
+
+static void test_a_new_node_is_told_what_would_fail_later(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const char *said = node_file_validate(cases[i].yaml);
+
+        if (cases[i].refusal == NULL ? said[0] != '\0' : strstr(said, cases[i].refusal) == NULL) {
+            fail_msg("%s gives \"%s\"", cases[i].yaml, said);
+        }
+    }
+}
+
+/* A release has started with each of them. */
+static void test_the_daemon_starts_all_the_same(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        assert_string_equal(node_file_load(cases[i].yaml, CONF_CHECK_START, false), "");
+    }
+}
+
+static void test_a_misspelt_key_is_named_beside_a_wrong_value(void **state)
+{
+    static const char *const misspelt[][2] = {
+        {"restapi: {alowlist: []}",                     "do you mean \"allowlist\""  },
+        {BOOTSTRAP("dcs: {tll: 2}"),                    "do you mean \"ttl\""        },
+        {BOOTSTRAP("dcs: {slots: {a: {databse: b}}}"),  "do you mean \"database\""   },
+        {BOOTSTRAP("dcs: {ignore_slots: [{nmae: b}]}"), "do you mean \"name\""       },
+        {BOOTSTRAP("users: {a: {pasword: b}}"),         "users.a.pasword: is ignored"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(misspelt); i++) {
+        char yaml[256];
+        const char *said;
+
+        (void)snprintf(yaml, sizeof yaml, "watchdog: {mode: x}\n%s", misspelt[i / 2][0]);
+        said = node_file_load(yaml, i % 2 == 0 ? CONF_CHECK_STRICT : CONF_CHECK_START, true);
+        assert_non_null(strstr(said, "watchdog.mode"));
+        assert_non_null(strstr(said, misspelt[i / 2][1]));
+    }
+}
+
+static void test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong(void **state)
+{
+    char yaml[8192];
+    struct text text;
+
+    (void)state;
+    text_init(&text, yaml, sizeof yaml);
+    for (int i = 0; i < 2 * PROBLEMS_MAX; i++) {
+        text_addf(&text, "own%d: 1\n", i);
+    }
+    text_addf(&text, "restapi: {allowlist: [\"\\e%01000d\"]}", 0);
+    assert_non_null(strstr(node_file_validate(yaml), "such as 10.0.0.0/24"));
+    assert_null(strchr(node_file_validate(yaml), '\033'));
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_new_node_is_told_what_would_fail_later),
+        cmocka_unit_test(test_the_daemon_starts_all_the_same),
+        cmocka_unit_test(test_a_misspelt_key_is_named_beside_a_wrong_value),
+        cmocka_unit_test(test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
