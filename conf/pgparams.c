@@ -847,6 +847,38 @@ void pgparams_check_change(
     }
 }
 
+/* A right value that is too low for a cluster. Patroni takes the default for it, and files that
+ * were written for Patroni rely on that. */
+static bool is_too_low(const struct node *node, const struct controlled *rule)
+{
+    int64_t number = 0;
+
+    if (rule != NULL && rule->rule == RULE_WAL_LEVEL) {
+        return text_equal_nocase(node->text, "minimal");
+    }
+    if (rule != NULL) {
+        return rule->rule == RULE_COUNT && value_count(node->text, &number) && number < rule->least;
+    }
+    if (!is_wal_keep(node->key) || wal_keep_bytes(node, &number)) {
+        return false;
+    }
+    return value_count(node->text, &number)
+               ? number <= INT32_MAX
+               : text_equal_nocase(node->key, "wal_keep_size") && value_bytes(node->text, &number);
+}
+
+static void warn_of_low(
+    struct problems *problems, const struct node *node, const struct controlled *rule)
+{
+    char wanted[64] = "at least 16MB or 1 segment";
+
+    if (rule != NULL) {
+        describe_rule(rule, wanted, sizeof wanted);
+    }
+    problem_warning(
+        problems, node, "\"%s\" is too low, so the default is used; give %s", node->text, wanted);
+}
+
 void pgparams_check(const struct node *parameters, struct problems *problems)
 {
     for (const struct node *at = parameters == NULL ? NULL : parameters->first; at != NULL;
@@ -861,6 +893,8 @@ void pgparams_check(const struct node *parameters, struct problems *problems)
             problem_error(
                 problems, at, "%s is not right; give one text%s", node_kind_text(at->kind),
                 at->kind == NODE_LIST ? ", with commas between its items" : "");
+        } else if (is_too_low(at, rule)) {
+            warn_of_low(problems, at, rule);
         } else if (rule != NULL && !obeys(rule, at->text)) {
             char wanted[64];
 

@@ -134,12 +134,25 @@ static bool has_words(const struct conf_key *key)
     return key->type == CONF_TYPE_CHOICE || (key->type == CONF_TYPE_TEXT && key->range[0] != '\0');
 }
 
+/* Patroni runs with a 0 here, so files that were written for it may have one. */
+static bool is_borne(const struct conf_key *key, const char *text)
+{
+    return text != NULL && text_equal(text, "0") &&
+           (text_equal(key->path, "ttl") || text_equal(key->path, "synchronous_node_count"));
+}
+
 static void wrong(const struct reader *reader, const struct conf_key *key, const struct node *node)
 {
     const char *text = node_text(node);
     const bool show = text != NULL && key->type != CONF_TYPE_SECRET && strchr(text, '\n') == NULL;
     const char *form = has_words(key) ? "one of " : conf_type_text(key->type);
 
+    if (is_borne(key, text)) {
+        problem_warning(
+            reader->problems, node, "0 is too low, so %s is used; give %s", key->fallback,
+            key->range);
+        return;
+    }
     problem_error(
         reader->problems, node, "%s%s%s is not right; give %s%s%s", show ? "\"" : "",
         show ? text : node_kind_text(node->kind), show ? "\"" : "", form,
