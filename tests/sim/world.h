@@ -253,8 +253,9 @@ struct sim_node {
 
     /* Daemon. */
     bool up;
-    uint64_t start_us;  /* When it is started again. */
-    uint64_t paused_us; /* Until; 0: not. */
+    uint64_t start_us;     /* When it is started again. */
+    uint64_t kept_down_us; /* For this long after it has left in order. */
+    uint64_t paused_us;    /* Until; 0: not. */
     bool start_over;
     bool ended;   /* It ended in this step and must be taken down. */
     bool gave_up; /* Its operator has to look at it. */
@@ -356,7 +357,8 @@ struct world {
     struct prng prng;
     uint64_t now_us;
     uint64_t steps;
-    bool calm; /* No faults any more. */
+    bool calm;           /* No faults any more. */
+    bool stops_in_order; /* Nothing else happens, so no lease may end. */
 
     uint32_t node_count;
     struct sim_node nodes[SIM_NODES_MAX];
@@ -542,6 +544,14 @@ void sim_suspension_sit_out(struct sim_node *primary);
 void end_check(struct world *world);
 /* An operator ends a pause, and a standby cluster if `keep_standby` is false. */
 void end_pause(struct world *world, bool keep_standby);
+
+/* --- orderly.c --- */
+
+bool orderly_may_stop(const struct world *world);
+void orderly_stop_some(struct world *world);
+void orderly_see_fenced(const struct sim_node *node);
+/* Stops some nodes of a cluster that is well, and starts them again. */
+void orderly_check(struct world *world);
 
 /* --- alone.c --- */
 
