@@ -118,7 +118,10 @@ static void note_end(struct ha *ha)
     if (suspension->end == HA_SUSPENSION_NONE && was_thawed(ha)) {
         report->state = HA_SUSPENSION_RESUMED;
         report->resumed_count++;
-        suspension->thawed_ms = ha->now_ms;
+        /* A clock that is set again and again must not put off the changes of the standbys. */
+        if (!report->by_clock || report->lasted_ms >= ha_ttl(ha) / 2) {
+            suspension->thawed_ms = ha->now_ms;
+        }
     } else {
         report->state =
             suspension->end != HA_SUSPENSION_NONE ? suspension->end : HA_SUSPENSION_STOPPED;

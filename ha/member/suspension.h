@@ -24,7 +24,7 @@ struct ha_suspension {
     uint64_t stale_round;  /* ... and the newest round that was sent before it knew. */
     uint64_t thaw_round;   /* The guard was last asked to thaw for this completed round. */
     uint64_t frozen_ms;    /* When the present suspension began. */
-    uint64_t thawed_ms;    /* When the last one ended with a thaw; 0: none did. */
+    uint64_t thawed_ms;    /* When the last outage ended with a thaw; 0: none did. */
     enum ha_suspension_state end; /* How it ends, if the daemon has begun to kill the server. */
 };
 
