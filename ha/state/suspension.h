@@ -27,6 +27,9 @@ enum ha_suspension_state {
 #undef X
 };
 
+/* The list of members tells of a suspension for this long after its end. */
+#define HA_SUSPENSION_SHOWN_MS 600000
+
 struct ha_suspension_report {
     bool possible; /* The guard of this node can freeze its server, or the next one. */
     enum ha_suspension_state state;
