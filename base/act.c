@@ -18,18 +18,35 @@ void act_set_sink(act_sink *sink, void *owner)
     current_owner = owner;
 }
 
-void act_log(const char *kind, const char *format, ...)
+static PRINTF(3, 0) void tell(const char *kind, bool logs, const char *format, va_list args)
 {
     char message[LOG_MESSAGE_SIZE];
     struct text text;
-    va_list args;
 
     text_init(&text, message, sizeof message);
-    va_start(args, format);
     text_addv(&text, format, args);
-    va_end(args);
-    log_warning("%s", message);
+    if (logs) {
+        log_warning("%s", message);
+    }
     if (current_sink != NULL) {
         current_sink(current_owner, kind, message);
     }
+}
+
+void act_record(const char *kind, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    tell(kind, false, format, args);
+    va_end(args);
+}
+
+void act_log(const char *kind, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    tell(kind, true, format, args);
+    va_end(args);
 }

@@ -1,9 +1,9 @@
 /*
  * base/act.h - what the daemon does by itself to sessions, settings or slots.
  *
- * An act is a warning in the log, and also an event that `pgbatonctl why` shows. Everybody may read
- * events, so its message has no text of a query and no value of a setting. Use these functions only
- * on the thread of the loop.
+ * An act is an event that `pgbatonctl why` shows. Everybody may read events, so its message says no
+ * more than `list` would: no query, and no address of a client. Use these functions only on the
+ * thread of the loop.
  */
 #ifndef PGBATON_BASE_ACT_H
 #define PGBATON_BASE_ACT_H
@@ -12,10 +12,13 @@
 
 typedef void act_sink(void *owner, const char *kind, const char *message);
 
-/* Without a sink (NULL) an act only goes to the log. */
+/* Without a sink (NULL) no act is recorded. */
 void act_set_sink(act_sink *sink, void *owner);
 
-/* `kind` is one word that programs read: "session", "settings" or "slot". */
+/* `kind` is one word that programs read: "session", "settings", "slot" or "stop". */
+PRINTF(2, 3) void act_record(const char *kind, const char *format, ...);
+
+/* Does the same, and also writes the message as a warning into the log. */
 PRINTF(2, 3) void act_log(const char *kind, const char *format, ...);
 
 #endif

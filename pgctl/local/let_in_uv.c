@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -48,8 +49,10 @@ static void after_let_in(struct local *local, struct job *job)
         log_error("%s", job->err.text);
         return;
     }
-    log_warning("pg_hba.conf got a first line that lets the daemon in through the socket; correct "
-                "postgresql.pg_hba or postgresql.authentication.superuser, and delete the line");
+    act_log(
+        "settings",
+        "pg_hba.conf got a first line that lets the daemon in through the socket; correct "
+        "postgresql.pg_hba or postgresql.authentication.superuser, and delete the line");
     local_signal_reload(local);
     watch_soon(local);
 }

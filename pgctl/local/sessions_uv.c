@@ -27,6 +27,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -326,6 +327,7 @@ static void kill_deaf(
     log_error(
         "a session does not end, so it is killed, and PostgreSQL ends with it: pid=%ld",
         (long)deaf->pid);
+    act_record("session", "a session did not end, so it was killed, and PostgreSQL ended with it");
     keep_out_begin(local);
     (void)proc_signal(deaf->pid, SIGKILL); /* It may have ended just now. */
 }
@@ -342,6 +344,11 @@ static void signal_all(
             obstacle->only_cancel ? "told to cancel their statements" : "ended", obstacle->what,
             obstacle->holds_change ? ", and a change of primary waits" : "", some.count,
             (long)first, some.items[0].client);
+        act_record(
+            "session", "%s were %s, because they held up %s: %u, the first of role %.*s",
+            obstacle->who != NULL ? obstacle->who : "sessions",
+            obstacle->only_cancel ? "told to cancel their statements" : "ended", obstacle->what,
+            some.count, (int)strcspn(some.items[0].client, " "), some.items[0].client);
     }
     local->sessions->ended = obstacle->only_cancel ? 0 : first;
     for (uint32_t i = 0; i < some.count; i++) {

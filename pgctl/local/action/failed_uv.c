@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -74,7 +75,8 @@ static void after_auto(struct local *local, struct job *job)
         (void)problem_set(
             local, PG_PROBLEM_ALTER_SYSTEM,
             "what ALTER SYSTEM set last, because PostgreSQL did not start with it: %.80s", why);
-        log_warning(
+        act_log(
+            "settings",
             "PostgreSQL did not start; it is started again without what ALTER SYSTEM has set since "
             "the last start, and postgresql.auto.conf.refused keeps that: %s",
             why);
@@ -86,7 +88,8 @@ static void after_auto(struct local *local, struct job *job)
             "it has the settings of its last start until a reload, because it did not start with "
             "the new ones: %.60s",
             why);
-        log_warning(
+        act_log(
+            "settings",
             "PostgreSQL did not start with the new settings; it has those of its last start until "
             "you change them or reload: %s",
             why);

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -222,21 +223,22 @@ static bool wants_pressing(struct local *local)
         return false;
     }
     if (stop->mode == GUARD_STOP_FAST && is_stuck(local)) {
-        log_warning(
+        act_log(
+            "stop",
             "PostgreSQL is shut down, but it hangs while it sends or archives WAL; ending it");
         stop->mode = GUARD_STOP_IMMEDIATE;
     } else if (stop->mode == GUARD_STOP_FAST && is_frozen_standby(local)) {
-        log_warning("somebody has stopped the postmaster with a signal; killing it");
+        act_log("stop", "somebody has stopped the postmaster with a signal; killing it");
         stop->mode = GUARD_STOP_KILL;
     } else if (stop->mode == GUARD_STOP_FAST && waits_for_session(local)) {
-        log_warning(
-            "a session does not end, so PostgreSQL is ended without it: pid=%ld",
+        act_log(
+            "stop", "a session does not end, so PostgreSQL is ended without it: pid=%ld",
             (long)local->held->told.pid);
         stop->mode = GUARD_STOP_IMMEDIATE;
     } else if (
         stop->mode == GUARD_STOP_IMMEDIATE &&
         time_since(clock_boot_ms(), stop->pressed_ms) >= STUCK_MS) {
-        log_warning("PostgreSQL does not end; killing it");
+        act_log("stop", "PostgreSQL does not end; killing it");
         stop->mode = GUARD_STOP_KILL;
     } else {
         return false;
@@ -332,7 +334,7 @@ static void end_without_guard(struct local *local)
         step_poll(local, LOCAL_POLL_MS, end_without_guard);
         return;
     }
-    log_warning("the guard does not answer, so the daemon ends PostgreSQL itself");
+    act_log("stop", "the guard does not answer, so the daemon ends PostgreSQL itself");
     (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT);
     step_poll(local, LOCAL_POLL_MS, kill_without_guard);
 }

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/act.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -188,7 +189,7 @@ static void take_back(struct local *local, const struct sql_result *result)
     if (local->facts.in_recovery && local->edits->has_written &&
         sql_cell(result, 0, COLUMN_WHY) == NULL &&
         !text_equal(sql_cell(result, 0, COLUMN_CONNINFO), local->edits->conninfo)) {
-        log_warning("somebody has changed primary_conninfo in a file, and it is set back");
+        act_log("settings", "somebody has changed primary_conninfo in a file, and it is set back");
         local->edits->running = true;
         local_write_files(local, after_files);
     }

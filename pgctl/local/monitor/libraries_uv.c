@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/act.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -95,7 +96,8 @@ static void after_take(struct local *local, struct job *job)
         set_problem(local, REFUSED_CLIENTS, fault);
         return;
     }
-    log_warning(
+    act_log(
+        "settings",
         "nobody could log in, so the libraries that ALTER SYSTEM has set are taken back, and "
         "postgresql.auto.conf.refused keeps them: %s",
         args->why);

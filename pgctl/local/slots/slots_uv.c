@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/clock_sys.h"
@@ -335,6 +336,7 @@ static void on_step(void *owner, const struct sql_result *result)
         log_info("replication slot made: %s", step->name);
     } else if (result->row_count == 1) {
         log_info("replication slot \"%s\" dropped, because %s", step->name, step->why);
+        act_record("slot", "the slot \"%s\" was dropped, because %s", step->name, step->why);
     }
     take_step(local);
 }
