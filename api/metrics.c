@@ -7,6 +7,7 @@
 #include "base/attr.h"
 #include "base/name.h"
 #include "base/time.h"
+#include "ha/events/event.h"
 
 /* An exact number of thousandths: milliseconds shown in seconds, without a float. */
 struct value {
@@ -363,6 +364,54 @@ static struct value suspended_for(const struct show *show)
     return of_ms(suspension_of(show)->lasted_ms);
 }
 
+static struct value failover_possible(const struct show *show)
+{
+    const enum forecast_state outcome = show->view->forecast.state;
+
+    return of_flag(outcome == FORECAST_OK || outcome == FORECAST_RISK);
+}
+
+static struct value bytes_at_risk(const struct show *show)
+{
+    return of(show->view->forecast.bytes_at_risk);
+}
+
+static struct value slots_at_risk(const struct show *show)
+{
+    return of_flag(show->view->forecast.slots_at_risk);
+}
+
+static struct value unarchived(const struct show *show)
+{
+    return of(show->view->forecast.unarchived_bytes);
+}
+
+static struct value may_fail(const struct show *show)
+{
+    return of(show->view->forecast.nodes_may_fail);
+}
+
+static struct loss_summary losses_of(const struct show *show)
+{
+    return show->raft->events == NULL ? (struct loss_summary){0}
+                                      : event_sum_losses(show->raft->events);
+}
+
+static struct value certain(const struct show *show)
+{
+    return of(losses_of(show).certain);
+}
+
+static struct value possible(const struct show *show)
+{
+    return of(losses_of(show).possible);
+}
+
+static struct value lost(const struct show *show)
+{
+    return of(losses_of(show).transactions);
+}
+
 static struct value heard(const struct ha_member_view *member)
 {
     return (struct value){.absent = member->self, .whole = member->fresh ? 1 : 0};
@@ -421,6 +470,14 @@ static const struct metric own[] = {
     GAUGE(members, "The number of members.", members),
     MEMBER_GAUGE(member_heard, "1 if this node hears the one in the label member, else 0.", heard),
     GAUGE(problem, "1 if list names a problem of this node, else 0.", has_problem),
+    GAUGE(failover_possible, "1 if a node would take over now, else 0.", failover_possible),
+    GAUGE(failover_bytes_at_risk, "WAL of commits that a failover would lose now.", bytes_at_risk),
+    GAUGE(failover_slots_at_risk, "1 if a failover would lose a slot now, else 0.", slots_at_risk),
+    GAUGE(unarchived_bytes, "WAL of the primary that the archive lacks.", unarchived),
+    GAUGE(nodes_may_fail, "This many more voters may fail, and a majority is left.", may_fail),
+    GAUGE(losses_certain, "Losses of commits that nobody has acknowledged.", certain),
+    GAUGE(losses_possible, "Possible losses that nobody has acknowledged.", possible),
+    GAUGE(lost_transactions, "The known transactions of unacknowledged losses.", lost),
     GAUGE(ttl_seconds, "The length of a lease.", ttl),
     GAUGE(lease, "1 if this node holds the lease and serves, else 0.", lease),
     GAUGE(lease_left_seconds, "Time until this node's lease ends, 0 without one.", lease_left),

@@ -67,6 +67,14 @@ static const struct sample samples[] = {
     {"pgbaton_epoch",                        "4",              "4",              "0"         },
     {"pgbaton_members",                      "3",              "3",              "0"         },
     {"pgbaton_problem",                      "0",              "0",              "0"         },
+    {"pgbaton_failover_possible",            "0",              "0",              "0"         },
+    {"pgbaton_failover_bytes_at_risk",       "0",              "0",              "0"         },
+    {"pgbaton_failover_slots_at_risk",       "0",              "0",              "0"         },
+    {"pgbaton_unarchived_bytes",             "0",              "0",              "0"         },
+    {"pgbaton_nodes_may_fail",               "0",              "0",              "0"         },
+    {"pgbaton_losses_certain",               "0",              "0",              "0"         },
+    {"pgbaton_losses_possible",              "0",              "0",              "0"         },
+    {"pgbaton_lost_transactions",            "0",              "0",              "0"         },
     {"pgbaton_ttl_seconds",                  "2",              "2",              "2"         },
     {"pgbaton_lease",                        "1",              "0",              "0"         },
     {"pgbaton_lease_left_seconds",           "1.900",          "0",              "0"         },
@@ -274,11 +282,30 @@ static void test_suspensions_are_counted(void **state)
     assert_non_null(strstr(output, "_suspension_seconds{scope=\"demo\",name=\"n1\"} 3.500\n"));
 }
 
+static void test_the_forecast_is_shown(void **state)
+{
+    (void)state;
+    api_node_init(&node);
+    node.view.forecast.state = FORECAST_RISK;
+    node.view.forecast.bytes_at_risk = 700;
+    node.view.forecast.slots_at_risk = true;
+    node.view.forecast.unarchived_bytes = 900;
+    node.view.forecast.nodes_may_fail = 2;
+    assert_non_null(strstr(print_node(), "failover_possible{scope=\"demo\",name=\"n1\"} 1\n"));
+    assert_non_null(strstr(output, "bytes_at_risk{scope=\"demo\",name=\"n1\"} 700\n"));
+    assert_non_null(strstr(output, "slots_at_risk{scope=\"demo\",name=\"n1\"} 1\n"));
+    assert_non_null(strstr(output, "unarchived_bytes{scope=\"demo\",name=\"n1\"} 900\n"));
+    assert_non_null(strstr(output, "nodes_may_fail{scope=\"demo\",name=\"n1\"} 2\n"));
+    node.view.forecast.state = FORECAST_NONE;
+    assert_non_null(strstr(print_node(), "failover_possible{scope=\"demo\",name=\"n1\"} 0\n"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_samples_of_three_nodes_in_their_order),
         cmocka_unit_test(test_each_sample_is_explained),
+        cmocka_unit_test(test_the_forecast_is_shown),
         cmocka_unit_test(test_suspensions_are_counted),
         cmocka_unit_test(test_each_other_member_is_heard_or_not),
         cmocka_unit_test(test_the_numbers_of_the_state_are_explained),
