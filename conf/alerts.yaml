@@ -1,90 +1,147 @@
 # Rules for Prometheus that raise an alarm when a cluster needs somebody. Adapt the limits to yours.
+# With the severity critical, writes or data are affected now. With warning, the next fault may
+# affect them. docs/monitoring.md has a paragraph for each alert.
 groups:
   - name: pgbaton
     rules:
       - alert: NoPrimary
-        expr: sum by (scope) (patroni_primary) == 0
+        expr: sum by (scope) (patroni_primary + patroni_standby_leader) == 0
         for: 10s
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.scope }}: nobody can write. `pgbatonctl list` says why and what helps."
 
       - alert: TwoPrimaries
         expr: sum by (scope) (patroni_primary) > 1
         for: 10s
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.scope }}: more than one PostgreSQL is a primary. `pgbatonctl list` says which."
+
+      - alert: NoNodeAnswers
+        expr: max by (job) (up{job=~".*(pgbaton|patroni).*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of the job {{ $labels.job }} answers Prometheus, so no other alert can fire."
+
+      - alert: CommitsWait
+        expr: pgbaton_commits_wait == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Every commit of {{ $labels.name }} waits for a replica. `pgbatonctl list` says what helps."
+
+      - alert: CommitsWereLost
+        expr: max by (scope) (pgbaton_losses_certain) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.scope }} has lost commits in a failover. `pgbatonctl lost` shows them."
+
+      - alert: CommitsMayBeLost
+        expr: max by (scope) (pgbaton_losses_possible) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.scope }} may have lost commits in a failover. `pgbatonctl why` says what is known."
+
+      - alert: FailoverIsImpossible
+        expr: pgbaton_failover_possible == 0 and pgbaton_lease == 1 and patroni_is_paused == 0 and pgbaton_members > 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nobody would take over if {{ $labels.name }} were lost. `pgbatonctl list` says why."
+
+      - alert: NodeIsMissing
+        expr: pgbaton_member_heard == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} does not hear {{ $labels.member }}. `pgbatonctl list` says why."
+
+      - alert: NodeHasAProblem
+        expr: pgbaton_problem == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} needs somebody. `pgbatonctl list` says why and what helps."
+
+      - alert: PrimaryWasSuspended
+        expr: increase(pgbaton_suspensions_resumed[10m]) + increase(pgbaton_suspensions_killed[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} had no majority, and its clients had to wait. `pgbatonctl why` says for how long."
 
       - alert: ReplicaDoesNotFollow
         expr: patroni_replica == 1 and patroni_postgres_streaming == 0 and patroni_postgres_in_archive_recovery == 0
         for: 5m
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} gets no WAL. `pgbatonctl list` says why."
 
       - alert: ReplicaIsBehind
         expr: max by (scope) (patroni_xlog_location) - on (scope) group_right () patroni_xlog_replayed_location > 100e6 and patroni_replica == 1
         for: 5m
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} is {{ $value | humanize1024 }}B behind the primary."
 
       - alert: NoSynchronousReplica
         expr: pgbaton_no_synchronous_replica == 1
         for: 1m
+        labels: {severity: warning}
         annotations:
           summary: "Commits of {{ $labels.name }} wait for no replica, so nobody takes over if it fails."
 
-      - alert: CommitsWait
-        expr: pgbaton_commits_wait == 1
-        for: 10s
-        annotations:
-          summary: "Every commit of {{ $labels.name }} waits for a replica. `pgbatonctl list` says what helps."
-
       - alert: CommitsDidNotWait
         expr: increase(pgbaton_unconfirmed_commits[5m]) > 0
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} has acknowledged commits that no replica had. Somebody may have cancelled their wait, unless they are those of autovacuum."
 
-      - alert: NodeIsMissing # Also for an hour after you have removed a member.
-        expr: pgbaton_raft_peers_up < max_over_time(pgbaton_raft_peers_up[1h])
-        for: 1m
-        annotations:
-          summary: "{{ $labels.name }} has lost the connection to another node. `pgbatonctl member list` says which."
-
-      - alert: LeaseIsRenewedSlowly # With the usual ttl of 2 seconds.
-        expr: pgbaton_round_age_seconds > 0.5 and pgbaton_lease == 1
+      - alert: LeaseIsRenewedSlowly
+        expr: pgbaton_round_age_seconds > pgbaton_ttl_seconds / 4 and pgbaton_lease == 1
         for: 30s
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} hears the other nodes late, and may lose its lease."
 
       - alert: RaftDiskStalls
         expr: pgbaton_store_commit_max_seconds > 1 and changes(pgbaton_store_commit_max_seconds[10m]) > 0
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }}: the disk under raft.data_dir took {{ $value }} s for one commit."
 
       - alert: GuardIsWeaker
-        expr: pgbaton_guard_rings < max_over_time(pgbaton_guard_rings[1d])
+        expr: pgbaton_guard_rings < max_over_time(pgbaton_guard_rings[14d]) and pgbaton_lease == 1 and patroni_is_paused == 0
         for: 5m
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }}: one of the mechanisms that stop PostgreSQL on time is missing."
 
       - alert: WatchdogFailed
         expr: pgbaton_watchdog_failed == 1
         for: 1m
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} cannot become the primary, because its watchdog does not work."
 
       - alert: LogicalSlotNotReady
         expr: pgbaton_slots_unready == 1
         for: 5m
+        labels: {severity: warning}
         annotations:
           summary: "A failover to {{ $labels.name }} would lose a logical slot. `pgbatonctl list` says why."
-
-      - alert: LogLinesLost
-        expr: increase(pgbaton_log_lines_lost[10m]) > 0
-        annotations:
-          summary: "{{ $labels.name }}: the reader of the log is too slow, so lines are missing."
 
       - alert: StillPaused
         expr: patroni_is_paused == 1
         for: 12h
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.scope }} is still paused, so nobody takes over if the primary fails. `pgbatonctl resume` ends it."
+
+      - alert: LogLinesLost
+        expr: increase(pgbaton_log_lines_lost[10m]) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.name }}: the reader of the log is too slow, so lines are missing."

@@ -3,10 +3,8 @@
 import re
 
 import pytest
-import yaml
 
 import manual
-from lab import ROOT
 from manual import generate
 
 
@@ -26,9 +24,3 @@ def test_each_command_that_the_manual_names_exists_with_its_options():
             assert re.search(rf" {option}\b", helps[command]), (page, command, option)
         if " CLUSTER " in helps[command].splitlines()[0]:
             assert re.search(r" (ha|CLUSTER)\b", rest), f"{page}: {command} lacks the cluster"
-
-
-def test_each_alert_has_its_row():
-    groups = yaml.safe_load((ROOT / "conf/alerts.yaml").read_text())["groups"]
-    rows = re.findall(r"^\| `(\w+)` \|", manual.section("monitoring", "Alerts"), re.M)
-    assert rows == [rule["alert"] for group in groups for rule in group["rules"]]

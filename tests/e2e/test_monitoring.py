@@ -1,0 +1,124 @@
+"""The alerts and the dashboard, with Prometheus's own promtool and without servers."""
+
+import json
+import re
+import subprocess
+
+import yaml
+
+import manual
+from lab import ROOT
+from manual import generate
+
+ALERTS = ROOT / "conf/alerts.yaml"
+RULES = {rule["alert"]: rule
+         for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]}
+METRICS = {name for name, _, _ in generate.metrics()}
+NODES = ("n1", "n2", "n3")
+
+# A metric of a node, or of each node, has this value. All others are 0.
+WELL = {
+    "up": 1, "pgbaton_members": 3, "pgbaton_ttl_seconds": 2, "pgbaton_round_age_seconds": 0.1,
+    "pgbaton_failover_possible": 1, "pgbaton_guard_rings": 2, "pgbaton_member_heard": 1,
+    "patroni_replica": 1, "patroni_postgres_streaming": 1, "patroni_xlog_replayed_location": 9e9,
+    "n1 patroni_primary": 1, "n1 pgbaton_lease": 1, "n1 patroni_xlog_location": 9e9,
+    "n1 patroni_replica": 0, "n1 patroni_postgres_streaming": 0, "n1 pgbaton_guard_rings": 3,
+    "n1 patroni_xlog_replayed_location": 0,
+}
+GONE = "_"
+
+# What changes in the tenth minute and stays so; a later minute; all the alerts that fire then.
+CASES = [
+    ({}, 20, []),
+    ({"n1 patroni_primary": 0}, 12, ["NoPrimary"]),
+    ({"n1 patroni_primary": 0, "n1 patroni_standby_leader": 1}, 30, []),
+    ({"n2 patroni_primary": 1}, 12, ["TwoPrimaries"]),
+    ({**dict.fromkeys(METRICS, GONE), "up": 0}, 20, ["NoNodeAnswers"]),
+    ({"n1 pgbaton_commits_wait": 1}, 12, ["CommitsWait n1"]),
+    ({"pgbaton_losses_certain": 1}, 12, ["CommitsWereLost"]),
+    ({"pgbaton_losses_possible": 1}, 12, ["CommitsMayBeLost"]),
+    # Both replicas are 45 MB behind, which is too much for a failover.
+    ({"n1 patroni_xlog_location": 9.045e9, "pgbaton_failover_possible": 0}, 12,
+     ["FailoverIsImpossible n1"]),
+    ({"pgbaton_members": 1, "pgbaton_failover_possible": 0}, 30, []),
+    ({**{f"n3 {name}": GONE for name in METRICS}, "n3 up": 0, "n1 pgbaton_member_heard": 0},
+     80, ["NodeIsMissing n1"]),
+    ({"pgbaton_member_heard": GONE, "pgbaton_members": 2}, 20, []),  # A member was removed.
+    ({"n2 pgbaton_problem": 1}, 12, []),
+    ({"n2 pgbaton_problem": 1}, 16, ["NodeHasAProblem n2"]),
+    ({"n1 pgbaton_suspensions_resumed": 1}, 12, ["PrimaryWasSuspended n1"]),
+    ({"n1 pgbaton_suspensions_killed": 1}, 12, ["PrimaryWasSuspended n1"]),
+    ({"n1 pgbaton_suspensions_resumed": 1}, 30, []),
+    ({"n2 patroni_postgres_streaming": 0}, 16, ["ReplicaDoesNotFollow n2"]),
+    ({"n2 patroni_postgres_streaming": 0, "n2 patroni_postgres_in_archive_recovery": 1}, 16, []),
+    ({"n3 patroni_xlog_replayed_location": 8e9}, 16, ["ReplicaIsBehind n3"]),
+    ({"n1 pgbaton_no_synchronous_replica": 1}, 12, ["NoSynchronousReplica n1"]),
+    ({"n1 pgbaton_unconfirmed_commits": 4}, 12, ["CommitsDidNotWait n1"]),
+    ({"pgbaton_round_age_seconds": 0.9}, 12, ["LeaseIsRenewedSlowly n1"]),
+    ({"pgbaton_round_age_seconds": 0.9, "pgbaton_ttl_seconds": 10}, 12, []),
+    ({"n2 pgbaton_store_commit_max_seconds": 3}, 12, ["RaftDiskStalls n2"]),
+    ({"n1 pgbaton_guard_rings": 2}, 30, ["GuardIsWeaker n1"]),
+    ({"n1 pgbaton_guard_rings": 2, "n1 pgbaton_lease": 0}, 30, []),  # A replica has no watchdog.
+    ({"n2 pgbaton_watchdog_failed": 1}, 12, ["WatchdogFailed n2"]),
+    ({"n2 pgbaton_slots_unready": 1}, 16, ["LogicalSlotNotReady n2"]),
+    ({"patroni_is_paused": 1, "pgbaton_failover_possible": 0, "pgbaton_guard_rings": 2}, 30, []),
+    ({"n1 patroni_is_paused": 1}, 731, ["StillPaused n1"]),
+    ({"n3 pgbaton_log_lines_lost": 7}, 12, ["LogLinesLost n3"]),
+]
+
+
+def promtool(*arguments):
+    result = subprocess.run(["promtool", *arguments], capture_output=True, text=True, timeout=600)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def metrics_in(expressions):
+    return set(re.findall(r"\b(?:patroni|pgbaton)_\w+", " ".join(expressions)))
+
+
+def series(change, minute):
+    for name in sorted(metrics_in(rule["expr"] for rule in RULES.values()) | {"up"}):
+        for node in NODES:
+            before = WELL.get(f"{node} {name}", WELL.get(name, 0))
+            after = change.get(f"{node} {name}", change.get(name, before))
+            labels = f'job="pgbaton", instance="{node}"'
+            labels += "" if name == "up" else f', scope="ha", name="{node}"'
+            yield {"series": f"{name}{{{labels}}}", "values": f"{before}x9 {after}x{minute - 9}"}
+
+
+def promtool_test(change, minute, alerts):
+    firing = [{"labels": f'{{alertname="{alert}", name="{node}"}}' if node else
+               f'{{alertname="{alert}"}}', "value": 1}
+              for alert, _, node in (each.partition(" ") for each in alerts)]
+    query = 'count by (alertname, name) (ALERTS{alertstate="firing"})'
+    return {"name": str(alerts), "interval": "1m", "input_series": list(series(change, minute)),
+            "promql_expr_test": [{"expr": query, "eval_time": f"{minute}m", "exp_samples": firing}]}
+
+
+def test_each_alert_fires_for_its_cause_and_no_other_one_does(tmp_path):
+    assert {alert.split()[0] for _, _, alerts in CASES for alert in alerts} == set(RULES)
+    file = tmp_path / "tests.yaml"
+    file.write_text(json.dumps({"rule_files": [str(ALERTS)], "evaluation_interval": "1m",
+                                "tests": [promtool_test(*case) for case in CASES]}))
+    promtool("test", "rules", file)
+
+
+def test_each_alert_has_a_severity_and_a_paragraph_that_names_it():
+    told = re.findall(r"^\*\*`(\w+)`\*\* \((\w+)\)", manual.section("monitoring", "Alerts"), re.M)
+    assert told == [(name, rule["labels"]["severity"]) for name, rule in RULES.items()]
+    assert metrics_in(rule["expr"] for rule in RULES.values()) <= METRICS
+
+
+def test_the_queries_of_the_dashboard_are_valid_and_ask_for_metrics_that_exist(tmp_path):
+    text = (ROOT / "conf/grafana.json").read_text()
+    dashboard = json.loads(text)
+    targets = [target for panel in dashboard["panels"] for target in panel["targets"]]
+    queries = [each["expr"].replace("$__rate_interval", "1m")
+               for each in targets + dashboard["annotations"]["list"]]
+    assert len(queries) > 10 and metrics_in([text]) <= METRICS
+    for query in queries:  # Without it, a panel would mix the clusters.
+        assert not re.search(r'\b(patroni|pgbaton)_\w+\b(?!\{scope="\$scope"\})', query), query
+    file = tmp_path / "rules.yaml"
+    rules = [{"record": f"query{number}", "expr": query} for number, query in enumerate(queries)]
+    file.write_text(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
+    promtool("check", "rules", file)
