@@ -6,21 +6,23 @@
 #include "base/log.h"
 #include "base/text.h"
 
+/* clang-format off */
 /* What the log says. A kind without a row is logged where it is found, with more detail. */
 static const struct {
     bool is_logged;
     bool is_error;
     const char *at_its_end; /* NULL: nothing. */
 } kinds[PG_PROBLEM_KINDS] = {
-    [PG_PROBLEM_EDIT] = {.is_logged = true                                              },
-    [PG_PROBLEM_ROOM] = {.is_logged = true,                                               .at_its_end = "the disk has room again"},
-    [PG_PROBLEM_LOGIN] = {.is_logged = true,                                                               .at_its_end = "log-ins succeed again"},
-    [PG_PROBLEM_ADDRESS] = {.is_logged = true,.is_error = true},
+    [PG_PROBLEM_EDIT] = {.is_logged = true},
+    [PG_PROBLEM_ROOM] = {.is_logged = true, .at_its_end = "the disk has room again"},
+    [PG_PROBLEM_LOGIN] = {.is_logged = true, .at_its_end = "log-ins succeed again"},
+    [PG_PROBLEM_ADDRESS] = {.is_logged = true, .is_error = true},
     [PG_PROBLEM_ARCHIVE] =
-        {.is_logged = true,                                               .at_its_end = "nothing waits in vain for the archive any more"},
-    [PG_PROBLEM_SLOTS] = {.is_logged = true,                                                               .at_its_end = "the logical slots are in order again"},
+        {.is_logged = true, .at_its_end = "nothing waits in vain for the archive any more"},
+    [PG_PROBLEM_SLOTS] = {.is_logged = true, .at_its_end = "the logical slots are in order again"},
     [PG_PROBLEM_LOCALE] = {.is_logged = true},
 };
+/* clang-format on */
 
 static bool store(struct local *local, enum pg_problem kind, const char *sentence)
 {
