@@ -12,15 +12,19 @@ void cause_tick(struct ha *ha)
     const struct pg_facts *facts = &ha->facts;
     struct ha_cause *cause = &ha->cause;
     const bool is_up = facts->run == PG_RUN_UP;
+    const bool is_stopped = facts->run == PG_RUN_STOPPED;
 
-    if (is_up) {
-        cause->up_start_id = facts->start_id;
-    }
     time_watch(&cause->again_ms, is_up && cause->has_died, ha->now_ms);
-    if (facts->run == PG_RUN_STOPPED && facts->start_id == cause->up_start_id) {
-        /* A postmaster that was asked to stop ends from outside, and without a signal. */
-        cause->has_died = facts->crashed && (facts->end_signal != 0 || !facts->ended_from_outside);
+    /* A stop of ours goes another way. The daemon ends what a dead postmaster has left. */
+    if (cause->was_up && (facts->run == PG_RUN_DYING || (is_stopped && facts->crashed))) {
+        *cause = (struct ha_cause){.has_died = true, .start_id = facts->start_id};
+    }
+    cause->was_up = is_up;
+    if (is_stopped && cause->has_died && facts->start_id == cause->start_id) {
+        /* A postmaster that somebody has asked to stop ends from outside, and without a signal. */
+        cause->has_died = facts->end_signal != 0 || !facts->ended_from_outside;
         cause->signal = facts->end_signal;
+        cause->is_known = true;
     } else if (
         is_up && (facts->writable || pg_is_streaming(facts) ||
                   time_has_lasted(cause->again_ms, DEATH_MS, ha->now_ms))) {
@@ -65,7 +69,7 @@ void cause_tell(const struct ha *ha, char *sentence, size_t size)
         text_addf(&text, "its PostgreSQL does not run: %s", ha->why_failed);
     } else if (fails_again(ha, PG_ACTION_START_STANDBY, 2)) {
         text_addf(&text, "its PostgreSQL does not start: %s", ha->why_failed);
-    } else if (ha->cause.has_died && ha->why_failed[0] == '\0') {
+    } else if (ha->cause.has_died && ha->cause.is_known && ha->why_failed[0] == '\0') {
         tell_death(&ha->cause, &text);
     } else if (lacks_stream && facts->problems[PG_PROBLEM_BLOCKERS][0] != '\0') {
         text_add(&text, facts->problems[PG_PROBLEM_BLOCKERS]);

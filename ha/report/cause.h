@@ -14,9 +14,10 @@
 struct ha;
 
 struct ha_cause {
-    uint64_t up_start_id; /* The newest server that has accepted connections. */
-    /* That server has ended by itself, and no later one works yet. */
-    bool has_died;
+    bool was_up;
+    bool has_died;     /* A server has ended by itself, and no later one works yet. */
+    uint64_t start_id; /* Of that server. */
+    bool is_known;     /* All its processes are gone, so the guard has told how it ended. */
     int signal;        /* It ended the postmaster; 0: none did. */
     uint64_t again_ms; /* Since when the next server is up; 0: it is not. */
 };

@@ -7,7 +7,7 @@ import signal
 
 from lab import full
 
-VOLUMES = {"postgres": 200}
+VOLUMES = {"postgres": 400}
 DCS = {"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}}
 WAL = "SELECT pg_logical_emit_message(false, 'x', repeat('x', 1000000)) FROM generate_series(1, %s)"
 
@@ -100,7 +100,7 @@ def test_a_replica_whose_wal_is_gone_takes_no_reads_from_its_start(lab):
         return "has removed WAL" in problem(lab, replica, primary)
 
     lab.wait_for(has_told, "the reason")
-    lab.patch_config({"postgresql": {"remove_data_directory_on_missing_wal": None}})
+    lab.ctl("reinit", "demo", replica, "--force")
 
 
 def test_every_node_names_two_emptied_raft_stores(lab):

@@ -223,9 +223,10 @@ static void on_pledge_held(void *owner, const struct sql_result *result)
 static const char culprit_query[] =
     "SELECT pid, pg_catalog.pg_get_userbyid(usesysid) FROM pg_catalog.pg_stat_get_activity(NULL)"
     " WHERE " MAY_HOLD_UP " AND " REPLAY_IS_HELD_UP " ORDER BY pid OPERATOR(pg_catalog.=) ANY ("
-    "SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid))"
-    " FROM pg_catalog.pg_stat_get_activity(NULL)"
-    " WHERE backend_type OPERATOR(pg_catalog.=) 'startup') DESC,"
+    "SELECT has.pid FROM pg_catalog.pg_lock_status() has, pg_catalog.pg_lock_status() waits"
+    " WHERE has.granted AND NOT waits.granted AND has.relation OPERATOR(pg_catalog.=) "
+    "waits.relation"
+    " AND has.database OPERATOR(pg_catalog.=) waits.database) DESC,"
     " pg_catalog.age(backend_xmin) DESC NULLS LAST, xact_start, pid LIMIT 1";
 
 static void on_culprit(void *owner, const struct sql_result *result)
