@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
+#include "ha/report/forecast.h"
 #include "ha/state/status_fields.h"
 
 #define STATUS_EVERY_MS 1000
@@ -245,6 +246,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         status->no_grant_reason, sizeof status->no_grant_reason, ha->leader.no_grant_reason);
     text_copy_cut(status->tags, sizeof status->tags, settings->tags);
     text_copy_cut(status->version, sizeof status->version, PRODUCT_VERSION);
+    forecast_tell(ha, status);
 }
 
 static struct ha_peer *peer_of(struct ha *ha, uint64_t node)
