@@ -296,8 +296,8 @@ bench:
 	@PGBATON_BUILD=$(abspath build/release) timeout -k 60 3000 $(PYTHON) -B tests/bench/bench.py $(BENCH)
 
 # Write conf/pgbaton.yaml and the pages of docs/reference anew, from the keys and the programs.
-docs: $(OUT)/tests/io/test_conf_load_sys all
-	@REWRITE=1 tests/run-tests.sh 300 $<
+docs: $(OUT)/tests/io/test_conf_load_sys $(OUT)/tests/io/test_conf_limits all
+	@REWRITE=1 tests/run-tests.sh 300 $(filter $(OUT)/tests/%,$^)
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -B docs/reference/generate.py
 
 # Take docs/status-page.png anew, from a real cluster.
