@@ -60,6 +60,9 @@ static void drive_postgres(struct engine *engine)
     if (update->renew) {
         ops->renew(engine->owner, update->guard_epoch, update->fence_at_ms, update->deadline_ms);
     }
+    if (update->order.kind != PG_ORDER_NONE) {
+        ops->order(engine->owner, &update->order);
+    }
     if (update->sync_changed) {
         ops->set_sync(engine->owner, &update->sync);
     }
