@@ -601,7 +601,9 @@ static void on_tick(uv_timer_t *timer)
     watch_mark_left_behind(local);
     room_watch(local);
     if (local->status.server_pid != 0) {
-        tend_server(local);
+        if (!local->facts.freeze.is_frozen) { /* It would answer nothing; see freeze_uv.h. */
+            tend_server(local);
+        }
     } else if (local->facts.guard_ok && !local->adopt_tried) {
         watch_guard_status(local, &local->status);
     } else if (watch_is_gone(local) && !local->busy) {
