@@ -153,6 +153,7 @@ void peers_raft_stepped(void *owner);
 MUST_CHECK enum status postgres_open(struct daemon *daemon, struct err *err);
 void postgres_renew(void *owner, uint64_t epoch, uint64_t fence_at_ms, uint64_t deadline_ms);
 void postgres_received(struct daemon *daemon, uint64_t from, const uint8_t *bytes, uint32_t size);
+void postgres_order(void *owner, const struct pg_order *order);
 void postgres_act(void *owner, const struct pg_action *action);
 void postgres_watch_closely(void *owner, bool closely);
 void postgres_mark_forked(void *owner);

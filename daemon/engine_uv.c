@@ -36,6 +36,7 @@ static const struct engine_ops ops = {
     .raft_stepped = peers_raft_stepped,
     .configure = settings_configure,
     .renew = postgres_renew,
+    .order = postgres_order,
     .start = postgres_act,
     .watch_closely = postgres_watch_closely,
     .mark_forked = postgres_mark_forked,

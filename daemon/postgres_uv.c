@@ -5,6 +5,7 @@
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
 #include "ha/report/view.h"
+#include "pgctl/local/freeze_uv.h"
 
 static void on_facts(void *owner, const struct pg_facts *facts)
 {
@@ -61,6 +62,14 @@ void postgres_renew(void *owner, uint64_t epoch, uint64_t fence_at_ms, uint64_t 
 
     limit_lease(daemon);
     local_renew(daemon->local, epoch, fence_at_ms, deadline_ms);
+}
+
+void postgres_order(void *owner, const struct pg_order *order)
+{
+    const struct daemon *daemon = owner;
+
+    limit_lease(daemon);
+    local_order(daemon->local, order);
 }
 
 void postgres_act(void *owner, const struct pg_action *action)

@@ -83,8 +83,9 @@ static bool keeps_up(const struct ha *ha, const struct ha_status *status, uint64
     const bool hangs = time_since(ha->now_ms, ha_gained_ms(ha, node)) >= HANG_MS;
 
     if (has_standby(cluster_newest_sync(&ha->cluster), node)) {
-        return time_since(ha->now_ms, u64_max(ha->log.phase_since_ms, ha->led_since_ms)) <
-                   JOIN_MS ||
+        const uint64_t begun_ms = u64_max(ha->log.phase_since_ms, ha->led_since_ms);
+
+        return time_since(ha->now_ms, u64_max(begun_ms, ha->suspension.thawed_ms)) < JOIN_MS ||
                (!hangs && time_since(ha->now_ms, ha_streamed_ms(ha, node)) < LOST_MS &&
                 lag <= ha->dynamic.maximum_sync_lag_bytes && !trails(ha, node, TRAIL_MS));
     }
@@ -389,7 +390,16 @@ static void note_trailing(struct ha *ha)
 static bool serves_here(const struct ha *ha)
 {
     return ha_is_mine(ha) && ha->cluster.phase == CLUSTER_SERVING && !ha->cluster.last.standby &&
-           lease_holder_runs(&ha->holder, ha->now_ms) && ha->facts.run == PG_RUN_UP;
+           lease_holder_runs(&ha->holder, ha->now_ms) && ha->facts.run == PG_RUN_UP &&
+           !ha->facts.freeze.is_frozen;
+}
+
+/* If the fault may be the network of this node, the silence of its standbys says nothing about
+ * them. A rule without them would wait in the log, and be decided when all is well again. */
+static bool is_in_outage(const struct ha *ha)
+{
+    return rounds_misses_some(ha) || (ha->suspension.thawed_ms != 0 &&
+                                      time_since(ha->now_ms, ha->suspension.thawed_ms) < SILENT_MS);
 }
 
 void sync_tick(struct ha *ha)
@@ -402,7 +412,7 @@ void sync_tick(struct ha *ha)
     ASSERT(ha->raft.leader);
     note_streams(ha);
     note_trailing(ha);
-    if (!serves_here(ha)) {
+    if (!serves_here(ha) || is_in_outage(ha)) {
         return;
     }
     choose(ha, cluster->last.node, true, &command.sync);
@@ -477,19 +487,30 @@ static bool has_all_of(struct end a, struct end b)
     return !is_behind(a, b) && (a.marker_epoch != b.marker_epoch || a.at.timeline == b.at.timeline);
 }
 
+static bool is_of_grantee(const struct cluster_sync *rule, const struct cluster_grant *grant)
+{
+    return rule->owner == grant->node && rule->data_dir_id == grant->data_dir_id;
+}
+
 /*
- * The last primary satisfied all rules that are older than its grant, or an operator has given up
- * what it lacked. Nothing has been acknowledged by them since. So whatever has all that this node
- * had satisfies them too. It must have served: what an operator gave up for a node that then failed
- * is not lost.
+ * The last primary that served satisfied all rules that are older than its grant, or an operator
+ * has given up what it lacked. Nothing has been acknowledged by them since. So whatever has all
+ * that this node had satisfies them too. It must have served: what an operator gave up for a node
+ * that then failed is not lost. A rule of this node, or of a later grantee, may be newer.
  */
 static bool was_proven(const struct ha *ha, const struct cluster_sync *rule, struct end end)
 {
-    const struct cluster_grant *last = &ha->cluster.last;
-    const struct end start = {.marker_epoch = last->parent, .at = last->start};
-    const bool is_older = rule->owner != last->node || rule->data_dir_id != last->data_dir_id;
+    for (uint32_t i = ha->cluster.history_count; i > 0; i--) {
+        const struct cluster_grant *grant = &ha->cluster.history[i - 1];
 
-    return last->served && is_older && !is_behind(end, start);
+        if (is_of_grantee(rule, grant)) {
+            return false;
+        }
+        if (grant->served) {
+            return !is_behind(end, (struct end){.marker_epoch = grant->parent, .at = grant->start});
+        }
+    }
+    return false;
 }
 
 /* Somebody has put an old copy of its files back. So it may lack what it has acknowledged. */

@@ -29,7 +29,8 @@
 bool action_may_start(const struct ha *ha)
 {
     return (ha->action.kind == PG_ACTION_NONE || ha->action.kind == PG_ACTION_PREPARE_STOP) &&
-           ha->update->action == NULL && ha->now_ms >= ha->actions.retry_ms;
+           ha->update->action == NULL && ha->now_ms >= ha->actions.retry_ms &&
+           !ha->facts.freeze.is_frozen;
 }
 
 /* What the last primary has told of the slots that it never made; nothing if we have not heard. */

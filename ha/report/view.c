@@ -48,7 +48,8 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
     const bool is_left = sync_standbys_prove(ha) &&
                          time_since(now_ms, ha->holder.completed_sent_ms) >= rounds_soon(ha);
     const bool has_lease = ha->holder.epoch == epoch && lease_holder_runs(&ha->holder, now_ms) &&
-                           !is_left && !standstill_is_in_doubt(ha) && facts->guard_fenced < epoch;
+                           !is_left && !standstill_is_in_doubt(ha) && facts->guard_fenced < epoch &&
+                           !facts->freeze.is_frozen;
     const bool lease =
         serving && !ha->raft.retired && (has_lease || (pause_stands(ha) && pause_is_free(ha)));
     const bool fit = !unfit_is_known(ha, now_ms);
@@ -65,7 +66,8 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
                    ha->grant.stopping_epoch != epoch && !sync_keeps_clients_off(ha, now_ms),
         .standby_leader =
             lease && ha->cluster.last.standby && facts->run == PG_RUN_UP && facts->in_recovery,
-        .running = facts->run == PG_RUN_UP && !facts->mute && ha->action.kind != PG_ACTION_STOP,
+        .running = facts->run == PG_RUN_UP && !facts->mute && !facts->freeze.is_frozen &&
+                   ha->action.kind != PG_ACTION_STOP,
         .replica = fit && facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
                    !facts->keeps_clients_out && ha->action.kind != PG_ACTION_PROMOTE,
         .streaming = pg_is_streaming(facts),
