@@ -28,6 +28,7 @@ ctl_command cmd_reinit;
 ctl_command cmd_flush;
 ctl_command cmd_member;
 ctl_command cmd_recover;
+ctl_command cmd_remove;
 ctl_command cmd_pause;
 ctl_command cmd_resume;
 ctl_command cmd_demote_cluster;

@@ -32,6 +32,7 @@ static const struct {
     {"flush",           cmd_flush,           "forget a scheduled restart or switchover"          },
     {"member",          cmd_member,          "show, add, replace or remove nodes"                },
     {"recover",         cmd_recover,         "go on with one node when the majority is lost"     },
+    {"remove",          cmd_remove,          "let this node forget its stopped cluster"          },
     {"pause",           cmd_pause,           "switch automatic failover off"                     },
     {"resume",          cmd_resume,          "switch automatic failover on"                      },
     {"demote-cluster",  cmd_demote_cluster,  "make the cluster follow the primary of another one"},
@@ -69,11 +70,6 @@ static const struct {
     const char *name;
     const char *instead;
 } missing[] = {
-    {"remove",
-     "there is no store outside the nodes that would have to forget a cluster.\n"
-     "To take out a node, use \"member remove NAME\". To begin the cluster anew, stop the daemons\n"
-     "of all nodes, delete what is in their raft.data_dir, and start them. PostgreSQL keeps its "
-     "data"                                                                                   },
     {"status",  "\"list\" shows the members, and \"check\" finds what is wrong"               },
     {"promote",
      "\"switchover\" makes another member the primary. If there is none, \"failover\" does so"},

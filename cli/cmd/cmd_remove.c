@@ -1,0 +1,109 @@
+/*
+ * This node forgets its cluster, so that the nodes can begin a new one with the data that they have
+ * then. Patroni's command does that for all nodes at once, because they share one store.
+ */
+#include <stdio.h>
+
+#include "base/name.h"
+#include "cli/check/here_sys.h"
+#include "cli/cmd.h"
+#include "cli/prompt_sys.h"
+#include "conf/load_sys.h"
+#include "raft/disk_sys.h"
+
+#define ANSWER_SIZE 128
+#define AWARE       "Yes I am aware"
+
+/* Playbooks wait for these words of patronictl, and answer them. */
+static int ask(const char *scope)
+{
+    char answer[ANSWER_SIZE];
+
+    if (!prompt_text("Please confirm the cluster name to remove", "", answer, sizeof answer)) {
+        return CTL_FAILED;
+    }
+    if (!text_equal(answer, scope)) {
+        return ctl_error("Cluster names specified do not match");
+    }
+    if (!prompt_text(
+            "You are about to remove all information in DCS on this node. Type \"" AWARE "\"", "",
+            answer, sizeof answer)) {
+        return CTL_FAILED;
+    }
+    return text_equal(answer, AWARE) ? CTL_OK : ctl_error("You did not exactly type \"" AWARE "\"");
+}
+
+/* The lock keeps a daemon out that is started meanwhile. */
+static enum status set_store_aside(const char *dir, struct err *err)
+{
+    int lock = -1;
+    enum status status = disk_lock(dir, &lock, err);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = disk_set_aside(dir, "data.mdb", "data.mdb.removed", err);
+    if (status == STATUS_OK) {
+        status = disk_set_aside(dir, "lock.mdb", "lock.mdb.removed", err);
+    }
+    disk_unlock(lock);
+    return status;
+}
+
+static int forget(struct ctl *ctl, const struct conf *conf, const char *scope, bool force)
+{
+    const char *dir = conf->raft.data_dir;
+    struct node *answer = NULL;
+    struct err err;
+
+    if (!text_equal(scope, conf->scope)) {
+        return ctl_error("this node is of the cluster \"%s\", not of \"%s\"", conf->scope, scope);
+    }
+    if (here_runs(dir) || ctl_get(ctl, "/patroni", &answer, NULL, &err) == STATUS_OK) {
+        return ctl_error("the cluster still runs: first stop the daemons of all nodes. To take out "
+                         "only one node, use \"member remove NAME\"");
+    }
+    if (!force && ask(scope) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (here_was_member(dir) && set_store_aside(dir, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)printf(
+        "\"%s\" has forgotten the cluster, and PostgreSQL keeps its data.\n"
+        "Run this command on EVERY other node too, before you start a daemon. Otherwise these go "
+        "on with the old cluster, and may replace the data of this node.\n",
+        conf->name);
+    return CTL_OK;
+}
+
+int cmd_remove(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "remove [OPTION]... CLUSTER";
+    const char *format = NULL;
+    bool force = false;
+    const struct options_spec specs[] = {
+        OPTION_VALUE("format", 'f', &format, "FORMAT", "has no effect, because no table is shown"),
+        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+    };
+    struct conf_file file;
+    struct problems problems;
+    int first;
+    int status;
+    const enum options_result result =
+        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+
+    if (result != OPTIONS_OK || first + 1 != argc) {
+        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    problems_init(&problems);
+    if (conf_load(&file, ctl->settings.path, here_environment(), CONF_CHECK_CTL, &problems) !=
+        STATUS_OK) {
+        return ctl_error(
+            "this command needs the settings file of the node on which it runs; `" CTL_NAME
+            " check` says what is wrong with it. To take out a node, use \"member remove NAME\"");
+    }
+    status = forget(ctl, &file.conf, argv[first], force);
+    conf_unload(&file);
+    return status;
+}
