@@ -173,8 +173,6 @@ void local_tick(struct ha *ha);
 void local_restart_failed(struct ha *ha, const char *why);
 /* Takes the result of PREPARE_STOP on a standby. */
 void local_trial_done(struct ha *ha, const struct pg_action_done *done);
-/* Stops PostgreSQL before the daemon ends. A primary has handed over before, see grantee.c. */
-void local_plan_leave(struct ha *ha);
 /* Gives PostgreSQL its new settings, if no other action is needed. */
 void local_plan_reload(struct ha *ha);
 
