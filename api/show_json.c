@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/events_json.h"
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/name.h"
@@ -560,6 +561,7 @@ char *show_cluster(const struct show *show)
     put_scheduled(root, show);
     put_ttl_change(root, show->view->cluster);
     put_problem(root, show);
+    events_put_cluster(root, show);
     return escape_for_copy(finish(root));
 }
 
@@ -615,7 +617,7 @@ char *show_history(const struct show *show)
         entry = new_array();
         append(entry, integer(before));
         append(entry, integer(grant->start.lsn));
-        append(entry, string(grant->reason));
+        append(entry, events_make_reason(show, grant));
         append(entry, string(stamp));
         append(entry, string(grant->name));
         append(root, entry);
