@@ -49,32 +49,32 @@ static void test_a_wrong_value_is_an_error_and_its_default(void **state)
         const char *yaml;
         const char *error;
     } cases[] = {
-        {"ttl: 0",                                           "ttl: \"0\" is not right; give seconds (or 500ms, 5min), 1.."},
-        {"ttl: 0.999",                                       "ttl: \"0.999\""                                             },
-        {"ttl: ten",                                         "ttl: \"ten\""                                               },
-        {"ttl: [2]",                                         "ttl: a list is not right"                                   },
-        {"ttl: -5",                                          "ttl: \"-5\""                                                },
-        {"ttl: 86401",                                       "ttl: \"86401\""                                             },
-        {"synchronous_mode: some",                           "give one of off|on|quorum"                                  },
-        {"failsafe_mode: 2",                                 "failsafe_mode: \"2\""                                       },
-        {"maximum_lag_on_failover: -1",                      "maximum_lag_on_failover: \"-1\""                            },
-        {"slots: [a]",                                       "slots: a list is not right; give a map"                     },
-        {"slots: {Bad-Name: {}}",                            "slots.Bad-Name: \"Bad-Name\" cannot be a slot"              },
-        {"slots: {s: text}",                                 "slots.s: text is not right; give a map"                     },
-        {"slots: {s: {type: odd}}",                          "slots.s.type: \"odd\" is not right"                         },
-        {"slots: {s: {type: logical}}",                      "needs database and plugin"                                  },
-        {"slots: {s: {cluster_type: x}}",                    "give primary or standby"                                    },
-        {"ignore_slots: {a: b}",                             "ignore_slots: a map is not right; give a list"              },
-        {"ignore_slots: [a]",                                "ignore_slots[0]: text is not right"                         },
-        {"{pause: true, standby_cluster: {host: a}}",        "pause: a standby cluster cannot be paused"                  },
-        {"standby_cluster: text",                            "standby_cluster: text is not right; give a map"             },
-        {"postgresql: {use_pg_rewind: x}",                   "postgresql.use_pg_rewind: \"x\""                            },
-        {"postgresql: {parameters: {wal_level: minimal}}",   "give replica or logical"                                    },
-        {"postgresql: {parameters: {wal_keep_size: 1MB}}",   "at least 16MB"                                              },
+        {"ttl: 0.1",                                         "ttl: \"0.1\" is not right; give seconds (or 500ms, 5min), 1.."},
+        {"ttl: 0.999",                                       "ttl: \"0.999\""                                               },
+        {"ttl: ten",                                         "ttl: \"ten\""                                                 },
+        {"ttl: [2]",                                         "ttl: a list is not right"                                     },
+        {"ttl: -5",                                          "ttl: \"-5\""                                                  },
+        {"ttl: 86401",                                       "ttl: \"86401\""                                               },
+        {"synchronous_mode: some",                           "give one of off|on|quorum"                                    },
+        {"failsafe_mode: 2",                                 "failsafe_mode: \"2\""                                         },
+        {"maximum_lag_on_failover: -1",                      "maximum_lag_on_failover: \"-1\""                              },
+        {"slots: [a]",                                       "slots: a list is not right; give a map"                       },
+        {"slots: {Bad-Name: {}}",                            "slots.Bad-Name: \"Bad-Name\" cannot be a slot"                },
+        {"slots: {s: text}",                                 "slots.s: text is not right; give a map"                       },
+        {"slots: {s: {type: odd}}",                          "slots.s.type: \"odd\" is not right"                           },
+        {"slots: {s: {type: logical}}",                      "needs database and plugin"                                    },
+        {"slots: {s: {cluster_type: x}}",                    "give primary or standby"                                      },
+        {"ignore_slots: {a: b}",                             "ignore_slots: a map is not right; give a list"                },
+        {"ignore_slots: [a]",                                "ignore_slots[0]: text is not right"                           },
+        {"{pause: true, standby_cluster: {host: a}}",        "pause: a standby cluster cannot be paused"                    },
+        {"standby_cluster: text",                            "standby_cluster: text is not right; give a map"               },
+        {"postgresql: {use_pg_rewind: x}",                   "postgresql.use_pg_rewind: \"x\""                              },
+        {"postgresql: {parameters: {wal_level: high}}",      "give replica or logical"                                      },
+        {"postgresql: {parameters: {wal_keep_size: few}}",   "at least 16MB"                                                },
         {"postgresql: {parameters: {work_mem: [1]}}",
-         "work_mem: a list is not right; give one text, with commas"                                                      },
-        {"postgresql: {parameters: {wal_log_hints: maybe}}", "give true or false"                                         },
-        {"[a]",                                              "a list is not right; give a map"                            },
+         "work_mem: a list is not right; give one text, with commas"                                                        },
+        {"postgresql: {parameters: {wal_log_hints: maybe}}", "give true or false"                                           },
+        {"[a]",                                              "a list is not right; give a map"                              },
     };
 
     (void)state;
@@ -88,6 +88,46 @@ static void test_a_wrong_value_is_an_error_and_its_default(void **state)
         assert_int_equal(dynamic.synchronous_mode, CONF_SYNC_OFF);
         assert_int_equal(dynamic.permanent.count, 0);
     }
+}
+
+static void test_a_value_below_the_minimum_of_patroni_is_only_a_warning(void **state)
+{
+    static const char *const parameters[] = {
+        "wal_keep_size: 0",
+        "wal_keep_size: 1MB",
+        "wal_keep_segments: 0",
+        "wal_level: minimal",
+        "max_connections: 24",
+        "max_wal_senders: 0",
+        "max_replication_slots: 3",
+        "max_worker_processes: 1",
+        "max_locks_per_transaction: 10",
+        "max_prepared_transactions: -1",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(parameters); i++) {
+        struct settings *settings = settings_new();
+        char yaml[128];
+        struct text text;
+
+        text_init(&text, yaml, sizeof yaml);
+        text_addf(&text, "{postgresql: {parameters: {%s}}}", parameters[i]);
+        (void)read_yaml(settings, yaml);
+        settings_assert_counts(settings, 0, 1);
+    }
+}
+
+static void test_a_zero_that_patroni_runs_with_is_only_a_warning(void **state)
+{
+    struct settings *settings = settings_new();
+    const struct conf_dynamic dynamic =
+        read_yaml(settings, "{ttl: 0, synchronous_node_count: 0, retry_timeout: 0}");
+
+    (void)state;
+    settings_assert_counts(settings, 0, 2);
+    assert_int_equal(dynamic.ttl_ms, 2000);
+    assert_int_equal(dynamic.synchronous_node_count, 1);
 }
 
 static void test_both_ends_of_a_range_are_inside(void **state)
@@ -116,7 +156,7 @@ static void test_validate_is_false_only_for_errors(void **state)
 {
     struct settings *settings = settings_new();
     const struct node *good = settings_parse(settings, "ttl: 3\nunheard_of: 1\n");
-    const struct node *bad = settings_parse(settings, "ttl: 0\n");
+    const struct node *bad = settings_parse(settings, "ttl: -1\n");
 
     (void)state;
     assert_true(conf_dynamic_validate(&settings->tree, good, good, &settings->problems));
@@ -362,6 +402,8 @@ int main(void)
         cmocka_unit_test(test_values_with_fractions_and_units),
         cmocka_unit_test(test_a_wrong_value_is_an_error_and_its_default),
         cmocka_unit_test(test_both_ends_of_a_range_are_inside),
+        cmocka_unit_test(test_a_zero_that_patroni_runs_with_is_only_a_warning),
+        cmocka_unit_test(test_a_value_below_the_minimum_of_patroni_is_only_a_warning),
         cmocka_unit_test(test_validate_is_false_only_for_errors),
         cmocka_unit_test(test_a_change_may_bring_no_setting_that_is_unknown),
         cmocka_unit_test(test_a_change_may_set_nothing_in_vain),
