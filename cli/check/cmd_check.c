@@ -10,6 +10,7 @@
 #include "base/name.h"
 #include "cli/check/check_cluster.h"
 #include "cli/check/check_machine.h"
+#include "cli/check/check_suspension.h"
 #include "cli/check/here_postgres_sys.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
@@ -175,6 +176,7 @@ static void look_at_cluster(struct look *look, const char *name, uint32_t node_c
         check_cluster(&look->check, view, look->members, look->member_count, node_count);
         if (ctl_get(look->ctl, "/config", &config, NULL, &err) == STATUS_OK) {
             check_synchronous(&look->check, view, config, look->members, look->member_count);
+            check_suspension(&look->check, config, look->members, look->member_count);
             tell_stored_mistakes(look, config);
         }
         look_at_proxy(look, view);
