@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/number.h"
 #include "cli/member.h"
 
 /* Leases do not need the same time everywhere. People who compare logs do, and certificates. */
@@ -155,6 +156,69 @@ static bool has_synchronous(const struct node *cluster)
     return false;
 }
 
+/* --- ttl --- */
+
+/* One node that is cut off changes no primary. So this is the longest silence that most nodes have
+ * seen. False if none tells, as nodes of older versions do not. */
+static bool find_silence(
+    const struct check_member members[], uint32_t count, uint64_t *silence_ms, uint64_t *watched_ms)
+{
+    static const char key[] = "longest_silence_ms";
+    uint32_t tellers = 0;
+
+    *silence_ms = *watched_ms = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct node *lease = tree_child(members[i].state, "lease");
+        uint32_t as_long = 0;
+
+        tellers = 0;
+        for (uint32_t k = 0; k < count; k++) {
+            const struct node *other = tree_child(members[k].state, "lease");
+
+            tellers += tree_child(other, key) != NULL;
+            as_long += tree_child(other, key) != NULL &&
+                       member_number(other, key) >= member_number(lease, key);
+        }
+        if (as_long * 2 > tellers) {
+            *silence_ms = u64_max(*silence_ms, member_number(lease, key));
+        }
+        *watched_ms = u64_max(*watched_ms, member_number(lease, "watched_ms"));
+    }
+    return tellers > 0;
+}
+
+/* It only informs: each failover is a long silence, and would be a warning for a day. */
+static void check_ttl(
+    struct check *check, bool is_proven, const struct check_member members[], uint32_t count)
+{
+    const double ttl =
+        (double)member_number(tree_child(any_state(members, count), "lease"), "ttl_ms") / 1000;
+    uint64_t silence_ms;
+    uint64_t watched_ms;
+    char bytes[160];
+    struct text seen;
+
+    if (ttl <= 0) {
+        return;
+    }
+    text_init(&seen, bytes, sizeof bytes);
+    if (find_silence(members, count, &silence_ms, &watched_ms)) {
+        const unsigned minutes = (unsigned)(watched_ms / 60000) + 1;
+
+        text_add(&seen, "; the longest in the last ");
+        if (minutes > 24 * 60) {
+            text_add(&seen, "day");
+        } else {
+            text_addf(
+                &seen, minutes < 120 ? "%u min" : "%u h", minutes < 120 ? minutes : minutes / 60);
+        }
+        text_addf(&seen, " was %.1f s, and %.3g s is usual", (double)silence_ms / 1000, ttl / 10);
+    }
+    check_add(
+        check, CHECK_OK, "ttl", "", "%g s: a silence of %g s changes the primary%s", ttl,
+        ttl * (is_proven ? 0.3 : 0.5), bytes);
+}
+
 void check_synchronous(
     struct check *check, const struct node *cluster, const struct node *config,
     const struct check_member members[], uint32_t count)
@@ -165,6 +229,8 @@ void check_synchronous(
                                 ? 1
                                 : (uint32_t)member_number(config, "synchronous_node_count");
 
+    check_ttl(
+        check, has_synchronous(cluster) && !member_flag(config, "strict_reads"), members, count);
     if (member_flag(config, "synchronous_mode_strict") &&
         tree_child(config, "synchronous_mode") == NULL) {
         check_add(

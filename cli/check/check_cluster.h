@@ -13,8 +13,9 @@ void check_cluster(
     struct check *check, const struct node *cluster, const struct check_member members[],
     uint32_t count, uint32_t wanted);
 
-/* Warns if the cluster may lose more nodes than have each synchronous commit. `config` is that of
- * the cluster. */
+/* Tells which silence changes the primary, which depends on the mode of the commits. Warns if the
+ * cluster may lose more nodes than have each synchronous commit. `config` is that of the cluster.
+ */
 void check_synchronous(
     struct check *check, const struct node *cluster, const struct node *config,
     const struct check_member members[], uint32_t count);

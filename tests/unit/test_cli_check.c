@@ -523,6 +523,44 @@ static void test_a_login_tells_what_a_failover_would_need(void **state)
     expect(fixture, CHECK_WARNING, "change the settings file of each node");
 }
 
+static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest_one(void **state)
+{
+    static const struct {
+        const char *role;
+        const char *config;
+        const char *said;
+    } cases[] = {
+        {"replica",        "{}",
+         "2 s: a silence of 1 s changes the primary; the longest in the last day was 0.7 s"},
+        {"quorum_standby", "{}",                       "a silence of 0.6 s changes"        },
+        {"quorum_standby", "{\"strict_reads\": true}", "a silence of 1 s changes"          },
+    };
+    static const unsigned silences_ms[] = {200, 9000, 700}; /* The second node was cut off. */
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct check_member members[ARRAY_SIZE(silences_ms)] = {0};
+        char text[256];
+
+        begin(fixture);
+        for (size_t k = 0; k < ARRAY_SIZE(members); k++) {
+            (void)snprintf(
+                text, sizeof text,
+                "{\"lease\": {\"ttl_ms\": 2000, \"longest_silence_ms\": %u, \"watched_ms\": "
+                "86400000}}",
+                silences_ms[k]);
+            members[k].state = parse_changed(fixture, text, NULL, NULL);
+        }
+        (void)snprintf(text, sizeof text, "{\"members\": [{\"role\": \"%s\"}]}", cases[i].role);
+        check_synchronous(
+            &fixture->check, parse_changed(fixture, text, NULL, NULL),
+            parse_changed(fixture, cases[i].config, NULL, NULL), members, ARRAY_SIZE(members));
+        assert_non_null(
+            strstr(node_text(tree_child(fixture->check.rows->first, "Text")), cases[i].said));
+        assert_int_equal(check_worst(&fixture->check), CHECK_OK);
+    }
+}
+
 static void test_a_pgbouncer_must_take_commands(void **state)
 {
     struct fixture *fixture = *state;
@@ -648,6 +686,7 @@ int main(void)
         cmocka_unit_test(test_a_database_that_is_there_must_fit),
         cmocka_unit_test(test_the_first_database_needs_right_parameters),
         cmocka_unit_test(test_a_login_tells_what_a_failover_would_need),
+        cmocka_unit_test(test_the_silence_that_changes_the_primary_is_told_beside_the_longest_one),
         cmocka_unit_test(test_a_pgbouncer_must_take_commands),
         cmocka_unit_test(test_a_pgbouncer_must_notice_a_lost_primary),
         cmocka_unit_test(test_what_years_do_to_databases_has_its_lines),
