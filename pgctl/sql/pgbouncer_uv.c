@@ -114,7 +114,10 @@ static void print_databases(const struct pgbouncer *pgbouncer, struct text *text
     }
     for (const struct node *at = databases == NULL ? NULL : databases->first; at != NULL;
          at = at->next) {
-        add_database(text, at->key, node_text(at) == NULL ? "" : node_text(at), pgbouncer);
+        /* PgBouncer would refuse the whole file. The check of the settings has warned. */
+        if (at->key[strspn(at->key, CONF_DATABASE_LETTERS)] == '\0') {
+            add_database(text, at->key, node_text(at) == NULL ? "" : node_text(at), pgbouncer);
+        }
     }
 }
 

@@ -133,6 +133,7 @@ static int open_one(void **state)
     tree_append(hosts, tree_string(&tree, server.dir));
     map = tree_map(&tree);
     tree_put(&tree, map, "*", tree_string(&tree, "pool_size=5"));
+    tree_put(&tree, map, "my db", tree_string(&tree, "")); /* No file of PgBouncer can name it. */
     conf = (struct conf_pgbouncer){
         .hosts = hosts,
         .port = port,

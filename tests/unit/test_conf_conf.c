@@ -173,6 +173,10 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
                           "raft: {self_addr: 'h:8008', password: 8c2f51d07be94a36}",            "port 8008 is also that of raft.bind_addr"                   },
         {NAMES RAFT POSTGRESQL
          "restapi: {listen: '0.0.0.0:5432', connect_address: '10.0.0.1:8008'}",                 "port 5432 is also that of restapi.listen"                   },
+        {GOOD "pgbouncer: {hosts: /run, databases: {my db: ''}}",
+         "PgBouncer reads only names of letters"                                                                                                                      },
+        {NAMES API RAFT "postgresql: {environment: {PATRONI_NAME: a}}",                                  "stands for a setting"                                       },
+        {NAMES API RAFT "postgresql: {environment: {A: [1]}}",                                           "is no variable"                                             },
         {GOOD "pgbouncer: {databases_file: /a}",                                                         "needs pgbouncer.hosts"                                      },
         {GOOD "pgbouncer: {hosts: /run, databases: {app: [1]}}",                                         "such as pool_size=50"                                       },
         {GOOD "vip: 10.0.0.100",                                                                         "give an address and the length of its network"              },
