@@ -18,7 +18,8 @@ raft:
 
 bootstrap:
   dcs: # the first settings of the whole cluster; later: pgbatonctl edit-config
-    ttl: 2 # a lost node is replaced after about two seconds
+    synchronous_mode: quorum # a commit waits for a replica, and a failover loses none
+    ttl: 2 # a lost node is replaced within two seconds; without synchronous_mode, take 10
     postgresql:
       use_pg_rewind: true
       parameters:
