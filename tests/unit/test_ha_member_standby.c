@@ -90,6 +90,29 @@ static void test_a_cluster_is_made_from_the_primary_outside(void **state)
     assert_false(health.primary);
 }
 
+/* Patroni has left them so. No member is writable, and none is missing. */
+static void test_standbys_that_stream_from_outside_already_get_a_leader(void **state)
+{
+    static struct lab_pg running[3];
+
+    (void)state;
+    for (uint32_t i = 0; i < ARRAY_SIZE(running); i++) {
+        running[i] = lab->nodes[i].pg;
+        running[i].facts.record = (struct pg_record){.data_dir_id = i + 1};
+    }
+    make_standby_lab();
+    for (uint32_t i = 0; i < ARRAY_SIZE(running); i++) {
+        lab->nodes[i].pg = running[i];
+    }
+    lab->outside.pg.lsn = running[0].lsn + running[1].lsn;
+    lab_until(lab, lab_all_follow_outside, 15000);
+    assert_int_equal(count_writable_starts(), 0);
+    for (uint32_t i = 0; i < ARRAY_SIZE(running); i++) {
+        assert_int_equal(lab->nodes[i].pg.start_count, running[i].start_count);
+        assert_int_equal(lab->nodes[i].pg.clone_count, running[i].clone_count);
+    }
+}
+
 /* With an archive it never streams, so the reason would stay for ever. */
 static void test_a_new_leader_forgets_why_it_could_not_follow_the_last_one(void **state)
 {
@@ -715,6 +738,8 @@ int main(void)
         cmocka_unit_test_setup(test_wal_that_is_not_replayed_yet_is_compared_too, begin_as_standby),
         cmocka_unit_test_setup(
             test_a_replica_that_followed_before_it_knew_its_end_asks_again, begin_as_standby),
+        cmocka_unit_test_setup(
+            test_standbys_that_stream_from_outside_already_get_a_leader, begin_as_standby),
         cmocka_unit_test(test_a_standby_leader_that_never_served_fences_nothing),
         cmocka_unit_test_setup(
             test_a_new_leader_forgets_why_it_could_not_follow_the_last_one, begin_as_standby),
