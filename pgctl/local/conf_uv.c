@@ -395,12 +395,17 @@ void local_conninfo_there(
     const char *dbname, struct text *out)
 {
     const struct conf_standby_cluster *standby = &local->dynamic.standby_cluster;
+    char *hosts;
+    char *ports;
 
     if (!upstream->remote) {
         local_conninfo(local, upstream->host, upstream->port, user, dbname, out);
         return;
     }
-    add_conninfo(local, standby->host, or_default(standby->port, "5432"), user, dbname, out);
+    remote_list(local, upstream, &hosts, &ports);
+    add_conninfo(local, hosts, ports, user, dbname, out);
+    free(hosts);
+    free(ports);
     if (standby->host != NULL && strchr(standby->host, ',') != NULL) {
         /* People set default_transaction_read_only there before they change the site. */
         quote_conninfo(

@@ -146,8 +146,8 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
         {GOOD "watchdog: {safety_margin: -2}",                                                           "-1..3600"                                                   },
         {GOOD "bootstrap: {dcs: {ttl: 0.5}}",
          "s.yaml:6: bootstrap.dcs.ttl: \"0.5\" is not right; give seconds"                                                                                            },
-        {GOOD "bootstrap: {dcs: {postgresql: {parameters: {max_connections: 3}}}}",
-         "bootstrap.dcs.postgresql.parameters.max_connections: \"3\" is not right; give a whole "
+        {GOOD "bootstrap: {dcs: {postgresql: {parameters: {max_connections: x}}}}",
+         "bootstrap.dcs.postgresql.parameters.max_connections: \"x\" is not right; give a whole "
          "number, 25 or more"                                                                                                                                         },
         {GOOD "bootstrap: {method: mine}",                                                               "bootstrap.mine has no command"                              },
         {GOOD "bootstrap: {initdb: [{pgdata: x}]}",

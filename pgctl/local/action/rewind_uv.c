@@ -439,7 +439,8 @@ static void after_control(struct local *local, const struct run_result *result)
     struct controldata control;
     struct err err;
 
-    if (!run_succeeded(result) || controldata_parse(result->output, &control, &err) != STATUS_OK) {
+    if (!run_succeeded(result) || controldata_warns(result->errors) ||
+        controldata_parse(result->output, &control, &err) != STATUS_OK) {
         local_fail(local, "pg_controldata does not tell where the recovery before pg_rewind ended");
     } else if (control.timeline < local->rewind->timeline) {
         job_submit_action(job_new(local, work_spoil, after_spoil));
@@ -622,14 +623,11 @@ static bool has_had_checkpoint(const struct sql_result *result)
 
 static void on_source(struct local *local, const struct sql_result *result)
 {
-    char expected[24];
-
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
         local_fail(local, "could not ask the source: %s", result->text);
         return;
     }
-    (void)snprintf(expected, sizeof expected, "%" PRIu64, local->facts.system_identifier);
-    if (!text_equal(sql_cell(result, 0, 1), expected)) {
+    if (!controldata_is_identifier(sql_cell(result, 0, 1), local->facts.system_identifier)) {
         local_finish(
             local, PG_RESULT_REFUSED, (struct pg_position){0},
             "the source has the system identifier of another cluster");
