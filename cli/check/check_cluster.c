@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "cli/check/check_outlook.h"
 #include "base/number.h"
 #include "cli/member.h"
 
@@ -37,8 +38,7 @@ static void check_primary(struct check *check, const struct node *cluster)
     }
 }
 
-/* Every member can say why it would not do. A cluster without a candidate looks healthy until its
- * primary is lost. */
+/* Without a forecast: no node is primary, or the node that was asked has an older version. */
 static void check_failover(struct check *check, const struct node *cluster)
 {
     const struct node *members = tree_child(cluster, "members");
@@ -473,7 +473,10 @@ void check_cluster(
     check_primary(check, cluster);
     check_names(check, members, count);
     if (check_has_members(cluster)) {
-        check_failover(check, cluster);
+        if (!check_forecast(check, cluster)) {
+            check_failover(check, cluster);
+        }
+        check_losses(check, cluster);
         check_votes(check, members, count);
         check_size(check, cluster, wanted);
         check_haproxy(check, members, count);
