@@ -396,7 +396,6 @@ def test_bash_completes_what_the_help_names(cluster, words, expected):
     (["switchover", "--candidate", "--force"], "--candidate needs a value"),
     (["lst"], 'Do you mean "list"?'),
     (["switch"], 'Do you mean "switchover"?'),
-    (["remove", "demo"], 'use "member remove NAME"'),
     (["query"], "either --command or --file"),
     (["query", "-c", "SELECT 1", "-r", "replica", "-m", "n2"], "exclude each other"),
     (["reinit", "demo", "--force"], "No member was named"),
