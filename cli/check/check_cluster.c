@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/name.h"
-#include "cli/check/check_outlook.h"
 #include "base/number.h"
+#include "cli/check/check_outlook.h"
 #include "cli/member.h"
 
 /* Leases do not need the same time everywhere. People who compare logs do, and certificates. */
