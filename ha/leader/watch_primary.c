@@ -234,6 +234,8 @@ static void describe_end(const struct ha *ha, bool heard, char why[END_SIZE])
 
     if (unfit != NULL) {
         (void)snprintf(why, END_SIZE, "the primary could not serve: %.60s", unfit);
+    } else if (heard && ha_known_status(ha, ha->cluster.last.node)->stopped.fenced) {
+        text_copy_cut(why, END_SIZE, "the guard ended PostgreSQL, because its lease was over");
     } else {
         text_copy_cut(
             why, END_SIZE,
@@ -388,16 +390,14 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         leader_revoke(ha, "the last primary was down, and a removed node may have more WAL");
     } else if (leader_hopeless_in_place(ha, stopped)) {
         (void)snprintf(
-            reason, sizeof reason,
-            "PostgreSQL of the primary died; %llu MB of WAL to replay would take too long",
+            reason, sizeof reason, "%.56s; %llu MB of WAL to replay would take too long", why,
             (unsigned long long)(stopped->redo_bytes / 1000000));
         leader_revoke(ha, reason);
     } else if (why_stay != NULL) {
         start_in_place(ha, stopped, why_stay);
     } else {
-        hand_over(
-            ha, ha->cluster.last.node, stopped,
-            "PostgreSQL died, or ended with its lease; starting it again on the same node");
+        (void)snprintf(reason, sizeof reason, "%.80s; starting it again on the same node", why);
+        hand_over(ha, ha->cluster.last.node, stopped, reason);
     }
 }
 
