@@ -452,6 +452,11 @@ void end_check(struct world *world)
     switch_over(world);
     await_whole(world, "after the switchover");
     await_commits(world);
+    if (world->swarm.fault_weight[SIM_FAULT_ORDERLY] != 0) {
+        orderly_check(world);
+        await_whole(world, "after the orderly stops");
+        await_commits(world);
+    }
     if (!world->swarm.alone_early && prng_chance(&world->prng, ALONE_CHANCE)) {
         alone_check(world);
         await_whole(world, "after the lost nodes were back");

@@ -68,6 +68,7 @@ const char *fault_name(enum sim_fault fault)
         [SIM_FAULT_SYNC_STEP] = "a death in the next change of the synchronous rule",
         [SIM_FAULT_TEST_COPY] = "the timeline of a test copy in the archive",
         [SIM_FAULT_OUTAGE] = "outage of all links",
+        [SIM_FAULT_ORDERLY] = "orderly stops",
     };
 
     ASSERT(fault < SIM_FAULTS);
@@ -252,7 +253,8 @@ static bool may_damage(const struct sim_node *node)
         const struct sim_node *other = &world->nodes[i];
         const struct raft_member *member;
 
-        if (other->damaged || !other->up || sim_is_frozen(other) || !raft_is_voter(other->raft)) {
+        if (other->damaged || !other->up || sim_is_frozen(other) || !raft_is_voter(other->raft) ||
+            other->ha->leaving) {
             return false;
         }
         member = raft_config_find(raft_config_committed(other->raft), node->id);
@@ -899,7 +901,12 @@ static void inject(struct world *world, enum sim_fault fault)
         ask_local(pick(world), HA_LOCAL_REINIT);
         return;
     case SIM_FAULT_LEAVE:
-        ask_local(node, HA_LOCAL_LEAVE);
+        if (orderly_may_stop(world)) {
+            ask_local(node, HA_LOCAL_LEAVE);
+        }
+        return;
+    case SIM_FAULT_ORDERLY:
+        orderly_stop_some(world);
         return;
     case SIM_FAULT_CONFIG:
         change_config(world);
@@ -1028,6 +1035,7 @@ static void make_well(struct sim_node *node)
     struct world *world = node->world;
 
     node->disk_fails = false;
+    node->kept_down_us = 0;
     node->disk_stuck_us = node->disk_slow_us = 0;
     node->power_us = u64_min(node->power_us, world->now_us + SECOND);
     node->start_us =

@@ -288,7 +288,8 @@ static void sends_raft(void *owner, const struct raft_message *message)
 
 static void trace_ha_message(const struct sim_node *node, const struct ha_message *message)
 {
-    static const char *const names[] = {"NONE", "RENEW", "ANSWER", "STATUS", "FORWARD", "REFUSED"};
+    static const char *const names[] = {"NONE",    "RENEW",   "ANSWER", "STATUS",
+                                        "FORWARD", "REFUSED", "RELEASE"};
     const struct sim_node *to = sim_find(node->world, message->to);
     const struct ha_status *status = &message->status;
 
@@ -535,11 +536,13 @@ static void on_writable(void *owner, uint64_t epoch)
 
 static void on_fenced(void *owner, uint64_t epoch)
 {
+    orderly_see_fenced(owner);
     check_fenced(owner, epoch);
 }
 
 static void on_frozen(void *owner, uint64_t epoch)
 {
+    orderly_see_fenced(owner);
     sim_suspension_see_frozen(owner, epoch);
 }
 
@@ -847,7 +850,8 @@ void node_stop(struct sim_node *node, uint64_t restart_after_us)
     node->held_ms = 0; /* The next daemon begins with a RESUME. */
     node->paused_us = 0;
     node->disk_fails = false;
-    node->start_us = node->world->now_us + restart_after_us;
+    node->start_us = node->world->now_us + u64_max(restart_after_us, node->kept_down_us);
+    node->kept_down_us = 0;
     node->disturbed_us = node->world->now_us;
     if (!node->witness) {
         pg_model_detach(&node->pg);

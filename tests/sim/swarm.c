@@ -171,4 +171,5 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
     }
     swarm->keeps_primary = prng_chance(&prng, 25);
     sim_suspension_draw(swarm, seed);
+    swarm->fault_weight[SIM_FAULT_ORDERLY] = (uint32_t)ONE_OF(&prng, 0, 0, 0, 3, 15);
 }

@@ -91,6 +91,7 @@ enum sim_fault {
     SIM_FAULT_SYNC_STEP,   /* A daemon dies after a step of the next change of the rule. */
     SIM_FAULT_TEST_COPY,   /* An archive brings a replica the timeline of a copy of the cluster. */
     SIM_FAULT_OUTAGE,      /* Of all links. They come back one by one. */
+    SIM_FAULT_ORDERLY,     /* Any set of daemons is stopped in order, and stays down a while. */
     SIM_FAULTS,
 };
 
