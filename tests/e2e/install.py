@@ -210,6 +210,15 @@ def test_needrestart_leaves_the_service_alone(cluster):
     assert machine.service("MainPID") == daemon
 
 
+def test_the_guard_of_the_service_can_freeze_postgresql(cluster):
+    machine = cluster[next(name for name in NAMES if name != cluster.primary())]
+    machine.run("systemctl", "restart", "pgbaton")  # Until now it had the guard of the old package.
+    cluster.wait_until_healthy()
+    group = machine.run("cat", f"/proc/{int(postmaster(machine))}/cgroup").split("0::")[1].strip()
+    assert "/pgbaton.service/pgbaton-" in group
+    machine.run("runuser", "-u", "postgres", "--", "test", "-w", f"/sys/fs/cgroup{group}/cgroup.freeze")
+
+
 def test_removing_the_package_hands_over_and_purging_it_leaves_the_data(cluster):
     old = cluster.primary()
     machine = cluster[old]
