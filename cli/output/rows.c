@@ -669,6 +669,7 @@ static void add_member_lines(const struct node *member, struct text *out)
     const char *name = member_field(member, "name");
     const char *problem = member_field(member, "problem");
     const char *progress = member_field(member, "progress");
+    const char *suspension = member_field(member, "last_suspension");
     const char *restart_at = member_field(tree_child(member, "scheduled_restart"), "schedule");
     bool pending = false;
 
@@ -676,6 +677,9 @@ static void add_member_lines(const struct node *member, struct text *out)
         text_addf(out, " %s: %s\n", name, problem);
     } else if (progress[0] != '\0') {
         text_addf(out, " %s: %s: %s\n", name, member_field(member, "state"), progress);
+    }
+    if (suspension[0] != '\0') {
+        text_addf(out, " %s: %s\n", name, suspension);
     }
     if (node_bool(tree_child(member, "pending_restart"), &pending) && pending) {
         add_pending(member, name, out);
