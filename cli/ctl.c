@@ -9,11 +9,13 @@
 #include "base/name.h"
 #include "base/url.h"
 #include "cli/member.h"
+#include "cli/output/visible.h"
 #include "cli/place_sys.h"
 #include "conf/tree_json.h"
 
-#define TREE_BYTES ((size_t)64 << 20) /* Touched only as far as it is used. */
-#define TEXT_BYTES ((size_t)8 << 20)
+#define TREE_BYTES  ((size_t)64 << 20) /* Touched only as far as it is used. */
+#define ERROR_BYTES ((size_t)64 << 10)
+#define TEXT_BYTES  ((size_t)8 << 20)
 
 /* Every address that is learnt names its scheme and port. */
 #define NO_SCHEME "http"
@@ -467,15 +469,20 @@ int ctl_print(struct ctl *ctl)
 
 int ctl_error(const char *format, ...)
 {
+    static char said[ERROR_BYTES];
+    static char shown[4 * ERROR_BYTES];
+    struct text text;
     va_list args;
 
     /* What was printed before must not come after the reason why nothing follows. */
     (void)fflush(stdout);
-    (void)fputs("Error: ", stderr);
+    text_init(&text, said, sizeof said);
     va_start(args, format);
-    (void)vfprintf(stderr, format, args);
+    text_addv(&text, format, args);
     va_end(args);
-    (void)fputc('\n', stderr);
+    text_init(&text, shown, sizeof shown);
+    visible_add_lines(&text, said);
+    (void)fprintf(stderr, "Error: %s%s\n", shown, strlen(said) == sizeof said - 1 ? "..." : "");
     return CTL_FAILED;
 }
 

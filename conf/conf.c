@@ -106,6 +106,17 @@ static void check_required_text(
     }
 }
 
+/* Many commands print a name as it is. */
+static bool has_control(const char *name)
+{
+    for (const char *at = name; *at != '\0'; at++) {
+        if ((unsigned char)*at < ' ' || *at == '\x7f') {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* `forbidden` and `odd` are signs. The latter show that a variable was not filled in. */
 static void check_name(
     const struct conf *conf, const char *path, const char *value, const char *forbidden,
@@ -125,7 +136,7 @@ static void check_name(
             value);
     } else if (strpbrk(value, forbidden) != NULL) {
         problem_error(problems, node, format, value);
-    } else if (strpbrk(value, odd) != NULL) {
+    } else if (strpbrk(value, odd) != NULL || has_control(value)) {
         problem_mistake(problems, node, format, value);
     }
 }

@@ -47,6 +47,7 @@ static const struct {
     {BOOTSTRAP("initdb: [{encodeing: UTF8}]"),                                                     "do you mean \"encoding\""                 },
     {BOOTSTRAP("initdb: [pwprompt]"),                                                              "initdb makes no database"                 },
     {BOOTSTRAP("initdb: [data-checksum, --locale=C, no-redwood-compat]"),                          NULL                                       },
+    {"name: \"n\\e[2J\"",                                                                          "cannot be a name"                         },
     {ALLOW("10.0.0.0/33"),                                                                         "\"10.0.0.0/33\" allows nobody"            },
     {ALLOW("'fd00::/129'"),                                                                        "allows nobody"                            },
     {ALLOW("10.0.0.0/255.0.255.0"),                                                                "allows nobody"                            },
