@@ -703,6 +703,8 @@ static json_t *make_lease(const struct show *show)
     put_number(item, "round", view->round_number);
     put_number(item, "completed_round", view->completed_number);
     put_number(item, "completed_ago_ms", view->completed_ago_ms);
+    put_number(item, "longest_silence_ms", view->longest_silence_ms);
+    put_number(item, "watched_ms", view->watched_ms);
     return item;
 }
 
