@@ -421,6 +421,20 @@ static void put_member_problem(
     put_text(item, "problem", problem);
 }
 
+/* While it lasts, the state and the problem of the member tell of it. */
+static void put_last_suspension(
+    json_t *item, const struct show *show, const struct ha_status *status)
+{
+    const struct ha_suspension_report *report = &status->suspension;
+    char sentence[HA_SUSPENSION_TEXT_SIZE];
+
+    if (report->state > HA_SUSPENSION_FROZEN &&
+        show->wall_ms < report->since_wall_ms + report->lasted_ms + HA_SUSPENSION_SHOWN_MS) {
+        ha_suspension_describe(report, sentence, sizeof sentence);
+        put_text(item, "last_suspension", sentence);
+    }
+}
+
 static json_t *make_member(const struct show *show, const struct ha_member_view *member)
 {
     const struct ha_status *status = &member->status;
@@ -448,6 +462,7 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
         put_positions(item, show, member);
     }
     put_if(item, "no_synchronous_replica", member->waits_for_none);
+    put_last_suspension(item, show, status);
     if (!member->leader && !member->candidate) {
         put_text(item, "cannot_take_over", member->takeover);
     }
@@ -782,6 +797,7 @@ static json_t *make_guard(const struct pg_facts *facts)
     put_number(item, "epoch", facts->guard_epoch);
     put_number(item, "fenced_epoch", facts->guard_fenced);
     put_flag(item, "watchdog_failed", facts->watchdog_failed);
+    put_flag(item, "can_freeze", facts->freeze.possible);
     return item;
 }
 
@@ -824,6 +840,24 @@ static json_t *make_slots(const char *places)
         places += length + (places[length] == ',' ? 1 : 0);
     }
     return slots;
+}
+
+static json_t *make_suspension(const struct ha_suspension_report *report)
+{
+    json_t *item = new_object();
+
+    put_text(item, "state", ha_suspension_name(report->state));
+    if (report->state != HA_SUSPENSION_NONE) {
+        put_number(item, "epoch", report->epoch);
+        put_stamp(item, "since", report->since_wall_ms, 'T');
+        put_text(item, "cause", report->by_clock ? "clock" : "no majority");
+    }
+    if (report->state > HA_SUSPENSION_FROZEN) {
+        put_number(item, "lasted_ms", report->lasted_ms);
+    }
+    put_number(item, "resumed", report->resumed_count);
+    put_number(item, "killed", report->killed_count);
+    return item;
 }
 
 static json_t *make_state_member(const struct ha_member_view *member)
@@ -878,6 +912,7 @@ static json_t *make_state_member(const struct ha_member_view *member)
     }
     put_flag(item, "leaving", status->leaving);
     put_flag(item, "stopping", status->stopping);
+    put(item, "suspension", make_suspension(&status->suspension));
     return item;
 }
 
