@@ -86,7 +86,11 @@ static void rebuild(
 
     ASSERT(kind == PG_ACTION_CLONE || kind == PG_ACTION_REWIND);
     ASSERT(upstream->node != ha->self); /* What is here goes. */
-    if (supply_holds_back(ha, kind)) {
+    /* The files get another id, and then prove nothing for the synchronous rules that name them.
+     * A grantee stands in for those rules only when it has served (rule 22). */
+    if (supply_holds_back(ha, kind) ||
+        (ha->cluster.phase == CLUSTER_GRANTED && ha->cluster.sync_count > 0 && !ha_is_granted(ha) &&
+         ha->facts.data == PG_DATA_VALID)) {
         return;
     }
     if (ha->facts.run != PG_RUN_STOPPED) {
