@@ -56,6 +56,11 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
                "cluster; if they are lost, delete pgbaton.record in the data directory here, and "
                "restart the daemon";
     }
+    if (ha->raft.member_count == 0 && ha->facts.record.marker_epoch != 0) {
+        return "the Raft store of this node is empty, and no majority lets it in again: start the "
+               "nodes that are down; if most stores were lost, run \"" CTL_NAME
+               " recover\" on the node with the newest data";
+    }
     return are_stores_lost(ha)
                ? "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME
                  " recover\" on the node with the newest data"
@@ -401,11 +406,26 @@ static void add_sync(const struct ha *ha, const struct ha_status *status, struct
     }
 }
 
+static bool is_stranger(const struct ha_raft *raft, uint64_t node)
+{
+    for (uint32_t i = 0; i < raft->stranger_count; i++) {
+        if (raft->strangers[i].id == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void explain_absent(
     const struct ha *ha, const struct ha_member_view *member, struct text *out)
 {
     const struct ha_status *status = &member->status;
 
+    if (is_stranger(&ha->raft, member->id)) {
+        text_add(
+            out, "its Raft store was emptied or is old, so it waits until a majority lets it in");
+        return;
+    }
     if (member->known && has_other_system(ha, status)) {
         text_add(
             out, "its daemon has ended, because its data directory belongs to another cluster: "
