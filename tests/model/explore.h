@@ -373,7 +373,9 @@ template <class M> class random_walks
         if (why == NULL && limit.calm_steps > 0) {
             why = recover(at, limit.calm_steps, M::is_whole);
         }
-        M::lose_node(at);
+        if (why == NULL) {
+            M::lose_node(at);
+        }
         return why;
     }
 
