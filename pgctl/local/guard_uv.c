@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/address_uv.h"
+#include "pgctl/local/freeze_uv.h"
 #include "pgctl/local/step_uv.h"
 #include "pgctl/local/watch_uv.h"
 
@@ -123,6 +124,7 @@ static void on_down(void *owner, const struct err *err)
 static void on_status(void *owner, const struct guard_status *status)
 {
     watch_guard_status(owner, status);
+    freeze_note_status(owner);
 }
 
 static void on_answer(
@@ -142,6 +144,9 @@ static void on_answer(
     if (type == GUARD_ADDRESS) {
         address_answered(local, refused);
         return;
+    }
+    if (type == GUARD_HOLD || type == GUARD_THAW) {
+        return; /* The guard logs a refusal, and its status says what became of the server. */
     }
     if (refused != NULL && refused->refusal == GUARD_REFUSAL_UNKNOWN) {
         local->guard_is_old = true; /* It has the old protection until it ends. */
@@ -209,13 +214,16 @@ void local_dismiss_guard(struct local *local)
     }
 }
 
-/* True if an upgrade has replaced its program since it was started. */
+/* True if an upgrade has replaced the program of this idle guard since it was started. */
 static bool is_outdated(const struct local *local)
 {
     char path[32];
     struct stat runs;
     struct stat installed;
 
+    if (local->status.watchdog_state == GUARD_WATCHDOG_IS_ARMED) {
+        return false; /* It feeds a watchdog that cannot be stopped, so it must not end. */
+    }
     (void)snprintf(path, sizeof path, "/proc/%u/exe", (unsigned)local->status.guard_pid);
     return stat(path, &runs) == 0 && stat(local->guard_path, &installed) == 0 &&
            (runs.st_ino != installed.st_ino || runs.st_dev != installed.st_dev);
