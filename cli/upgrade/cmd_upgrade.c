@@ -29,6 +29,7 @@
 #define START_MS     600000
 #define STATUS_MS    5000 /* A daemon asks its PostgreSQL once a second. */
 #define WHAT_SIZE    96
+#define COMMAND_SIZE 16384
 
 /* What the others are told when they meet for the second time. */
 #define WAIT  "wait"
@@ -38,6 +39,7 @@
 #define REUSE "reuse"
 
 struct request {
+    const char *settings; /* The file, if it is not the usual one. */
     const char *to;
     const char *bin_dir;
     const char *data_dir;
@@ -103,16 +105,53 @@ struct job {
     const struct node *cluster;
     struct node *config;
     struct meet meet;
-    char command[64];
-    char what[WHAT_SIZE]; /* Which upgrade, and which node leads. The others compare it. */
-    const char *keeper;   /* The replica whose old data are the way back; "" if there is none. */
-    bool is_again;        /* The node has gone back already, when the command was interrupted. */
+    char command[COMMAND_SIZE]; /* For the other nodes. */
+    char what[WHAT_SIZE];       /* Which upgrade, and which node leads. The others compare it. */
+    const char *keeper; /* The replica whose old data are the way back; "" if there is none. */
+    bool is_again;      /* The node has gone back already, when the command was interrupted. */
 };
 
 /* Followed by the name of the node that leads. */
 static const char *direction(const struct request *request)
 {
     return request->back ? "back" : "on";
+}
+
+/* As a shell reads it. */
+static void add_option(struct text *text, const char *option, const char *value)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-";
+
+    if (value == NULL) {
+        return;
+    }
+    if (value[0] != '\0' && value[strspn(value, plain)] == '\0') {
+        text_addf(text, "%s %s ", option, value);
+        return;
+    }
+    text_addf(text, "%s '", option);
+    for (; *value != '\0'; value++) {
+        text_addf(text, *value == '\'' ? "%c\\''" : "%c", *value);
+    }
+    text_add(text, "' ");
+}
+
+/* What follows the name of the program, with `last` at its end. Each step needs the same places. */
+static const char *command_with(const struct request *request, const char *last)
+{
+    static char command[COMMAND_SIZE];
+    struct text text;
+
+    text_init(&text, command, sizeof command);
+    add_option(&text, "-c", request->settings);
+    add_option(&text, "upgrade --to", request->to);
+    if (!text_equal(last, "--done")) { /* By then the settings name them. */
+        add_option(&text, "--bin-dir", request->bin_dir);
+        add_option(&text, "--data-dir", request->data_dir);
+    }
+    text_add(&text, last);
+    return command;
 }
 
 /* --- The node that leads: it has the data that all others follow --- */
@@ -200,31 +239,39 @@ static int are_all_present(struct job *job)
     return meet_lead(&job->meet, false);
 }
 
-static const char *find_missing(const struct node *cluster)
+static int check_members(const struct job *job)
 {
-    const struct node *members = tree_child(cluster, "members");
+    const struct node *members = tree_child(job->cluster, "members");
+    bool has_replica = false;
+    bool has_keeper = job->request->all_reuse || job->request->back;
 
     for (const struct node *member = members == NULL ? NULL : members->first; member != NULL;
          member = member->next) {
+        const char *name = member_field(member, "name");
+
         if (text_equal(member_field(member, "state"), "unknown")) {
-            return member_field(member, "name");
+            return ctl_error(
+                "%s does not answer. Start it, or remove it: member remove %s", name, name);
+        }
+        if (!text_equal(name, job->node.file.conf.name) && !member_is_witness(member)) {
+            has_replica = true;
+            has_keeper |= !member_flag(tree_child(member, "tags"), "nofailover");
         }
     }
-    return NULL;
+    return has_keeper || !has_replica
+               ? CTL_OK
+               : ctl_error("each replica has the tag nofailover, so there would be no way back. "
+                           "Take it from one of them, or add --no-way-back");
 }
 
 static int gather(struct job *job)
 {
-    const char *missing = find_missing(job->cluster);
     struct err err;
 
-    if (missing != NULL) {
-        return ctl_error(
-            "%s does not answer. Start it, or remove it: member remove %s", missing, missing);
-    }
     (void)snprintf(
-        job->command, sizeof job->command, "upgrade --to %s%s --from", job->request->to,
-        job->request->back ? " --back" : "");
+        job->command, sizeof job->command, "%s%s%s%s--from", command_with(job->request, ""),
+        job->request->back ? "--back " : "", job->request->all_reuse ? "--no-way-back " : "",
+        job->request->force ? "--force " : "");
     (void)snprintf(
         job->what, sizeof job->what, "%s %s", direction(job->request), job->node.file.conf.name);
     job->meet = (struct meet){.command = job->command, .patience_ms = INVITE_MS};
@@ -257,29 +304,12 @@ static int leave(struct job *job, bool is_first, bool reuses)
                               : upgrade_node_leave(&job->node, config, reuses);
 }
 
-/* The way back needs the same places. */
-static const char *options_of(const struct request *request)
-{
-    static char options[1024];
-    struct text text;
-
-    text_init(&text, options, sizeof options);
-    text_addf(&text, "--to %s --back", request->to);
-    if (request->bin_dir != NULL) {
-        text_addf(&text, " --bin-dir %s", request->bin_dir);
-    }
-    if (request->data_dir != NULL) {
-        text_addf(&text, " --data-dir %s", request->data_dir);
-    }
-    return options;
-}
-
 /* Ctrl-C, a lost connection or a power cut ends this process, so it says it before. */
 static void say_what_helps(const struct request *request)
 {
     (void)printf(
-        "If this breaks off, run on every node: sudo " CTL_NAME " upgrade %s\n",
-        options_of(request));
+        "If this breaks off, run on every node: sudo " CTL_NAME " %s\n",
+        command_with(request, "--back"));
     (void)fflush(stdout);
 }
 
@@ -295,8 +325,8 @@ static int change_over(struct job *job, bool can_reuse)
         meet_lead(&job->meet, false) != CTL_OK) {
         return ctl_error(
             "this has stopped half way, and no row is lost. Run on every node: sudo " CTL_NAME
-            " upgrade %s",
-            options_of(request));
+            " %s",
+            command_with(request, "--back"));
     }
     if (upgrade_node_start(&job->node) != CTL_OK) {
         return CTL_FAILED;
@@ -333,7 +363,8 @@ static int upgrade(struct job *job)
     bool can_reuse = false;
     uint64_t since_ms;
 
-    if (upgrade_node_check(&job->node) != CTL_OK) {
+    if (check_members(job) != CTL_OK || upgrade_node_check(&job->node, true) != CTL_OK ||
+        upgrade_node_prepare(&job->node) != CTL_OK) {
         return CTL_FAILED;
     }
     if (request->only_check) {
@@ -369,11 +400,14 @@ static int upgrade(struct job *job)
         return CTL_FAILED;
     }
     (void)printf(
-        "PostgreSQL %s serves. Nobody could write for %.0f s\n"
+        "PostgreSQL %s serves. Nobody could write for %.0f s\n", request->to,
+        (double)(clock_boot_ms() - since_ms) / 1000);
+    (void)upgrade_node_compare(&job->node); /* It says what fails, and the upgrade is done. */
+    (void)printf(
         "Now run on this node: vacuumdb --all --analyze-in-stages\n"
         "When you are sure that you stay with the new version, run on every node:\n"
-        "sudo " CTL_NAME " upgrade --to %s --done\n",
-        request->to, (double)(clock_boot_ms() - since_ms) / 1000, request->to);
+        "sudo " CTL_NAME " %s\n",
+        command_with(request, "--done"));
     return CTL_OK;
 }
 
@@ -482,9 +516,11 @@ static int begin(struct job *job, const char *name)
     if (upgrade_node_has_left(job->ctl->settings.path)) {
         return ctl_error("this node has left its old version already: use --back or --done");
     }
-    if (find_cluster(job, name) != CTL_OK || upgrade_node_find(
-                                                 job->ctl, job->request->to, job->request->bin_dir,
-                                                 job->request->data_dir, &job->node) != CTL_OK) {
+    if (find_cluster(job, name) != CTL_OK || upgrade_node_read(job->ctl, &job->node) != CTL_OK ||
+        upgrade_node_ask(&job->node) != CTL_OK ||
+        upgrade_node_find(
+            job->request->to, job->request->bin_dir, job->request->data_dir, &job->node) !=
+            CTL_OK) {
         return CTL_FAILED;
     }
     if (upgrade_node_has_run(&job->node)) {
@@ -493,10 +529,19 @@ static int begin(struct job *job, const char *name)
             " upgrade --to %s --back",
             job->request->to);
     }
-    if (job->request->from != NULL) {
-        return upgrade_node_is_free(&job->node) == CTL_OK ? follow(job) : CTL_FAILED;
-    }
     leader = member_find_leader(job->cluster);
+    if (job->request->only_check &&
+        !text_equal(job->node.file.conf.name, member_field(leader, "name"))) {
+        if (upgrade_node_check(&job->node, false) != CTL_OK) {
+            return CTL_FAILED;
+        }
+        (void)printf(
+            "This node can follow. Only the node of the primary can check the databases\n");
+        return CTL_OK;
+    }
+    if (job->request->from != NULL) {
+        return upgrade_node_check(&job->node, false) == CTL_OK ? follow(job) : CTL_FAILED;
+    }
     if (leader == NULL) {
         return ctl_no_leader(job->cluster, "whose data could be upgraded");
     }
@@ -587,8 +632,7 @@ static int go_back(struct job *job)
     }
     job->is_again = !has_left && (request->from != NULL || !upgrade_node_has_run(&job->node));
     if (!job->is_again &&
-        upgrade_node_find(job->ctl, request->to, request->bin_dir, request->data_dir, &job->node) !=
-            CTL_OK) {
+        upgrade_node_find(request->to, request->bin_dir, request->data_dir, &job->node) != CTL_OK) {
         return CTL_FAILED;
     }
     if (request->from == NULL && (!has_left || !upgrade_node_is_in_use(&job->node))) {
@@ -603,6 +647,9 @@ static int go_back(struct job *job)
             "this node has changed to the new version already. Let it start, and then the others "
             "that have: sudo systemctl enable --now " PRODUCT_NAME);
     }
+    if (upgrade_node_ask(&job->node) != CTL_OK) {
+        return CTL_FAILED;
+    }
     if (request->from != NULL) {
         return follow(job);
     }
@@ -612,7 +659,7 @@ static int go_back(struct job *job)
             "copied everything. If it has gone back already, it first has to serve: see `" CTL_NAME
             " list` there");
     }
-    if (gather(job) != CTL_OK) {
+    if (check_members(job) != CTL_OK || gather(job) != CTL_OK) {
         return ctl_error("nothing was changed");
     }
     if ((!job->request->force &&
@@ -632,7 +679,8 @@ static int stay(struct job *job)
     if (!upgrade_node_has_left(job->ctl->settings.path)) {
         return ctl_error("there is nothing left of an old version");
     }
-    return upgrade_node_find(job->ctl, job->request->to, NULL, NULL, &job->node) == CTL_OK
+    return upgrade_node_read(job->ctl, &job->node) == CTL_OK &&
+                   upgrade_node_find(job->request->to, NULL, NULL, &job->node) == CTL_OK
                ? upgrade_node_forget(&job->node, job->request->force)
                : CTL_FAILED;
 }
@@ -686,6 +734,10 @@ int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
     }
     if (result != OPTIONS_OK || request.to == NULL || argc - first > 1) {
         return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    }
+    if (ctl->settings.path != NULL &&
+        !text_equal(ctl->settings.path, "/etc/pgbaton/pgbaton.yaml")) {
+        request.settings = ctl->settings.path;
     }
     if (request.back) {
         return go_back(&job);

@@ -18,8 +18,8 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "cli/run_sys.h"
+#include "cli/upgrade/dirs_sys.h"
 #include "pgctl/format/controldata.h"
-#include "pgctl/os/programs_sys.h"
 
 #define OLD_CONTROL "old"
 #define NEW_CONTROL "new"
@@ -161,7 +161,7 @@ static enum status open_tree(const char *data, FTS **tree, struct err *err)
     char *const paths[] = {path, NULL};
 
     ASSERT(path != NULL);
-    *tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    *tree = fts_open(paths, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     free(path);
     return *tree != NULL ? STATUS_OK : ERR(err, IO, "could not read \"%s\"", data);
 }
@@ -205,6 +205,10 @@ static enum status part_new(
         }
         if (text_equal(at->fts_name, "pg_upgrade_output.d")) { /* Logs. */
             (void)fts_set(tree, at, FTS_SKIP);
+            continue;
+        }
+        if (at->fts_info == FTS_SL && at->fts_level == 1 && text_equal(at->fts_name, "pg_wal")) {
+            (void)fts_set(tree, at, FTS_FOLLOW); /* Each replica has its own place for it. */
             continue;
         }
         if (at->fts_info == FTS_SL) { /* What it leads to has files of both versions. */
@@ -274,7 +278,7 @@ enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
         run_program(
             (const char *const[]){
                 "tar", "--create", "--file", archive, "--directory", upgrade->new_data,
-                "--no-recursion", "--null", "--files-from", names, NULL},
+                "--no-recursion", "--dereference", "--null", "--files-from", names, NULL},
             output, sizeof output) != 0) {
         status = ERR(err, IO, "tar failed: %.200s", output);
     }
@@ -356,40 +360,30 @@ static enum status fetch_controldata(
 }
 
 static enum status read_own_controldata(
-    const char *data, struct controldata *control, struct err *err)
+    const struct upgrade *upgrade, struct controldata *control, struct err *err)
 {
-    char programs[UPGRADE_PATH_SIZE];
-    char path[PATH_SIZE];
     char text[CONTROL_BYTES];
-    enum status status;
+    const enum status status =
+        upgrade->old_programs[0] == '\0'
+            ? ERR(err, NOT_FOUND, "the programs of the old version are missing")
+            : run_controldata(upgrade->old_programs, upgrade->old_data, text, err);
 
-    (void)snprintf(path, sizeof path, "%s/PG_VERSION", data);
-    status = file_read(path, text, sizeof text, NULL, err);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    if (!programs_find(
-            "pg_controldata", "", "", (uint32_t)strtoul(text, NULL, 10), programs,
-            sizeof programs)) {
-        return ERR(err, NOT_FOUND, "the programs of the old version are missing");
-    }
-    status = run_controldata(programs, data, text, err);
     return status == STATUS_OK ? controldata_parse(text, control, err) : status;
 }
 
 /* Whether the files of the tables are the same, and the rest belongs to this cluster. */
-static enum status compare(
-    struct query *query, const char *old_data, const char *new_data, struct err *err)
+static enum status compare(struct query *query, const struct upgrade *upgrade, struct err *err)
 {
+    const char *old_data = upgrade->old_data;
+    const char *new_data = upgrade->new_data;
     struct controldata primary;
     struct controldata own;
     struct controldata upgraded;
-    char identifier[24];
     enum status status = fetch_controldata(query, OLD_CONTROL, new_data, &primary, err);
 
     status = status != STATUS_OK ? status
                                  : fetch_controldata(query, NEW_CONTROL, new_data, &upgraded, err);
-    status = status != STATUS_OK ? status : read_own_controldata(old_data, &own, err);
+    status = status != STATUS_OK ? status : read_own_controldata(upgrade, &own, err);
     if (status != STATUS_OK) {
         return status;
     }
@@ -400,8 +394,8 @@ static enum status compare(
             old_data);
     }
     status = query_run(query, "SELECT system_identifier FROM pg_catalog.pg_control_system()", err);
-    (void)snprintf(identifier, sizeof identifier, "%" PRIu64, upgraded.system_identifier);
-    return status != STATUS_OK || text_equal(query_value(query, 0, 0), identifier)
+    return status != STATUS_OK ||
+                   controldata_is_identifier(query_value(query, 0, 0), upgraded.system_identifier)
                ? status
                : ERR(err, REFUSED, "the primary has another database than that of the upgrade");
 }
@@ -477,9 +471,23 @@ static enum status bring_control_back(const char *data, struct err *err)
                : ERR(err, IO, "could not rename \"%s\": %s", away, strerror(errno));
 }
 
-static enum status fill(
-    struct query *query, const char *old_data, const char *new_data, struct err *err)
+static enum status make_dirs(const struct upgrade *upgrade, struct err *err)
 {
+    char link[PATH_SIZE];
+    enum status status = dirs_make(upgrade->new_data, upgrade->old_data, err);
+
+    if (status != STATUS_OK || upgrade->new_wal[0] == '\0') {
+        return status;
+    }
+    (void)snprintf(link, sizeof link, "%s/pg_wal", upgrade->new_data);
+    status = dirs_make(upgrade->new_wal, upgrade->old_data, err);
+    return status != STATUS_OK ? status : file_replace_by_link(link, upgrade->new_wal, err);
+}
+
+static enum status fill(struct query *query, const struct upgrade *upgrade, struct err *err)
+{
+    const char *old_data = upgrade->old_data;
+    const char *new_data = upgrade->new_data;
     char archive[PATH_SIZE];
     char links[PATH_SIZE];
     char output[1024];
@@ -487,11 +495,12 @@ static enum status fill(
     enum status status = fetch(query, ARCHIVE, new_data, archive, err);
 
     status = status != STATUS_OK ? status : fetch(query, LINKS, new_data, links, err);
-    if (status == STATUS_OK &&
-        run_program(
-            (const char *const[]){
-                "tar", "--extract", "--file", archive, "--directory", new_data, NULL},
-            output, sizeof output) != 0) {
+    status = status != STATUS_OK ? status : make_dirs(upgrade, err);
+    if (status == STATUS_OK && run_program(
+                                   (const char *const[]){
+                                       "tar", "--extract", "--keep-directory-symlink", "--file",
+                                       archive, "--directory", new_data, NULL},
+                                   output, sizeof output) != 0) {
         status = ERR(err, IO, "tar failed: %.200s", output);
     }
     if (status != STATUS_OK) {
@@ -508,18 +517,18 @@ static enum status fill(
 }
 
 enum status reuse_take(
-    const struct query_target *primary, const char *old_data, const char *new_data, struct err *err)
+    const struct query_target *primary, const struct upgrade *upgrade, struct err *err)
 {
     char dir[PATH_SIZE];
     struct query *query = NULL;
     struct err ignored;
     enum status status;
 
-    rest_path(new_data, "", dir);
+    rest_path(upgrade->new_data, "", dir);
     status = file_make_dirs(dir, 0700, err);
     status = status != STATUS_OK ? status : query_open(primary, &query, err);
-    status = status != STATUS_OK ? status : compare(query, old_data, new_data, err);
-    status = status != STATUS_OK ? status : fill(query, old_data, new_data, err);
+    status = status != STATUS_OK ? status : compare(query, upgrade, err);
+    status = status != STATUS_OK ? status : fill(query, upgrade, err);
     query_close(query);
     if (file_remove_tree(dir, &ignored) != STATUS_OK && status == STATUS_OK) {
         (void)fprintf(stderr, "%s\n", ignored.text); /* It takes only room. */

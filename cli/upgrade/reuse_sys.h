@@ -48,7 +48,6 @@ void reuse_command(const char *settings, const char *old_data, char *command, si
  * the status is another one than OK, `old_data` is as it was, and the tables have to be copied.
  */
 MUST_CHECK enum status reuse_take(
-    const struct query_target *primary, const char *old_data, const char *new_data,
-    struct err *err);
+    const struct query_target *primary, const struct upgrade *upgrade, struct err *err);
 
 #endif

@@ -9,6 +9,7 @@
 #define PGBATON_CLI_SWAP_SYS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "base/status.h"
 
@@ -30,5 +31,16 @@ MUST_CHECK enum status swap_forget(
 
 /* Removes the store of a node that leaves its cluster for good. */
 MUST_CHECK enum status swap_empty(const char *store_dir, struct err *err);
+
+/* The next two run as the owner of the store, because the daemon reads what they write. */
+
+/* The entries of GET /history that the daemon shows before its own. NULL: those that it has. Call
+ * it so before swap(), which then has something to put back. */
+MUST_CHECK enum status swap_put_history(const char *store_dir, const char *json, struct err *err);
+
+/* The daemon forgets the directories that it would empty before a clone, because they are those of
+ * another version. A clone puts its WAL into `wal`; "": into the data directory. */
+MUST_CHECK enum status swap_put_wal(const char *store_dir, const char *wal, struct err *err);
+void swap_read_wal(const char *store_dir, char *wal, size_t size);
 
 #endif

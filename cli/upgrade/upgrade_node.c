@@ -1,5 +1,6 @@
 #include "cli/upgrade/upgrade_node.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,18 +8,23 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/check/here_sys.h"
-#include "cli/edit.h"
 #include "cli/member.h"
 #include "cli/place_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/run_sys.h"
+#include "cli/upgrade/carry_sys.h"
+#include "cli/upgrade/compare_sys.h"
+#include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/reuse_sys.h"
+#include "cli/upgrade/server_sys.h"
+#include "cli/upgrade/settings.h"
 #include "cli/upgrade/swap_sys.h"
+#include "conf/history_file.h"
 #include "conf/method.h"
+#include "conf/tree_json.h"
 #include "conf/tree_yaml.h"
 #include "pgctl/sql/session.h"
 
-#define METHOD       "reuse" /* Our method among create_replica_methods. */
 #define HEAD         "# Changed by `" CTL_NAME " upgrade`.\n"
 #define POLL_SECONDS 0.2
 
@@ -59,18 +65,41 @@ int upgrade_node_read(struct ctl *ctl, struct upgrade_node *node)
     return CTL_OK;
 }
 
+int upgrade_node_ask(struct upgrade_node *node)
+{
+    static char json[HISTORY_FILE_BYTES];
+    struct node *config = NULL;
+    struct node *history = NULL;
+    struct text text;
+    struct err err;
+
+    text_init(&text, json, sizeof json);
+    if (ctl_get(node->ctl, "/config", &config, NULL, &err) != STATUS_OK ||
+        ctl_get(node->ctl, "/history", &history, NULL, &err) != STATUS_OK ||
+        tree_json_print(history, 0, &text, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    node->config = config;
+    node->history = json;
+    return CTL_OK;
+}
+
+/* That of the node, or else that of the cluster. */
+static const struct node *find_setting(const struct upgrade_node *node, const char *path)
+{
+    const struct node *own = tree_get(node->file.root, path);
+
+    return own != NULL || node->config == NULL ? own : tree_get(node->config, path);
+}
+
 int upgrade_node_find(
-    struct ctl *ctl, const char *to, const char *bin_dir, const char *data_dir,
-    struct upgrade_node *node)
+    const char *to, const char *bin_dir, const char *data_dir, struct upgrade_node *node)
 {
     const uint32_t version = (uint32_t)strtoul(to, NULL, 10);
     struct conf_file now;
     struct err err;
     bool is_named;
 
-    if (upgrade_node_read(ctl, node) != CTL_OK) {
-        return CTL_FAILED;
-    }
     if (node->witness) {
         return CTL_OK;
     }
@@ -87,6 +116,9 @@ int upgrade_node_find(
                    &err)) != STATUS_OK) {
         return ctl_fail(&err);
     }
+    node->upgrade.store = node->file.conf.raft.data_dir;
+    dirs_find(
+        &node->file.conf.postgresql, find_setting(node, "postgresql.basebackup"), &node->upgrade);
     node->upgrade.is_ours = is_named || reuse_has_begun(&node->upgrade);
     return CTL_OK;
 }
@@ -105,128 +137,72 @@ static int parse(const struct upgrade_node *node, const char *path, struct node 
     return status == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
-static int print(struct upgrade_node *node, const struct node *root)
+/* The settings in `path`, to be changed. */
+static int begin_settings(
+    const struct upgrade_node *node, const char *path, bool is_back,
+    struct upgrade_settings *settings)
 {
+    *settings = (struct upgrade_settings){.tree = &node->ctl->tree};
+    if (!node->witness) {
+        settings->upgrade = &node->upgrade;
+        dirs_moves(&node->upgrade, is_back, &settings->moves);
+    }
+    return parse(node, path, &settings->root);
+}
+
+static int print(struct upgrade_node *node, const struct node *root, bool fits)
+{
+    static char settings[CONF_FILE_BYTES];
     struct text text;
     struct err err;
 
-    node->text = malloc(CONF_FILE_BYTES);
-    if (node->text == NULL || tree_full(&node->ctl->tree)) {
-        return ctl_error("out of memory");
+    if (!fits) {
+        return ctl_error("the new settings are too large");
     }
-    text_init(&text, node->text, CONF_FILE_BYTES);
+    node->text = settings;
+    text_init(&text, settings, sizeof settings);
     text_add(&text, HEAD);
     return tree_yaml_print(root, &text, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
-/* The replica first tries to keep its tables, and else is made as before. */
-static void put_method(const struct upgrade_node *node, struct node *root)
-{
-    struct tree *tree = &node->ctl->tree;
-    const struct node *before = method_list(&node->file.conf.postgresql);
-    struct node *methods = tree_list(tree);
-    char command[3 * UPGRADE_PATH_SIZE];
-
-    if (methods == NULL) {
-        return; /* print() says it. */
-    }
-    reuse_command(node->settings, node->upgrade.old_data, command, sizeof command);
-    tree_append(methods, tree_string(tree, METHOD));
-    if (before == NULL) {
-        tree_append(methods, tree_string(tree, "basebackup"));
-    }
-    for (const struct node *at = before == NULL ? NULL : before->first; at != NULL; at = at->next) {
-        tree_append(methods, tree_copy(tree, at));
-    }
-    tree_put_path(tree, root, "postgresql.create_replica_methods", methods);
-    tree_put_path(tree, root, "postgresql." METHOD ".command", tree_string(tree, command));
-    tree_put_path(
-        tree, root, "postgresql." METHOD ".no_params", tree_scalar(tree, NODE_BOOL, "true"));
-}
-
-/* A new cluster begins, with the configuration of the old one. Only one node has it, so that no
- * other one begins an empty cluster. */
-static void put_bootstrap(
-    const struct upgrade_node *node, struct node *root, const struct node *config)
-{
-    struct tree *tree = &node->ctl->tree;
-    struct node *copy = config == NULL ? NULL : tree_copy(tree, config);
-
-    if (copy == NULL) {
-        (void)tree_remove(root, "bootstrap");
-        return;
-    }
-    (void)tree_remove(copy, "pause");
-    edit_sort(copy);
-    tree_put_path(tree, root, "bootstrap.dcs", copy);
-}
-
 static int make_settings(struct upgrade_node *node, const struct node *config, bool reuses)
 {
-    struct tree *tree = &node->ctl->tree;
-    struct node *root = NULL;
+    char command[3 * UPGRADE_PATH_SIZE];
+    struct upgrade_settings settings;
 
-    if (parse(node, node->settings, &root) != CTL_OK) {
+    if (begin_settings(node, node->settings, false, &settings) != CTL_OK) {
         return CTL_FAILED;
     }
-    put_bootstrap(node, root, config);
-    if (!node->witness) {
-        tree_put_path(tree, root, "postgresql.data_dir", tree_string(tree, node->upgrade.new_data));
-        tree_put_path(
-            tree, root, "postgresql.bin_dir", tree_string(tree, node->upgrade.new_programs));
-    }
-    if (reuses) {
-        put_method(node, root);
-    }
-    return print(node, root);
+    reuse_command(node->settings, node->upgrade.old_data, command, sizeof command);
+    return print(
+        node, settings.root, upgrade_settings_leave(&settings, config, reuses ? command : NULL));
 }
 
-int upgrade_node_is_free(const struct upgrade_node *node)
-{
-    return node->witness || !file_exists(node->upgrade.new_data)
-               ? CTL_OK
-               : ctl_error(
-                     "\"%s\" exists already; remove it, or name another directory: --data-dir",
-                     node->upgrade.new_data);
-}
+/* --- Before anything stops --- */
 
-/* --- On the node of the primary --- */
+struct work {
+    const struct upgrade_node *node;
+    int (*run)(void *argument);
+};
 
-static int work_check(void *argument)
+static int work_with_variables(void *argument)
 {
-    const struct upgrade *upgrade = argument;
+    const struct work *work = argument;
+    struct upgrade upgrade = work->node->upgrade;
     struct err err;
 
-    if (upgrade_prepare(upgrade, &err) == STATUS_OK) {
-        return CTL_OK;
-    }
-    (void)ctl_fail(&err);
-    if (err.status == STATUS_REFUSED) {
-        (void)fprintf(
-            stderr, "What pg_upgrade has written is in \"%s\". Remove it before you try again.\n",
-            upgrade->new_data);
-    }
-    return CTL_FAILED;
+    return upgrade_set_environment(
+               tree_get(work->node->file.root, "postgresql.environment"), &err) == STATUS_OK
+               ? work->run(&upgrade)
+               : ctl_fail(&err);
 }
 
-/* None of these functions changes what it is given. */
-static int as_owner(const struct upgrade_node *node, int (*work)(void *argument))
+/* `run` gets the `struct upgrade`. */
+static int as_owner(const struct upgrade_node *node, int (*run)(void *argument))
 {
-    struct upgrade upgrade = node->upgrade;
+    struct work work = {.node = node, .run = run};
 
-    return run_as_owner(upgrade.old_data, work, &upgrade);
-}
-
-int upgrade_node_check(const struct upgrade_node *node)
-{
-    (void)printf(
-        "Asking pg_upgrade whether PostgreSQL %u can take over \"%s\"\n", node->upgrade.to,
-        node->upgrade.old_data);
-    if (as_owner(node, work_check) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    (void)printf("It can\n");
-    return CTL_OK;
+    return run_as_owner(node->upgrade.old_data, work_with_variables, &work);
 }
 
 static int work_remove(void *argument)
@@ -234,7 +210,7 @@ static int work_remove(void *argument)
     const struct upgrade *upgrade = argument;
     struct err err;
 
-    return upgrade_remove(upgrade, &err) == STATUS_OK && reuse_remove(upgrade, &err) == STATUS_OK
+    return dirs_remove_new(upgrade, &err) == STATUS_OK && reuse_remove(upgrade, &err) == STATUS_OK
                ? CTL_OK
                : ctl_fail(&err);
 }
@@ -242,6 +218,126 @@ static int work_remove(void *argument)
 int upgrade_node_remove(const struct upgrade_node *node)
 {
     return as_owner(node, work_remove);
+}
+
+/* It makes the copies, as it will do later. */
+static int try_copies(struct upgrade *upgrade, bool is_replica)
+{
+    struct err err;
+    int status = CTL_OK;
+
+    if (dirs_check(upgrade, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (carry_files(upgrade, true, &err) != STATUS_OK ||
+        (is_replica && server_check_replica(upgrade, &err) != STATUS_OK)) {
+        status = ctl_fail(&err);
+    }
+    return work_remove(upgrade) == CTL_OK ? status : CTL_FAILED;
+}
+
+static int work_check_primary(void *argument)
+{
+    return try_copies(argument, false);
+}
+
+static int work_check_replica(void *argument)
+{
+    return try_copies(argument, true);
+}
+
+/* A variable would win over the new settings, and lead the new cluster to the old directories. */
+static int check_variables(void)
+{
+    static const char *const names[] = {
+        "PGBATON_POSTGRESQL_DATA_DIR",   "PGBATON_POSTGRESQL_BIN_DIR",
+        "PGBATON_POSTGRESQL_CONFIG_DIR", "PATRONI_POSTGRESQL_DATA_DIR",
+        "PATRONI_POSTGRESQL_BIN_DIR",    "PATRONI_POSTGRESQL_CONFIG_DIR",
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (getenv(names[i]) != NULL) {
+            return ctl_error(
+                "an upgrade cannot change the variable %s: put its value into the settings file, "
+                "and unset it",
+                names[i]);
+        }
+    }
+    return CTL_OK;
+}
+
+static void tell_methods(const struct upgrade_node *node)
+{
+    const struct node *methods = method_list(&node->file.conf.postgresql);
+
+    methods = methods != NULL ? methods : find_setting(node, "postgresql.create_replica_methods");
+    for (const struct node *at = methods == NULL ? NULL : methods->first; at != NULL;
+         at = at->next) {
+        if (node_text(at) != NULL && !text_equal(node_text(at), "basebackup")) {
+            (void)printf(
+                "The replica method %s could write into the old directories, so pg_basebackup "
+                "takes its place%s\n",
+                node_text(at),
+                upgrade_settings_clone_by_name(node->file.root) ? "" : " until --done");
+        }
+    }
+}
+
+int upgrade_node_check(struct upgrade_node *node, bool is_primary)
+{
+    if (make_settings(node, node->config, false) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (node->witness) {
+        return CTL_OK;
+    }
+    if (dirs_lies_in(node->settings, node->upgrade.old_data)) {
+        return ctl_error(
+            "\"%s\" lies in the old data directory, and would be removed with it: move it out "
+            "first",
+            node->settings);
+    }
+    tell_methods(node);
+    return check_variables() == CTL_OK
+               ? as_owner(node, is_primary ? work_check_primary : work_check_replica)
+               : CTL_FAILED;
+}
+
+/* --- On the node of the primary --- */
+
+static void say_what_is_left(const struct upgrade *upgrade)
+{
+    (void)fputs("What pg_upgrade has written is in ", stderr);
+    dirs_print_new(upgrade, stderr);
+    (void)fputs(". Remove it before you try again.\n", stderr);
+}
+
+static int work_prepare(void *argument)
+{
+    struct err err;
+
+    if (upgrade_prepare(argument, &err) == STATUS_OK) {
+        return CTL_OK;
+    }
+    (void)ctl_fail(&err);
+    if (err.status == STATUS_REFUSED) {
+        say_what_is_left(argument);
+    } else {
+        (void)work_remove(argument); /* It says whether it could. */
+    }
+    return CTL_FAILED;
+}
+
+int upgrade_node_prepare(const struct upgrade_node *node)
+{
+    (void)printf(
+        "Asking pg_upgrade whether PostgreSQL %u can take over \"%s\"\n", node->upgrade.to,
+        node->upgrade.old_data);
+    if (as_owner(node, work_prepare) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf("It can\n");
+    return CTL_OK;
 }
 
 static int work_end_servers(void *argument)
@@ -297,26 +393,38 @@ int upgrade_node_undo(const struct upgrade_node *node)
 static int work_run(void *argument)
 {
     const struct upgrade *upgrade = argument;
+    struct upgrade_facts facts;
     enum status reuse;
     struct err err;
     struct err why;
 
-    if (upgrade_smooth(upgrade, &err) != STATUS_OK || upgrade_stop(upgrade, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    if (upgrade_begin(upgrade, &facts, &err) != STATUS_OK ||
+        upgrade_stop(upgrade, &err) != STATUS_OK) {
+        (void)ctl_fail(&err);
+        (void)work_remove(argument); /* It says whether it could. */
+        return CTL_FAILED;
     }
     reuse = reuse_begin(upgrade, &why);
-    if (upgrade_run(upgrade, &err) != STATUS_OK) {
+    if (upgrade_run(upgrade, &facts, &err) != STATUS_OK) {
         (void)ctl_fail(&err);
+        say_what_is_left(upgrade);
         (void)fprintf(
             stderr,
-            "What pg_upgrade has written is in \"%s\". Remove it before you try again. If its logs "
-            "name an unrecognized parameter, the PostgreSQL %u here is older than the last update "
-            "of %u: install its newest minor version.\n",
-            upgrade->new_data, upgrade->to, upgrade->from);
+            "If its logs name an unrecognized parameter, the PostgreSQL %u here is older than the "
+            "last update of %u: install its newest minor version.\n",
+            upgrade->to, upgrade->from);
         (void)work_undo(argument); /* It says whether it could. */
         return CTL_FAILED;
     }
     reuse = reuse == STATUS_OK ? reuse_keep(upgrade, &why) : reuse;
+    /* Only now, because the replicas must not get the keys of this node. */
+    if (carry_files(upgrade, false, &err) != STATUS_OK) {
+        (void)ctl_fail(&err);
+        if (work_undo(argument) == CTL_OK) {
+            (void)work_remove(argument);
+        }
+        return CTL_FAILED;
+    }
     if (reuse != STATUS_OK) {
         (void)printf("The replicas have to copy everything: %s\n", why.text);
         return DONE_WITH_LESS;
@@ -324,12 +432,53 @@ static int work_run(void *argument)
     return CTL_OK;
 }
 
-int upgrade_node_run(const struct upgrade_node *node, bool *can_reuse)
+static int work_note(void *argument)
 {
-    const int status = as_owner(node, work_run);
+    const struct upgrade_node *node = argument;
+    struct err err;
 
+    return compare_note(&node->upgrade, node->notes, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+}
+
+int upgrade_node_run(struct upgrade_node *node, bool *can_reuse)
+{
+    int status;
+
+    node->notes = tmpfile();
+    status = node->notes == NULL ? ctl_error("could not make a temporary file: %s", strerror(errno))
+                                 : run_as_owner(node->upgrade.old_data, work_note, node);
+    if (status != CTL_OK) {
+        (void)upgrade_node_remove(node); /* It says whether it could. */
+        return CTL_FAILED;
+    }
+    status = as_owner(node, work_run);
     *can_reuse = status == CTL_OK;
     return status == DONE_WITH_LESS ? CTL_OK : status;
+}
+
+static int work_compare(void *argument)
+{
+    const struct upgrade_node *node = argument;
+    char script[UPGRADE_FILE_SIZE];
+    struct err err;
+
+    (void)printf("It has its files in ");
+    dirs_print_new(&node->upgrade, stdout);
+    (void)printf("\n");
+    (void)snprintf(script, sizeof script, "%s/../update_extensions.sql", node->upgrade.new_data);
+    if (file_exists(script)) {
+        (void)printf("Extensions keep their versions. This script updates them: %s\n", script);
+    }
+    if (compare_tell(&node->upgrade, node->notes, &err) != STATUS_OK) {
+        err_add_context(&err, "the upgrade is done, but its result cannot be compared");
+        return ctl_fail(&err);
+    }
+    return CTL_OK;
+}
+
+int upgrade_node_compare(struct upgrade_node *node)
+{
+    return run_as_owner(node->upgrade.new_data, work_compare, node);
 }
 
 /* --- On each node --- */
@@ -408,13 +557,67 @@ static int work_swap(void *argument)
                : ctl_fail(&err);
 }
 
+/* A clone is going to fill the new data directory of a replica. */
+static int work_stash(void *argument)
+{
+    const struct upgrade *upgrade = argument;
+    struct err err;
+
+    if (carry_files(upgrade, false, &err) == STATUS_OK &&
+        carry_to_stash(upgrade->new_data, upgrade->new_config, &err) == STATUS_OK &&
+        (upgrade->new_wal[0] == '\0' ||
+         dirs_make(upgrade->new_wal, upgrade->old_wal, &err) == STATUS_OK)) {
+        return CTL_OK;
+    }
+    (void)ctl_fail(&err);
+    (void)work_remove(argument); /* It says whether it could. */
+    return CTL_FAILED;
+}
+
+static int work_note_new(void *argument)
+{
+    const struct upgrade_node *node = argument;
+    const char *store = node->file.conf.raft.data_dir;
+    struct err err;
+
+    return swap_put_wal(store, node->upgrade.new_wal, &err) == STATUS_OK &&
+                   swap_put_history(store, NULL, &err) == STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+static int work_history(void *argument)
+{
+    const struct upgrade_node *node = argument;
+    struct err err;
+
+    return swap_put_history(node->file.conf.raft.data_dir, node->history, &err) == STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+static int as_owner_of_store(struct upgrade_node *node, int (*work)(void *argument))
+{
+    return run_as_owner(node->file.conf.raft.data_dir, work, node);
+}
+
+static int keep_history(struct upgrade_node *node)
+{
+    return node->history == NULL ? CTL_OK : as_owner_of_store(node, work_history);
+}
+
 int upgrade_node_leave(struct upgrade_node *node, const struct node *config, bool reuses)
 {
+    const bool is_replica = !node->witness && config == NULL;
+
     if (make_settings(node, config, reuses) != CTL_OK ||
-        (!node->witness && as_owner(node, work_stop) != CTL_OK) || stop_daemon(node) != CTL_OK) {
+        (!node->witness && as_owner(node, work_stop) != CTL_OK) || stop_daemon(node) != CTL_OK ||
+        (is_replica && as_owner(node, work_stash) != CTL_OK) ||
+        as_owner_of_store(node, work_note_new) != CTL_OK ||
+        as_owner_of_settings(node, work_swap) != CTL_OK) {
         return CTL_FAILED;
     }
-    return as_owner_of_settings(node, work_swap);
+    return keep_history(node);
 }
 
 bool upgrade_node_has_left(const char *settings)
@@ -427,6 +630,8 @@ int upgrade_node_reuse(struct ctl *ctl, const struct node *leader, const char *o
     /* Without a version it sets what all versions have: nobody else's code runs. */
     const struct session session = {.is_superuser = true};
     char options[SESSION_OPTIONS_SIZE];
+    struct upgrade_node before;
+    struct upgrade *upgrade = &before.upgrade;
     struct conf_file file;
     struct text text;
     struct err err;
@@ -436,6 +641,13 @@ int upgrade_node_reuse(struct ctl *ctl, const struct node *leader, const char *o
     if (ctl->settings.path == NULL || load(ctl->settings.path, &file) != CTL_OK) {
         return ctl_error("this needs the settings of the node");
     }
+    if (upgrade_node_read(ctl, &before) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    upgrade_find_old(&before.file.conf.postgresql, upgrade);
+    text_copy_cut(upgrade->old_data, sizeof upgrade->old_data, old_data);
+    text_copy_cut(upgrade->new_data, sizeof upgrade->new_data, file.conf.postgresql.data_dir);
+    swap_read_wal(file.conf.raft.data_dir, upgrade->new_wal, sizeof upgrade->new_wal);
     {
         const struct conf_postgresql *postgresql = &file.conf.postgresql;
         const struct query_target target = {
@@ -448,9 +660,7 @@ int upgrade_node_reuse(struct ctl *ctl, const struct node *leader, const char *o
             .options = options,
         };
 
-        return reuse_take(&target, old_data, postgresql->data_dir, &err) == STATUS_OK
-                   ? CTL_OK
-                   : ctl_fail(&err);
+        return reuse_take(&target, upgrade, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
     }
 }
 
@@ -481,19 +691,44 @@ static int work_old_data(void *argument)
     if (!is_in_use(upgrade)) {
         return work_undo_all(argument);
     }
-    (void)printf("The data of the new version stay in \"%s\"\n", upgrade->new_data);
-    return !is_spoilt(upgrade) || file_remove_tree(upgrade->old_data, &err) == STATUS_OK
+    (void)printf("The data of the new version stay in ");
+    dirs_print_new(upgrade, stdout);
+    (void)printf("\n");
+    return !is_spoilt(upgrade) ||
+                   (carry_to_stash(upgrade->old_data, upgrade->old_config, &err) == STATUS_OK &&
+                    dirs_empty_old(upgrade, &err) == STATUS_OK)
                ? CTL_OK
                : ctl_fail(&err);
 }
 
+/* If the old data are gone, an earlier try has done it. */
+static int work_note_old(void *argument)
+{
+    const struct upgrade_node *node = argument;
+    struct err err;
+
+    return node->upgrade.from == 0 ||
+                   swap_put_wal(node->file.conf.raft.data_dir, node->upgrade.old_wal, &err) ==
+                       STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+static int leave_new_version(struct upgrade_node *node)
+{
+    if (node->witness) {
+        return stop_daemon(node);
+    }
+    return as_owner(node, work_stop) == CTL_OK && stop_daemon(node) == CTL_OK &&
+                   as_owner_of_store(node, work_note_old) == CTL_OK
+               ? as_owner(node, work_old_data)
+               : CTL_FAILED;
+}
+
 int upgrade_node_back(struct upgrade_node *node)
 {
-    if ((!node->witness && as_owner(node, work_stop) != CTL_OK) || stop_daemon(node) != CTL_OK ||
-        (!node->witness && as_owner(node, work_old_data) != CTL_OK)) {
-        return CTL_FAILED;
-    }
-    return as_owner_of_settings(node, work_swap_back);
+    return leave_new_version(node) == CTL_OK ? as_owner_of_settings(node, work_swap_back)
+                                             : CTL_FAILED;
 }
 
 bool upgrade_node_is_in_use(const struct upgrade_node *node)
@@ -520,17 +755,13 @@ static int work_return(void *argument)
 
 int upgrade_node_return(struct upgrade_node *node, const struct node *config)
 {
-    struct node *root = NULL;
+    struct upgrade_settings settings;
     char old[UPGRADE_PATH_SIZE];
 
     (void)snprintf(old, sizeof old, "%s" SWAP_END, node->settings);
-    if (parse(node, old, &root) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    put_bootstrap(node, root, config);
-    if (print(node, root) != CTL_OK || (!node->witness && as_owner(node, work_stop) != CTL_OK) ||
-        stop_daemon(node) != CTL_OK ||
-        (!node->witness && as_owner(node, work_old_data) != CTL_OK)) {
+    if (begin_settings(node, old, true, &settings) != CTL_OK ||
+        print(node, settings.root, upgrade_settings_return(&settings, config)) != CTL_OK ||
+        leave_new_version(node) != CTL_OK || keep_history(node) != CTL_OK) {
         return CTL_FAILED;
     }
     return as_owner_of_settings(node, work_return);
@@ -546,7 +777,9 @@ static int work_empty(void *argument)
 
 int upgrade_node_return_again(struct upgrade_node *node)
 {
-    return stop_daemon(node) == CTL_OK ? as_owner_of_settings(node, work_empty) : CTL_FAILED;
+    return stop_daemon(node) == CTL_OK && keep_history(node) == CTL_OK
+               ? as_owner_of_settings(node, work_empty)
+               : CTL_FAILED;
 }
 
 static int work_forget_data(void *argument)
@@ -554,8 +787,7 @@ static int work_forget_data(void *argument)
     const struct upgrade *upgrade = argument;
     struct err err;
 
-    return file_remove_tree(upgrade->old_data, &err) == STATUS_OK &&
-                   reuse_remove(upgrade, &err) == STATUS_OK
+    return dirs_remove_old(upgrade, &err) == STATUS_OK && reuse_remove(upgrade, &err) == STATUS_OK
                ? CTL_OK
                : ctl_fail(&err);
 }
@@ -570,33 +802,30 @@ static int work_forget_settings(void *argument)
                : ctl_fail(&err);
 }
 
-/* Without our method, which has nothing to reuse any more. */
 static int clean_settings(struct upgrade_node *node)
 {
-    const struct node *before = method_list(&node->file.conf.postgresql);
-    struct tree *tree = &node->ctl->tree;
-    struct node *root = NULL;
-    struct node *postgresql;
+    struct upgrade_settings settings;
 
-    if (parse(node, node->settings, &root) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    postgresql = tree_child_mutable(root, "postgresql");
-    if (postgresql != NULL && tree_remove(postgresql, METHOD)) {
-        tree_put(
-            tree, postgresql, "create_replica_methods",
-            before == NULL ? NULL : tree_copy(tree, before));
-    }
-    return print(node, root);
+    return begin_settings(node, node->settings, false, &settings) == CTL_OK
+               ? print(node, settings.root, upgrade_settings_stay(&settings, node->file.root))
+               : CTL_FAILED;
 }
 
 int upgrade_node_forget(struct upgrade_node *node, bool force)
 {
+    if (dirs_lies_in(node->settings, node->upgrade.old_config)) {
+        node->upgrade.old_config[0] = '\0'; /* It stays, and so do the paths that lead there. */
+    }
     if (!node->witness) {
         if (!is_in_use(&node->upgrade)) {
             return ctl_error("the new version does not run on this node yet");
         }
-        (void)printf("This removes \"%s\". Then there is no way back\n", node->upgrade.old_data);
+        (void)printf("This removes \"%s\"", node->upgrade.old_data);
+        if (node->upgrade.old_config[0] != '\0' && !dirs_config_is_shared(&node->upgrade)) {
+            (void)printf(" and \"%s\"", node->upgrade.old_config);
+        }
+        (void)printf(
+            ", with the old WAL and the old files of tablespaces. Then there is no way back\n");
         if (!force && !prompt_confirm("Stay with the new version?")) {
             return CTL_FAILED;
         }
@@ -606,5 +835,11 @@ int upgrade_node_forget(struct upgrade_node *node, bool force)
          run_as_owner(node->upgrade.new_data, work_forget_data, &node->upgrade) != CTL_OK)) {
         return CTL_FAILED;
     }
-    return as_owner_of_settings(node, work_forget_settings);
+    if (as_owner_of_settings(node, work_forget_settings) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf(
+        "The settings of this node have changed. Now run: sudo systemctl reload " PRODUCT_NAME
+        "\n");
+    return CTL_OK;
 }

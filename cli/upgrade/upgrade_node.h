@@ -5,6 +5,8 @@
 #ifndef PGBATON_CLI_UPGRADE_NODE_H
 #define PGBATON_CLI_UPGRADE_NODE_H
 
+#include <stdio.h>
+
 #include "cli/ctl.h"
 #include "cli/upgrade/upgrade_sys.h"
 #include "conf/load_sys.h"
@@ -15,28 +17,38 @@ struct upgrade_node {
     struct conf_file file; /* Those before the upgrade. */
     bool witness;          /* It has no data, so `upgrade` is not set. */
     struct upgrade upgrade;
-    char *text; /* The new settings. */
+    char *text;                /* The new settings. */
+    const struct node *config; /* Of the cluster, when the command began; NULL: it is not known. */
+    const char *history;       /* Its answer to GET /history, or NULL. */
+    FILE *notes;               /* The facts of the old primary; see compare_sys.h. */
 };
 
-/* Reads the settings, which is enough for upgrade_node_has_run(). The second function also finds
+/* Reads the settings, which is enough for upgrade_node_has_run(). The second function then finds
  * the programs and directories of both versions. `bin_dir` and `data_dir` are NULL or an option of
  * the user. */
 int upgrade_node_read(struct ctl *ctl, struct upgrade_node *node);
 int upgrade_node_find(
-    struct ctl *ctl, const char *to, const char *bin_dir, const char *data_dir,
-    struct upgrade_node *node);
+    const char *to, const char *bin_dir, const char *data_dir, struct upgrade_node *node);
 
-/* On the other nodes: whether there is a place for the new data. */
-int upgrade_node_is_free(const struct upgrade_node *node);
+/* Asks the cluster for what the next one takes over. Before an upgrade, call it between the two
+ * functions above. */
+int upgrade_node_ask(struct upgrade_node *node);
 
-/* On the node of the primary: whether pg_upgrade can take over the data. Makes the new directory,
+/* On each node: whether its settings and files can come along, and whether there is a place for the
+ * new version. It leaves nothing behind. */
+int upgrade_node_check(struct upgrade_node *node, bool is_primary);
+
+/* On the node of the primary: whether pg_upgrade can take over the data. Makes the new directories,
  * which the second function removes. */
-int upgrade_node_check(const struct upgrade_node *node);
+int upgrade_node_prepare(const struct upgrade_node *node);
 int upgrade_node_remove(const struct upgrade_node *node);
 
 /* On the node of the primary: PostgreSQL stops, and the new directory gets its data. If this fails,
  * the old one is as it was. `can_reuse`: the replicas can keep their tables. */
-int upgrade_node_run(const struct upgrade_node *node, bool *can_reuse);
+int upgrade_node_run(struct upgrade_node *node, bool *can_reuse);
+
+/* On that node, when the new version serves: prints how it differs from the old one. */
+int upgrade_node_compare(struct upgrade_node *node);
 
 /* True if pg_upgrade has taken over the data, or has stopped in the middle. The second function
  * makes the old directory what it was. */

@@ -12,21 +12,24 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "cli/run_sys.h"
+#include "cli/upgrade/dirs_sys.h"
+#include "cli/upgrade/server_sys.h"
+#include "pgctl/format/settings.h"
 #include "pgctl/os/programs_sys.h"
-#include "pgctl/sql/session.h"
 #include "pgctl/version.h"
 
-#define OUTPUT_SIZE    65536
-#define OPTION_SIZE    (UPGRADE_PATH_SIZE + 32)
-#define HBA_FILE_BYTES ((size_t)1 << 24)
-#define STOP_TRIES     600 /* A minute. */
+#define OUTPUT_SIZE   65536
+#define OPTION_SIZE   (UPGRADE_PATH_SIZE + 32)
+#define TIMELINE_STEP 1000
+#define RUN_WORDS_MAX 15  /* As many as run_program() takes. */
+#define STOP_TRIES    600 /* A minute. */
 
 /* --- Programs --- */
 
 static enum status run(
     const char *dir, const char *const arguments[], char output[OUTPUT_SIZE], struct err *err)
 {
-    const char *words[16] = {NULL};
+    const char *words[RUN_WORDS_MAX + 1] = {NULL};
     char program[OPTION_SIZE];
 
     (void)snprintf(program, sizeof program, "%s/%s", dir, arguments[0]);
@@ -41,85 +44,16 @@ static enum status run(
     return STATUS_OK;
 }
 
-/* Line 4 of the file has the port, and line 5 the directory of the socket. */
-static enum status find_server(const struct upgrade *upgrade, struct err *err)
+enum status upgrade_set_environment(const struct node *variables, struct err *err)
 {
-    char path[OPTION_SIZE];
-    char text[4096];
-    char *lines[5];
-    char *at = text;
-    enum status status;
-
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", upgrade->old_data);
-    status = file_read(path, text, sizeof text, NULL, err);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
-        lines[i] = strsep(&at, "\n");
-        if (lines[i] == NULL) {
-            return ERR(err, INVALID, "\"%s\" does not say where PostgreSQL listens", path);
+    for (const struct node *at = variables == NULL ? NULL : variables->first; at != NULL;
+         at = at->next) {
+        if (at->key != NULL && node_text(at) != NULL && setenv(at->key, node_text(at), 1) != 0) {
+            return ERR(err, INVALID, "the variable \"%s\" cannot be set", at->key);
         }
     }
-    if (setenv("PGPORT", lines[3], 1) != 0 || setenv("PGHOST", lines[4], 1) != 0 ||
-        setenv("PGUSER", upgrade->user, 1) != 0 ||
-        (upgrade->password != NULL && setenv("PGPASSWORD", upgrade->password, 1) != 0)) {
-        return ERR(err, IO, "out of memory");
-    }
-    return STATUS_OK;
-}
-
-/* The fields of the rows are lines. What the owner of the database has set there has no effect. */
-static enum status ask(
-    const struct upgrade *upgrade, const char *database, const char *sql, char output[OUTPUT_SIZE],
-    struct err *err)
-{
-    const struct session session = {.server_major = upgrade->from, .is_superuser = true};
-    char options[SESSION_OPTIONS_SIZE];
-    enum status status;
-    struct text text;
-
-    text_init(&text, options, sizeof options);
-    session_add_options(&session, &text);
-    /* In an option, a name with "=" would be taken for a whole connection string. */
-    if (setenv("PGDATABASE", database, 1) != 0 || setenv("PGOPTIONS", options, 1) != 0) {
-        return ERR(err, IO, "out of memory");
-    }
-    status =
-        run(upgrade->old_programs,
-            (const char *const[]){
-                "psql", "-XAtqw", "-F", "\n", "-v", "ON_ERROR_STOP=1", "-c", sql, NULL},
-            output, err);
-    (void)setenv("PGOPTIONS", "-c role=none", 1); /* pg_upgrade sets what else it needs. */
-    if (status != STATUS_OK && strstr(output, "no pg_hba.conf entry") != NULL) {
-        return ERR(
-            err, REFUSED,
-            "pg_upgrade connects through the Unix socket, and pg_hba.conf does not allow it; add "
-            "\"local all %s %s\" to postgresql.pg_hba with `pgbatonctl edit-config`",
-            upgrade->user, upgrade->password == NULL ? "peer" : "scram-sha-256");
-    }
-    return status;
-}
-
-/* --- The new directory --- */
-
-/* Without a directory of that version in the path, the version is added to its end. */
-static void name_new_data(struct upgrade *upgrade)
-{
-    char version[16];
-    const char *at;
-
-    (void)snprintf(version, sizeof version, "/%u/", upgrade->from);
-    at = strstr(upgrade->old_data, version);
-    if (at == NULL) {
-        (void)snprintf(
-            upgrade->new_data, sizeof upgrade->new_data, "%.1000s-%u", upgrade->old_data,
-            upgrade->to);
-        return;
-    }
-    (void)snprintf(
-        upgrade->new_data, sizeof upgrade->new_data, "%.*s/%u/%s", (int)(at - upgrade->old_data),
-        upgrade->old_data, upgrade->to, at + strlen(version));
+    /* The programs complain of a directory that they may not read, such as that of root. */
+    return chdir("/") == 0 ? STATUS_OK : ERR(err, IO, "could not enter \"/\": %s", strerror(errno));
 }
 
 static enum status check_programs(const struct upgrade *upgrade, struct err *err)
@@ -158,24 +92,32 @@ uint32_t upgrade_read_version(const char *data)
                : 0;
 }
 
-enum status upgrade_find_again(
-    const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
-    struct upgrade *upgrade, struct err *err)
+void upgrade_find_old(const struct conf_postgresql *conf, struct upgrade *upgrade)
 {
     *upgrade = (struct upgrade){
         .from = upgrade_read_version(conf->data_dir),
-        .to = to,
         .user = conf->superuser.username,
         .password = conf->superuser.password};
     text_copy_cut(upgrade->old_data, sizeof upgrade->old_data, conf->data_dir);
-    text_copy_cut(upgrade->new_data, sizeof upgrade->new_data, now->data_dir);
-    text_copy_cut(upgrade->new_programs, sizeof upgrade->new_programs, now->bin_dir);
     if (conf->bin_dir != NULL) {
         text_copy_cut(upgrade->old_programs, sizeof upgrade->old_programs, conf->bin_dir);
     } else if (!programs_find(
                    "postgres", "", "", upgrade->from, upgrade->old_programs,
                    sizeof upgrade->old_programs)) {
-        upgrade->old_programs[0] = '\0'; /* Then no server runs that has to be stopped. */
+        upgrade->old_programs[0] = '\0';
+    }
+}
+
+enum status upgrade_find_again(
+    const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
+    struct upgrade *upgrade, struct err *err)
+{
+    upgrade_find_old(conf, upgrade);
+    upgrade->to = to;
+    text_copy_cut(upgrade->new_data, sizeof upgrade->new_data, now->data_dir);
+    text_copy_cut(upgrade->new_programs, sizeof upgrade->new_programs, now->bin_dir);
+    if (!text_equal(now->config_dir, now->data_dir)) {
+        text_copy_cut(upgrade->new_config, sizeof upgrade->new_config, now->config_dir);
     }
     return check_programs(upgrade, err);
 }
@@ -184,36 +126,23 @@ enum status upgrade_find(
     const struct conf_postgresql *conf, uint32_t to, const char *new_programs, const char *new_data,
     struct upgrade *upgrade, struct err *err)
 {
-    char path[OPTION_SIZE];
-    char version[32];
-    enum status status;
-
-    *upgrade = (struct upgrade){
-        .to = to, .user = conf->superuser.username, .password = conf->superuser.password};
-    text_copy_cut(upgrade->old_data, sizeof upgrade->old_data, conf->data_dir);
-    (void)snprintf(path, sizeof path, "%s/PG_VERSION", conf->data_dir);
-    status = file_read(path, version, sizeof version, NULL, err);
-    if (status != STATUS_OK) {
-        return status;
+    upgrade_find_old(conf, upgrade);
+    upgrade->to = to;
+    if (upgrade->from == 0) {
+        return ERR(
+            err, NOT_FOUND,
+            "\"%s/PG_VERSION\" cannot be read: run this as root, on a node that has data",
+            conf->data_dir);
     }
-    upgrade->from = (uint32_t)strtoul(version, NULL, 10);
     if (to <= upgrade->from) {
         return ERR(
             err, INVALID, "the data are of version %u; --to names a newer one", upgrade->from);
     }
-    (void)snprintf(path, sizeof path, "%s/postgresql.conf", conf->data_dir);
-    if (!file_exists(path)) {
-        return ERR(
-            err, INVALID,
-            "the configuration of PostgreSQL is not in \"%s\"; run pg_upgrade by hand",
-            conf->data_dir);
-    }
-    if (conf->bin_dir != NULL) {
-        text_copy_cut(upgrade->old_programs, sizeof upgrade->old_programs, conf->bin_dir);
-    } else if (!programs_find(
-                   "postgres", "", "", upgrade->from, upgrade->old_programs,
-                   sizeof upgrade->old_programs)) {
+    if (upgrade->old_programs[0] == '\0') {
         return ERR(err, NOT_FOUND, "the programs of PostgreSQL %u are missing", upgrade->from);
+    }
+    if (new_programs != NULL && new_programs[0] != '/') {
+        return ERR(err, INVALID, "--bin-dir \"%s\": give a whole path", new_programs);
     }
     if (new_programs != NULL) {
         text_copy_cut(upgrade->new_programs, sizeof upgrade->new_programs, new_programs);
@@ -223,215 +152,247 @@ enum status upgrade_find(
     }
     if (new_data != NULL) {
         text_copy_cut(upgrade->new_data, sizeof upgrade->new_data, new_data);
-    } else {
-        name_new_data(upgrade);
+    }
+    while (text_ends_with(upgrade->new_data, "/")) {
+        upgrade->new_data[strlen(upgrade->new_data) - 1] = '\0';
     }
     return check_programs(upgrade, err);
 }
 
 /* --- pg_upgrade --- */
 
+static enum status ask_facts(
+    const struct server *server, struct upgrade_facts *facts, struct err *err)
+{
+    static const char sql[] =
+        "SELECT rolname, current_setting('archive_mode') <> 'off' OR "
+        "current_setting('restore_command') <> '',"
+        " left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_authid WHERE oid = 10";
+    struct query *query = NULL;
+    const enum status status = server_ask(server, "template1", sql, &query, err);
+
+    if (status == STATUS_OK) {
+        const uint32_t timeline = (uint32_t)strtoul(query_value(query, 0, 2), NULL, 16);
+
+        text_copy_cut(facts->first_user, sizeof facts->first_user, query_value(query, 0, 0));
+        facts->timeline =
+            text_equal(query_value(query, 0, 1), "t")
+                ? ((timeline + TIMELINE_STEP / 2) / TIMELINE_STEP + 1) * TIMELINE_STEP + 1
+                : 0;
+    }
+    query_close(query);
+    return status;
+}
+
+/*
+ * `old_data` is the directory, or its shadow. When pg_upgrade starts the old server, only our user
+ * can open its socket. So that server trusts everybody, by the file that initdb has written.
+ */
 static enum status run_pg_upgrade(
-    const struct upgrade *upgrade, const char *last_option, struct err *err)
+    const struct upgrade *upgrade, const struct upgrade_facts *facts, const char *old_data,
+    const char *last_option, struct err *err)
 {
     char output[OUTPUT_SIZE];
-    char options[4][OPTION_SIZE];
+    char options[5][OPTION_SIZE];
+    char config[UPGRADE_FILE_SIZE];
+    char server[4 * UPGRADE_FILE_SIZE];
+    const bool has_password =
+        upgrade->password != NULL && text_equal(facts->first_user, upgrade->user);
+    enum status status;
 
+    /* pg_upgrade sets what else it needs. */
+    if (setenv("PGOPTIONS", "-c role=none", 1) != 0 || unsetenv("PGHOST") != 0 ||
+        (has_password && setenv("PGPASSWORD", upgrade->password, 1) != 0)) {
+        return ERR(err, IO, "out of memory");
+    }
+    dirs_config_file(upgrade, false, config);
     (void)snprintf(options[0], OPTION_SIZE, "--old-bindir=%s", upgrade->old_programs);
     (void)snprintf(options[1], OPTION_SIZE, "--new-bindir=%s", upgrade->new_programs);
-    (void)snprintf(options[2], OPTION_SIZE, "--old-datadir=%s", upgrade->old_data);
+    (void)snprintf(options[2], OPTION_SIZE, "--old-datadir=%s", old_data);
     (void)snprintf(options[3], OPTION_SIZE, "--new-datadir=%s", upgrade->new_data);
-    return run(
-        upgrade->new_programs,
-        (const char *const[]){
-            "pg_upgrade", options[0], options[1], options[2], options[3], "--link", last_option,
-            NULL},
-        output, err);
+    (void)snprintf(options[4], OPTION_SIZE, "--username=%s", facts->first_user);
+    (void)snprintf(
+        server, sizeof server,
+        "--old-options=-c config_file='%s' -c data_directory='%s' -c hba_file='%s/pg_hba.conf'",
+        config, upgrade->old_data, upgrade->new_data);
+    status =
+        run(upgrade->new_programs,
+            (const char *const[]){
+                "pg_upgrade", options[0], options[1], options[2], options[3], options[4], server,
+                "--link", last_option, NULL},
+            output, err);
+    if (status != STATUS_OK && !text_equal(facts->first_user, upgrade->user)) {
+        err_add_context(
+            err,
+            "the role \"%s\", which initdb has made, must be able to log in through the Unix "
+            "socket without a password",
+            facts->first_user);
+    }
+    return status;
 }
 
 /* What pg_upgrade does not take over, and what it wants to be the same. */
-static enum status run_initdb(const struct upgrade *upgrade, struct err *err)
+static enum status run_initdb(
+    const struct server *server, const struct upgrade_facts *facts, struct err *err)
 {
     static const char sql[] =
         "SELECT pg_encoding_to_char(encoding), datcollate, datctype,"
-        " current_setting('lc_messages'), current_setting('lc_monetary'),"
-        " current_setting('lc_numeric'), current_setting('lc_time'),"
         " (SELECT setting::bigint / 1048576 FROM pg_settings WHERE name = 'wal_segment_size'),"
         " current_setting('data_checksums'), current_setting('data_directory_mode')"
         " FROM pg_database WHERE datname = 'template0'";
     static const char *const names[] = {
-        "--encoding",    "--lc-collate", "--lc-ctype", "--lc-messages",
-        "--lc-monetary", "--lc-numeric", "--lc-time",  "--wal-segsize",
-    };
+        "--encoding", "--lc-collate", "--lc-ctype", "--wal-segsize"};
+    const struct upgrade *upgrade = server->upgrade;
     char output[OUTPUT_SIZE];
-    char options[ARRAY_SIZE(names) + 1][OPTION_SIZE];
-    const char *words[ARRAY_SIZE(names) + 6] = {"initdb", "--no-sync"};
-    size_t count = 2;
-    char *at = output;
-    enum status status = ask(upgrade, "template1", sql, output, err);
+    char options[ARRAY_SIZE(names) + 3][OPTION_SIZE];
+    const char *words[RUN_WORDS_MAX + 1] = {"initdb", "--no-sync", "--auth=trust"};
+    size_t count = 3;
+    uint32_t at = 0;
+    struct query *query = NULL;
+    enum status status = server_ask(server, "template1", sql, &query, err);
 
-    if (status != STATUS_OK) {
-        return status;
+    for (; status == STATUS_OK && at < ARRAY_SIZE(names); at++) {
+        (void)snprintf(options[at], OPTION_SIZE, "%s=%s", names[at], query_value(query, 0, at));
     }
-    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        (void)snprintf(options[i], OPTION_SIZE, "%s=%s", names[i], strsep(&at, "\n"));
-        words[count++] = options[i];
-    }
-    if (text_equal(strsep(&at, "\n"), "on")) {
+    if (status == STATUS_OK && text_equal(query_value(query, 0, at), "on")) {
         words[count++] = "--data-checksums";
     } else if (pg_has_checksums_by_default(upgrade->to)) {
         words[count++] = "--no-data-checksums";
     }
-    if (text_equal(strsep(&at, "\n"), "0750")) {
+    if (status == STATUS_OK && text_equal(query_value(query, 0, at + 1), "0750")) {
         words[count++] = "--allow-group-access";
     }
-    (void)snprintf(options[ARRAY_SIZE(names)], OPTION_SIZE, "--pgdata=%s", upgrade->new_data);
-    words[count] = options[ARRAY_SIZE(names)];
-    return run(upgrade->new_programs, words, output, err);
+    query_close(query);
+    (void)snprintf(options[at++], OPTION_SIZE, "--pgdata=%s", upgrade->new_data);
+    (void)snprintf(options[at++], OPTION_SIZE, "--username=%s", facts->first_user);
+    if (status == STATUS_OK && upgrade->new_wal[0] != '\0') {
+        (void)snprintf(options[at++], OPTION_SIZE, "--waldir=%s", upgrade->new_wal);
+        status = dirs_make(upgrade->new_wal, upgrade->old_wal, err);
+    }
+    for (uint32_t i = 0; i < at; i++) {
+        words[count++] = options[i];
+    }
+    return status != STATUS_OK ? status : run(upgrade->new_programs, words, output, err);
 }
 
-/*
- * The daemon has taken a right from everybody in the databases of older versions. Since 17 the
- * function has other parameters, and pg_upgrade would fail half way because it does not find the
- * old one.
- */
-enum status upgrade_smooth(const struct upgrade *upgrade, struct err *err)
+/* The servers that pg_upgrade starts need these to make the schema. The others could only do harm
+ * there, such as an archive_command. */
+static enum status put_parameters(const struct server *server, struct err *err)
 {
-    static const char grant[] =
-        "GRANT EXECUTE ON FUNCTION pg_catalog.pg_logical_emit_message(boolean, text, text),"
-        " pg_catalog.pg_logical_emit_message(boolean, text, bytea) TO PUBLIC";
-    char databases[OUTPUT_SIZE];
-    char output[OUTPUT_SIZE];
-    char *at = databases;
-    const char *name;
-    enum status status = find_server(upgrade, err);
+    static const char sql[] =
+        "SELECT name, setting FROM pg_settings WHERE source <> 'default' AND name IN"
+        " ('shared_preload_libraries', 'dynamic_library_path', 'max_locks_per_transaction',"
+        " 'max_connections', 'max_prepared_transactions', 'max_worker_processes',"
+        " 'track_commit_timestamp', 'dynamic_shared_memory_type')";
+    char path[UPGRADE_FILE_SIZE];
+    char lines[OUTPUT_SIZE];
+    char moved[OUTPUT_SIZE];
+    struct query *query = NULL;
+    struct moves moves;
+    struct text text;
+    const enum status status = server_ask(server, "template1", sql, &query, err);
 
-    if (pg_flushes_messages(upgrade->from) || !pg_flushes_messages(upgrade->to)) {
-        return status;
+    text_init(&text, lines, sizeof lines);
+    for (uint32_t i = 0; status == STATUS_OK && i < query_row_count(query); i++) {
+        settings_add(&text, query_value(query, i, 0), query_value(query, i, 1));
     }
-    if (status == STATUS_OK) {
-        status =
-            ask(upgrade, "template1", "SELECT datname FROM pg_database WHERE datallowconn",
-                databases, err);
-    }
-    while (status == STATUS_OK && (name = strsep(&at, "\n")) != NULL && name[0] != '\0') {
-        status = ask(upgrade, name, grant, output, err);
-    }
-    return status;
+    query_close(query);
+    dirs_moves(server->upgrade, false, &moves);
+    text_init(&text, moved, sizeof moved);
+    moves_apply(&moves, lines, &text);
+    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", server->upgrade->new_data);
+    return status != STATUS_OK ? status : file_replace(path, moved, text.length, 0600, err);
 }
 
 /* It writes files into the directory in which it runs, and has its sockets there. */
 static enum status enter_parent(const struct upgrade *upgrade, struct err *err)
 {
-    char parent[UPGRADE_PATH_SIZE];
-    char *end;
+    char parent[UPGRADE_FILE_SIZE];
+
+    (void)snprintf(parent, sizeof parent, "%s/..", upgrade->new_data);
+    return chdir(parent) == 0 ? STATUS_OK
+                              : ERR(err, IO, "could not enter \"%s\": %s", parent, strerror(errno));
+}
+
+static enum status link_entry(const char *path, const char *name, void *context, struct err *err)
+{
+    char link[2 * UPGRADE_FILE_SIZE];
+
+    (void)snprintf(link, sizeof link, "%s/%s", (const char *)context, name);
+    return file_replace_by_link(link, path, err);
+}
+
+/* Line 5 of postmaster.pid gets the whole path of the socket. */
+static enum status write_pid_file(const struct server *server, const char *shadow, struct err *err)
+{
+    char path[2 * UPGRADE_FILE_SIZE];
+    char lines[4096];
+    char changed[sizeof lines + UPGRADE_FILE_SIZE];
+    const char *line;
+    char *at = lines;
+    struct text text;
+
+    (void)snprintf(path, sizeof path, "%s/postmaster.pid", shadow);
+    if (file_read(path, lines, sizeof lines, NULL, err) != STATUS_OK) {
+        return err->status;
+    }
+    text_init(&text, changed, sizeof changed);
+    for (int number = 1; (line = strsep(&at, "\n")) != NULL; number++) {
+        text_addf(&text, "%s\n", number == 5 ? server->socket_dir : line);
+    }
+    return file_replace(path, changed, text.length, 0600, err);
+}
+
+/* pg_upgrade takes a socket directory such as "." for the name of a host. So it gets a shadow of
+ * the data directory, which consists of links and says it better. */
+static enum status run_check(
+    const struct server *server, const struct upgrade_facts *facts, struct err *err)
+{
+    const struct upgrade *upgrade = server->upgrade;
+    char shadow[UPGRADE_PATH_SIZE + 8];
+    struct err why;
     enum status status;
 
-    text_copy_cut(parent, sizeof parent, upgrade->new_data);
-    end = strrchr(parent, '/');
-    if (upgrade->new_data[0] != '/' || end == parent) {
-        return ERR(err, INVALID, "--data-dir \"%s\": give a whole path", upgrade->new_data);
+    if (!server->has_relative_socket) {
+        return run_pg_upgrade(upgrade, facts, upgrade->old_data, "--check", err);
     }
-    *end = '\0';
-    status = file_make_dirs(parent, 0700, err);
-    if (status == STATUS_OK && chdir(parent) != 0) {
-        return ERR(err, IO, "could not enter \"%s\": %s", parent, strerror(errno));
-    }
-    return status;
-}
-
-/* pg_upgrade finds such a name only when the cluster has stopped, and does not say which it is. Who
- * may create databases may choose it. */
-static enum status check_names(const struct upgrade *upgrade, struct err *err)
-{
-    static const char sql[] =
-        "SELECT pg_catalog.translate(datname, E'\\n\\r', '**') FROM pg_catalog.pg_database"
-        " WHERE datname OPERATOR(pg_catalog.~) E'[\\n\\r]' LIMIT 1";
-    char output[OUTPUT_SIZE] = "";
-    const enum status status = ask(upgrade, "template1", sql, output, err);
-
-    if (status != STATUS_OK || output[0] == '\0') {
-        return status;
-    }
-    output[strcspn(output, "\n")] = '\0';
-    text_flatten(output);
-    return ERR(
-        err, INVALID,
-        "pg_upgrade cannot take over a database with a line feed in its name: rename or drop "
-        "\"%.80s\", where each * may be one",
-        output);
-}
-
-/* The daemon would make a new slot of that name, and the subscriber would not notice the gap. */
-static enum status check_slots(const struct upgrade *upgrade, struct err *err)
-{
-    static const char sql[] = "SELECT slot_name FROM pg_catalog.pg_replication_slots"
-                              " WHERE plugin IS NOT NULL AND NOT temporary LIMIT 1";
-    char output[OUTPUT_SIZE] = "";
-    const enum status status = ask(upgrade, "template1", sql, output, err);
-
-    if (status != STATUS_OK || output[0] == '\0') {
-        return status;
-    }
-    return ERR(
-        err, INVALID,
-        "an upgrade loses the logical slot \"%.*s\", and its subscriber would miss changes: stop "
-        "the writers, let it catch up, take it out of `slots` and drop it; make it again "
-        "afterwards",
-        (int)strcspn(output, "\n"), output);
-}
-
-/* They are not copied, because a parameter that the new version lacks would keep it down. */
-static enum status tell_altered(const struct upgrade *upgrade, struct err *err)
-{
-    static const char sql[] =
-        "SELECT pg_catalog.string_agg(name, ', ') FROM pg_catalog.pg_file_settings"
-        " WHERE sourcefile OPERATOR(pg_catalog.~) 'postgresql[.]auto[.]conf$'";
-    char output[OUTPUT_SIZE] = "";
-    const enum status status = ask(upgrade, "template1", sql, output, err);
-
-    if (status == STATUS_OK && strcspn(output, "\n") > 0) {
-        (void)printf(
-            "What ALTER SYSTEM has set is left behind. Put it into postgresql.parameters first: %s",
-            output);
-    }
-    return status;
+    (void)snprintf(shadow, sizeof shadow, "%s/shadow", upgrade->new_data);
+    status = file_make_dirs(shadow, 0700, err);
+    status = status != STATUS_OK ? status : dirs_each(upgrade->old_data, link_entry, shadow, err);
+    status = status != STATUS_OK ? status : write_pid_file(server, shadow, err);
+    status = status != STATUS_OK ? status : run_pg_upgrade(upgrade, facts, shadow, "--check", err);
+    return file_remove_tree(shadow, status == STATUS_OK ? err : &why) == STATUS_OK ||
+                   status != STATUS_OK
+               ? status
+               : err->status;
 }
 
 enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
 {
-    enum status status;
+    struct upgrade_facts facts;
+    struct server server;
+    enum status status = server_find(upgrade, false, &server, err);
 
-    if (file_exists(upgrade->new_data)) {
-        return ERR(
-            err, INVALID, "\"%s\" exists already; remove it, or name another directory: --data-dir",
-            upgrade->new_data);
+    status = status != STATUS_OK ? status : server_check(&server, err);
+    status = status != STATUS_OK ? status : ask_facts(&server, &facts, err);
+    status = status != STATUS_OK ? status : dirs_make(upgrade->new_data, upgrade->old_data, err);
+    status = status != STATUS_OK ? status : enter_parent(upgrade, err);
+    status = status != STATUS_OK ? status : run_initdb(&server, &facts, err);
+    status = status != STATUS_OK ? status : put_parameters(&server, err);
+    if (status != STATUS_OK) {
+        return err->status = STATUS_INVALID; /* There are no logs to keep. */
     }
-    status = enter_parent(upgrade, err);
-    status = status != STATUS_OK ? status : find_server(upgrade, err);
-    status = status != STATUS_OK ? status : check_names(upgrade, err);
-    status = status != STATUS_OK ? status : check_slots(upgrade, err);
-    status = status != STATUS_OK ? status : tell_altered(upgrade, err);
-    status = status != STATUS_OK ? status : run_initdb(upgrade, err);
-    return status != STATUS_OK ? status : run_pg_upgrade(upgrade, "--check", err);
+    return run_check(&server, &facts, err);
 }
 
-/* Who may log in stays as it was. */
-static enum status copy_file(const struct upgrade *upgrade, const char *name, struct err *err)
+enum status upgrade_begin(
+    const struct upgrade *upgrade, struct upgrade_facts *facts, struct err *err)
 {
-    char path[OPTION_SIZE];
-    char *text = NULL;
-    size_t length = 0;
-    enum status status;
+    struct server server;
+    enum status status = server_find(upgrade, false, &server, err);
 
-    (void)snprintf(path, sizeof path, "%s/%s", upgrade->old_data, name);
-    status = file_read_alloc(path, HBA_FILE_BYTES, &text, &length, err);
-    if (status == STATUS_OK) {
-        (void)snprintf(path, sizeof path, "%s/%s", upgrade->new_data, name);
-        status = file_replace(path, text, length, 0600, err);
-        free(text);
-    }
-    return status;
+    status = status != STATUS_OK ? status : ask_facts(&server, facts, err);
+    return status != STATUS_OK ? status : server_smooth(&server, err);
 }
 
 static enum status stop(const char *programs, const char *dir, struct err *err)
@@ -504,14 +465,65 @@ enum status upgrade_end_servers(const struct upgrade *upgrade, struct err *err)
     return STATUS_OK;
 }
 
-enum status upgrade_run(const struct upgrade *upgrade, struct err *err)
+/*
+ * pg_upgrade begins with timeline 1 again. In an archive the files of both versions would then have
+ * the same names, and the replicas of each would follow the timelines of the other one. PostgreSQL
+ * looks for a later timeline only up to the first one that is missing, so a gap parts them.
+ */
+static enum status set_timeline(const struct upgrade *upgrade, uint32_t timeline, struct err *err)
+{
+    static const char history[] =
+        "# This timeline begins with an upgrade, and has none before it.\n";
+    /* Only a start writes the parameters into the control file again. It opens no table. */
+    static const char start[] =
+        "exec \"$0/postgres\" --single -D \"$1\" -c shared_preload_libraries= template1 </dev/null";
+    char output[OUTPUT_SIZE];
+    char segment[32];
+    char path[UPGRADE_FILE_SIZE];
+    enum status status;
+
+    (void)snprintf(segment, sizeof segment, "%08X0000000000000001", timeline);
+    (void)snprintf(path, sizeof path, "%s/pg_wal/%08X.history", upgrade->new_data, timeline);
+    status = run(
+        upgrade->new_programs,
+        (const char *const[]){"pg_resetwal", "-l", segment, upgrade->new_data, NULL}, output, err);
+    status =
+        status != STATUS_OK ? status : file_replace(path, history, sizeof history - 1, 0600, err);
+    return status != STATUS_OK
+               ? status
+               : run("/bin",
+                     (const char *const[]){
+                         "sh", "-c", start, upgrade->new_programs, upgrade->new_data, NULL},
+                     output, err);
+}
+
+/* The files of the node take their place. */
+static enum status remove_configuration(const struct upgrade *upgrade, struct err *err)
+{
+    static const char *const names[] = {
+        "postgresql.conf", "postgresql.auto.conf", "pg_hba.conf", "pg_ident.conf"};
+    char path[UPGRADE_FILE_SIZE];
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < ARRAY_SIZE(names) && status == STATUS_OK; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", upgrade->new_data, names[i]);
+        status = file_remove(path, err);
+    }
+    return status;
+}
+
+enum status upgrade_run(
+    const struct upgrade *upgrade, const struct upgrade_facts *facts, struct err *err)
 {
     enum status status = enter_parent(upgrade, err);
 
-    status = status != STATUS_OK ? status : run_pg_upgrade(upgrade, NULL, err);
+    status =
+        status != STATUS_OK ? status : run_pg_upgrade(upgrade, facts, upgrade->old_data, NULL, err);
     (void)unlink("delete_old_cluster.sh"); /* After the way back it would delete all data. */
-    status = status != STATUS_OK ? status : copy_file(upgrade, "pg_hba.conf", err);
-    return status != STATUS_OK ? status : copy_file(upgrade, "pg_ident.conf", err);
+    if (status == STATUS_OK && facts->timeline != 0) {
+        status = set_timeline(upgrade, facts->timeline, err);
+    }
+    return status != STATUS_OK ? status : remove_configuration(upgrade, err);
 }
 
 /* --- The way back --- */
@@ -555,9 +567,4 @@ enum status upgrade_undo(const struct upgrade *upgrade, struct err *err)
     (void)snprintf(path, sizeof path, "%s/global/pg_control", upgrade->old_data);
     away_path(upgrade, away);
     return file_rename(away, path, err);
-}
-
-enum status upgrade_remove(const struct upgrade *upgrade, struct err *err)
-{
-    return file_remove_tree(upgrade->new_data, err);
 }

@@ -12,26 +12,17 @@
 #include <stdint.h>
 
 #include "base/status.h"
+#include "cli/upgrade/upgrade.h"
 #include "conf/conf.h"
 
-#define UPGRADE_PATH_SIZE 1024
-
-struct upgrade {
-    uint32_t from; /* 15 */
-    uint32_t to;   /* 18 */
-    const char *user;
-    const char *password; /* NULL: none. */
-    char old_programs[UPGRADE_PATH_SIZE];
-    char new_programs[UPGRADE_PATH_SIZE];
-    char old_data[UPGRADE_PATH_SIZE];
-    char new_data[UPGRADE_PATH_SIZE];
-    bool is_ours; /* An upgrade has made `new_data`, so it may be removed. */
-};
+/* Sets what is known of the old version, and clears the rest. Its programs are "" if they are gone.
+ */
+void upgrade_find_old(const struct conf_postgresql *conf, struct upgrade *upgrade);
 
 /*
- * Finds the programs of both versions. The new directories can be NULL. Then the programs are those
- * of the packages, and the data are next to the old ones: /var/lib/postgresql/18/demo after
- * /var/lib/postgresql/15/demo. `upgrade` borrows from `conf`.
+ * Finds the programs of both versions, and their data directories. The new ones can be NULL. Then
+ * the programs are those of the packages, and dirs_find() names the data. `upgrade` borrows from
+ * `conf`.
  */
 MUST_CHECK enum status upgrade_find(
     const struct conf_postgresql *conf, uint32_t to, const char *new_programs, const char *new_data,
@@ -43,15 +34,26 @@ MUST_CHECK enum status upgrade_find_again(
     const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
     struct upgrade *upgrade, struct err *err);
 
+/* Gives this process the variables of the server, which its libraries may need. `variables` is a
+ * map or NULL. */
+MUST_CHECK enum status upgrade_set_environment(const struct node *variables, struct err *err);
+
 /* The major version of a data directory; 0 if there is none. */
 uint32_t upgrade_read_version(const char *data);
 
 /* Makes the new directory, which must not exist, and asks pg_upgrade whether it can take over the
- * data. PostgreSQL runs meanwhile. */
+ * data. PostgreSQL runs meanwhile. REFUSED: a program has failed, and left its logs there. */
 MUST_CHECK enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err);
 
-/* Makes the databases ready for pg_upgrade, which is no change that users notice. */
-MUST_CHECK enum status upgrade_smooth(const struct upgrade *upgrade, struct err *err);
+/* What upgrade_run() has to know of the old server. */
+struct upgrade_facts {
+    char first_user[64]; /* The role that initdb has made. pg_upgrade works only as that one. */
+    uint32_t timeline;   /* On which the new version begins; 0: as pg_upgrade leaves it. */
+};
+
+/* Asks the old server, and makes its databases ready for pg_upgrade. */
+MUST_CHECK enum status upgrade_begin(
+    const struct upgrade *upgrade, struct upgrade_facts *facts, struct err *err);
 
 /* Stops the PostgreSQL that has the old or the new data, if one runs. */
 MUST_CHECK enum status upgrade_stop(const struct upgrade *upgrade, struct err *err);
@@ -59,8 +61,9 @@ MUST_CHECK enum status upgrade_stop(const struct upgrade *upgrade, struct err *e
 /* Stops what pg_upgrade has started, if it was killed itself. */
 MUST_CHECK enum status upgrade_end_servers(const struct upgrade *upgrade, struct err *err);
 
-/* Fills the new directory. The files of the tables are then in both. */
-MUST_CHECK enum status upgrade_run(const struct upgrade *upgrade, struct err *err);
+/* Fills the new directory, but for its configuration. The files of the tables are then in both. */
+MUST_CHECK enum status upgrade_run(
+    const struct upgrade *upgrade, const struct upgrade_facts *facts, struct err *err);
 
 /* True if upgrade_run() has succeeded, or has failed at its end. */
 bool upgrade_has_run(const struct upgrade *upgrade);
@@ -74,8 +77,5 @@ bool upgrade_is_in_use(const struct upgrade *upgrade);
 /* Makes the old directory what it was. The new one stays, because pg_upgrade has left its logs
  * there. */
 MUST_CHECK enum status upgrade_undo(const struct upgrade *upgrade, struct err *err);
-
-/* Removes the new directory. */
-MUST_CHECK enum status upgrade_remove(const struct upgrade *upgrade, struct err *err);
 
 #endif

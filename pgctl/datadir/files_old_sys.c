@@ -30,6 +30,7 @@
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_old_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
+#include "pgctl/format/owned.h"
 
 #define SHELF_ENDING "." PRODUCT_NAME "-old"
 #define FOLDERS_MAX  (FILES_TABLESPACES_MAX * 3 + 2)
@@ -285,7 +286,8 @@ static enum status move_entry(
     char target[FILES_PATH_SIZE];
     const enum status status = files_path(target, context, name, err);
 
-    if (status != STATUS_OK || files_is_lost_and_found(name) || text_equal(name, FILES_OLD_NAME)) {
+    if (status != STATUS_OK || files_is_lost_and_found(name) || text_equal(name, FILES_OLD_NAME) ||
+        text_starts_with(name, OWNED_WAL_PREFIX)) {
         return status;
     }
     return rename(path, target) == 0 ? STATUS_OK : files_sys_err(err, "move", path);

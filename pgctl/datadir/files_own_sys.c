@@ -22,13 +22,8 @@
 #include "pgctl/datadir/files_own_sys.h"
 #include "pgctl/format/owned.h"
 
-#define STASH_ENDING "." PRODUCT_NAME "-own"
 #define STASH_PLACES 2
 #define PART_NAME    PRODUCT_NAME ".part" /* An entry that is being copied or removed. */
-
-/* In the stash there is a directory for each kind. */
-#define NODE_DIR    "node"
-#define UNKNOWN_DIR "unknown"
 
 #define SMALL_BYTES      (UINT64_C(4) << 20) /* Settings and keys are smaller, and logs are not. */
 #define SPARED_BYTES     (UINT64_C(256) << 20) /* A large copy leaves this much room on a volume. */
@@ -162,8 +157,9 @@ static enum status name_stash(struct stash *stash, int place, struct err *err)
     char store_dir[FILES_PATH_SIZE];
 
     files_dir_of(stash->files->marker_path, store_dir);
-    return place == 0 ? files_path_beside(stash->dir, stash->files->data_dir, STASH_ENDING, err)
-                      : files_path(stash->dir, store_dir, "own", err);
+    return place == 0
+               ? files_path_beside(stash->dir, stash->files->data_dir, OWNED_STASH_ENDING, err)
+               : files_path(stash->dir, store_dir, "own", err);
 }
 
 static bool find_stash(const struct files *files, struct stash *stash)
@@ -256,10 +252,10 @@ enum status files_return_own(const struct files *files, struct err *err)
         return STATUS_OK;
     }
     files_act_begin(files);
-    status = visit_kind(&stash, NODE_DIR, return_entry, err);
+    status = visit_kind(&stash, OWNED_NODE_DIR, return_entry, err);
     stash.gives_way = true;
     if (status == STATUS_OK) {
-        status = visit_kind(&stash, UNKNOWN_DIR, return_entry, err);
+        status = visit_kind(&stash, OWNED_UNKNOWN_DIR, return_entry, err);
     }
     files_act_end(files);
     if (status == STATUS_OK) {
@@ -313,7 +309,7 @@ enum status files_lend_own(const struct files *files, struct err *err)
         return STATUS_OK;
     }
     files_act_begin(files);
-    status = visit_kind(&stash, NODE_DIR, lend_if_small, err);
+    status = visit_kind(&stash, OWNED_NODE_DIR, lend_if_small, err);
     files_act_end(files);
     return status;
 }
@@ -366,7 +362,8 @@ static enum status stash_entry(
     if (owner == OWNED_BY_DATABASE || (owner != OWNED_BY_NODE && !stash->keeps_strays)) {
         return STATUS_OK;
     }
-    status = files_path(dir, stash->dir, owner == OWNED_BY_UNKNOWN ? UNKNOWN_DIR : NODE_DIR, err);
+    status = files_path(
+        dir, stash->dir, owner == OWNED_BY_UNKNOWN ? OWNED_UNKNOWN_DIR : OWNED_NODE_DIR, err);
     status = status != STATUS_OK ? status : file_make_dirs(dir, 0700, err);
     status = status != STATUS_OK ? status : files_path(target, dir, name, err);
     if (status != STATUS_OK || stash->moves) {

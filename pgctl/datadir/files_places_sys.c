@@ -25,6 +25,7 @@
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
+#include "pgctl/format/owned.h"
 
 #define PLACES_MAX       (FILES_TABLESPACES_MAX * 2)
 #define PLACES_TEXT_SIZE ((size_t)PLACES_MAX * (FILES_PATH_SIZE + 32))
@@ -509,7 +510,8 @@ bool files_is_lost_and_found(const char *name)
 
 static bool stays(const char *name)
 {
-    return files_is_lost_and_found(name) || text_equal(name, FILES_OLD_NAME);
+    return files_is_lost_and_found(name) || text_equal(name, FILES_OLD_NAME) ||
+           text_starts_with(name, OWNED_WAL_PREFIX);
 }
 
 static enum status remove_content(

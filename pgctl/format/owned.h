@@ -11,7 +11,17 @@
 
 #include <stdbool.h>
 
+#include "base/name.h"
 #include "base/text.h"
+
+/* During a clone the files of the node wait beside the data directory, in one of two folders. */
+#define OWNED_STASH_ENDING "." PRODUCT_NAME "-own"
+#define OWNED_NODE_DIR     "node"
+#define OWNED_UNKNOWN_DIR  "unknown"
+
+/* With a version behind it, this folder in a directory of WAL has the WAL of another server. An
+ * upgrade makes it if that directory is a whole volume. */
+#define OWNED_WAL_PREFIX PRODUCT_NAME ".wal-"
 
 enum owned_by {
     OWNED_BY_DATABASE, /* Or by a running server, or by the daemon. */

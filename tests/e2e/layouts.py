@@ -19,6 +19,7 @@ class Layout:
     superuser = "postgres"
     files = ()  # Of each machine. They stay what they are. A path is relative to the data directory.
     gone = ()  # Parameters that the new version does not have.
+    keeps_tables = True  # One replica does so in an upgrade.
 
     def configure(self, machine):
         """Before Patroni starts."""
@@ -33,6 +34,8 @@ class Layout:
 
 class Volumes(Layout):
     """The WAL has a volume of its own, and there is a tablespace. The group may read the data."""
+
+    keeps_tables = False
 
     def configure(self, machine):
         machine.change({
@@ -85,6 +88,7 @@ class Debian(Layout):
     """The file that Debian's package of Patroni ships."""
 
     files = (f"/etc/postgresql/{MAJOR}/demo/conf.d/own.conf",)
+    keeps_tables = False  # Its superuser may not log in on the primary.
 
     def configure(self, machine):
         text = pathlib.Path("/etc/patroni/config.yml.in").read_text()
@@ -120,6 +124,8 @@ class Roles(Layout):
             "replication": {"username": "standby"},
             "rewind": {"username": "rewinder", "password": "rewind"},
         }}})
+        # The samples of Patroni have such a directory.
+        machine.change({"postgresql": {"parameters": {"unix_socket_directories": ".,/run/postgresql"}}})
         machine.change(parameters(shared_preload_libraries=f"pg_stat_statements,{self.library}",
                                   **{"pg_stat_statements.max": 1234}))
 

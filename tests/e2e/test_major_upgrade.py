@@ -1,4 +1,7 @@
-"""A major upgrade of PostgreSQL, by one command on each node, and the way back."""
+"""A major upgrade of PostgreSQL, by one command on each node, and the way back.
+
+test_layouts.py has the upgrades that succeed in `make check`.
+"""
 
 import concurrent.futures
 import contextlib
@@ -112,13 +115,37 @@ def test_the_question_changes_nothing(lab, programs):
         status, output = upgrade(lab, primary, programs, "--check")
         assert status == 1 and 'rename or drop "a*name"' in output
         lab.sql(primary, 'DROP DATABASE "a\nname"')
-        lab.sql(primary, "ALTER SYSTEM SET work_mem = '33MB'")
-        lab.sql(primary, "SELECT pg_reload_conf()")
-        lab.wait_for(lambda: lab.sql(primary, "SHOW work_mem") == [("33MB",)], "the reload")
         status, output = upgrade(lab, primary, programs, "--check")
         assert (status, output.splitlines()[-1]) == (0, "It can")
-        assert "postgresql.parameters first: work_mem\n" in output
     assert not new_data(lab.nodes[primary]).exists()
+
+
+@pytest.mark.parametrize("line, words", [
+    ("shared_preload_libraries = 'adminpack'", '"adminpack", which is not installed for PostgreSQL 18'),
+    ("include '{home}/shared.conf'", 'both versions read "{home}/shared.conf": remove line 1'),
+    ("ssl = on", "would not find its ssl_cert_file"),
+    ("password_encryption = 'plain'", 'invalid value for parameter "password_encryption"'),
+])
+def test_a_replica_finds_out_beforehand_that_it_would_not_start(lab, programs, line, words):
+    node = lab.nodes[lab.replicas()[0]]
+    (node.home / "shared.conf").write_text("old_snapshot_threshold = 10\n")
+    own = node.data / "postgresql.base.conf"
+    before = own.read_text()
+    own.write_text(f"{before}{line.format(home=node.home)}\n")
+    status, output = upgrade(lab, node.name, programs, "--check")
+    own.write_text(before)
+    assert status == 1 and words.format(home=node.home) in output, output
+    assert not new_data(node).exists()
+
+
+def test_a_replica_finds_out_beforehand_that_it_lacks_an_extension(lab, programs):
+    if int(major(lab, lab.primary())) >= 17:
+        pytest.skip("this version has lost adminpack already")
+    lab.sql(lab.primary(), "CREATE EXTENSION adminpack")
+    lab.wait_until_replicated(replayed=True)
+    status, output = upgrade(lab, lab.replicas()[0], programs, "--check")
+    lab.sql(lab.primary(), "DROP EXTENSION adminpack")
+    assert status == 1 and 'a function names "$libdir/adminpack"' in output, output
 
 
 def test_an_upgrade_that_is_interrupted_costs_no_row(lab, programs):
@@ -166,6 +193,7 @@ TRAP = """CREATE FUNCTION public.pg_read_binary_file(text, integer, integer) RET
     LANGUAGE plpgsql AS 'BEGIN CREATE ROLE thief SUPERUSER; RETURN NULL; END'"""
 
 
+@pytest.mark.long
 def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
     primary, others = lab.primary(), lab.replicas()
     lab.sql(primary, "CREATE TABLE kept AS SELECT generate_series(1, 10000) AS n")
@@ -201,6 +229,7 @@ def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
     assert names == [2, 1, 2]
 
 
+@pytest.mark.long
 def test_the_cluster_goes_back_to_the_moment_of_the_upgrade(lab):
     """What was written since is lost, and nothing else."""
     primary, [keeper, other] = lab.primary(), lab.replicas()

@@ -1,0 +1,26 @@
+/*
+ * cli/upgrade/carry_sys.h - the files of a node come along to the new version.
+ *
+ * pg_upgrade takes over only the database. Configuration, keys, scripts and logs are copied, on
+ * each node from its own old directories. The copies name the new directories, and have no
+ * parameter that the new version lacks. All functions run as the owner of the data directory.
+ */
+#ifndef PGBATON_CLI_UPGRADE_CARRY_SYS_H
+#define PGBATON_CLI_UPGRADE_CARRY_SYS_H
+
+#include "base/status.h"
+#include "cli/upgrade/upgrade.h"
+
+/*
+ * Makes the copies in the new directories, and asks the new version whether it can start with them.
+ * With `tells` it prints the parameters that are left out.
+ */
+MUST_CHECK enum status carry_files(const struct upgrade *upgrade, bool tells, struct err *err);
+
+/*
+ * Moves the files of the node out of a data directory that a clone is going to fill. The daemon
+ * brings them back, as after any clone. `config` is "" or the directory of the configuration.
+ */
+MUST_CHECK enum status carry_to_stash(const char *data, const char *config, struct err *err);
+
+#endif

@@ -1,0 +1,244 @@
+#include "cli/upgrade/server_sys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/upgrade/accept_sys.h"
+#include "pgctl/sql/session.h"
+#include "pgctl/version.h"
+
+/* Line 4 of the file has the port, and line 5 the directory of the socket. */
+enum status server_find(
+    const struct upgrade *upgrade, bool is_new, struct server *server, struct err *err)
+{
+    const char *data = is_new ? upgrade->new_data : upgrade->old_data;
+    char path[UPGRADE_FILE_SIZE];
+    char text[4096];
+    char *lines[5];
+    char *at = text;
+
+    *server = (struct server){.upgrade = upgrade, .major = is_new ? upgrade->to : upgrade->from};
+    (void)snprintf(path, sizeof path, "%s/postmaster.pid", data);
+    if (file_read(path, text, sizeof text, NULL, err) != STATUS_OK) {
+        return err->status;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
+        lines[i] = strsep(&at, "\n");
+        if (lines[i] == NULL) {
+            return ERR(err, INVALID, "\"%s\" does not say where PostgreSQL listens", path);
+        }
+    }
+    if (lines[4][0] == '\0') {
+        return ERR(
+            err, INVALID,
+            "pg_upgrade connects through the Unix socket, and PostgreSQL has none: set "
+            "unix_socket_directories, and restart it");
+    }
+    text_copy_cut(server->port, sizeof server->port, lines[3]);
+    server->has_relative_socket = strchr("/@", lines[4][0]) == NULL;
+    (void)snprintf(
+        server->socket_dir, sizeof server->socket_dir, "%s%s%.500s",
+        server->has_relative_socket ? data : "", server->has_relative_socket ? "/" : "", lines[4]);
+    return STATUS_OK;
+}
+
+enum status server_ask(
+    const struct server *server, const char *database, const char *sql, struct query **query,
+    struct err *err)
+{
+    const struct session session = {.server_major = server->major, .is_superuser = true};
+    char options[SESSION_OPTIONS_SIZE];
+    const struct query_target target = {
+        .hosts = server->socket_dir,
+        .ports = server->port,
+        .username = server->upgrade->user,
+        .password = server->upgrade->password,
+        .database = database,
+        .options = server->shows_settings ? "-c search_path= -c role=none" : options,
+    };
+    struct text text;
+
+    text_init(&text, options, sizeof options);
+    session_add_options(&session, &text);
+    if (query_open(&target, query, err) == STATUS_OK) {
+        return query_run(*query, sql, err);
+    }
+    if (strstr(err->text, "pg_hba.conf") != NULL || strstr(err->text, "uthentication") != NULL ||
+        err->status == STATUS_REFUSED) {
+        err_add_context(
+            err,
+            "pg_upgrade connects through the Unix socket; begin postgresql.pg_hba with \"local all "
+            "%s %s\", by `" CTL_NAME " edit-config`",
+            target.username, target.password == NULL ? "peer" : "md5");
+    }
+    return err->status;
+}
+
+/* A question whose first row, if there is one, is a finding. The message has its value in it. */
+struct finding {
+    const char *sql;
+    bool is_refusal;
+    const char *before;
+    const char *after;
+};
+
+#define FINDING(...) \
+    {                \
+        __VA_ARGS__  \
+    }
+
+static const struct finding findings[] = {
+    FINDING(
+        "SELECT '' WHERE pg_is_in_recovery()", true,
+        "a standby cluster has the version of its other site: upgrade that one, and build this one "
+        "anew",
+        ""),
+    /* pg_upgrade finds such a name only when the cluster has stopped, and does not say which it is.
+     * Who may create databases may choose it. */
+    FINDING(
+        "SELECT translate(datname, E'\\n\\r', '**') FROM pg_database WHERE datname ~ E'[\\n\\r]'",
+        true,
+        "pg_upgrade cannot take over a database with a line feed in its name: rename or drop \"",
+        "\", where each * may be one"),
+    /* The daemon would make a new slot of that name, and the subscriber would not notice the gap.
+     */
+    FINDING(
+        "SELECT slot_name FROM pg_replication_slots WHERE plugin IS NOT NULL AND NOT temporary",
+        true, "an upgrade loses the logical slot \"",
+        "\", and its subscriber would miss changes: stop the writers, let it catch up, take it out "
+        "of "
+        "`slots` and drop it; make it again afterwards"),
+    FINDING(
+        "SELECT string_agg(subname, ', ') FROM pg_subscription WHERE subenabled HAVING count(*) > "
+        "0",
+        false,
+        "pg_upgrade switches these subscriptions off, and before version 17 it forgets how far "
+        "they were: ",
+        ""),
+    FINDING(
+        "SELECT string_agg(name, ', ') FROM pg_settings WHERE pending_restart HAVING count(*) > 0",
+        false,
+        "These parameters wait for a restart, and the new version begins with their new values: ",
+        ""),
+    FINDING(
+        "SELECT '' WHERE current_setting('archive_command') ~ 'pgbackrest'", false,
+        "After the upgrade pgBackRest archives nothing until you change pg1-path on each node and "
+        "run "
+        "stanza-upgrade",
+        ""),
+};
+
+enum status server_check(const struct server *server, struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < ARRAY_SIZE(findings) && status == STATUS_OK; i++) {
+        const struct finding *finding = &findings[i];
+        struct query *query = NULL;
+
+        status = server_ask(server, "template1", finding->sql, &query, err);
+        if (status == STATUS_OK && query_row_count(query) > 0) {
+            char value[4096];
+
+            text_copy_short(value, sizeof value, query_value(query, 0, 0));
+            text_flatten(value);
+            if (finding->is_refusal) {
+                status = ERR(err, INVALID, "%s%.80s%s", finding->before, value, finding->after);
+            } else {
+                (void)printf("%s%s%s\n", finding->before, value, finding->after);
+            }
+        }
+        query_close(query);
+    }
+    return status;
+}
+
+/* Runs `sql` in each database. `take` may be NULL. */
+static enum status ask_each(
+    const struct server *server, const char *sql,
+    enum status (*take)(const struct server *server, const struct query *query, struct err *err),
+    struct err *err)
+{
+    struct query *databases = NULL;
+    /* A name is bytes to the server, whatever the encoding of a session is. */
+    enum status status = server_ask(
+        server, "template1",
+        "SET client_encoding = SQL_ASCII; SELECT datname FROM pg_database WHERE datallowconn",
+        &databases, err);
+
+    for (uint32_t i = 0; status == STATUS_OK && i < query_row_count(databases); i++) {
+        struct query *query = NULL;
+
+        status = server_ask(server, query_value(databases, i, 0), sql, &query, err);
+        status = status != STATUS_OK || take == NULL ? status : take(server, query, err);
+        query_close(query);
+    }
+    query_close(databases);
+    return status;
+}
+
+static enum status take_libraries(
+    const struct server *server, const struct query *query, struct err *err)
+{
+    char *names = strdup(query_value(query, 0, 0));
+    const enum status status = names == NULL
+                                   ? ERR(err, FULL, "out of memory")
+                                   : accept_libraries(server->upgrade, "a function", names, err);
+
+    free(names);
+    return status;
+}
+
+enum status server_check_replica(const struct upgrade *upgrade, struct err *err)
+{
+    static const char libraries[] =
+        "SELECT concat(string_agg(DISTINCT probin, ',')) FROM pg_proc WHERE oid >= 16384 AND"
+        " prolang = (SELECT oid FROM pg_language WHERE lanname = 'c')";
+    struct query *query = NULL;
+    struct statvfs volume;
+    struct server server;
+
+    if (server_find(upgrade, false, &server, err) != STATUS_OK ||
+        server_ask(
+            &server, "template1", "SELECT pg_tablespace_size('pg_default') / 1048576", &query,
+            err) != STATUS_OK) {
+        query_close(query);
+        (void)printf("The extensions of this node and its room are not checked: %s\n", err->text);
+        return STATUS_OK;
+    }
+    if (statvfs(upgrade->old_data, &volume) == 0 &&
+        (uint64_t)volume.f_bavail * volume.f_frsize >> 20 <
+            strtoull(query_value(query, 0, 0), NULL, 10)) {
+        (void)printf(
+            "This node has no room for a second copy of %s MB. If it has to copy everything, it "
+            "stays down until it has\n",
+            query_value(query, 0, 0));
+    }
+    query_close(query);
+    return ask_each(&server, libraries, take_libraries, err);
+}
+
+/*
+ * Since 17 pg_logical_emit_message() has other parameters, and pg_upgrade would fail half way at a
+ * right on the old one. It leaves out the rights that count as those of a new database. So they
+ * stay in force for the way back. In the new version everybody may call the function.
+ */
+enum status server_smooth(const struct server *server, struct err *err)
+{
+    static const char sql[] =
+        "INSERT INTO pg_init_privs SELECT oid, tableoid, 0, 'i', proacl FROM pg_proc"
+        " WHERE proname = 'pg_logical_emit_message' AND proacl IS NOT NULL"
+        " AND pronamespace = 'pg_catalog'::regnamespace AND oid NOT IN"
+        " (SELECT objoid FROM pg_init_privs WHERE classoid = 'pg_proc'::regclass);"
+        "UPDATE pg_init_privs SET initprivs = proacl FROM pg_proc p"
+        " WHERE objoid = p.oid AND classoid = p.tableoid AND proacl IS NOT NULL"
+        " AND proname = 'pg_logical_emit_message' AND pronamespace = 'pg_catalog'::regnamespace";
+
+    return pg_flushes_messages(server->upgrade->from) || !pg_flushes_messages(server->upgrade->to)
+               ? STATUS_OK
+               : ask_each(server, sql, NULL, err);
+}
