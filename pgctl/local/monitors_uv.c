@@ -21,6 +21,7 @@
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/monitor/receiver_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
+#include "pgctl/local/monitor/rights_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/monitor/unconfirmed_uv.h"
 #include "pgctl/local/priority_uv.h"
@@ -64,6 +65,8 @@ static const struct monitor table[] = {
     {.run = libraries_watch, .forget = libraries_forget, .waits = IN_HASTE | BUSY},
     {.run = locales_watch, .forget = locales_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = LOCALES_MS},
+    {.run = rights_watch, .forget = rights_forget, .waits = IN_HASTE | BUSY | LOCKED,
+     .every_ms = RIGHTS_EVERY_MS},
     {.run = checkpoint_after_promotion},
     {.run = checkpoint_watch, .forget = checkpoint_forget},
     {.run = promote_archive_skipped, .waits = BUSY},
