@@ -166,7 +166,7 @@ void orderly_check(struct world *world)
     world_run_to(world, world->now_us + 2 * world->swarm.ttl_ms * 1000);
     primary = find_serving(world);
     if (primary == NULL || !is_network_good(world) || ha_is_moving(primary->ha) ||
-        primary->dynamic.pause) {
+        primary->dynamic.pause || !orderly_may_stop(world)) {
         return;
     }
     epoch = ha_cluster(primary->ha)->epoch;
