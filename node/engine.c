@@ -104,7 +104,8 @@ void engine_tick(struct engine *engine, struct engine_time time)
     if (!begin(engine, time)) {
         return;
     }
-    if (time.now_ms >= engine->driver.wake_ms) {
+    if (time.now_ms >= engine->driver.wake_ms ||
+        raft_heartbeat_is_near(engine->raft, time.now_ms)) {
         engine_feed_raft(engine, (struct raft_event){.kind = RAFT_EVENT_TICK}, NULL);
     }
     engine->log_moved = true;

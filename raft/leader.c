@@ -168,6 +168,12 @@ static void check_removed(struct raft *raft)
     raft_become_follower(raft, raft->hard.term, 0);
 }
 
+bool raft_heartbeat_is_near(const struct raft *raft, uint64_t now_ms)
+{
+    return raft->role == RAFT_LEADER &&
+           time_since(raft->heartbeat_ms, now_ms) < raft->settings.heartbeat_ms / 2;
+}
+
 void raft_leader_tick(struct raft *raft)
 {
     if (raft->role == RAFT_LEADER) {

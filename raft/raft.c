@@ -530,6 +530,7 @@ static void handle(struct raft *raft, const struct raft_event *event)
 
     switch (event->kind) {
     case RAFT_EVENT_TICK:
+        raft->heartbeat_wanted |= raft_heartbeat_is_near(raft, raft->now_ms);
         return;
     case RAFT_EVENT_MESSAGE:
         receive(raft, event->message);

@@ -413,6 +413,11 @@ const char *raft_answering_voter(const struct raft *raft);
  * current. */
 bool raft_leader_ready(const struct raft *raft);
 
+/* True if this node leads, and a tick would send the next heartbeat early. A caller that is awake
+ * anyway gives that tick: heartbeats then fall into step with its own messages, and all nodes wake
+ * less often. */
+bool raft_heartbeat_is_near(const struct raft *raft, uint64_t now_ms);
+
 /* What the leader knows of a member. False for strangers, and on nodes that do not lead. */
 struct raft_peer_view {
     uint64_t match_index;

@@ -213,13 +213,21 @@ static void test_heartbeats_come_at_their_time_and_carry_no_entries(void **state
 
     (void)state;
     raft_solo_acknowledge(solo, 1, 3);
-    raft_solo_tick(solo, 99);
+    raft_solo_tick(solo, 50);
     assert_null(raft_solo_sent(solo, RAFT_APPEND, 1));
-    raft_solo_tick(solo, 1);
+    assert_false(raft_heartbeat_is_near(solo->raft, solo->now_ms));
+    raft_solo_tick(solo, 50);
     assert_non_null(raft_solo_sent(solo, RAFT_APPEND, 1));
     assert_int_equal(raft_solo_sent(solo, RAFT_APPEND, 1)->entry_count, 0);
     assert_int_equal(raft_solo_sent(solo, RAFT_APPEND, 2)->entry_count, 0);
     assert_int_equal(solo->update.persist.number, 0); /* Silent in peace. */
+
+    /* A tick in the second half of the wait takes the heartbeat along. */
+    assert_true(raft_heartbeat_is_near(solo->raft, solo->now_ms + 51));
+    raft_solo_tick(solo, 51);
+    assert_non_null(raft_solo_sent(solo, RAFT_APPEND, 1));
+    raft_solo_tick(solo, 49);
+    assert_null(raft_solo_sent(solo, RAFT_APPEND, 1));
     raft_solo_destroy(solo);
 }
 
