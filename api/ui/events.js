@@ -26,7 +26,7 @@ export function watchEvents(redraw) {
 
 /** @param {ClusterEvent} event */
 function isFailover(event) {
-    return event.kind === "no_primary" || (event.kind === "change" && !event.planned);
+    return event.kind === "no_primary" || (event.kind === "change" && event.planned === false);
 }
 
 /**

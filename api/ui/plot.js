@@ -121,7 +121,8 @@ function curve(frame, { colour, values }) {
 function changes(frame, events) {
     let free = Infinity; /* Labels must end before this pixel, or they would cover each other. */
     const marks = events
-        .filter((event) => event.kind === "change" && frame.endMs - event.time_ms <= frame.spanMs)
+        .filter((event) => event.kind === "change" && event.from && event.from !== event.to)
+        .filter((event) => frame.endMs - event.time_ms <= frame.spanMs)
         .flatMap((event) => {
             const x = frame.x(Math.max(0, frame.endMs - event.time_ms));
             const label = event.to && x < free ? `${event.to} took over` : "";

@@ -65,7 +65,8 @@
  * @property {string | null} node
  * @property {string} text
  * @property {{label: string, text: string}[]} lines
- * @property {boolean} [planned]
+ * @property {boolean | null} [planned] It is null if nobody knows, and for the first primary.
+ * @property {string | null} [from]
  * @property {string | null} [to]
  * @property {{state: "none" | "possible" | "certain"} | null} [loss]
  */

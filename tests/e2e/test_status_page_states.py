@@ -49,7 +49,7 @@ class Node(http.server.SimpleHTTPRequestHandler):
         now = int(time.time() * 1000)
         members = self.cluster["members"]
         change = {"kind": "change", "time_ms": now // 60000 * 60000 - 900000, "node": "n1",
-                  "to": "n1", "planned": False, "text": "n1 took over from n3",
+                  "from": "n3", "to": "n1", "planned": False, "text": "n1 took over from n3",
                   "lines": [{"label": "Cause", "text": f"n3 was silent to all {MARKUP}"},
                             {"label": "Lost", "text": "nothing"}]}
         clone = {"kind": "clone", "time_ms": now - 3000000, "text": "n2 was cloned", "lines": []}
@@ -109,7 +109,8 @@ def show():
 STATES = {
     "well": ({"members": [LEADER, member("n2"), member("n3", lag=2048)]},
              "All is well", ["2 replicas stream", "2 kB behind", "takes over", "1 of 3"]),
-    "behind": ({"members": [LEADER, *(member(name, "replica", lag=45 * MB) for name in ("n2", "n3"))],
+    "behind": ({"members": [LEADER, *(member(each, "replica", lag=45 * MB)
+                                      for each in ("n2", "n3"))],
                 "forecast": NOBODY},
                "Nobody could take over from n1", ["45 MB behind", "let them catch up"]),
     "loss": ({"members": [LEADER, member("n2"), member("n3", "replica", "unknown", lag="unknown")],
