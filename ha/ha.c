@@ -434,6 +434,8 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     }
     take(ha, event);
     rounds_tick(ha);
+    suspension_tick(ha);
+    outage_watch(ha);
     hold_tick(ha);
     postgres_tick(ha);
     stall_tick(ha);
