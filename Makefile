@@ -209,7 +209,7 @@ model: $(OUT)/model$(if $(BACK),-back)
 
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 for another PostgreSQL
 e2e:
-	@$(MAKE) --no-print-directory all
+	@$(MAKE) --no-print-directory all $(DRILL)
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -n 2 --dist loadfile tests/e2e
 
 # A running cluster moves from Debian's Patroni and etcd to pgbaton.
