@@ -23,6 +23,7 @@
 #include "pgctl/local/check_uv.h"
 #include "pgctl/local/conf_uv.h"
 #include "pgctl/local/job_uv.h"
+#include "pgctl/local/monitor/rights_uv.h"
 #include "pgctl/local/step_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/os/programs_sys.h"
@@ -171,12 +172,12 @@ static void after_revoke(struct local *local, const struct run_result *result)
  */
 static void revoke_messages(struct local *local)
 {
-    static const char script[] =
-        "each() { for database in template0 template1 postgres; do"
-        " echo 'REVOKE EXECUTE ON FUNCTION"
-        " pg_catalog.pg_logical_emit_message(boolean, text, text),"
-        " pg_catalog.pg_logical_emit_message(boolean, text, bytea) FROM PUBLIC'"
-        " | \"$@\" $database || return; done; }; each";
+    static const char script[] = "each() { for database in template0 template1 postgres; do"
+                                 " echo 'REVOKE EXECUTE ON FUNCTION"
+                                 " pg_catalog.pg_logical_emit_message(boolean, text, text),"
+                                 " pg_catalog.pg_logical_emit_message(boolean, text, bytea) FROM "
+                                 "PUBLIC; " RIGHTS_AS_INITIAL_SQL "'"
+                                 " | \"$@\" $database || return; done; }; each";
     struct run_spec spec;
 
     local_spec(local, &spec, 0);
