@@ -10,6 +10,9 @@
 
 #define WATCH_MS 250
 
+/* From this exit code on, the command could not be started, or a signal has ended it. */
+#define NOT_ITS_OWN 126
+
 struct remove_args {
     local_step *next;
 };
@@ -82,7 +85,8 @@ static void after_end(struct local *local, struct job *job)
     const struct end_args *args = job_args(job, sizeof *args);
     char why[PG_TEXT_SIZE];
 
-    if (run_succeeded(&args->result) || !args->was_missing) {
+    if (run_succeeded(&args->result) || args->result.exit_code >= NOT_ITS_OWN ||
+        !args->was_missing) {
         args->next(local, &args->result);
         return;
     }
