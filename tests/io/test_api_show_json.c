@@ -375,7 +375,7 @@ static void test_what_is_wrong_and_what_helps_shows_in_the_list(void **state)
         "\"problem\": \"its daemon is not reachable; the connection fails: closed\"");
     node.view.raft_leader = 0;
     expect_part(
-        show_cluster(&show), "start \\\"n1\\\"; no connection to 10.0.0.4:2222 (closed)\"}");
+        show_cluster(&show), "start \\u0022n1\\u0022; no connection to 10.0.0.4:2222 (closed)\"");
 }
 
 static void test_a_scheduled_switchover_shows_with_the_cluster(void **state)
@@ -399,7 +399,7 @@ static void test_a_scheduled_switchover_shows_with_the_cluster(void **state)
     expect_part(
         show_cluster(&show),
         "\"pause\": true, \"scheduled_switchover\": {\"at\": \"2026-08-01T03:00:00+00:00\", "
-        "\"from\": \"n1\"}}");
+        "\"from\": \"n1\"}");
 }
 
 static void test_a_new_ttl_shows_until_it_counts(void **state)
