@@ -411,11 +411,15 @@ static bool failsafe_ends(const struct ha *ha)
     return false;
 }
 
+#define LONG_AGO_MS 1
+
 /* The membership may be changed when the last lease has run out; see may_change_members(). */
 static void nobody_can(struct ha *ha, bool fenced)
 {
     ASSERT(ha->cluster.phase == CLUSTER_REVOKED);
-    if (ha->leader.nobody_ms == 0 && (fenced || failsafe_ends(ha))) {
+    if (fenced && !ha->cluster.last.standby) {
+        ha->leader.nobody_ms = LONG_AGO_MS; /* There is no lease that would have to run out. */
+    } else if (ha->leader.nobody_ms == 0 && (fenced || failsafe_ends(ha))) {
         ha->leader.nobody_ms = ha->now_ms;
     }
 }
