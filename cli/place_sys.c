@@ -80,9 +80,24 @@ enum status place_read_address(const char *text, char *address, size_t size, str
         "\"%s\" is no IP address that other machines can reach; give one such as 10.0.0.1", text);
 }
 
+/* Debian gives the name of a machine the address 127.0.1.1, beside its true one. */
+static int rank(const struct addrinfo *found)
+{
+    struct sockaddr_in6 v6;
+    struct sockaddr_in v4;
+
+    if (found->ai_family == AF_INET) {
+        memcpy(&v4, found->ai_addr, sizeof v4);
+        return is_v4_of_one_machine(&v4.sin_addr) ? 2 : 0;
+    }
+    memcpy(&v6, found->ai_addr, found->ai_family == AF_INET6 ? sizeof v6 : 0);
+    return found->ai_family == AF_INET6 && is_v6_of_one_machine(&v6.sin6_addr) ? 1 : 0;
+}
+
 bool place_find_address(const char *host, char *address, size_t size)
 {
     const struct addrinfo wanted = {.ai_socktype = SOCK_STREAM};
+    const struct addrinfo *best;
     struct addrinfo *found = NULL;
     char name[NI_MAXHOST];
     bool is_found;
@@ -90,13 +105,17 @@ bool place_find_address(const char *host, char *address, size_t size)
     /* "[fd00::1]" is the form of a URL. */
     text_copy_cut(name, sizeof name, host[0] == '[' ? host + 1 : host);
     name[strcspn(name, "]")] = '\0';
-    is_found = getaddrinfo(name, NULL, &wanted, &found) == 0 &&
-               getnameinfo(
-                   found->ai_addr, found->ai_addrlen, address, (socklen_t)size, NULL, 0,
-                   NI_NUMERICHOST) == 0;
-    if (found != NULL) {
-        freeaddrinfo(found);
+    if (getaddrinfo(name, NULL, &wanted, &found) != 0) {
+        return false;
     }
+    best = found;
+    for (const struct addrinfo *at = found->ai_next; at != NULL; at = at->ai_next) {
+        best = rank(at) > rank(best) ? at : best;
+    }
+    is_found = getnameinfo(
+                   best->ai_addr, best->ai_addrlen, address, (socklen_t)size, NULL, 0,
+                   NI_NUMERICHOST) == 0;
+    freeaddrinfo(found);
     return is_found;
 }
 
@@ -166,10 +185,45 @@ void place_own_address(char *address, size_t size)
     }
 }
 
-bool place_is_elsewhere(const char *address)
+static bool is_in_network(const struct ifaddrs *at, int family, const uint8_t wanted[])
 {
-    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(ANY_PORT)};
-    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(ANY_PORT)};
+    const size_t offset = family == AF_INET ? offsetof(struct sockaddr_in, sin_addr)
+                                            : offsetof(struct sockaddr_in6, sin6_addr);
+    const size_t size = family == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
+
+    if (at->ifa_addr == NULL || at->ifa_netmask == NULL || at->ifa_addr->sa_family != family) {
+        return false;
+    }
+    for (size_t i = 0; i < size; i++) {
+        const uint8_t own = ((const uint8_t *)at->ifa_addr)[offset + i];
+
+        if (((own ^ wanted[i]) & ((const uint8_t *)at->ifa_netmask)[offset + i]) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool place_is_near(const char *address)
+{
+    const int family = strchr(address, ':') == NULL ? AF_INET : AF_INET6;
+    uint8_t wanted[sizeof(struct in6_addr)];
+    struct ifaddrs *all = NULL;
+    bool is_near = false;
+
+    if (inet_pton(family, address, wanted) == 1 && getifaddrs(&all) == 0) {
+        for (const struct ifaddrs *at = all; at != NULL && !is_near; at = at->ifa_next) {
+            is_near = (at->ifa_flags & IFF_UP) != 0 && is_in_network(at, family, wanted);
+        }
+        freeifaddrs(all);
+    }
+    return is_near;
+}
+
+int place_knock(const char *address, uint16_t port, int wait_ms)
+{
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
+    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(port)};
     const bool is_v4 = inet_pton(AF_INET, address, &v4.sin_addr) == 1;
     struct pollfd one = {.events = POLLOUT};
     socklen_t size = sizeof(int);
@@ -178,16 +232,23 @@ bool place_is_elsewhere(const char *address)
     (void)inet_pton(AF_INET6, address, &v6.sin6_addr);
     one.fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (one.fd == -1) {
-        return false;
+        return errno;
     }
     error = (is_v4 ? connect(one.fd, (struct sockaddr *)&v4, sizeof v4)
                    : connect(one.fd, (struct sockaddr *)&v6, sizeof v6)) == 0
                 ? 0
                 : errno;
-    if (error == EINPROGRESS && poll(&one, 1, ANSWER_MS) == 1) {
+    if (error == EINPROGRESS && poll(&one, 1, wait_ms) == 1) {
         (void)getsockopt(one.fd, SOL_SOCKET, SO_ERROR, &error, &size);
     }
     (void)close(one.fd);
+    return error == EINPROGRESS ? ETIMEDOUT : error;
+}
+
+bool place_is_elsewhere(const char *address)
+{
+    const int error = place_knock(address, ANY_PORT, ANSWER_MS);
+
     return error == 0 || error == ECONNREFUSED;
 }
 
@@ -299,7 +360,7 @@ static enum status compare(const char *path, const char *text, struct err *err)
     return is_same ? STATUS_OK
                    : ERR(err, REFUSED,
                          "\"%s\" exists already and was not changed. If this machine is to begin "
-                         "anew, stop " PRODUCT_NAME " and move the file away",
+                         "anew, run: sudo " CTL_NAME " setup --undo",
                          path);
 }
 
@@ -322,6 +383,23 @@ enum status place_file(
         status = errno == EEXIST
                      ? compare(path, text, err)
                      : ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
+    }
+    (void)unlink(hidden);
+    return status;
+}
+
+enum status place_replace(
+    const char *path, const char *text, const struct place_user *user, struct err *err)
+{
+    char hidden[PLACE_PATH_SIZE];
+    enum status status;
+
+    if (snprintf(hidden, sizeof hidden, "%s.new-%ld", path, (long)getpid()) >= (int)sizeof hidden) {
+        return ERR(err, INVALID, "path too long: \"%s\"", path);
+    }
+    status = write_hidden(hidden, text, user, err);
+    if (status == STATUS_OK) {
+        status = file_rename(hidden, path, err);
     }
     (void)unlink(hidden);
     return status;
@@ -362,6 +440,18 @@ enum status place_allow_vip(struct err *err)
         status = file_replace_if_changed(
             UNIT_DIR "/vip.conf", rights, sizeof rights - 1, 0644, NULL, err);
     }
+    return status == STATUS_OK ? run_systemctl(reload, err) : status;
+}
+
+enum status place_forbid_vip(struct err *err)
+{
+    const char *const reload[] = {"systemctl", "daemon-reload", NULL};
+    enum status status;
+
+    if (!file_exists(UNIT_DIR "/vip.conf")) {
+        return STATUS_OK;
+    }
+    status = file_remove(UNIT_DIR "/vip.conf", err);
     return status == STATUS_OK ? run_systemctl(reload, err) : status;
 }
 

@@ -29,7 +29,8 @@ MUST_CHECK enum status place_find_user(struct place_user *user, struct err *err)
 MUST_CHECK enum status place_read_address(
     const char *text, char *address, size_t size, struct err *err);
 
-/* The address of a host, as the system prints it. False if nobody knows it. */
+/* The address of a host, as the system prints it. One that other machines reach goes first, and
+ * then one of IPv4, so that all machines choose alike. False if nobody knows the host. */
 MUST_CHECK bool place_find_address(const char *host, char *address, size_t size);
 
 /* True if an interface of this machine has the address. */
@@ -41,8 +42,14 @@ void place_own_address(char *address, size_t size);
 /* The name of the interface that has the address; "eth0" if none has it. */
 void place_interface_of(const char *address, char *name, size_t size);
 
+/* True if an interface of this machine is in the network of the address, so that it can get it. */
+bool place_is_near(const char *address);
+
 /* True if a machine in the network answers at this address. */
 bool place_is_elsewhere(const char *address);
+
+/* Connects to a port and hangs up. Returns 0 or the errno; ETIMEDOUT after `wait_ms`. */
+int place_knock(const char *address, uint16_t port, int wait_ms);
 
 /* True if the directory does not exist or is empty. */
 bool place_is_empty(const char *dir);
@@ -66,9 +73,16 @@ MUST_CHECK enum status place_file(
     const char *path, const char *text, const struct place_user *user, place_check *check,
     struct err *err);
 
+/* The same, but the file takes the place of one that is there. */
+MUST_CHECK enum status place_replace(
+    const char *path, const char *text, const struct place_user *user, struct err *err);
+
 /* Lets the service set the addresses of `vip`, for which it needs a right that it does not have
  * otherwise. Nothing happens on a machine without systemd. */
 MUST_CHECK enum status place_allow_vip(struct err *err);
+
+/* Takes that right away again. */
+MUST_CHECK enum status place_forbid_vip(struct err *err);
 
 /* Stops a service, also for the next start of the machine. NOT_FOUND as below. */
 MUST_CHECK enum status place_stop(const char *service, struct err *err);

@@ -14,6 +14,7 @@
 #include "cli/prompt_sys.h"
 #include "cli/select.h"
 #include "cli/setup/invite.h"
+#include "cli/setup/neighbours.h"
 
 #define ROWS_MAX      32
 #define QUESTION_SIZE 256
@@ -155,14 +156,14 @@ static enum status check_address(
 
     for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
          at = at->next) {
-        char host[PLAN_ADDRESS_SIZE];
+        struct plan_node other;
 
-        if (nodes_bare_host(member_field(at, "api_url"), host, sizeof host) &&
-            text_equal(host, node->address) && !text_equal(member_field(at, "name"), node->name)) {
+        neighbours_read_member(at, &other);
+        if (text_equal(other.address, node->address) && !text_equal(other.name, node->name)) {
             return ERR(
                 err, REFUSED,
-                "%s has the address %s. If its machine is lost, use: member replace %s",
-                member_field(at, "name"), host, member_field(at, "name"));
+                "%s has the address %s. If its machine is lost, use: member replace %s", other.name,
+                other.address, other.name);
         }
     }
     return STATUS_OK;
@@ -176,6 +177,22 @@ static const struct node *find_peers(struct ctl *ctl)
 
     return ctl_get(ctl, "/state", &state, NULL, &err) == STATUS_OK ? tree_get(state, "raft.peers")
                                                                    : NULL;
+}
+
+/* The clone of the new node needs its lines in pg_hba, so they come first. */
+static int admit(
+    struct ctl *ctl, const struct node *cluster, struct plan_node *node,
+    const struct plan_node *old)
+{
+    struct err err;
+
+    node->peers = find_peers(ctl);
+    if (is_made(cluster) &&
+        (neighbours_let_in(ctl, node, old, &err) != STATUS_OK ||
+         neighbours_change_proxy(ctl, cluster, node, false, &err) != STATUS_OK)) {
+        (void)printf("Warning: %s. Do that by hand.\n", err.text);
+    }
+    return invite(ctl, node, 1);
 }
 
 static int add_member(struct ctl *ctl, const char *text, bool is_witness, bool reads_only)
@@ -204,39 +221,33 @@ static int add_member(struct ctl *ctl, const char *text, bool is_witness, bool r
             "a cluster has at most %d members; remove one first: member remove NAME",
             PLAN_NODES_MAX);
     }
-    if (check_address(cluster, &node, &err) != STATUS_OK) {
+    if (check_address(cluster, &node, &err) != STATUS_OK ||
+        invite_check(ctl, &node, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    node.peers = find_peers(ctl);
-    return invite(ctl, &node, 1);
+    return admit(ctl, cluster, &node, NULL);
 }
 
 /* "n2", or "n2=10.0.0.9" if the new machine has another address. */
 static enum status read_replacement(
-    const char *text, const char *old_address, struct plan_node *node, struct err *err)
+    const char *text, const struct plan_node *old, struct plan_node *node, struct err *err)
 {
-    char typed[PLAN_ADDRESS_SIZE];
+    enum status status = STATUS_OK;
 
     if (strchr(text, '=') != NULL) {
-        const enum status status = plan_read_node(text, node, err);
-
-        if (status != STATUS_OK) {
-            return status;
-        }
-    } else if (old_address[0] == '\0') {
-        return ERR(err, INVALID, "the address of %s is not known; give %s=ADDRESS", text, text);
+        status = plan_read_node(text, node, err);
+    } else if (plan_host(old)[0] == '\0') {
+        status = ERR(err, INVALID, "the address of %s is not known; give %s=ADDRESS", text, text);
     } else {
-        *node = (struct plan_node){.witness = false};
-        text_copy_cut(node->name, sizeof node->name, text);
-        text_copy_cut(node->address, sizeof node->address, old_address);
+        *node = *old;
+        text_copy_cut(node->host, sizeof node->host, plan_host(old));
     }
-    memcpy(typed, node->address, sizeof typed);
-    return place_read_address(typed, node->address, sizeof node->address, err);
+    return status == STATUS_OK ? invite_find_address(node, err) : status;
 }
 
 static int replace_member(struct ctl *ctl, const char *text, bool force)
 {
-    char old_address[PLAN_ADDRESS_SIZE];
+    struct plan_node old;
     char name[CONF_NAME_MAX];
     const struct node *cluster = find_members(ctl);
     const struct node *member;
@@ -256,23 +267,36 @@ static int replace_member(struct ctl *ctl, const char *text, bool force)
             "its data anew, use: reinit",
             name);
     }
-    if (!nodes_bare_host(member_field(member, "api_url"), old_address, sizeof old_address)) {
-        old_address[0] = '\0'; /* It has not told where it is. */
-    }
-    if (read_replacement(text, old_address, &node, &err) != STATUS_OK ||
-        check_address(cluster, &node, &err) != STATUS_OK || invite_check(ctl, &err) != STATUS_OK) {
+    neighbours_read_member(member, &old);
+    if (read_replacement(text, &old, &node, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    node.witness = member_is_witness(member);
+    node.witness = old.witness;
     node.tags = tree_child(member, "tags");
     node.joins = true;
+    if (check_address(cluster, &node, &err) != STATUS_OK ||
+        invite_check(ctl, &node, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
     /* With the same address the new machine takes the place and the vote of the old one. */
-    if (!text_equal(old_address, node.address) &&
+    if (!text_equal(plan_host(&old), plan_host(&node)) &&
         ((!force && !is_confirmed(member)) || remove_member(ctl, member) != CTL_OK)) {
         return CTL_FAILED;
     }
-    node.peers = find_peers(ctl);
-    return invite(ctl, &node, 1);
+    return admit(ctl, cluster, &node, &old);
+}
+
+static int dismiss(struct ctl *ctl, const struct node *cluster, const struct node *member)
+{
+    const int status = remove_member(ctl, member);
+    struct plan_node node = {.witness = false};
+    struct err err;
+
+    text_copy_cut(node.name, sizeof node.name, member_field(member, "name"));
+    if (status == CTL_OK && neighbours_change_proxy(ctl, cluster, &node, true, &err) != STATUS_OK) {
+        (void)printf("Warning: %s. Do that by hand.\n", err.text);
+    }
+    return status;
 }
 
 int cmd_member(struct ctl *ctl, int argc, char **argv)
@@ -316,5 +340,5 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
     if (member == NULL) {
         return select_unknown(tree_child(cluster, "members"), argv[first + 1]);
     }
-    return force || is_confirmed(member) ? remove_member(ctl, member) : CTL_FAILED;
+    return force || is_confirmed(member) ? dismiss(ctl, cluster, member) : CTL_FAILED;
 }

@@ -12,9 +12,11 @@
 #include "cli/options_sys.h"
 #include "cli/place_sys.h"
 #include "cli/prompt_sys.h"
+#include "cli/setup/arrival.h"
 #include "cli/setup/handout_sys.h"
 #include "cli/setup/invite.h"
 #include "cli/setup/proxies.h"
+#include "cli/setup/undo_sys.h"
 #include "conf/tree_yaml.h"
 #include "pgctl/os/programs_sys.h"
 
@@ -163,6 +165,19 @@ static enum status choose_places(
     return STATUS_OK;
 }
 
+/* The first and the last address of a network of IPv4 stand for all of it. */
+static bool is_of_one_machine(const char *address, uint32_t bits)
+{
+    const uint32_t hosts = bits >= 31 ? 0 : UINT32_MAX >> bits;
+    uint32_t number = 0;
+
+    for (const char *at = address; at != NULL; at = strchr(at + 1, '.')) {
+        number = number << 8 | (uint32_t)strtoul(at + (*at == '.'), NULL, 10);
+    }
+    return strchr(address, ':') != NULL || hosts == 0 ||
+           ((number & hosts) != 0 && (number & hosts) != hosts);
+}
+
 /* An address that moves belongs to no machine. */
 static enum status check_vip(
     const struct choice *choice, const struct plan *plan, const char *option, const char *value,
@@ -179,6 +194,11 @@ static enum status check_vip(
             err, INVALID,
             "%s %s: give an address and the length of its network, such as 10.0.0.100/24", option,
             value);
+    }
+    if (!is_of_one_machine(address, bits)) {
+        return ERR(
+            err, INVALID, "%s %s: this is the address of a whole network; give that of one machine",
+            option, value);
     }
     for (uint32_t i = 0; i < plan->node_count; i++) {
         if (text_equal(plan->nodes[i].address, address)) {
@@ -321,14 +341,11 @@ static enum status write_first(struct ctl *ctl, const struct plan *plan, struct 
 static enum status write_beside(
     const struct ctl *ctl, const char *name, const char *where, struct text *text, struct err *err)
 {
-    const char *path = invite_path(ctl);
-    const char *slash = strrchr(path, '/');
     char beside[PLACE_PATH_SIZE];
     struct place_user user;
     enum status status = place_find_user(&user, err);
 
-    (void)snprintf(
-        beside, sizeof beside, "%.*s%s", slash == NULL ? 0 : (int)(slash - path + 1), path, name);
+    invite_path_beside(ctl, name, beside);
     if (status == STATUS_OK) {
         status = place_file(beside, text->data, &user, NULL, err);
     }
@@ -350,17 +367,17 @@ static enum status write_proxies(
     enum status status;
 
     proxies_add_haproxy(plan, &ctl->text);
-    status = write_beside(ctl, "haproxy.cfg", clients, &ctl->text, err);
+    status = write_beside(ctl, PROXIES_HAPROXY_FILE, clients, &ctl->text, err);
     if (status == STATUS_OK) {
         proxies_add_pgbouncer(plan, &ctl->text);
         status = write_beside(
-            ctl, "pgbouncer.ini", plan->has_pgbouncers ? "/etc/pgbouncer on each node" : clients,
-            &ctl->text, err);
+            ctl, PROXIES_PGBOUNCER_FILE,
+            plan->has_pgbouncers ? "/etc/pgbouncer on each node" : clients, &ctl->text, err);
     }
     if (status == STATUS_OK && choice->proxy_vip != NULL) {
         place_interface_of(plan->nodes[plan->self].address, interface, sizeof interface);
         proxies_add_keepalived(choice->proxy_vip, interface, &ctl->text);
-        status = write_beside(ctl, "keepalived.conf", clients, &ctl->text, err);
+        status = write_beside(ctl, PROXIES_KEEPALIVED_FILE, clients, &ctl->text, err);
     }
     return status;
 }
@@ -393,11 +410,14 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
     static const char usage[] = "setup [OPTION]... [NAME=ADDRESS]...";
     struct choice choice = {.scope = "ha"};
     struct plan plan = {.node_count = 0};
+    bool undoes = false;
+    bool force = false;
     const struct options_spec specs[] = {
         OPTION_VALUE("cluster", 0, &choice.scope, "NAME", "the name of the cluster; default ha"),
         OPTION_VALUE(
             "mode", 0, &choice.mode, "quorum|async",
-            "whether a commit waits for a replica; default quorum"),
+            "whether a commit waits for a replica; default quorum. async sets ttl "
+            "to " PLAN_ASYNC_TTL),
         OPTION_VALUE(
             "vip", 0, &choice.vip, "ADDRESS/BITS", "an address that the primary always has"),
         OPTION_VALUE(
@@ -412,6 +432,10 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "postgresql", 0, &choice.major, "VERSION",
             "a version such as 17; default the newest one here"),
         OPTION_VALUE("data-dir", 0, &choice.data_dir, "DIR", "where PostgreSQL keeps its data"),
+        OPTION_FLAG(
+            "undo", 0, &undoes,
+            "stop this node and move its files aside, so that it can begin anew"),
+        OPTION_FLAG("force", 0, &force, "with --undo: do not ask whether this is meant"),
     };
     struct plan_node others[PLAN_NODES_MAX];
     uint32_t count;
@@ -420,7 +444,10 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
     const enum options_result result =
         options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
 
-    if (result != OPTIONS_OK || (first == argc && !prompt_is_terminal())) {
+    if (result == OPTIONS_OK && undoes && first == argc) {
+        return undo_setup(ctl, force);
+    }
+    if (result != OPTIONS_OK || undoes || force || (first == argc && !prompt_is_terminal())) {
         return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
     }
     plan.scope = choice.scope;
@@ -444,18 +471,32 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
 
 /* --- The other machines --- */
 
+struct joining {
+    struct ctl *ctl;
+    struct node *root; /* The settings that have come. */
+};
+
 static enum status keep(void *owner, char *text, struct err *err)
 {
-    struct ctl *ctl = owner;
-    struct node *root = NULL;
-    enum status status = tree_yaml_parse(&ctl->tree, text, strlen(text), NULL, &root, err);
+    struct joining *joining = owner;
+    struct ctl *ctl = joining->ctl;
+    enum status status = tree_yaml_parse(&ctl->tree, text, strlen(text), NULL, &joining->root, err);
 
-    return status == STATUS_OK ? invite_settle(ctl, root, text, INVITE_ALONE, err) : status;
+    return status == STATUS_OK ? invite_settle(ctl, joining->root, text, INVITE_ALONE, err)
+                               : status;
+}
+
+/* The first nodes of a cluster have little to copy, and wait for each other. Scripts go on. */
+static bool shows_clone(const struct node *root)
+{
+    return tree_get(root, "postgresql") != NULL && tree_get(root, "bootstrap") == NULL &&
+           prompt_is_terminal();
 }
 
 int cmd_join(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "join ADDRESS";
+    struct joining joining = {.ctl = ctl};
     struct place_user user;
     char code[64];
     struct err err;
@@ -471,9 +512,12 @@ int cmd_join(struct ctl *ctl, int argc, char **argv)
     if (!prompt_secret("Code", code, sizeof code)) {
         return CTL_FAILED;
     }
-    if (handout_fetch(argv[first], HANDOUT_PORT, code, keep, ctl, &err) != STATUS_OK) {
+    if (handout_fetch(argv[first], HANDOUT_PORT, code, keep, &joining, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     (void)printf("This machine has its settings, in %s.\n", invite_path(ctl));
-    return invite_start(ctl);
+    if (invite_start(ctl) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return shows_clone(joining.root) ? arrival_watch(ctl) : CTL_OK;
 }

@@ -24,6 +24,7 @@
 #include "base/clock_sys.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "cli/place_sys.h"
 #include "peer/tls_gnutls.h"
 
 /* It names the key in the handshake. No cluster has such a name. */
@@ -460,13 +461,17 @@ static enum status reach(
 {
     struct sockaddr_storage address;
     socklen_t size = 0;
-    const uint16_t family = fill_address(text, port, &address, &size);
+    char found[INET6_ADDRSTRLEN];
+    const uint16_t family = place_find_address(text, found, sizeof found)
+                                ? fill_address(found, port, &address, &size)
+                                : AF_UNSPEC;
     socklen_t error_size = sizeof(int);
     enum status status;
     int error = 0;
 
     if (family == AF_UNSPEC) {
-        return ERR(err, INVALID, "this is no address; give that of the first machine");
+        return ERR(
+            err, INVALID, "this is no address, and no known host; give that of the first machine");
     }
     channel->fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (channel->fd == -1 ||

@@ -13,6 +13,7 @@
 #include "conf/load_sys.h"
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
+#include "daemon/certificates.h"
 #include "pgctl/os/programs_sys.h"
 
 #define LOOK_SECONDS 0.1
@@ -21,6 +22,15 @@
 const char *invite_path(const struct ctl *ctl)
 {
     return ctl->settings.path == NULL ? INVITE_DEFAULT_PATH : ctl->settings.path;
+}
+
+void invite_path_beside(const struct ctl *ctl, const char *name, char path[PLACE_PATH_SIZE])
+{
+    const char *own = invite_path(ctl);
+    const char *slash = strrchr(own, '/');
+
+    (void)snprintf(
+        path, PLACE_PATH_SIZE, "%.*s%s", slash == NULL ? 0 : (int)(slash - own + 1), own, name);
 }
 
 /* --- On a node of the cluster --- */
@@ -35,7 +45,7 @@ void invite_tell(const struct handout_item *item, const char *address, const cha
     (void)fflush(stdout);
 }
 
-static enum status read_own(struct ctl *ctl, struct node **root, struct err *err)
+enum status invite_read_own(struct ctl *ctl, struct node **root, struct err *err)
 {
     const char *path = invite_path(ctl);
     char *text = NULL;
@@ -49,24 +59,53 @@ static enum status read_own(struct ctl *ctl, struct node **root, struct err *err
     return status;
 }
 
-enum status invite_check(struct ctl *ctl, struct err *err)
+enum status invite_check(struct ctl *ctl, const struct plan_node *node, struct err *err)
 {
     struct node *root = NULL;
+    const enum status status = invite_read_own(ctl, &root, err);
 
-    return read_own(ctl, &root, err);
+    return status == STATUS_OK ? plan_other(&ctl->tree, root, node, err) : status;
+}
+
+enum status invite_find_address(struct plan_node *node, struct err *err)
+{
+    char found[PLAN_ADDRESS_SIZE];
+    struct conf_address parsed;
+
+    /* "10.0.0" is a slip of the finger, and the system would take it for 10.0.0.0. */
+    if (strchr(node->host, ':') != NULL || node->host[strspn(node->host, "0123456789./")] == '\0') {
+        const enum status status =
+            place_read_address(node->host, node->address, sizeof node->address, err);
+
+        node->host[0] = '\0';
+        return status;
+    }
+    if (!value_address(node->host, 1, &parsed) ||
+        !place_find_address(node->host, found, sizeof found)) {
+        return ERR(
+            err, INVALID,
+            "this machine does not know the host \"%s\"; add it to the name server or to "
+            "/etc/hosts of all nodes, or give its address",
+            node->host);
+    }
+    if (place_read_address(found, node->address, sizeof node->address, err) != STATUS_OK) {
+        return ERR(
+            err, INVALID,
+            "\"%s\" stands for %s here, which other machines cannot reach; correct /etc/hosts, or "
+            "give the address",
+            node->host, found);
+    }
+    return STATUS_OK;
 }
 
 enum status invite_read_node(const char *text, struct plan_node *node, struct err *err)
 {
-    char typed[PLAN_ADDRESS_SIZE];
     enum status status = plan_read_node(text, node, err);
 
     if (status == STATUS_OK) {
         status = plan_check_name(node->name, err);
     }
-    memcpy(typed, node->address, sizeof typed);
-    return status == STATUS_OK ? place_read_address(typed, node->address, sizeof node->address, err)
-                               : status;
+    return status == STATUS_OK ? invite_find_address(node, err) : status;
 }
 
 const char *invite_password(struct ctl *ctl, const char *path)
@@ -76,7 +115,7 @@ const char *invite_password(struct ctl *ctl, const char *path)
     const char *known;
     struct err err;
 
-    known = read_own(ctl, &root, &err) == STATUS_OK ? node_text(tree_get(root, path)) : NULL;
+    known = invite_read_own(ctl, &root, &err) == STATUS_OK ? node_text(tree_get(root, path)) : NULL;
     if (known != NULL) {
         return known;
     }
@@ -84,8 +123,7 @@ const char *invite_password(struct ctl *ctl, const char *path)
     return tree_text(&ctl->tree, made);
 }
 
-/* The settings of another node, from ours. */
-static enum status write_other(
+enum status invite_write_other(
     struct ctl *ctl, const struct node *own, const struct plan_node *node, const char **text,
     struct err *err)
 {
@@ -144,9 +182,8 @@ static int give(struct handout *handout)
     return status == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
-/* Where other machines reach this one. The cluster may know it by a name, or by an address that it
- * had before (raft.moved_addrs). */
-static bool find_own_address(const struct node *root, char *address, size_t size)
+/* The cluster may know it by a name, or by an address that it had before (raft.moved_addrs). */
+bool invite_find_own_address(const struct node *root, char *address, size_t size)
 {
     static const char *const paths[] = {
         "raft.bind_addr", "raft.self_addr", "restapi.connect_address"};
@@ -154,16 +191,22 @@ static bool find_own_address(const struct node *root, char *address, size_t size
     struct conf_address own;
     struct err err;
 
+    address[0] = '\0';
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         const char *text = node_text(tree_get(root, paths[i]));
 
-        if (text != NULL && value_address(text, 1, &own) &&
-            place_find_address(own.host, found, sizeof found) && place_is_here(found) &&
-            place_read_address(found, address, size, &err) == STATUS_OK) {
+        if (text == NULL || !value_address(text, 1, &own) || value_is_wildcard(own.host) ||
+            !place_find_address(own.host, found, sizeof found)) {
+            continue;
+        }
+        if (place_is_here(found) && place_read_address(found, address, size, &err) == STATUS_OK) {
             return true;
         }
+        if (value_is_loopback(found) && !value_is_loopback(own.host)) {
+            place_own_address(address, size); /* Only this machine knows its name in that way. */
+        }
     }
-    return false;
+    return address[0] != '\0';
 }
 
 int invite(struct ctl *ctl, const struct plan_node nodes[], uint32_t count)
@@ -182,16 +225,16 @@ int invite(struct ctl *ctl, const struct plan_node nodes[], uint32_t count)
         .told = invite_tell,
     };
     struct err err;
-    enum status status = read_own(ctl, &root, &err);
+    enum status status = invite_read_own(ctl, &root, &err);
 
     for (uint32_t i = 0; status == STATUS_OK && i < count; i++) {
         items[i] = (struct handout_item){.name = nodes[i].name, .address = nodes[i].address};
-        status = write_other(ctl, root, &nodes[i], &items[i].text, &err);
+        status = invite_write_other(ctl, root, &nodes[i], &items[i].text, &err);
     }
     if (status != STATUS_OK) {
         return ctl_fail(&err);
     }
-    if (!find_own_address(root, own, sizeof own)) {
+    if (!invite_find_own_address(root, own, sizeof own)) {
         return ctl_error(
             "%s: none of its addresses is one of this machine that others reach", invite_path(ctl));
     }
@@ -212,7 +255,7 @@ static const char *without_place(const char *problem, const char *path)
 }
 
 /* The daemon says what else is wrong with an address, and so does the command check. */
-static bool is_port_used(const struct conf_address *address)
+bool invite_is_port_used(const struct conf_address *address)
 {
     struct listen_sockets sockets;
     struct err why;
@@ -227,7 +270,7 @@ static bool is_port_used(const struct conf_address *address)
 /* systemctl says that a service has stopped while its PostgreSQL still writes a checkpoint. */
 static enum status check_port(const struct conf_address *address, const char *help, struct err *err)
 {
-    for (int looks = 0; is_port_used(address); looks++) {
+    for (int looks = 0; invite_is_port_used(address); looks++) {
         if (looks == PORT_LOOKS || !prompt_pause(LOOK_SECONDS)) {
             return ERR(
                 err, REFUSED, "port %u of this machine is in use already. %s",
@@ -245,8 +288,8 @@ static enum status check_left(const struct conf *conf, struct err *err)
     if (here_was_member(conf->raft.data_dir)) {
         return ERR(
             err, REFUSED,
-            "this machine has been a node before. If it is to begin anew, empty the directory "
-            "\"%s\"",
+            "this machine has been a node before, as \"%s\" shows. If it is to begin anew, run: "
+            "sudo " CTL_NAME " setup --undo",
             conf->raft.data_dir);
     }
     return conf->witness || place_is_empty(data_dir)
@@ -258,11 +301,35 @@ static enum status check_left(const struct conf *conf, struct err *err)
                      data_dir);
 }
 
+/* The daemon puts such an address on the interface that is in its network. */
+static enum status check_vip(const struct conf *conf, struct err *err)
+{
+    for (const struct node *at = conf->vip == NULL ? NULL : conf->vip->first; at != NULL;
+         at = at->next) {
+        char address[PLAN_ADDRESS_SIZE];
+        uint32_t bits = 0;
+
+        if (conf->vip_interface == NULL &&
+            value_network(at->text, address, sizeof address, &bits) && !place_is_near(address)) {
+            return ERR(
+                err, INVALID,
+                "the vip %s is in no network of this machine, so it could not be the primary; give "
+                "a free address of a network that all nodes are in",
+                at->text);
+        }
+    }
+    return STATUS_OK;
+}
+
 static enum status check_machine(const struct conf *conf, struct err *err)
 {
-    static const char own[] = "Does " PRODUCT_NAME " run here?";
-    enum status status = check_port(&conf->raft.bind_addr, own, err);
+    static const char own[] =
+        "Does " PRODUCT_NAME " run here? To begin anew, run: sudo " CTL_NAME " setup --undo";
+    enum status status = check_vip(conf, err);
 
+    if (status == STATUS_OK) {
+        status = check_port(&conf->raft.bind_addr, own, err);
+    }
     if (status == STATUS_OK) {
         status = check_port(&conf->restapi.listen, own, err);
     }
@@ -285,6 +352,7 @@ static enum status check_file(const char *path, bool is_alone, struct err *err)
 
     problems_init(&problems);
     if (conf_load(&file, path, no_variables, CONF_CHECK_STRICT, &problems) == STATUS_OK) {
+        certificates_check(&file.conf, &problems);
         status = is_alone ? check_machine(&file.conf, err) : STATUS_OK;
         conf_unload(&file);
     }

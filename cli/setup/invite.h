@@ -7,6 +7,7 @@
 
 #include "base/name.h"
 #include "cli/ctl.h"
+#include "cli/place_sys.h"
 #include "cli/setup/handout_sys.h"
 #include "cli/setup/plan.h"
 
@@ -28,12 +29,30 @@ const char *invite_path(const struct ctl *ctl);
  * which come from the file of this node. Returns an exit status. */
 int invite(struct ctl *ctl, const struct plan_node nodes[], uint32_t count);
 
-/* Fails if this machine has no settings that others could get. Call it before you change the
- * cluster for a node that is to be invited. */
-MUST_CHECK enum status invite_check(struct ctl *ctl, struct err *err);
+/* Reads the settings of this machine, as its file has them. */
+MUST_CHECK enum status invite_read_own(struct ctl *ctl, struct node **root, struct err *err);
+
+/* Fails if this machine cannot give the node its settings. Call it before you change the cluster
+ * for a node that is to be invited. */
+MUST_CHECK enum status invite_check(struct ctl *ctl, const struct plan_node *node, struct err *err);
+
+/* Makes the file of another node from the settings `own`. The text lives until the process ends. */
+MUST_CHECK enum status invite_write_other(
+    struct ctl *ctl, const struct node *own, const struct plan_node *node, const char **text,
+    struct err *err);
 
 /* Takes the "NAME=ADDRESS" of a new node apart. INVALID if it cannot have this name or address. */
 MUST_CHECK enum status invite_read_node(const char *text, struct plan_node *node, struct err *err);
+
+/* Finds the address for what `host` has, which may be an address itself. Then `host` is emptied.
+ * INVALID if other machines could not reach it. */
+MUST_CHECK enum status invite_find_address(struct plan_node *node, struct err *err);
+
+/* Where other machines reach the node of these settings. False if it is not this machine. */
+MUST_CHECK bool invite_find_own_address(const struct node *root, char *address, size_t size);
+
+/* Whether a program of this machine listens there. */
+bool invite_is_port_used(const struct conf_address *address);
 
 /* A new password for the setting at `path`. If this machine has settings, because the command was
  * interrupted and is run again, it is theirs. NULL if the tree is full. */
@@ -55,6 +74,9 @@ enum invite_place {
 MUST_CHECK enum status invite_settle(
     struct ctl *ctl, const struct node *root, const char *text, enum invite_place place,
     struct err *err);
+
+/* The path of a file in the directory of the settings. */
+void invite_path_beside(const struct ctl *ctl, const char *name, char path[PLACE_PATH_SIZE]);
 
 /* Starts the daemon, or says how. Returns an exit status. */
 int invite_start(const struct ctl *ctl);

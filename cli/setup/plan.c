@@ -1,5 +1,6 @@
 #include "cli/setup/plan.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/name.h"
@@ -10,7 +11,12 @@
 #define API_PORT        "8008"
 #define POSTGRESQL_PORT "5432"
 
-#define ADDRESS_SIZE (PLAN_ADDRESS_SIZE + 16)
+#define ADDRESS_SIZE (CONF_HOST_MAX + 16)
+
+const char *plan_host(const struct plan_node *node)
+{
+    return node->host[0] != '\0' ? node->host : node->address;
+}
 
 enum status plan_read_node(const char *text, struct plan_node *node, struct err *err)
 {
@@ -19,7 +25,7 @@ enum status plan_read_node(const char *text, struct plan_node *node, struct err 
 
     *node = (struct plan_node){.witness = false};
     if (length == 0 || length >= sizeof node->name ||
-        !text_copy(node->address, sizeof node->address, equals + 1) || node->address[0] == '\0') {
+        !text_copy(node->host, sizeof node->host, equals + 1) || node->host[0] == '\0') {
         return ERR(err, INVALID, "\"%s\" is no node; give NAME=ADDRESS, such as n1=10.0.0.1", text);
     }
     memcpy(node->name, text, length);
@@ -63,7 +69,7 @@ static void put_truth(struct tree *tree, struct node *root, const char *path, co
 
 /* Users of this machine under their own names, which pg_upgrade and `sudo -u postgres psql` need;
  * clients of the same networks, and the nodes wherever they are. Whoever comes over a network needs
- * a password. */
+ * a password. The lines have addresses, because a name there needs a reverse look-up. */
 static struct node *hba(struct tree *tree, const struct plan *plan)
 {
     struct node *list = tree_list(tree);
@@ -99,7 +105,7 @@ static struct node *partners(struct tree *tree, const struct plan *plan)
 
     for (uint32_t i = 0; i < plan->node_count && list != NULL; i++) {
         if (i != plan->self) {
-            tree_append(list, address(tree, plan->nodes[i].address, NODES_RAFT_PORT));
+            tree_append(list, address(tree, plan_host(&plan->nodes[i]), NODES_RAFT_PORT));
         }
     }
     return list;
@@ -114,6 +120,7 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
         put(tree, root, "bootstrap.dcs.synchronous_mode", "quorum");
     } else {
         put_truth(tree, root, "bootstrap.dcs.synchronous_mode", "off");
+        tree_put_path(tree, root, "bootstrap.dcs.ttl", tree_scalar(tree, NODE_INT, PLAN_ASYNC_TTL));
     }
     if (initdb != NULL && encoding != NULL) {
         put(tree, encoding, "encoding", "UTF8");
@@ -127,7 +134,7 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
 
 static void put_postgresql(struct tree *tree, struct node *root, const struct plan *plan)
 {
-    const char *host = plan->nodes[plan->self].address;
+    const char *host = plan_host(&plan->nodes[plan->self]);
 
     put(tree, root, "postgresql.listen", "*:" POSTGRESQL_PORT);
     tree_put_path(tree, root, "postgresql.connect_address", address(tree, host, POSTGRESQL_PORT));
@@ -137,6 +144,17 @@ static void put_postgresql(struct tree *tree, struct node *root, const struct pl
     put(tree, root, "postgresql.authentication.superuser.password", plan->superuser_password);
     put(tree, root, "postgresql.authentication.replication.username", "replicator");
     put(tree, root, "postgresql.authentication.replication.password", plan->replication_password);
+}
+
+void plan_bind(struct tree *tree, struct node *root)
+{
+    const char *own = node_text(tree_get(root, "raft.self_addr"));
+
+    if (own != NULL && own[0] != '[' && own[strspn(own, "0123456789.:")] != '\0' &&
+        tree_get(root, "raft.bind_addr") == NULL) {
+        tree_put_path(
+            tree, root, "raft.bind_addr", address(tree, "*", nodes_port(own, NODES_RAFT_PORT)));
+    }
 }
 
 struct node *plan_first(struct tree *tree, const struct plan *plan)
@@ -150,8 +168,9 @@ struct node *plan_first(struct tree *tree, const struct plan *plan)
     put(tree, root, "scope", plan->scope);
     put(tree, root, "name", self->name);
     put(tree, root, "restapi.listen", "*:" API_PORT);
-    tree_put_path(tree, root, "restapi.connect_address", address(tree, self->address, API_PORT));
-    tree_put_path(tree, root, "raft.self_addr", address(tree, self->address, NODES_RAFT_PORT));
+    tree_put_path(tree, root, "restapi.connect_address", address(tree, plan_host(self), API_PORT));
+    tree_put_path(tree, root, "raft.self_addr", address(tree, plan_host(self), NODES_RAFT_PORT));
+    plan_bind(tree, root);
     tree_put_path(tree, root, "raft.partner_addrs", partners(tree, plan));
     put(tree, root, "raft.data_dir", "/var/lib/" PRODUCT_NAME);
     put(tree, root, "raft.password", plan->raft_password);
@@ -184,18 +203,56 @@ static void move(
     }
 }
 
-/* The place where it listens changes only if it is the address of the node, not if it is "*". */
-static void move_both(
-    struct tree *tree, struct node *root, const char *listen, const char *connect, const char *host,
-    const char *port)
+/* "10.0.0.1,127.0.0.1:5432": a host that is only this machine's becomes the other one's. */
+static struct node *other_listen(
+    struct tree *tree, const struct conf_address *listen, const char *own,
+    const struct plan_node *node)
 {
-    const char *before = node_text(tree_get(root, connect));
+    char bytes[2 * ADDRESS_SIZE];
+    struct text text;
+    bool is_moved = false;
 
-    if (before != NULL && node_text(tree_get(root, listen)) != NULL &&
-        text_equal(node_text(tree_get(root, listen)), before)) {
-        move(tree, root, listen, host, port);
+    text_init(&text, bytes, sizeof bytes);
+    for (const char *at = listen->host; *at != '\0'; at += *at == ',') {
+        const char *host = tree_text_n(tree, at, strcspn(at, ","));
+
+        if (host == NULL) {
+            return NULL;
+        }
+        at += strlen(host);
+        if (!value_is_wildcard(host) && (!value_is_loopback(host) || text_equal(host, own))) {
+            if (is_moved) {
+                continue; /* A further interface, of which we know nothing there. */
+            }
+            is_moved = true;
+            host = text_equal(host, own) ? plan_host(node) : node->address;
+        }
+        text_addf(
+            &text, strchr(host, ':') == NULL ? "%s%s" : "%s[%s]", text.length == 0 ? "" : ",",
+            host);
     }
-    move(tree, root, connect, host, port);
+    text_addf(&text, ":%u", (unsigned)listen->port);
+    return is_moved ? tree_string(tree, bytes) : NULL;
+}
+
+static void move_both(
+    struct tree *tree, struct node *root, const char *listen, const char *connect,
+    const struct plan_node *node, const char *port)
+{
+    const char *listens = node_text(tree_get(root, listen));
+    const char *before = node_text(tree_get(root, connect));
+    struct conf_address own;
+    struct conf_address hosts;
+
+    if (listens != NULL && before != NULL && value_address(before, 1, &own) &&
+        value_listen(listens, (uint16_t)strtoul(port, NULL, 10), &hosts)) {
+        struct node *moved = other_listen(tree, &hosts, own.host, node);
+
+        if (moved != NULL) {
+            tree_put_path(tree, root, listen, moved);
+        }
+    }
+    move(tree, root, connect, plan_host(node), port);
 }
 
 static void add_partner(
@@ -277,9 +334,10 @@ enum status plan_other(
         return ERR(err, INVALID, "raft.self_addr is missing: these are not the settings of a node");
     }
     put(tree, root, "name", node->name);
-    move_both(tree, root, "restapi.listen", "restapi.connect_address", node->address, API_PORT);
-    move(tree, root, "raft.self_addr", node->address, NODES_RAFT_PORT);
+    move_both(tree, root, "restapi.listen", "restapi.connect_address", node, API_PORT);
+    move(tree, root, "raft.self_addr", plan_host(node), NODES_RAFT_PORT);
     keep_moves(tree, root, own);
+    plan_bind(tree, root);
     tree_put_path(tree, root, "raft.partner_addrs", other_partners(tree, root, own, node));
     /* What belongs to the machine or the place of one node only. */
     (void)tree_remove(root, "tags");
@@ -295,18 +353,21 @@ enum status plan_other(
         (void)tree_remove(root, "bootstrap");
         (void)tree_remove(root, "vip");
         (void)tree_remove(root, "pgbouncer");
+        (void)tree_remove(root, "watchdog");
     } else if (tree_get(root, "postgresql") == NULL) {
         return ERR(
             err, INVALID,
             "this node is a witness and does not know the settings of PostgreSQL; run the command "
             "on a node that has a PostgreSQL");
     } else {
+        if (node->access != NULL) {
+            (void)tree_merge(tree, tree_child_mutable(root, "postgresql"), node->access);
+        }
         if (node->reads_only) {
             put_truth(tree, root, "tags.novote", "true");
         }
         move_both(
-            tree, root, "postgresql.listen", "postgresql.connect_address", node->address,
-            POSTGRESQL_PORT);
+            tree, root, "postgresql.listen", "postgresql.connect_address", node, POSTGRESQL_PORT);
     }
     return tree_full(tree) ? ERR(err, FULL, "the settings are too large") : STATUS_OK;
 }

@@ -21,12 +21,14 @@
 struct plan_node {
     char name[CONF_NAME_MAX];
     char address[PLAN_ADDRESS_SIZE]; /* Of IPv4 or IPv6, as the system prints it. */
+    char host[CONF_HOST_MAX];        /* The name by which the settings know it; "": none. */
     bool witness;
     bool reads_only; /* It has no vote, and does not become the primary. */
     /* The cluster has its data already. So this node must never begin an empty one, not even with
      * others that are as new, while those with the data are down. */
     bool joins;
-    const struct node *tags; /* Of the node whose place it takes; NULL: none. */
+    const struct node *access; /* Lists such as pg_hba for its section postgresql; NULL: ours. */
+    const struct node *tags;   /* Of the node whose place it takes; NULL: none. */
     const struct node
         *peers; /* GET /state: those that a node of the cluster reaches; NULL: none. */
 };
@@ -46,11 +48,22 @@ struct plan {
     const char *replication_password;
 };
 
-/* Takes "NAME=ADDRESS" apart. INVALID if it has another form. Neither part is checked itself. */
+/* A failover in asynchronous mode can lose commits, so it should not follow a short outage. */
+#define PLAN_ASYNC_TTL "10"
+
+/* The host name of the node, or else its address. */
+const char *plan_host(const struct plan_node *node);
+
+/* Takes "NAME=ADDRESS" apart, into `name` and `host`. INVALID if it has another form. Neither part
+ * is checked itself. */
 MUST_CHECK enum status plan_read_node(const char *text, struct plan_node *node, struct err *err);
 
 /* INVALID if a new cluster or node should not have this name. Old ones may have odd names. */
 MUST_CHECK enum status plan_check_name(const char *name, struct err *err);
+
+/* Lets Raft listen on all interfaces if raft.self_addr has a host name. On its own machine a name
+ * often stands for 127.0.1.1. */
+void plan_bind(struct tree *tree, struct node *root);
 
 /* The settings of the first node. NULL if the tree is full. */
 struct node *plan_first(struct tree *tree, const struct plan *plan);

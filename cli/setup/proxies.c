@@ -2,81 +2,110 @@
 
 #include <string.h>
 
-static const char haproxy_primary[] =
-    "# HAProxy in front of three nodes. Port 5000 leads to the primary, and port 5001 to the "
-    "replicas.\n"
-    "# Run one HAProxy beside each application, or two of them behind a floating address.\n"
-    "#\n"
-    "# The nodes answer health checks from memory, so frequent checks cost almost nothing. The "
-    "time\n"
-    "# between two checks is a part of every failover that a client sees.\n"
-    "\n"
-    "global\n"
-    "    maxconn 2000\n"
-    "\n"
-    "defaults\n"
-    "    mode tcp\n"
-    "    log global\n"
-    "    # HAProxy does not try a node again that refuses a connection, because it would wait a "
-    "second\n"
-    "    # before that. The client gets the error at once and finds the new primary sooner.\n"
-    "    retries 0\n"
-    "    timeout connect 2s\n"
-    "    timeout check 1s\n"
-    "    # Sessions to a database may be idle for hours. TCP keep-alive finds the dead ones.\n"
-    "    timeout client 24h\n"
-    "    timeout server 24h\n"
-    "    option clitcpka\n"
-    "    option srvtcpka\n"
-    "    # A node is down after two missed checks (0.25 s). A connection that fails counts as the "
-    "first\n"
-    "    # one. It is no reason by itself, because a stranger can fill the port of a good primary. "
-    "A node\n"
-    "    # is up after one good check. When a node is down, HAProxy closes the sessions to it. So "
-    "the\n"
-    "    # client connects again at once, and does not wait for an answer that never comes.\n"
-    "    default-server inter 200ms fastinter 50ms downinter 100ms fall 2 rise 1 on-marked-down "
-    "shutdown-sessions observe layer4 error-limit 1 on-error sudden-death\n"
-    "\n"
-    "listen stats\n"
-    "    mode http\n"
-    "    bind *:7000\n"
-    "    timeout client 10s\n"
-    "    timeout server 10s\n"
-    "    stats enable\n"
-    "    stats uri /\n"
-    "\n"
-    "listen primary\n"
-    "    bind *:5000\n"
-    "    option httpchk OPTIONS /primary\n"
-    "    http-check expect status 200\n";
+#include "base/embed.h"
 
-static const char haproxy_replicas[] = "\n"
-                                       "listen replicas\n"
-                                       "    bind *:5001\n"
-                                       "    balance leastconn\n"
-                                       "    option httpchk OPTIONS /replica\n"
-                                       "    http-check expect status 200\n";
+EMBED(haproxy_sample, "conf/haproxy.cfg");
 
-static void add_servers(const struct plan *plan, struct text *out)
+/* A line "server NAME HOST:PORT OPTIONS" of HAProxy, as places in its text. */
+struct server {
+    const char *name;
+    const char *address;
+    const char *port; /* With its colon. */
+};
+
+static const char *next_line(const char *line)
 {
-    for (uint32_t i = 0; i < plan->node_count; i++) {
-        const struct plan_node *node = &plan->nodes[i];
+    line += strcspn(line, "\n");
+    return line + (*line == '\n');
+}
 
-        if (!node->witness) {
-            text_addf(
-                out, "    server %s %s:5432 maxconn 200 check port 8008\n", node->name,
-                node->address);
-        }
+static const char *next_word(const char *word)
+{
+    word += strcspn(word, " \t\n");
+    return word + strspn(word, " \t");
+}
+
+static bool is_word(const char *at, const char *word)
+{
+    return strcspn(at, " \t\n") == strlen(word) && text_starts_with(at, word);
+}
+
+static bool read_server(const char *line, struct server *server)
+{
+    const char *first = line + strspn(line, " \t");
+
+    server->name = next_word(first);
+    server->address = next_word(server->name);
+    server->port = server->address + strcspn(server->address, " \t\n");
+    while (server->port > server->address && *server->port != ':') {
+        server->port--;
     }
+    return is_word(first, "server") && server->port > server->address;
+}
+
+/* The same line for another node. */
+static void add_server(
+    const char *line, const struct server *server, const struct plan_node *node, struct text *out)
+{
+    text_add_bytes(out, line, (size_t)(server->name - line));
+    text_addf(out, "%s %s", node->name, plan_host(node));
+    text_add_bytes(out, server->port, strcspn(server->port, "\n"));
+    text_add(out, "\n");
 }
 
 void proxies_add_haproxy(const struct plan *plan, struct text *out)
 {
-    text_add(out, haproxy_primary);
-    add_servers(plan, out);
-    text_add(out, haproxy_replicas);
-    add_servers(plan, out);
+    for (const char *line = haproxy_sample; *line != '\0'; line = next_line(line)) {
+        struct server server;
+        struct server next;
+
+        if (!read_server(line, &server)) {
+            text_add_bytes(out, line, (size_t)(next_line(line) - line));
+            continue;
+        }
+        for (uint32_t i = 0; i < plan->node_count && !read_server(next_line(line), &next); i++) {
+            if (!plan->nodes[i].witness) {
+                add_server(line, &server, &plan->nodes[i], out);
+            }
+        }
+    }
+}
+
+/* Whether a server follows in this section. Sections begin in the first column. */
+static bool has_more_servers(const char *line)
+{
+    struct server server;
+
+    for (line = next_line(line); *line != '\0' && strchr(" \t\n#", *line) != NULL;
+         line = next_line(line)) {
+        if (read_server(line, &server)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void proxies_change_haproxy(
+    const char *text, const struct plan_node *node, bool is_gone, struct text *out)
+{
+    bool is_done = is_gone; /* For this section. */
+
+    for (const char *line = text; *line != '\0'; line = next_line(line)) {
+        struct server server;
+        const bool is_server = read_server(line, &server);
+
+        if (!is_server || !is_word(server.name, node->name)) {
+            text_addf(out, "%.*s\n", (int)strcspn(line, "\n"), line);
+        }
+        if (is_server && !is_done &&
+            (is_word(server.name, node->name) || !has_more_servers(line))) {
+            add_server(line, &server, node, out);
+            is_done = true;
+        }
+        if (is_server && !has_more_servers(line)) {
+            is_done = is_gone;
+        }
+    }
 }
 
 void proxies_add_pgbouncer(const struct plan *plan, struct text *out)

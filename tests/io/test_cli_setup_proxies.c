@@ -28,6 +28,33 @@ static void test_the_example_of_haproxy_is_what_setup_writes(void **state)
     assert_string_equal(want, have);
 }
 
+static void test_a_change_of_members_keeps_what_the_user_has_written(void **state)
+{
+    static const char before[] =
+        "listen a\n  server n1 10.0.0.1:6432 weight 5\n  # far\n"
+        "  server n11 db11:6432 backup\nlisten b\n\tserver n11 fd00::b:5432";
+    static const struct {
+        struct plan_node node;
+        bool is_gone;
+        const char *after;
+    } cases[] = {
+        {{.name = "n1", .address = "10.0.0.9", .host = "db9"},
+         false, "listen a\n  server n1 db9:6432 weight 5\n  # far\n  server n11 db11:6432 backup\n"
+         "listen b\n\tserver n11 fd00::b:5432\n\tserver n1 db9:5432\n"},
+        {{.name = "n11"},
+         true,  "listen a\n  server n1 10.0.0.1:6432 weight 5\n  # far\nlisten b\n"  },
+    };
+    char bytes[512];
+    struct text text;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        text_init(&text, bytes, sizeof bytes);
+        proxies_change_haproxy(before, &cases[i].node, cases[i].is_gone, &text);
+        assert_string_equal(bytes, cases[i].after);
+    }
+}
+
 static void test_pgbouncer_leads_to_the_vip_or_to_haproxy(void **state)
 {
     struct plan plan = {.vip = "10.0.0.100/24"};
@@ -53,6 +80,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_example_of_haproxy_is_what_setup_writes),
+        cmocka_unit_test(test_a_change_of_members_keeps_what_the_user_has_written),
         cmocka_unit_test(test_pgbouncer_leads_to_the_vip_or_to_haproxy),
     };
 

@@ -114,6 +114,37 @@ static void test_an_address_of_the_node_itself_moves(void **state)
     assert_text(root, "tags.novote", "true");
 }
 
+static void test_a_host_name_stands_wherever_an_address_does(void **state)
+{
+    struct settings *settings = settings_new();
+    struct node *root = settings_parse(
+        settings,
+        "restapi: {listen: 'db1:8008', connect_address: 'db1:8008'}\n"
+        "raft: {self_addr: 'db1:2222'}\n"
+        "postgresql: {listen: '10.0.0.1,10.9.0.1,127.0.0.1:5433', connect_address: 'db1:5433'}\n");
+    const struct plan_node node = {.name = "n4", .host = "db4", .address = "10.0.0.4"};
+    struct err err;
+
+    (void)state;
+    test_ok(plan_other(&settings->tree, root, &node, &err), &err);
+    assert_text(root, "restapi.listen", "db4:8008");
+    assert_text(root, "raft.self_addr", "db4:2222");
+    assert_text(root, "postgresql.listen", "10.0.0.4,127.0.0.1:5433");
+    assert_text(root, "postgresql.connect_address", "db4:5433");
+}
+
+static void test_a_failover_that_can_lose_commits_is_the_slower_one(void **state)
+{
+    struct settings *settings = settings_new();
+    struct plan plan = example();
+
+    (void)state;
+    assert_null(tree_get(plan_first(&settings->tree, &plan), "bootstrap.dcs.ttl"));
+    plan.is_synchronous = false;
+    assert_text(plan_first(&settings->tree, &plan), "bootstrap.dcs.ttl", "10");
+    assert_valid(settings, plan_first(&settings->tree, &plan));
+}
+
 /* n2 and n3 were replaced since the settings of this node were made. */
 static void test_a_new_node_knows_all_nodes_that_this_one_reaches(void **state)
 {
@@ -207,7 +238,7 @@ static void test_a_node_is_a_name_and_an_address(void **state)
     (void)state;
     test_ok(plan_read_node("n1=10.0.0.1", &node, &err), &err);
     assert_string_equal(node.name, "n1");
-    assert_string_equal(node.address, "10.0.0.1");
+    assert_string_equal(node.host, "10.0.0.1");
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         assert_int_equal(plan_read_node(wrong[i], &node, &err), STATUS_INVALID);
     }
@@ -233,6 +264,8 @@ int main(void)
         cmocka_unit_test(test_another_node_differs_only_where_it_must),
         cmocka_unit_test(test_a_witness_gets_no_password_of_the_database),
         cmocka_unit_test(test_an_address_of_the_node_itself_moves),
+        cmocka_unit_test(test_a_host_name_stands_wherever_an_address_does),
+        cmocka_unit_test(test_a_failover_that_can_lose_commits_is_the_slower_one),
         cmocka_unit_test(test_addresses_that_have_moved_are_found_by_the_other_node),
         cmocka_unit_test(test_a_new_node_knows_all_nodes_that_this_one_reaches),
         cmocka_unit_test(test_a_node_that_takes_the_place_of_another_has_its_tags),

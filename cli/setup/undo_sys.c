@@ -1,0 +1,219 @@
+#include "cli/setup/undo_sys.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "base/file_sys.h"
+#include "cli/check/here_sys.h"
+#include "cli/prompt_sys.h"
+#include "cli/setup/invite.h"
+#include "cli/setup/proxies.h"
+#include "conf/load_sys.h"
+
+#define PATHS_MAX   8
+#define SUFFIX_SIZE 32
+
+struct undo {
+    const char *store_dir;
+    const char *data_dir;                   /* NULL: it stays. */
+    char paths[PATHS_MAX][PLACE_PATH_SIZE]; /* What is moved aside, in this order. */
+    size_t count;
+    char suffix[SUFFIX_SIZE];
+};
+
+static bool has_file(const char *dir, const char *name)
+{
+    char path[PLACE_PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    return file_exists(path);
+}
+
+static bool postgres_runs(const char *data_dir)
+{
+    char path[PLACE_PATH_SIZE];
+    char text[4 * PLACE_PATH_SIZE];
+    struct err missing;
+    long pid;
+
+    (void)snprintf(path, sizeof path, "%s/postmaster.pid", data_dir);
+    pid = file_read(path, text, sizeof text, NULL, &missing) == STATUS_OK
+              ? labs(strtol(text, NULL, 10))
+              : 0;
+    return pid > 0 && (kill((pid_t)pid, 0) == 0 || errno == EPERM);
+}
+
+static void add_path(struct undo *undo, const char *path)
+{
+    char *own = undo->paths[undo->count];
+
+    if (file_exists(path) && text_copy(own, PLACE_PATH_SIZE, path)) {
+        for (size_t end = strlen(own); end > 1 && own[end - 1] == '/'; end--) {
+            own[end - 1] = '\0';
+        }
+        undo->count++;
+    }
+}
+
+/* The settings come last, so that a command that was interrupted finds the rest again. */
+static void find_paths(const struct ctl *ctl, const struct node *root, struct undo *undo)
+{
+    static const char *const beside[] = {
+        PROXIES_HAPROXY_FILE, PROXIES_PGBOUNCER_FILE, PROXIES_KEEPALIVED_FILE};
+    const char *data_dir = node_text(tree_get(root, "postgresql.data_dir"));
+    const char *store_dir = node_text(tree_get(root, "raft.data_dir"));
+    char path[PLACE_PATH_SIZE];
+
+    undo->store_dir = store_dir == NULL ? "/var/lib/" PRODUCT_NAME : store_dir;
+    /* An unfinished initdb or clone has no record yet. A server that runs without the daemon is
+     * Patroni's, or the user's. */
+    if (data_dir != NULL && data_dir[0] == '/' && !place_is_empty(data_dir) &&
+        (has_file(data_dir, PRODUCT_NAME ".record") || has_file(undo->store_dir, "partial")) &&
+        (here_runs(undo->store_dir) || !postgres_runs(data_dir))) {
+        undo->data_dir = data_dir;
+        add_path(undo, data_dir);
+    }
+    if (here_was_member(undo->store_dir)) {
+        add_path(undo, undo->store_dir);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(beside); i++) {
+        invite_path_beside(ctl, beside[i], path);
+        add_path(undo, path);
+    }
+    add_path(undo, invite_path(ctl));
+}
+
+static bool is_confirmed(const struct undo *undo, bool force)
+{
+    (void)printf(
+        "This stops " PRODUCT_NAME
+        "%s on this machine, and moves these aside, to names that end in %s:\n\n",
+        undo->data_dir == NULL ? "" : " and its PostgreSQL", undo->suffix);
+    for (size_t i = 0; i < undo->count; i++) {
+        (void)printf("    %s\n", undo->paths[i]);
+    }
+    (void)printf(
+        "\nIf the other nodes go on, take this one out of their cluster first: member remove.\n");
+    if (undo->data_dir == NULL) {
+        (void)printf("No data directory of PostgreSQL is touched.\n");
+    }
+    return force || prompt_confirm("Are you sure that this machine is to begin anew?");
+}
+
+/* A directory that is a volume, or a link to one, stays where it is. Its files go. */
+static enum status move_files(const char *dir, const char *to, struct err *err)
+{
+    enum status status = file_make_dirs(to, 0700, err);
+    DIR *stream = status == STATUS_OK ? opendir(dir) : NULL;
+    const struct dirent *entry;
+
+    if (stream == NULL) {
+        return status != STATUS_OK
+                   ? status
+                   : ERR(err, IO, "could not read \"%s\": %s", dir, strerror(errno));
+    }
+    while (status == STATUS_OK && (entry = file_next_entry(stream)) != NULL) {
+        char from_path[2 * PLACE_PATH_SIZE];
+        char to_path[3 * PLACE_PATH_SIZE];
+
+        if (entry->d_name[0] != '.' && !text_equal(entry->d_name, "lost+found")) {
+            (void)snprintf(from_path, sizeof from_path, "%s/%s", dir, entry->d_name);
+            (void)snprintf(to_path, sizeof to_path, "%s/%s", to, entry->d_name);
+            status = file_rename(from_path, to_path, err);
+        }
+    }
+    (void)closedir(stream);
+    return status;
+}
+
+static enum status move_aside(const struct undo *undo, const char *path, struct err *err)
+{
+    char to[PLACE_PATH_SIZE + SUFFIX_SIZE + 1];
+    struct stat info;
+    enum status status = STATUS_IO;
+
+    (void)snprintf(to, sizeof to, "%s%s", path, undo->suffix);
+    if (lstat(path, &info) == 0 && !S_ISLNK(info.st_mode)) {
+        status = file_rename(path, to, err);
+    } else if (stat(path, &info) != 0 || !S_ISDIR(info.st_mode)) {
+        return file_rename(path, to, err);
+    }
+    if (status == STATUS_OK || !S_ISDIR(info.st_mode)) {
+        return status;
+    }
+    (void)snprintf(to, sizeof to, "%s/%s", path, undo->suffix);
+    status = move_files(path, to, err);
+    if (status == STATUS_OK) {
+        (void)printf(
+            "%s is a volume or a link, so its files are in %s.%s\n", path, to,
+            undo->data_dir != NULL && path == undo->paths[0]
+                ? " Take them away before you begin again."
+                : "");
+    }
+    return status;
+}
+
+static enum status stop(const struct undo *undo, struct err *err)
+{
+    const enum status status = place_stop(PRODUCT_NAME, err);
+
+    if (here_runs(undo->store_dir)) {
+        return status == STATUS_REFUSED
+                   ? status
+                   : ERR(err, REFUSED,
+                         "a daemon runs here that systemd has not started; stop it first");
+    }
+    /* In a pause the daemon leaves it running. */
+    return undo->data_dir != NULL && postgres_runs(undo->data_dir)
+               ? ERR(err, REFUSED,
+                     "PostgreSQL still runs in \"%s\"; stop it with pg_ctl, and run this again",
+                     undo->data_dir)
+               : STATUS_OK;
+}
+
+int undo_setup(struct ctl *ctl, bool force)
+{
+    static struct undo undo;
+    const time_t now = time(NULL);
+    struct node *root = NULL;
+    struct place_user user;
+    struct tm parts;
+    struct err err;
+    enum status status = place_find_user(&user, &err);
+
+    if (status == STATUS_OK && file_exists(invite_path(ctl))) {
+        status = invite_read_own(ctl, &root, &err);
+    }
+    if (status != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    find_paths(ctl, root, &undo);
+    if (undo.count == 0) {
+        (void)printf("This machine is no node, so there is nothing to undo.\n");
+        return CTL_OK;
+    }
+    (void)strftime(
+        undo.suffix, sizeof undo.suffix, ".undone-%Y%m%d-%H%M%S", localtime_r(&now, &parts));
+    if (!is_confirmed(&undo, force)) {
+        return CTL_FAILED;
+    }
+    status = stop(&undo, &err);
+    if (status == STATUS_OK && tree_get(root, "vip") != NULL) {
+        status = place_forbid_vip(&err);
+        status = status == STATUS_NOT_FOUND ? STATUS_OK : status; /* There is no systemd. */
+    }
+    for (size_t i = 0; i < undo.count && status == STATUS_OK; i++) {
+        status = move_aside(&undo, undo.paths[i], &err);
+    }
+    if (status != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)printf(
+        "This machine can begin anew. Remove what was moved aside when you do not need it.\n");
+    return CTL_OK;
+}

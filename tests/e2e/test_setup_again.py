@@ -1,0 +1,78 @@
+"""A cluster of host names: a setup is undone, and a machine with another address replaces a node."""
+
+import pytest
+
+from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from lab import PATIENCE
+
+HOSTS = ("n1", "n2", "n3", "new")
+NODES = [f"{name}={name}.example" for name in HOSTS[:3]]
+
+
+@pytest.fixture(name="machines", scope="module")
+def machines_with_names():
+    with empty_machines(HOSTS) as machines:
+        for name, machine in machines.items():
+            lines = [f"{machine.net.addresses[host]} {host}.example\n" for host in HOSTS]
+            (machine.root / "etc/hosts").write_text(
+                f"127.0.0.1 localhost\n127.0.1.1 {name}.example\n{''.join(lines)}")
+            (machine.root / "etc/host.conf").write_text("multi on\n")
+        yield machines
+
+
+def states(machine):
+    return sorted(member["State"] for member in members(machine).values())
+
+
+def test_a_vip_outside_of_the_network_is_refused_before_anything_is_made(machines):
+    status, said = machines["n1"].run("pgbatonctl", "setup", *NODES, "--vip", "10.78.0.50/24")
+    assert status == 1 and "is in no network of this machine" in said
+    assert not (machines["n1"].root / SETTINGS).exists()
+
+
+def test_one_command_undoes_a_setup_after_asking(machines):
+    first = machines["n1"]
+    assert first.run("pgbatonctl", "setup", "n1=10.77.0.1", "--vip", "10.77.0.50/24")[0] == 0
+    wait_for(lambda: states(first) == ["running"], "primary")
+    status, said = first.run("pgbatonctl", "setup", "--undo", stdin="n\n")
+    assert status == 1 and "/var/lib/postgresql/" in said and states(first) == ["running"]
+
+    status, said = first.run("pgbatonctl", "setup", "--undo", stdin="y\n")
+    assert status == 0, said
+    assert list(first.root.glob("var/lib/postgresql/*/ha.undone-*/PG_VERSION"))
+    assert not list(first.root.glob("etc/systemd/system/*/vip.conf"))
+    assert "nothing to undo" in first.run("pgbatonctl", "setup", "--undo")[1]
+
+
+def test_names_work_and_the_files_follow_a_new_address(machines):
+    setup = machines["n1"].popen("pgbatonctl", "setup", *NODES, "--mode", "async")
+    code = read_code(setup)
+    for name in ("n2", "n3"):
+        status, said = machines[name].run("pgbatonctl", "join", "n1.example", stdin=f"{code}\n")
+        assert status == 0, said
+    assert setup.wait(PATIENCE) == 0
+    wait_for(lambda: states(machines["n1"]) == ["running", "streaming", "streaming"], "cluster")
+    assert machines["n2"].settings()["raft"]["self_addr"] == "n2.example:2222"
+    assert "10 s: a silence of 5 s changes the primary; the longest in the last" in " ".join(
+        machines["n2"].run("pgbatonctl", "check")[1].split())
+
+    lost = next(name for name in ("n3", "n2") if members(machines["n1"])[name]["Role"] == "Replica")
+    [other] = {"n2", "n3"} - {lost}
+    addresses = machines["n1"].net.addresses
+    machines[lost].cut_power()
+    for helper, words in ((other, [lost]), ("n1", [f"{lost}=new.example", "--force"])):
+        wait_for(lambda at=helper: members(machines[at])[lost]["State"] == "unknown", "loss")
+        replace = machines[helper].popen("pgbatonctl", "member", "replace", *words)
+        code = read_code(replace)
+        if helper == other:  # The name of the lost machine would do as well.
+            replace.kill()
+            replace.wait()
+    status, said = machines["new"].run("pgbatonctl", "join", "n1.example", stdin=f"{code}\n")
+    assert status == 0 and replace.wait(PATIENCE) == 0, said
+    wait_for(lambda: states(machines["n1"]) == ["running", "streaming", "streaming"], "new node")
+
+    config = machines["new"].run("pgbatonctl", "show-config")[1]
+    assert config.count(f"{addresses['new']}/32") == 2 and f"{addresses[lost]}/32" not in config
+    proxy = (machines["n1"].root / "etc/pgbaton/haproxy.cfg").read_text()
+    assert proxy.count(f"server {lost} new.example:5432 ") == 2 and f"{lost}.example" not in proxy
+    assert machines["n1"].run("haproxy", "-c", "-f", "/etc/pgbaton/haproxy.cfg")[0] == 0
