@@ -6,73 +6,22 @@
 #include "base/file_sys.h"
 #include "base/hosts_sys.h"
 #include "base/text.h"
+#include "cli/check/here_sys.h"
 #include "conf/load_sys.h"
 
 #define API_PORT "8008"
 
-/* Where a value may come from, first one first; NULL: no further place. */
-struct source {
-    const char *variable; /* Without the prefix. */
-    const char *path;
-    const char *other_variable;
-    const char *other_path;
-};
-
-static const struct source scope_source = {"SCOPE", "scope", NULL, NULL};
-static const struct source name_source = {"NAME", "name", NULL, NULL};
-static const struct source address_source = {
-    "RESTAPI_CONNECT_ADDRESS", "restapi.connect_address", NULL, NULL};
-static const struct source partners_source = {
-    "RAFT_PARTNER_ADDRS", "raft.partner_addrs", NULL, NULL};
-static const struct source state_dir_source = {"RAFT_DATA_DIR", "raft.data_dir", NULL, NULL};
-static const struct source api_certfile_source = {
-    "RESTAPI_CERTFILE", "restapi.certfile", NULL, NULL};
-
 /* What a section says of the login. */
 struct login {
-    struct source username;
-    struct source password;
+    const char *username;
+    const char *password;
     const char *joined;
 };
 
 static const struct login own_login = {
-    .username = {"CTL_USERNAME", "ctl.authentication.username", NULL, NULL},
-    .password = {"CTL_PASSWORD", "ctl.authentication.password", NULL, NULL},
-    .joined = "ctl.auth",
-};
+    "ctl.authentication.username", "ctl.authentication.password", "ctl.auth"};
 static const struct login api_login = {
-    .username = {"RESTAPI_USERNAME", "restapi.authentication.username", NULL, NULL},
-    .password = {"RESTAPI_PASSWORD", "restapi.authentication.password", NULL, NULL},
-    .joined = "restapi.auth",
-};
-
-static const struct source insecure_source = {"CTL_INSECURE", "ctl.insecure", NULL, NULL};
-static const struct source cacert_source = {
-    "CTL_CACERT", "ctl.cacert", "RESTAPI_CAFILE", "restapi.cafile"};
-static const struct source certfile_source = {"CTL_CERTFILE", "ctl.certfile", NULL, NULL};
-static const struct source keyfile_source = {"CTL_KEYFILE", "ctl.keyfile", NULL, NULL};
-static const struct source keyfile_password_source = {
-    "CTL_KEYFILE_PASSWORD", "ctl.keyfile_password", NULL, NULL};
-
-/* NULL if the variable is not set, or empty, which is the same. */
-static const char *from_environment(const char *variable)
-{
-    static const char *const prefixes[] = {"PGBATON_", "PATRONI_"};
-
-    for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
-        char name[64];
-        const char *value;
-        struct text text;
-
-        text_init(&text, name, sizeof name);
-        text_addf(&text, "%s%s", prefixes[i], variable);
-        value = text_overflowed(&text) ? NULL : getenv(name);
-        if (value != NULL && value[0] != '\0') {
-            return value;
-        }
-    }
-    return NULL;
-}
+    "restapi.authentication.username", "restapi.authentication.password", "restapi.auth"};
 
 /* The last one that is set counts. What the daemon logs is another matter. */
 static bool is_verbose(void)
@@ -89,23 +38,10 @@ static bool is_verbose(void)
     return text_equal_nocase(level, "DEBUG");
 }
 
-static const char *look_up(const struct node *root, const char *variable, const char *path)
+static const char *text_of(const struct node *root, const char *path)
 {
-    const char *value = variable == NULL ? NULL : from_environment(variable);
+    const char *value = node_text(tree_get(root, path));
 
-    if (value == NULL && path != NULL) {
-        value = node_text(tree_get(root, path));
-    }
-    return value;
-}
-
-static const char *text_of(const struct node *root, const struct source *source)
-{
-    const char *value = look_up(root, source->variable, source->path);
-
-    if (value == NULL) {
-        value = look_up(root, source->other_variable, source->other_path);
-    }
     return value == NULL ? "" : value;
 }
 
@@ -117,8 +53,8 @@ static enum status take_login(
     const char *joined = node_text(tree_get(root, login->joined));
     const char *colon = joined == NULL ? NULL : strchr(joined, ':');
 
-    settings->username = text_of(root, &login->username);
-    settings->password = text_of(root, &login->password);
+    settings->username = text_of(root, login->username);
+    settings->password = text_of(root, login->password);
     if (settings->username[0] != '\0' || joined == NULL) {
         return STATUS_OK;
     }
@@ -133,7 +69,7 @@ static enum status take_login(
 static enum status take_insecure(
     const struct node *root, struct settings *settings, struct err *err)
 {
-    const char *text = text_of(root, &insecure_source);
+    const char *text = text_of(root, "ctl.insecure");
     const struct node word = {.kind = NODE_STRING, .text = text};
 
     if (text[0] != '\0' && !node_bool(&word, &settings->insecure)) {
@@ -147,11 +83,12 @@ static enum status take_texts(
 {
     enum status status;
 
-    settings->scope = text_of(root, &scope_source);
-    settings->cacert = text_of(root, &cacert_source);
-    settings->certfile = text_of(root, &certfile_source);
-    settings->keyfile = text_of(root, &keyfile_source);
-    settings->keyfile_password = text_of(root, &keyfile_password_source);
+    settings->scope = text_of(root, "scope");
+    settings->cacert =
+        text_of(root, tree_get(root, "ctl.cacert") != NULL ? "ctl.cacert" : "restapi.cafile");
+    settings->certfile = text_of(root, "ctl.certfile");
+    settings->keyfile = text_of(root, "ctl.keyfile");
+    settings->keyfile_password = text_of(root, "ctl.keyfile_password");
     status = take_login(tree, root, &own_login, settings, err);
     if (status == STATUS_OK && settings->username[0] == '\0') {
         status = take_login(tree, root, &api_login, settings, err);
@@ -173,10 +110,10 @@ static void add_partner(
 static void add_partners(
     struct nodes *nodes, const struct node *root, const char *scheme, const char *port)
 {
-    const struct node *list = tree_get(root, partners_source.path);
+    const struct node *list = tree_get(root, "raft.partner_addrs");
     struct nodes partners = {.count = 0};
 
-    nodes_add_list(&partners, text_of(root, &partners_source), scheme, port);
+    nodes_add_list(&partners, text_of(root, "raft.partner_addrs"), scheme, port);
     for (uint32_t i = 0; i < partners.count; i++) {
         add_partner(nodes, partners.urls[i], scheme, port);
     }
@@ -189,7 +126,7 @@ static void add_partners(
 
 static const char *scheme_of(const struct node *root)
 {
-    return text_of(root, &api_certfile_source)[0] != '\0' ? "https" : "http";
+    return text_of(root, "restapi.certfile")[0] != '\0' ? "https" : "http";
 }
 
 /* Asked in this order: what the command line says, ctl.hosts, our own node, its partners. If none
@@ -197,7 +134,7 @@ static const char *scheme_of(const struct node *root)
 static void take_nodes(
     const struct node *root, const char *hosts, struct settings *settings, struct nodes *nodes)
 {
-    const char *own = text_of(root, &address_source);
+    const char *own = text_of(root, "restapi.connect_address");
     const char *scheme = scheme_of(root);
     const char *port = nodes_port(own, API_PORT);
     const struct node *list = tree_get(root, "ctl.hosts");
@@ -214,7 +151,7 @@ static void take_nodes(
             nodes_add_list(nodes, node_text(item) == NULL ? "" : node_text(item), scheme, port);
         }
     }
-    settings->own_name = text_of(root, &name_source);
+    settings->own_name = text_of(root, "name");
     if (!nodes_base(own, scheme, port, settings->own_url)) {
         text_copy_cut(settings->own_url, NODES_URL_SIZE, nodes->count == 1 ? nodes->urls[0] : "");
     }
@@ -255,25 +192,43 @@ enum status settings_read(
     struct node *root = NULL;
     enum status status;
 
-    *settings = (struct settings){.scope = "", .own_name = "", .verbose = is_verbose()};
+    *settings = (struct settings){.scope = "", .own_name = ""};
     nodes->count = 0;
-    if (path == NULL) {
-        path = find_default(tree);
-    }
-    settings->path = path;
-    if (path != NULL) {
-        status = conf_parse(tree, path, &root, err);
-        if (status != STATUS_OK) {
-            return status;
-        }
-    }
+    settings->path = path != NULL ? path : find_default(tree);
+    status = conf_gather(tree, settings->path, here_environment(), &root, err);
+    return status == STATUS_OK ? settings_take(tree, root, hosts, settings, nodes, err) : status;
+}
+
+enum status settings_take(
+    struct tree *tree, const struct node *root, const char *hosts, struct settings *settings,
+    struct nodes *nodes, struct err *err)
+{
+    enum status status;
+
+    *settings = (struct settings){
+        .path = settings->path, .scope = "", .own_name = "", .verbose = is_verbose()};
+    nodes->count = 0;
     settings->postgresql = tree_get(root, "postgresql");
-    if (text_of(root, &state_dir_source)[0] != '\0') {
-        hosts_open(text_of(root, &state_dir_source), false); /* What the daemon has looked up. */
+    if (text_of(root, "raft.data_dir")[0] != '\0') {
+        hosts_open(text_of(root, "raft.data_dir"), false); /* What the daemon has looked up. */
     }
     status = take_texts(tree, root, settings, err);
     if (status == STATUS_OK) {
         take_nodes(root, hosts, settings, nodes);
     }
     return status;
+}
+
+struct client_settings settings_of_client(const struct settings *settings)
+{
+    return (struct client_settings){
+        .username = settings->username,
+        .password = settings->password,
+        .cacert = settings->cacert,
+        .certfile = settings->certfile,
+        .keyfile = settings->keyfile,
+        .keyfile_password = settings->keyfile_password,
+        .insecure = settings->insecure,
+        .verbose = settings->verbose,
+    };
 }

@@ -2,7 +2,7 @@
  * cli/settings_sys.h - reads the settings of the command line from a file and the environment.
  *
  * The file can be that of the daemon, or a short one with the same keys: scope, ctl, restapi, raft.
- * Variables PGBATON_<KEY> win over PATRONI_<KEY>, and both win over the file.
+ * The variables count as they do for the daemon; see conf_load().
  */
 #ifndef PGBATON_CLI_SETTINGS_SYS_H
 #define PGBATON_CLI_SETTINGS_SYS_H
@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "base/status.h"
+#include "cli/client_curl.h"
 #include "cli/nodes.h"
 #include "conf/tree.h"
 
@@ -40,5 +41,13 @@ struct settings {
 MUST_CHECK enum status settings_read(
     struct tree *tree, const char *path, const char *hosts, struct settings *settings,
     struct nodes *nodes, struct err *err);
+
+/* The same for settings that are in a tree already. `settings->path` stays. */
+MUST_CHECK enum status settings_take(
+    struct tree *tree, const struct node *root, const char *hosts, struct settings *settings,
+    struct nodes *nodes, struct err *err);
+
+/* What the client of HTTP needs of them. */
+struct client_settings settings_of_client(const struct settings *settings);
 
 #endif
