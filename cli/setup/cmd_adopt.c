@@ -1,10 +1,10 @@
 /*
- * The way from Patroni: adopt makes the settings of each node from its file for Patroni. With
- * --take-over it also stops Patroni and starts the daemon. PostgreSQL keeps running all the time.
+ * The way from Patroni: adopt makes the settings of each node from all that Patroni has there.
+ * With --take-over it also stops Patroni and starts the daemon (take_over.h).
  *
- * The machines agree by Patroni's own pause. The one with the primary sets it when each node has
- * its settings, and each of the others waits for it. In a pause no Patroni touches PostgreSQL, so
- * it does not matter which one ends first.
+ * Afterwards the cluster does what it did under Patroni, or nothing has been touched. So each
+ * machine tries its settings (trial_sys.h) before it keeps them, and Patroni is paused only when
+ * all machines have kept theirs.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,64 +14,225 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/check/here_postgres_sys.h"
+#include "cli/check/here_sys.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
-#include "cli/place_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/setup/adopt.h"
-#include "cli/setup/handout_sys.h"
+#include "cli/setup/inherit.h"
 #include "cli/setup/invite.h"
+#include "cli/setup/neighbours.h"
+#include "cli/setup/take_over.h"
+#include "cli/setup/trial_sys.h"
+#include "conf/history_file.h"
 #include "conf/load_sys.h"
+#include "conf/tree_json.h"
 #include "conf/tree_yaml.h"
 
-#define TAKE_OVER    "take_over" /* A key beside the settings: do as the first machine does. */
-#define POLL_SECONDS 0.1
-#define PAUSE_MS     60000 /* Patroni looks at its store every loop_wait. */
-#define START_MS     120000
+#define TAKE_OVER "take_over" /* A key beside the settings: do as the first machine does. */
 
-#define SECONDS_LENGTH (sizeof "2026-12-24 02:30:00" - 1)
+/* The first line of a file that this command has made. */
+#define ADOPT_HEAD "# These settings were those of Patroni.\n"
 
-/* The file for Patroni of this machine. */
-struct old {
+#define WITNESS_MS   30000
+#define POLL_SECONDS 0.2
+#define SHORT_TTL_MS 2000
+
+struct adoption {
     struct ctl *ctl;
-    const char *path;
-    struct node *root;
-    struct node *cluster; /* As Patroni tells it. */
+    const char *file; /* As it was typed; NULL: it was not. */
+    const char *raft_port;
     bool takes_over;
+    bool force;
+    struct place_user user;
+    struct patroni patroni;
+    struct node *old; /* Patroni's settings, with its variables. */
+    struct node *made;
+    struct node *cluster; /* As Patroni tells it. */
+    struct node *config;
+    struct plan_node witness; /* Without a name there is none. */
 };
 
-static enum status read_old(struct old *old, struct err *err)
+static const char *own_name(const struct adoption *job)
 {
-    char *text = NULL;
-    size_t length = 0;
-    enum status status = file_read_alloc(old->path, CONF_FILE_BYTES, &text, &length, err);
+    const char *name = node_text(tree_get(job->old, "name"));
+
+    return name == NULL ? "" : name;
+}
+
+/* --- What Patroni has --- */
+
+static enum status read_old(struct adoption *job, struct err *err)
+{
+    const struct patroni *patroni = &job->patroni;
+    struct tree *tree = &job->ctl->tree;
+    enum status status = patroni_find(job->file, &job->user, &job->patroni, err);
 
     if (status == STATUS_OK) {
-        status = tree_yaml_parse(&old->ctl->tree, text, length, old->path, &old->root, err);
+        status = conf_gather(
+            tree, patroni->file[0] == '\0' ? NULL : patroni->file, patroni->variables, &job->old,
+            err);
     }
-    free(text);
-    if (status == STATUS_OK && tree_get(old->root, "postgresql") == NULL) {
-        status = ERR(err, INVALID, "%s: this is no settings file of Patroni", old->path);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (tree_get(job->old, "postgresql") == NULL) {
+        return ERR(err, INVALID, "%s: this is no settings file of Patroni", patroni->file);
+    }
+    if (patroni->pid == 0) {
+        (void)printf(
+            "Warning: no Patroni on this machine was started with %s. If its service has "
+            "variables, give them to this command.\n",
+            patroni->file);
+    } else {
+        inherit_variables(tree, job->old, patroni->variables, here_environment());
+    }
+    inherit_directory(tree, job->old, patroni->dir);
+    return STATUS_OK;
+}
+
+/* From now on requests go to Patroni, with its login. The daemon will have the same one. */
+static enum status ask_patroni(struct adoption *job, struct err *err)
+{
+    struct ctl *ctl = job->ctl;
+    struct node *own = tree_copy(&ctl->tree, job->old);
+    enum status status;
+
+    if (own == NULL) {
+        return ERR(err, FULL, "out of memory");
+    }
+    (void)tree_remove(own, "raft"); /* Its partners are not those of the daemon. */
+    status = settings_take(&ctl->tree, own, NULL, &ctl->settings, &ctl->nodes, err);
+    if (status == STATUS_OK) {
+        const struct client_settings client = settings_of_client(&ctl->settings);
+
+        status = client_create(&client, &ctl->client, err);
+    }
+    if (status == STATUS_OK) {
+        status = ctl_get(ctl, "/cluster", &job->cluster, NULL, err);
+    }
+    if (status == STATUS_OK) {
+        status = ctl_get(ctl, "/config", &job->config, NULL, err);
+    }
+    if (status != STATUS_OK) {
+        err_add_context(err, "Patroni has to run on this machine");
     }
     return status;
 }
 
-static enum status write_new(const struct old *old, const struct node *shared, struct err *err)
-{
-    struct ctl *ctl = old->ctl;
-    struct node *root = tree_copy(&ctl->tree, old->root);
-    enum status status = root == NULL ? ERR(err, FULL, "out of memory")
-                                      : adopt_settings(&ctl->tree, root, shared, err);
+/* --- The settings of this machine --- */
 
-    text_add(&ctl->text, INVITE_HEAD);
-    if (status == STATUS_OK) {
-        status = tree_yaml_print(root, &ctl->text, err);
+/* The problems have their places in Patroni's file. */
+static enum status try_settings(struct adoption *job, struct err *err)
+{
+    static struct conf conf;
+    static struct conf_dynamic dynamic;
+    static struct problems problems;
+    struct tree *tree = &job->ctl->tree;
+    const char *old_raft = node_text(tree_get(job->old, "raft.self_addr"));
+    struct conf_postgresql postgresql;
+    struct adopt_trial trial = {
+        .conf = &conf,
+        .postgresql = &postgresql,
+        .standby = &dynamic.standby_cluster,
+        .cluster = job->cluster,
+        .user = &job->user,
+    };
+
+    problems_init(&problems);
+    conf_read(&conf, tree, job->made, job->patroni.file, CONF_CHECK_STRICT, &problems);
+    for (uint32_t i = 0; i < problems.count; i++) {
+        if (problems.items[i].is_error) {
+            (void)printf("Problem: %s.\n", problems.items[i].text);
+        }
     }
-    if (status == STATUS_OK) {
-        status = invite_settle(ctl, root, ctl->text.data, INVITE_BESIDE, err);
+    if (problems.error_count > 0) {
+        return ERR(
+            err, INVALID,
+            "nothing was changed. Correct this in Patroni, and run the command again");
+    }
+    conf_dynamic_read(&dynamic, tree, conf.bootstrap.dcs, &problems);
+    conf_postgresql_read(&postgresql, tree, &conf, dynamic.postgresql, &problems);
+    trial.frees_raft_port = old_raft != NULL && strtoul(nodes_port(old_raft, "0"), NULL, 10) ==
+                                                    conf.raft.self_addr.port;
+    if (here_was_member(conf.raft.data_dir)) {
+        return ERR(
+            err, REFUSED,
+            "this machine has been a node before, and would go on with what it knew then. First "
+            "run: sudo " CTL_NAME " setup --undo");
+    }
+    if (!trial_passes(&trial) && !job->force) {
+        return ERR(
+            err, REFUSED,
+            "nothing was changed. Correct this and run the command again, or add --force");
+    }
+    return job->takes_over ? patroni_check_service(&job->patroni, err) : STATUS_OK;
+}
+
+/* No daemon has used the file of an earlier try. The user may have changed it, so it is kept. */
+static enum status put_earlier_aside(const struct ctl *ctl, const char *text, struct err *err)
+{
+    const char *path = invite_path(ctl);
+    char aside[PLACE_PATH_SIZE];
+    char *found = NULL;
+    enum status status =
+        file_exists(path) ? file_read_alloc(path, CONF_FILE_BYTES, &found, NULL, err) : STATUS_OK;
+
+    if (found != NULL && text_starts_with(found, ADOPT_HEAD) && !text_equal(found, text)) {
+        (void)snprintf(aside, sizeof aside, "%s.before", path);
+        (void)printf("The settings of an earlier try are now in %s.\n", aside);
+        status = file_rename(path, aside, err);
+    }
+    free(found);
+    return status;
+}
+
+/* The daemon shows these entries before its own. */
+static void keep_history(struct adoption *job)
+{
+    struct ctl *ctl = job->ctl;
+    struct node *history = NULL;
+    char path[PLACE_PATH_SIZE];
+    struct err err;
+
+    (void)snprintf(
+        path, sizeof path, "%s/" HISTORY_FILE_NAME,
+        node_text(tree_get(job->made, "raft.data_dir")));
+    if (ctl_get(ctl, "/history", &history, NULL, &err) != STATUS_OK ||
+        tree_json_print(history, 0, &ctl->text, &err) != STATUS_OK ||
+        place_replace(path, ctl->text.data, &job->user, &err) != STATUS_OK) {
+        (void)printf("Warning: Patroni's history does not come along: %s.\n", err.text);
     }
     text_init(&ctl->text, ctl->text.data, ctl->text.size);
+}
+
+static enum status write_new(struct adoption *job, const struct node *shared, struct err *err)
+{
+    struct ctl *ctl = job->ctl;
+    enum status status;
+
+    job->made = tree_copy(&ctl->tree, job->old);
+    status = job->made == NULL ? ERR(err, FULL, "out of memory")
+                               : adopt_settings(&ctl->tree, job->made, shared, err);
+    if (status == STATUS_OK) {
+        inherit_directory(&ctl->tree, job->made, job->patroni.dir); /* For the shared part. */
+        status = try_settings(job, err);
+    }
+    text_add(&ctl->text, ADOPT_HEAD INVITE_HEAD);
+    if (status == STATUS_OK) {
+        status = tree_yaml_print(job->made, &ctl->text, err);
+    }
+    if (status == STATUS_OK) {
+        status = put_earlier_aside(ctl, ctl->text.data, err);
+    }
+    if (status == STATUS_OK) {
+        status = invite_settle(ctl, job->made, ctl->text.data, INVITE_BESIDE, err);
+    }
+    text_init(&ctl->text, ctl->text.data, ctl->text.size);
+    if (status == STATUS_OK) {
+        keep_history(job);
+    }
     return status;
 }
 
@@ -117,370 +278,384 @@ static void say_differences(const struct ctl *ctl)
     }
 }
 
-/* --- From one to the other --- */
-
-/* From now on requests go to the nodes of this file, with its login. */
-static enum status speak_as(struct ctl *ctl, const char *file, struct err *err)
+static void say_variables(const struct adoption *job)
 {
-    const char *path = ctl->settings.path;
-    enum status status;
+    const struct node *variables = tree_get(job->made, "postgresql.environment");
 
-    client_destroy(ctl->client);
-    ctl->client = NULL;
-    status = ctl_configure(ctl, file, NULL, false, err);
-    ctl->settings.path = path; /* The file that is made. */
-    return status;
-}
-
-static enum status ask_patroni(struct old *old, struct err *err)
-{
-    enum status status = speak_as(old->ctl, old->path, err);
-
-    if (status == STATUS_OK) {
-        status = ctl_get(old->ctl, "/cluster", &old->cluster, NULL, err);
-    }
-    if (status != STATUS_OK) {
-        err_add_context(err, "Patroni has to run on this machine");
-    }
-    return status;
-}
-
-static const char *own_name(const struct old *old)
-{
-    const char *name = node_text(tree_get(old->root, "name"));
-
-    return name == NULL ? "" : name;
-}
-
-/* What Patroni or the daemon says on this machine: when PostgreSQL was started. */
-static const char *started_at(struct old *old)
-{
-    const struct node *member = member_find(old->cluster, own_name(old));
-    struct node *answer = NULL;
-    struct err err;
-
-    return member != NULL && ctl_get_from(old->ctl, member, "/patroni", &answer, &err) == STATUS_OK
-               ? member_field(answer, "postmaster_start_time")
-               : "";
-}
-
-/* Waits until Patroni has heard of the pause: on this machine, or on all of them. */
-static enum status await_pause(
-    struct old *old, bool everywhere, uint64_t patience_ms, struct err *err)
-{
-    const uint64_t end_ms = clock_boot_ms() + patience_ms;
-    const struct node *member = tree_child(old->cluster, "members")->first;
-
-    while (member != NULL) {
-        const bool counts = everywhere || text_equal(member_field(member, "name"), own_name(old));
-        struct node *answer = NULL;
-
-        if (!counts || (ctl_get_from(old->ctl, member, "/patroni", &answer, err) == STATUS_OK &&
-                        member_flag(answer, "pause"))) {
-            member = member->next;
-        } else if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
-            return ERR(
-                err, TIMEOUT, "Patroni is not paused on %s, so nothing was stopped",
-                member_field(member, "name"));
+    if (variables != NULL) {
+        (void)printf("These variables of Patroni are in postgresql.environment:");
+        for (const struct node *at = variables->first; at != NULL; at = at->next) {
+            (void)printf(" %s", at->key);
         }
+        (void)printf("\n");
     }
-    return STATUS_OK;
 }
 
-/* The machine of the primary stops its Patroni when it has seen the pause on all others. So none of
- * them may stop before. */
-static enum status await_end_of_first(const struct old *old, struct err *err)
+static struct take_over step_of(const struct adoption *job)
 {
-    const struct node *first = member_find_leader(old->cluster);
-    const uint64_t end_ms = clock_boot_ms() + PAUSE_MS;
-    struct node *answer = NULL;
-    struct err ignored;
-
-    while (first != NULL &&
-           ctl_get_from(old->ctl, first, "/patroni", &answer, &ignored) == STATUS_OK &&
-           member_flag(answer, "pause")) {
-        if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
-            return ERR(
-                err, TIMEOUT, "Patroni still runs on %s, so nothing was stopped",
-                member_field(first, "name"));
-        }
-    }
-    return STATUS_OK;
+    return (struct take_over){
+        .ctl = job->ctl,
+        .patroni = &job->patroni,
+        .name = own_name(job),
+        .cluster = job->cluster,
+        .config = job->config,
+    };
 }
 
-static enum status pause_patroni(struct old *old, struct err *err)
+/* --- On the machine of the leader --- */
+
+/* What the whole cluster does in another way, or could. */
+static void say_cluster_differences(const struct adoption *job)
 {
-    struct ctl *ctl = old->ctl;
-    struct node *body = tree_map(&ctl->tree);
-    const struct ctl_request request = {
-        .method = "PATCH", .path = "/config", .body = body, .timeout_ms = CTL_QUERY_MS};
-    struct client_answer answer;
-    enum status status;
+    const char *ttl = node_text(tree_get(job->made, "bootstrap.dcs.ttl"));
+    const uint32_t voters =
+        tree_child(job->cluster, "members")->count + (job->witness.name[0] != '\0');
+    const struct node *mode = tree_get(job->config, "synchronous_mode");
+    bool is_synchronous = mode != NULL;
+    int64_t ttl_ms = 0;
 
-    ctl_put_true(ctl, body, "pause");
-    status = ctl_send(ctl, &request, &answer, err);
-    if (status == STATUS_OK && answer.code != 200) {
-        status = ERR(err, REFUSED, "Patroni refuses the pause: %s", ctl_answer_text(&answer));
+    if (mode != NULL && !node_bool(mode, &is_synchronous)) {
+        is_synchronous = true; /* quorum */
     }
-    client_answer_deinit(&answer);
-    return status == STATUS_OK ? await_pause(old, true, PAUSE_MS, err) : status;
+    if (value_seconds(ttl, &ttl_ms) && ttl_ms > SHORT_TTL_MS) {
+        (void)printf(
+            is_synchronous
+                ? "ttl stays %s; with ttl 2 a lost primary would be replaced within a second, but "
+                  "so would one that is silent for 0.6 s.\n"
+                : "ttl stays %s; with ttl 10 a lost primary would be replaced after 10 s, and with "
+                  "synchronous_mode quorum and ttl 2 within a second and without lost commits.\n",
+            ttl);
+    }
+    if (voters > 1) {
+        (void)printf(
+            "The nodes are their own store now: %u of the %u must run for a primary.\n",
+            voters / 2 + 1, voters);
+    }
+    if (tree_get(job->made, "postgresql.use_pg_rewind") == NULL &&
+        tree_get(job->config, "postgresql.use_pg_rewind") == NULL) {
+        (void)printf("A former primary will be rewound. To leave it as Patroni did, set "
+                     "use_pg_rewind to false.\n");
+    }
+    if (member_flag(job->config, "pause")) {
+        (void)printf("Patroni's pause does not come along. For a new one, run: " CTL_NAME
+                     " pause\n");
+    }
 }
 
-/* Stops the one and starts the other. */
-static int change_daemons(struct old *old)
-{
-    struct err err;
-    const enum status status = place_stop("patroni", &err);
-
-    if (status == STATUS_NOT_FOUND) {
-        return ctl_error("%s. Stop Patroni, and then start " PRODUCT_NAME, err.text);
-    }
-    return status == STATUS_OK ? invite_start(old->ctl) : ctl_fail(&err);
-}
-
-/* Says how long nobody was told which node is the primary, and whether PostgreSQL ran on. */
-static int await_primary(struct old *old, uint64_t since_ms, const char *before)
-{
-    char base[NODES_URL_SIZE];
-    struct err err;
-    bool is_same;
-
-    if (speak_as(old->ctl, invite_path(old->ctl), &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    if (!nodes_base(
-            node_text(tree_get(old->root, "restapi.connect_address")), "http", "8008", base)) {
-        return ctl_error("%s: restapi.connect_address is no address", old->path);
-    }
-    while (ctl_health(old->ctl, base, "/primary") != 200) {
-        if (clock_boot_ms() - since_ms >= START_MS || !prompt_pause(POLL_SECONDS)) {
-            return ctl_error(PRODUCT_NAME
-                             " has no primary yet. PostgreSQL runs as before. Look at its log");
-        }
-    }
-    /* To the second: the two write the rest in different ways. */
-    is_same =
-        strlen(before) >= SECONDS_LENGTH && strncmp(before, started_at(old), SECONDS_LENGTH) == 0;
-    (void)printf(
-        PRODUCT_NAME " has taken over. Health checks had no primary for %.1f s%s.\n"
-                     "Run %s list. When all members stream, you can switch off Patroni's store.\n",
-        (double)(clock_boot_ms() - since_ms) / 1000,
-        is_same ? ", and PostgreSQL was not restarted" : "", CTL_NAME);
-    return CTL_OK;
-}
-
-static int take_over(struct old *old)
-{
-    const char *before = started_at(old);
-    struct err err;
-    uint64_t since_ms;
-
-    if (pause_patroni(old, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    since_ms = clock_boot_ms();
-    return change_daemons(old) == CTL_OK ? await_primary(old, since_ms, before) : CTL_FAILED;
-}
-
-/* --- On the machine of the primary --- */
-
-static void say_how_to_go_on(const char *primary)
+static void say_how_to_go_on(const struct adoption *job)
 {
     (void)printf(
         "Each node has its settings. Now let " PRODUCT_NAME " take over. PostgreSQL runs on:\n\n"
         "    patronictl pause --wait                  on one machine\n"
-        "    sudo systemctl disable --now patroni     on each machine\n"
+        "    sudo systemctl disable --now %-11s on each machine\n"
         "    sudo systemctl enable --now " PRODUCT_NAME "      on each machine, first on %s\n"
         "    " CTL_NAME " list\n",
-        primary);
+        job->patroni.service, own_name(job));
 }
+
+struct invitation {
+    struct handout handout; /* It comes first, so that its callback finds the rest. */
+    const struct adoption *job;
+};
 
 static void say_what_to_do(const struct handout *handout)
 {
+    const struct adoption *job = ((const struct invitation *)(const void *)handout)->job;
+
     (void)printf(
-        "Run this on each other machine, with the path of its own file:\n\n"
-        "    sudo %s adopt --from %s /etc/patroni/config.yml\n\nIt asks for this code: %s\n"
+        "Run this on each other machine%s:\n\n    sudo %s adopt %s--from %s%s%s\n\n",
+        job->file == NULL ? "" : ", with the path of its own file", CTL_NAME,
+        job->force ? "--force " : "", handout->address, job->file == NULL ? "" : " ",
+        job->file == NULL ? "" : job->file);
+    if (job->witness.name[0] != '\0') {
+        (void)printf(
+            "On the witness %s, install " PRODUCT_NAME " and run:\n\n    sudo %s join %s\n\n",
+            job->witness.name, CTL_NAME, handout->address);
+    }
+    (void)printf(
+        "It asks for this code: %s\n"
         "Keep the code secret: it opens the password of the nodes. Ctrl-C ends it.\n",
-        CTL_NAME, handout->address, handout->code);
+        handout->code);
     (void)fflush(stdout);
 }
 
-/* All members but this one. False if one has no address that a machine could come from. */
+/* All members but this one, and the witness. */
 static enum status find_others(
-    const struct old *old, const char *text, struct handout_item items[], uint32_t *count,
-    struct err *err)
+    const struct adoption *job, const char *text, struct handout *handout, struct err *err)
 {
     static char numbers[PLAN_NODES_MAX][PLAN_ADDRESS_SIZE];
-    const struct node *members = tree_child(old->cluster, "members");
+    struct handout_item *item = handout->items;
 
-    *count = 0;
-    for (const struct node *member = members == NULL ? NULL : members->first; member != NULL;
+    for (const struct node *member = tree_child(job->cluster, "members")->first; member != NULL;
          member = member->next) {
         const char *name = member_field(member, "name");
+        char *number = numbers[item - handout->items];
         char host[NODES_URL_SIZE];
 
-        if (text_equal(name, own_name(old)) || *count == PLAN_NODES_MAX) {
-            continue;
-        }
         if (!nodes_host(member_field(member, "api_url"), host, sizeof host) ||
-            !place_find_address(host, numbers[*count], PLAN_ADDRESS_SIZE)) {
+            !place_find_address(host, number, PLAN_ADDRESS_SIZE)) {
             return ERR(err, NOT_FOUND, "nobody knows the address of %s", name);
         }
-        items[*count] =
-            (struct handout_item){.name = name, .address = numbers[*count], .text = text};
-        (*count)++;
+        if (!text_equal(name, own_name(job))) {
+            *item++ = (struct handout_item){.name = name, .address = number, .text = text};
+        }
     }
-    return STATUS_OK;
+    handout->item_count = (uint32_t)(item - handout->items);
+    if (job->witness.name[0] == '\0') {
+        return STATUS_OK;
+    }
+    handout->item_count++;
+    *item = (struct handout_item){.name = job->witness.name, .address = job->witness.address};
+    return invite_write_other(job->ctl, job->made, &job->witness, &item->text, err);
 }
 
-static int hand_out(struct old *old, const struct node *shared)
+static enum status hand_out(const struct adoption *job, const struct node *shared, struct err *err)
 {
     struct handout_item items[PLAN_NODES_MAX];
     char own[NODES_URL_SIZE];
     char number[PLAN_ADDRESS_SIZE];
     char code[HANDOUT_CODE_SIZE];
-    struct handout handout = {
-        .code = code,
-        .address = number,
-        .port = HANDOUT_PORT,
-        .items = items,
-        .timeout_ms = INVITE_MS,
-        .ready = say_what_to_do,
-        .told = invite_tell,
+    struct invitation invitation = {
+        .handout.code = code,
+        .handout.address = number,
+        .handout.port = HANDOUT_PORT,
+        .handout.items = items,
+        .handout.timeout_ms = INVITE_MS,
+        .handout.ready = say_what_to_do,
+        .handout.told = invite_tell,
+        .job = job,
     };
-    struct err err;
-    enum status status = tree_yaml_print(shared, &old->ctl->text, &err);
+    enum status status = tree_yaml_print(shared, &job->ctl->text, err);
 
     if (status == STATUS_OK) {
-        status = find_others(old, old->ctl->text.data, items, &handout.item_count, &err);
+        status = find_others(job, job->ctl->text.data, &invitation.handout, err);
     }
-    if (status == STATUS_OK && handout.item_count > 0) {
-        if (!nodes_host(
-                node_text(tree_get(old->root, "restapi.connect_address")), own, sizeof own) ||
-            !place_find_address(own, number, sizeof number)) {
-            return ctl_error("%s: restapi.connect_address is no address", old->path);
-        }
-        handout_make_code(code);
-        status = handout_give(&handout, &err);
+    if (status != STATUS_OK || invitation.handout.item_count == 0) {
+        return status;
     }
-    if (status == STATUS_TIMEOUT) {
-        return ctl_error("not every machine has come. Run the command again for a new code");
+    if (!invite_find_own_address(job->made, number, sizeof number) &&
+        (!nodes_host(node_text(tree_get(job->old, "restapi.connect_address")), own, sizeof own) ||
+         !place_find_address(own, number, sizeof number))) {
+        return ERR(err, INVALID, "%s: restapi.connect_address is no address", job->patroni.file);
     }
-    return status == STATUS_OK ? CTL_OK : ctl_fail(&err);
+    handout_make_code(code);
+    status = handout_give(&invitation.handout, err);
+    return status == STATUS_TIMEOUT
+               ? ERR(err, TIMEOUT,
+                     "not every machine has come. Run the command again for a new code")
+               : status;
 }
 
-static int begin(struct old *old)
+/* Without it the cluster would begin with two votes, and need both. */
+static enum status await_witness(const struct adoption *job, struct err *err)
 {
-    const char *self = own_name(old);
-    struct node *config = NULL;
-    const struct node *leader;
-    struct node *shared;
-    struct err err;
-    int status;
+    const uint64_t end_ms = clock_boot_ms() + WITNESS_MS;
+    const uint16_t port = (uint16_t)strtoul(job->raft_port, NULL, 10);
 
-    if (ask_patroni(old, &err) != STATUS_OK ||
-        ctl_get(old->ctl, "/config", &config, NULL, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    while (job->witness.name[0] != '\0' &&
+           place_knock(job->witness.address, port, WITNESS_MS) != 0) {
+        if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
+            return ERR(
+                err, TIMEOUT,
+                "the daemon of the witness %s does not answer at port %u, so nothing was stopped. "
+                "Look at its log, and begin again",
+                job->witness.name, (unsigned)port);
+        }
     }
-    leader = member_find_leader(old->cluster);
-    if (leader == NULL || !text_equal(member_field(leader, "name"), self)) {
-        return ctl_error(
-            "begin on the machine of the primary, which is %s",
+    return STATUS_OK;
+}
+
+static enum status take_witness(struct adoption *job, const char *typed, struct err *err)
+{
+    const struct node *members = tree_child(job->cluster, "members");
+    enum status status = invite_read_node(typed, &job->witness, err);
+
+    job->witness.witness = true;
+    if (status == STATUS_OK && members->count >= PLAN_NODES_MAX) {
+        return ERR(
+            err, INVALID, "a cluster has at most %d members, so leave out the witness",
+            PLAN_NODES_MAX);
+    }
+    for (const struct node *at = members->first; at != NULL && status == STATUS_OK; at = at->next) {
+        struct plan_node member;
+
+        neighbours_read_member(at, &member);
+        if (text_equal(member.name, job->witness.name) ||
+            text_equal(member.address, job->witness.address)) {
+            status =
+                ERR(err, INVALID,
+                    "%s: the witness needs a name and a machine of its own, and %s has this one",
+                    typed, member.name);
+        }
+    }
+    return status;
+}
+
+/* With a store on other machines, either of two nodes could be lost. */
+static enum status choose_witness(struct adoption *job, const char *typed, struct err *err)
+{
+    char answer[CONF_NAME_MAX + CONF_HOST_MAX];
+
+    if (typed != NULL) {
+        return text_equal(typed, "none") ? STATUS_OK : take_witness(job, typed, err);
+    }
+    if (tree_child(job->cluster, "members")->count != 2) {
+        return STATUS_OK;
+    }
+    (void)printf("This cluster has two nodes. Without Patroni's store both would have to run: the "
+                 "loss of the\n"
+                 "replica would stop the primary. So it needs a witness, which votes and runs no "
+                 "PostgreSQL.\n"
+                 "A machine of the store will do.\n");
+    while (prompt_is_terminal() &&
+           prompt_text("Witness, as NAME=ADDRESS", "", answer, sizeof answer)) {
+        if (take_witness(job, answer, err) == STATUS_OK) {
+            return STATUS_OK;
+        }
+        (void)ctl_fail(err);
+    }
+    return ERR(
+        err, REFUSED,
+        "nothing was changed. Add --witness NAME=ADDRESS, or --witness none to take that risk");
+}
+
+static enum status check_first(struct adoption *job, const char *witness, struct err *err)
+{
+    const struct node *leader = member_find_leader(job->cluster);
+    enum status status;
+
+    if (leader == NULL || !text_equal(member_field(leader, "name"), own_name(job))) {
+        return ERR(
+            err, REFUSED, "begin on the machine of the primary, which is %s",
             leader == NULL ? "missing now" : member_field(leader, "name"));
     }
-    shared = adopt_shared(
-        &old->ctl->tree, old->cluster, config, invite_password(old->ctl, "raft.password"));
+    if (adopt_check_schedules(job->cluster, err) != STATUS_OK) {
+        if (job->takes_over) {
+            return err->status;
+        }
+        (void)printf("Warning: %s.\n", err->text); /* The user chooses when Patroni stops. */
+    }
+    status = adopt_check_cluster(job->cluster, err);
+    return status == STATUS_OK ? choose_witness(job, witness, err) : status;
+}
+
+static int begin(struct adoption *job, const char *witness)
+{
+    struct ctl *ctl = job->ctl;
+    const struct take_over step = step_of(job);
+    struct adopt_source source = {
+        .cluster = job->cluster, .config = job->config, .raft_port = job->raft_port};
+    struct node *shared;
+    struct err err;
+
+    if (check_first(job, witness, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    source.password = invite_password(ctl, "raft.password");
+    source.witness = job->witness.name[0] == '\0' ? NULL : plan_host(&job->witness);
+    shared = source.password == NULL ? NULL : adopt_shared(&ctl->tree, &source);
     if (shared == NULL) {
         return ctl_error("out of memory");
     }
-    if (write_new(old, shared, &err) != STATUS_OK) {
+    if (write_new(job, shared, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    if (old->takes_over) {
-        ctl_put_true(old->ctl, shared, TAKE_OVER);
+    if (job->takes_over) {
+        ctl_put_true(ctl, shared, TAKE_OVER);
     }
-    say_differences(old->ctl);
-    if (tree_get(config, "ttl") != NULL) {
-        (void)printf(
-            "Patroni's ttl, loop_wait and retry_timeout are left out: a lost primary is replaced "
-            "after about two seconds.\n");
+    say_differences(ctl);
+    say_variables(job);
+    say_cluster_differences(job);
+    if (hand_out(job, shared, &err) != STATUS_OK ||
+        (job->takes_over && await_witness(job, &err) != STATUS_OK)) {
+        return ctl_fail(&err);
     }
-    status = hand_out(old, shared);
-    if (status == CTL_OK && old->takes_over) {
-        return take_over(old);
+    if (job->takes_over) {
+        return take_over_first(&step);
     }
-    if (status == CTL_OK) {
-        say_how_to_go_on(self);
-    }
-    return status;
+    say_how_to_go_on(job);
+    return CTL_OK;
 }
 
 /* --- On the other machines --- */
 
 static enum status keep(void *owner, char *text, struct err *err)
 {
-    struct old *old = owner;
+    struct adoption *job = owner;
     struct node *shared = NULL;
-    enum status status = tree_yaml_parse(&old->ctl->tree, text, strlen(text), NULL, &shared, err);
+    enum status status = tree_yaml_parse(&job->ctl->tree, text, strlen(text), NULL, &shared, err);
 
+    if (status == STATUS_OK && tree_get(shared, "witness") != NULL) {
+        return ERR(
+            err, INVALID, "this machine is to be the witness, so run " CTL_NAME " join here");
+    }
     if (status == STATUS_OK) {
-        old->takes_over = old->takes_over || tree_get(shared, TAKE_OVER) != NULL;
-        status = write_new(old, shared, err);
+        job->takes_over = job->takes_over || tree_get(shared, TAKE_OVER) != NULL;
+        status = write_new(job, shared, err);
     }
     return status;
 }
 
-static int follow(struct old *old, const char *from)
+static int follow(struct adoption *job, const char *from)
 {
+    const struct take_over step = step_of(job);
     char code[64];
     struct err err;
 
     if (!prompt_secret("Code", code, sizeof code)) {
         return CTL_FAILED;
     }
-    if (handout_fetch(from, HANDOUT_PORT, code, keep, old, &err) != STATUS_OK) {
+    if (handout_fetch(from, HANDOUT_PORT, code, keep, job, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    say_differences(old->ctl);
-    if (!old->takes_over) {
-        return CTL_OK;
-    }
-    (void)printf("Patroni runs on until each machine has its settings.\n");
-    (void)fflush(stdout);
-    if (ask_patroni(old, &err) != STATUS_OK ||
-        await_pause(old, false, INVITE_MS, &err) != STATUS_OK ||
-        await_end_of_first(old, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    return change_daemons(old);
+    say_differences(job->ctl);
+    say_variables(job);
+    return job->takes_over ? take_over_other(&step) : CTL_OK;
 }
 
 int cmd_adopt(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "adopt [OPTION]... FILE";
+    static const char usage[] = "adopt [OPTION]... [FILE]";
+    static struct adoption job;
     const char *from = NULL;
-    bool takes_over = false;
+    const char *witness = NULL;
+    const char *raft_port = NULL;
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "from", 0, &from, "ADDRESS", "the machine on which this command has shown a code"),
         OPTION_FLAG(
-            "take-over", 0, &takes_over,
+            "take-over", 0, &job.takes_over,
             "stop Patroni and start " PRODUCT_NAME " when each machine has its settings"),
+        OPTION_VALUE(
+            "witness", 0, &witness, "NAME=ADDRESS",
+            "a further machine that only votes. Two nodes need one, or the word none"),
+        OPTION_VALUE(
+            "raft-port", 0, &raft_port, "PORT", "where the nodes agree; default " NODES_RAFT_PORT),
+        OPTION_FLAG("force", 0, &job.force, "go on although a login or another trial fails"),
     };
-    struct old old = {.ctl = ctl};
-    struct place_user user;
+    int64_t port = 1;
     struct err err;
     int first;
     const enum options_result result =
         options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
 
-    if (result != OPTIONS_OK || argc - first != 1) {
+    if (result != OPTIONS_OK || argc - first > 1) {
         return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
     }
-    old.path = argv[first];
-    old.takes_over = takes_over;
-    if (place_find_user(&user, &err) != STATUS_OK || read_old(&old, &err) != STATUS_OK) {
+    if (from != NULL && (witness != NULL || raft_port != NULL)) {
+        return ctl_error("give --witness and --raft-port on the first machine, without --from");
+    }
+    if (raft_port != NULL &&
+        (!value_count(raft_port, &port) || port < 1 || port > UINT16_MAX || port == HANDOUT_PORT)) {
+        return ctl_error(
+            "--raft-port %s: give a number from 1 to 65535, but not %d", raft_port, HANDOUT_PORT);
+    }
+    job.ctl = ctl;
+    job.file = argv[first];
+    job.raft_port = raft_port == NULL ? NODES_RAFT_PORT : raft_port;
+    if (place_find_user(&job.user, &err) != STATUS_OK || read_old(&job, &err) != STATUS_OK ||
+        ask_patroni(&job, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return from == NULL ? begin(&old) : follow(&old, from);
+    return from == NULL ? begin(&job, witness) : follow(&job, from);
 }

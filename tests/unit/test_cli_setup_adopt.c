@@ -24,9 +24,10 @@ static const char file[] =
 static struct node *make(struct settings *settings, const char *text, struct err *err)
 {
     struct node *root = settings_parse(settings, text);
-    const struct node *shared = adopt_shared(
-        &settings->tree, settings_parse(settings, cluster), settings_parse(settings, config),
-        "k3mzp7wq9xw2vtnc");
+    const struct adopt_source source = {
+        settings_parse(settings, cluster), settings_parse(settings, config), "k3mzp7wq9xw2vtnc",
+        "2222", NULL};
+    const struct node *shared = adopt_shared(&settings->tree, &source);
 
     assert_non_null(shared);
     return adopt_settings(&settings->tree, root, shared, err) == STATUS_OK ? root : NULL;
@@ -59,8 +60,7 @@ static void test_a_file_of_patroni_becomes_a_file_of_a_node(void **state)
     }
 }
 
-/* With Patroni's ttl a lost node would be replaced only after 30 seconds. */
-static void test_the_configuration_comes_along_without_what_was_for_the_store(void **state)
+static void test_the_configuration_comes_along_without_the_pause(void **state)
 {
     struct settings *settings = settings_new();
     struct err err;
@@ -69,7 +69,8 @@ static void test_the_configuration_comes_along_without_what_was_for_the_store(vo
     (void)state;
     assert_text(root, "bootstrap.dcs.postgresql.parameters.max_connections", "200");
     assert_text(root, "bootstrap.dcs.maximum_lag_on_failover", "1048576");
-    assert_null(tree_get(root, "bootstrap.dcs.ttl"));
+    assert_text(root, "bootstrap.dcs.ttl", "30");
+    assert_text(root, "bootstrap.dcs.retry_timeout", "10");
     assert_null(tree_get(root, "bootstrap.dcs.pause"));
     assert_null(tree_get(root, "bootstrap.users"));
 }
@@ -86,12 +87,81 @@ static void test_a_file_of_another_cluster_is_refused(void **state)
     assert_string_equal(err.text, "restapi.connect_address is missing");
 }
 
+static void test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared(void **state)
+{
+    struct settings *settings = settings_new();
+    const struct adopt_source source = {
+        settings_parse(settings, cluster), settings_parse(settings, "{}"), "x", "2300", "fd00::9"};
+    struct node *root = settings_parse(settings, file);
+    struct err err;
+
+    (void)state;
+    test_ok(
+        adopt_settings(&settings->tree, root, adopt_shared(&settings->tree, &source), &err), &err);
+    assert_text(root, "raft.self_addr", "10.0.0.2:2300");
+    assert_string_equal(tree_get(root, "raft.partner_addrs")->last->text, "[fd00::9]:2300");
+    assert_text(root, "bootstrap.dcs.ttl", "30");
+}
+
+static void test_a_cluster_that_would_lose_something_is_refused(void **state)
+{
+    static const char *const cases[][2] = {
+        {"{members: [{name: a, group: 0}]}",                                                  "Citus"                   },
+        {"{members: [{name: a, scheduled_restart: {schedule: x}}]}",                          "flush CLUSTER restart"   },
+        {"{members: [{name: a}], scheduled_switchover: {at: x}}",                             "flush CLUSTER switchover"},
+        {"{members: [{name: a, api_url: 'http://h:1/'}, {name: b, api_url: 'http://h:2/'}]}",
+         "a and b have the same host"                                                                                   },
+    };
+    struct settings *settings = settings_new();
+    struct err err;
+
+    (void)state;
+    test_ok(adopt_check_cluster(settings_parse(settings, cluster), &err), &err);
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct node *view = settings_parse(settings, cases[i][0]);
+
+        assert_true(
+            adopt_check_cluster(view, &err) == STATUS_REFUSED ||
+            adopt_check_schedules(view, &err) == STATUS_REFUSED);
+        assert_non_null(strstr(err.text, cases[i][1]));
+    }
+}
+
+static void test_a_change_while_the_machines_come_is_seen(void **state)
+{
+    static const struct {
+        const char *cluster;
+        const char *config;
+        bool is_unchanged;
+    } cases[] = {
+        {"members: [{name: b}, {name: a, role: leader}]", "{ttl: 30, pause: true}", true },
+        {"members: [{name: a}, {name: b, role: leader}]", "ttl: 30",                false},
+        {"members: [{name: a, role: leader}, {name: c}]", "ttl: 30",                false},
+        {"members: [{name: a, role: leader}, {name: b}]", "ttl: 20",                false},
+    };
+    struct settings *settings = settings_new();
+    const struct node *before = settings_parse(settings, cases[0].cluster);
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        assert_int_equal(
+            adopt_is_unchanged(
+                &settings->tree, before, settings_parse(settings, "ttl: 30"),
+                settings_parse(settings, cases[i].cluster),
+                settings_parse(settings, cases[i].config)),
+            cases[i].is_unchanged);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_file_of_patroni_becomes_a_file_of_a_node),
-        cmocka_unit_test(test_the_configuration_comes_along_without_what_was_for_the_store),
+        cmocka_unit_test(test_the_configuration_comes_along_without_the_pause),
         cmocka_unit_test(test_a_file_of_another_cluster_is_refused),
+        cmocka_unit_test(test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared),
+        cmocka_unit_test(test_a_cluster_that_would_lose_something_is_refused),
+        cmocka_unit_test(test_a_change_while_the_machines_come_is_seen),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

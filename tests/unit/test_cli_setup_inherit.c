@@ -1,0 +1,69 @@
+#include "cli/setup/inherit.h"
+
+#include "tests/lib/settings.h"
+
+static void assert_tree(struct settings *settings, const struct node *root, const char *expected)
+{
+    assert_true(tree_equal(root, settings_parse(settings, expected)));
+}
+
+static void test_the_variables_of_the_service_come_along(void **state)
+{
+    static const char *const service[] = {
+        "INVOCATION_ID=1",
+        "HOME=/h",
+        "LANG=C",
+        "PATRONI_NAME=a",
+        "PGPASSWORD=pass",
+        "HOMES=2",
+        "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+        "https_proxy=p",
+        "WALG_KEY=a=b",
+        "=odd",
+        "odd",
+        NULL};
+    static const char *const shell[] = {"LANG=C", "https_proxy=p", NULL};
+    static const char *const by_hand[] = {"PATH=/opt/bin", "https_proxy=p", "SSH_TTY=1", NULL};
+    struct settings *settings = settings_new();
+    struct node *root =
+        settings_parse(settings, "postgresql: {authentication: {replication: {password: own}}}");
+
+    (void)state;
+    inherit_variables(&settings->tree, root, service, shell);
+    assert_tree(
+        settings, root,
+        "postgresql: {authentication: {replication: {password: own}, superuser: {password: pass}},"
+        " environment: {HOMES: 2, https_proxy: p, WALG_KEY: a=b}}");
+    root = settings_parse(settings, "{}");
+    inherit_variables(&settings->tree, root, by_hand, shell);
+    assert_tree(settings, root, "postgresql: {environment: {PATH: /opt/bin}}");
+}
+
+static void test_paths_begin_where_patroni_ran(void **state)
+{
+    struct settings *settings = settings_new();
+    struct node *root = settings_parse(
+        settings, "{restapi: {certfile: api.crt}, tags: {dir: a}, postgresql: {data_dir: data/0, "
+                  "bin_dir: /bin,"
+                  " callbacks: {on_start: ./up.sh x, on_stop: logger a/b, on_reload: A=b/c run},"
+                  " parameters: {archive_command: bin/push}}}");
+
+    (void)state;
+    inherit_directory(&settings->tree, root, "/srv");
+    assert_tree(
+        settings, root,
+        "{restapi: {certfile: /srv/api.crt}, tags: {dir: a}, postgresql: {data_dir: /srv/data/0, "
+        "bin_dir: /bin,"
+        " callbacks: {on_start: /srv/up.sh x, on_stop: logger a/b, on_reload: A=b/c run},"
+        " parameters: {archive_command: bin/push}}}");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_variables_of_the_service_come_along),
+        cmocka_unit_test(test_paths_begin_where_patroni_ran),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
