@@ -6,9 +6,8 @@
 
 _Static_assert((int)CLUSTER_CLAIMS == RAFT_CLAIMS, "Raft carries what the members must not share");
 
-/* Only those that Raft would take in: ha/ asks for one at a time, and would ask for ever. */
-static void fill_strangers(
-    const struct raft *raft, const struct raft_config *config, struct ha_raft *view)
+/* Those that a full cluster cannot take are among them, so that ha/ can tell them why. */
+static void fill_strangers(const struct raft *raft, struct ha_raft *view)
 {
     struct raft_stranger strangers[RAFT_MEMBERS_MAX];
     const uint32_t count = raft_strangers(raft, strangers, CLUSTER_MEMBERS_MAX);
@@ -16,10 +15,6 @@ static void fill_strangers(
     for (uint32_t i = 0; i < count; i++) {
         struct ha_stranger *stranger = &view->strangers[view->stranger_count];
 
-        if (config->count == RAFT_MEMBERS_MAX &&
-            raft_config_find(config, strangers[i].member.id) == NULL) {
-            continue;
-        }
         stranger->id = strangers[i].member.id;
         stranger->incarnation = strangers[i].member.incarnation;
         stranger->empty = strangers[i].empty;
@@ -65,7 +60,7 @@ void raft_view_fill(const struct raft *raft, struct ha_raft *view)
     for (uint32_t i = 0; i < decided->count; i++) {
         view->decided_ids[i] = decided->members[i].id;
     }
-    fill_strangers(raft, config, view);
+    fill_strangers(raft, view);
     text_copy_cut(view->missing_partner, sizeof view->missing_partner, raft_missing_partner(raft));
     text_copy_cut(view->foreign_partner, sizeof view->foreign_partner, raft_foreign_partner(raft));
     if (raft_find_rivals(raft, &rivals)) {
