@@ -45,7 +45,7 @@ const struct limits_row *limits_rows(size_t *count);
 /* The row for this path and measure; NULL: there is none. */
 const struct limits_row *limits_find(const char *path, enum limits_measure measure);
 
-/* What a measure counts, such as "bytes as JSON". */
-const char *limits_unit(enum limits_measure measure);
+/* What a measure counts, as it stands after `count`: "bytes as JSON". */
+const char *limits_unit(enum limits_measure measure, size_t count);
 
 #endif
