@@ -336,14 +336,17 @@ static struct node *member_row(
     put_host(tree, row, member, ports_matter(member->parent));
     put(tree, row, "Role", NODE_STRING, role);
     put(tree, row, "State", NODE_STRING, member_field(member, "state"));
-    put(tree, row, "TL", NODE_INT, member_field(member, "timeline"));
+    if (member_number(member, "timeline") != 0) {
+        put(tree, row, "TL", NODE_INT, member_field(member, "timeline"));
+    }
     put(tree, row, "Receive LSN", NODE_STRING, member_field(member, "receive_lsn"));
     put_lag(tree, row, "Receive Lag", member, "receive_lag");
     put(tree, row, "Replay LSN", NODE_STRING, member_field(member, "replay_lsn"));
     put_lag(tree, row, "Replay Lag", member, "replay_lag");
     if (form != ROWS_TSV) { /* Programs know it from Patroni 4.0 and older. */
         put_lag(tree, row, "Lag in MB", member, "lag");
-        if (text_equal(member_field(member, "lag"), "unknown")) {
+        if (text_equal(member_field(member, "lag"), "unknown") ||
+            text_equal(member_field(member, "lsn"), "unknown")) {
             put(tree, row, "Lag in MB", NODE_STRING, "unknown");
         }
     }
