@@ -151,7 +151,8 @@ static bool begins_era(const struct cluster *cluster, uint32_t i)
 }
 
 /* A standby cluster may have heard of timelines outside of which it has no WAL. Its promotion goes
- * past those, and only SERVING tells how far. */
+ * past those, and only SERVING tells how far. It also leaves a gap for the timelines that the other
+ * site begins when it comes back, because pg_rewind tells timelines apart only by their numbers. */
 static bool took_unknown_timeline(const struct cluster *cluster, uint32_t i)
 {
     const struct cluster_grant *grant = &cluster->history[i];
@@ -181,9 +182,7 @@ static uint32_t own_timeline(const struct cluster *cluster, const struct cluster
                 newest, one->served ? one->served_at.timeline : one->start.timeline);
             newest += one->served || one->standby ? 0 : 1;
             newest += begins_era(cluster, i) ? CLUSTER_ERA_TIMELINES : 0;
-            newest += one->epoch < grant->epoch && took_unknown_timeline(cluster, i)
-                          ? CLUSTER_ERA_TIMELINES
-                          : 0;
+            newest += took_unknown_timeline(cluster, i) ? CLUSTER_ERA_TIMELINES : 0;
         }
     }
     return newest;
