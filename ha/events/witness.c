@@ -215,7 +215,10 @@ void witness_look(struct recorder *recorder, const struct ha *ha)
     }
     see_obstacle(recorder, ha);
     see_candidates(&open->choice, ha);
-    open->choice.last_lsn = u64_max(open->choice.last_lsn, candidates_last_lsn(ha));
+    /* What the same node writes under a new grant is not WAL of the old primary. */
+    if (ha->cluster.last.epoch == open->from_epoch) {
+        open->choice.last_lsn = u64_max(open->choice.last_lsn, candidates_last_lsn(ha));
+    }
     if (ha->cluster.request.granted_epoch != 0 || request_is_due(ha)) {
         open->choice.request_id = ha->cluster.request.id;
     }

@@ -1,0 +1,245 @@
+/* The store of events: how records merge, what is dropped, what counts as lost, and its bytes. */
+#include "tests/lib/test.h"
+
+#include <string.h>
+
+#include "ha/events/event_msgpack.h"
+#include "ha/events/story.h"
+
+#define CLUSTER 7
+
+static struct event_store store;
+static struct event_store other;
+static uint8_t bytes[EVENT_BYTES_MAX];
+
+static int set_up(void **state)
+{
+    (void)state;
+    memset(&store, 0, sizeof store);
+    memset(&other, 0, sizeof other);
+    event_set_cluster(&store, CLUSTER);
+    event_set_cluster(&other, CLUSTER);
+    return 0;
+}
+
+static struct event_change change_of(uint64_t epoch, enum event_proof proof)
+{
+    return (struct event_change){
+        .head = {.id = epoch,     .wall_ms = 1000 * epoch},
+        .from = "n1",
+        .to = "n2",
+        .start_lsn = 10000 * epoch,
+        .outage = {.rank = 1      },
+        .choice = {.rank = 1, .proof = proof                       },
+    };
+}
+
+static void add_report(uint64_t from_lsn, uint64_t transactions)
+{
+    const struct event_report report = {
+        .head = {.node = 1,                 .id = from_lsn              },
+        .name = "n1",
+        .wal = { .from_lsn = from_lsn, .to_lsn = from_lsn + 500, .transactions = transactions},
+    };
+
+    event_merge_report(&store, &report, true);
+}
+
+static enum status send_to(
+    struct event_store *from, enum event_selection selection, struct event_store *to)
+{
+    const size_t size = event_encode(from, selection, bytes);
+    struct err err;
+
+    return event_decode(bytes, size, selection == EVENT_FOR_FILE, to, &err);
+}
+
+static void test_the_best_witness_of_each_part_stays_in_any_order(void **state)
+{
+    struct event_change first = change_of(2, EVENT_PROOF_ALL_WAL);
+    struct event_change second = change_of(2, EVENT_PROOF_NONE);
+
+    (void)state;
+    first.choice.rank = 5;
+    second.outage = (struct event_outage){.rank = 5, .duration_ms = 1234};
+    second.testimony = (struct event_testimony){.rank = 1, .cause = EVENT_CAUSE_KILLED};
+    event_merge_change(&store, &first, true);
+    event_merge_change(&other, &second, true);
+    assert_int_equal(send_to(&store, EVENT_UNSENT, &other), STATUS_OK);
+    assert_int_equal(send_to(&other, EVENT_UNSENT, &store), STATUS_OK);
+    for (int i = 0; i < 2; i++) {
+        const struct event_store *one = i == 0 ? &store : &other;
+
+        assert_int_equal(one->change_count, 1);
+        assert_int_equal(one->changes[0].choice.proof, EVENT_PROOF_ALL_WAL);
+        assert_int_equal(one->changes[0].outage.duration_ms, 1234);
+        assert_int_equal(story_cause(&one->changes[0]), EVENT_CAUSE_KILLED);
+        assert_false(one->has_unsent);
+    }
+    store.is_unsaved = false;
+    assert_int_equal(send_to(&other, EVENT_ALL, &store), STATUS_OK);
+    assert_false(store.is_unsaved);
+}
+
+static void test_a_full_store_drops_the_oldest_change_that_has_lost_nothing(void **state)
+{
+    struct event_change change;
+
+    (void)state;
+    for (uint64_t epoch = 1; epoch <= EVENT_CHANGES_MAX + 1; epoch++) {
+        change = change_of(epoch, epoch == 1 ? EVENT_PROOF_NONE : EVENT_PROOF_ALL_WAL);
+        event_merge_change(&store, &change, true);
+    }
+    assert_non_null(event_find_change(&store, 1));
+    assert_null(event_find_change(&store, 2));
+    change = change_of(2, EVENT_PROOF_ALL_WAL);
+    event_merge_change(&store, &change, false);
+    assert_null(event_find_change(&store, 2));
+    assert_non_null(event_find_change(&store, 3));
+}
+
+static void test_a_loss_is_announced_again_when_it_becomes_certain(void **state)
+{
+    const struct event_change change = change_of(2, EVENT_PROOF_NONE);
+
+    (void)state;
+    event_merge_change(&store, &change, true);
+    assert_int_equal(event_sum_losses(&store).possible, 1);
+    event_acknowledge(&store);
+    assert_int_equal(event_sum_losses(&store).possible, 0);
+    add_report(change.start_lsn, 1318);
+    assert_int_equal(event_sum_losses(&store).certain, 1);
+    assert_int_equal(event_sum_losses(&store).transactions, 1318);
+    assert_int_equal(send_to(&store, EVENT_UNSENT, &other), STATUS_OK);
+    event_acknowledge(&other);
+    assert_int_equal(send_to(&other, EVENT_UNSENT, &store), STATUS_OK);
+    add_report(change.start_lsn, 1318);
+    assert_int_equal(event_sum_losses(&store).certain, 0);
+}
+
+static void test_only_a_proof_or_the_old_primary_rules_a_loss_out(void **state)
+{
+    static const struct {
+        uint64_t end_lsn;
+        uint64_t transactions;
+        enum event_proof proof;
+        bool lost_nothing;
+        const char *text;
+    } cases[] = {
+        {0,     0, EVENT_PROOF_NONE,        false, "perhaps the last commits of n1; "                    },
+        {20100, 0, EVENT_PROOF_NONE,        false, "perhaps the last commits of n1 (100 bytes of WAL)"   },
+        {20000, 0, EVENT_PROOF_NONE,        false, "nothing: n2 had all WAL of n1"                       },
+        {20100, 0, EVENT_PROOF_NONE,        true,  "nothing: the WAL that only n1 had has no transaction"},
+        {0,     1, EVENT_PROOF_NONE,        false, "1 transaction that only n1 had (500 bytes of WAL)"   },
+        {0,     3, EVENT_PROOF_ALL_WAL,     false, "3 transactions"                                      },
+        {0,     3, EVENT_PROOF_SYNCHRONOUS, false, "nothing that a client was told of"                   },
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct event_change change = change_of(2, cases[i].proof);
+        char sentence[STORY_TEXT_SIZE];
+        struct text text;
+
+        (void)set_up(state);
+        change.testimony.end_lsn = cases[i].end_lsn;
+        change.testimony.lost_nothing = cases[i].lost_nothing;
+        if (cases[i].transactions > 0) {
+            add_report(change.start_lsn, cases[i].transactions);
+        }
+        text_init(&text, sentence, sizeof sentence);
+        story_add_loss(&change, event_loss_of(&store, &change), &text);
+        sentence[strlen(cases[i].text)] = '\0';
+        assert_string_equal(sentence, cases[i].text);
+    }
+}
+
+static void test_a_report_without_a_change_is_announced(void **state)
+{
+    (void)state;
+    add_report(777, 2);
+    assert_int_equal(event_sum_losses(&store).certain, 1);
+    assert_int_equal(event_sum_losses(&store).bytes, 500);
+}
+
+#define FILL(text) memset((text), 'x', sizeof(text) - 1)
+
+static void fill_change(struct event_change *change)
+{
+    FILL(change->from);
+    FILL(change->to);
+    FILL(change->reason);
+    FILL(change->proof);
+    FILL(change->outage.detail);
+    FILL(change->outage.obstacle);
+    FILL(change->testimony.detail);
+    change->choice.count = CLUSTER_MEMBERS_MAX;
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        change->choice.candidates[i].lsn = change->choice.candidates[i].lag_bytes = UINT64_MAX;
+        FILL(change->choice.candidates[i].name);
+        FILL(change->choice.candidates[i].why_not);
+    }
+}
+
+static void test_a_full_store_comes_back_whole_from_its_file(void **state)
+{
+    (void)state;
+    for (uint64_t i = 1; i <= EVENT_NOTES_MAX; i++) {
+        struct event_change change = change_of(i, EVENT_PROOF_NONE);
+        struct event_note note = {.head.id = i, .rank = 1};
+        struct event_report report = {.head.id = i};
+
+        fill_change(&change);
+        FILL(note.text);
+        FILL(note.caller);
+        FILL(report.directory);
+        event_merge_change(&store, &change, false);
+        event_merge_note(&store, &note, false);
+        event_merge_report(&store, &report, false);
+    }
+    store.is_open = true;
+    fill_change(&store.open);
+    other.cluster = 0;
+    assert_int_equal(send_to(&store, EVENT_FOR_FILE, &other), STATUS_OK);
+    assert_true(other.is_open);
+    assert_int_equal(other.cluster, CLUSTER);
+    assert_int_equal(other.change_count, EVENT_CHANGES_MAX);
+    assert_int_equal(other.note_count, EVENT_NOTES_MAX);
+    assert_int_equal(other.report_count, EVENT_REPORTS_MAX);
+    assert_string_equal(
+        other.changes[9].choice.candidates[15].name, store.changes[9].choice.candidates[15].name);
+}
+
+static void test_bytes_that_are_cut_or_of_another_cluster_are_refused(void **state)
+{
+    const struct event_change change = change_of(2, EVENT_PROOF_NONE);
+    struct err err;
+    size_t size;
+
+    (void)state;
+    event_merge_change(&store, &change, true);
+    size = event_encode(&store, EVENT_ALL, bytes);
+    for (size_t length = 0; length < size; length++) {
+        assert_int_not_equal(event_decode(bytes, length, false, &other, &err), STATUS_OK);
+    }
+    event_set_cluster(&other, CLUSTER + 1);
+    assert_int_equal(send_to(&store, EVENT_ALL, &other), STATUS_REFUSED);
+    assert_int_equal(other.change_count, 0);
+    event_set_cluster(&store, CLUSTER + 1);
+    assert_int_equal(store.change_count, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_the_best_witness_of_each_part_stays_in_any_order, set_up),
+        cmocka_unit_test_setup(
+            test_a_full_store_drops_the_oldest_change_that_has_lost_nothing, set_up),
+        cmocka_unit_test_setup(test_a_loss_is_announced_again_when_it_becomes_certain, set_up),
+        cmocka_unit_test_setup(test_only_a_proof_or_the_old_primary_rules_a_loss_out, set_up),
+        cmocka_unit_test_setup(test_a_report_without_a_change_is_announced, set_up),
+        cmocka_unit_test_setup(test_a_full_store_comes_back_whole_from_its_file, set_up),
+        cmocka_unit_test_setup(test_bytes_that_are_cut_or_of_another_cluster_are_refused, set_up),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
