@@ -1,5 +1,7 @@
 #include "cli/check/check_outlook.h"
 
+#include <string.h>
+
 #include "cli/member.h"
 #include "cli/output/outlook.h"
 
@@ -7,6 +9,7 @@
 bool check_forecast(struct check *check, const struct node *cluster)
 {
     const struct node *forecast = tree_child(cluster, "forecast");
+    const char *text = member_field(forecast, "text");
     const bool takes_over = member_field(forecast, "successor")[0] != '\0';
     const bool loses_slots = member_flag(forecast, "slots_at_risk");
 
@@ -14,8 +17,8 @@ bool check_forecast(struct check *check, const struct node *cluster)
         return false;
     }
     check_add(
-        check, takes_over && !loses_slots ? CHECK_OK : CHECK_WARNING, "failover", "", "%s",
-        member_field(forecast, "text"));
+        check, takes_over && !loses_slots ? CHECK_OK : CHECK_WARNING, "failover", "", "%.*s",
+        (int)(strlen(text) - (text_ends_with(text, ".") ? 1 : 0)), text);
     if (!takes_over) {
         check_help(check, "%s", member_field(forecast, "help"));
     } else if (loses_slots) {
