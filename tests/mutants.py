@@ -194,7 +194,8 @@ MUTANTS = [
      "ha/sync.c", "!was_rolled_back(ha, rule->owner, other)) {",
      "(!was_rolled_back(ha, rule->owner, other) || true)) {"),
     ("rule-33-lost-wal", "a standby that has lost WAL proves that no commit is lost", "ha/sync.c",
-     "status->lost_wal) {", "false) {"),
+     "if (status == NULL || status->member.data_dir_id != data_dir_id || status->writable ||\n        status->lost_wal) {",
+     "if (status == NULL || status->member.data_dir_id != data_dir_id || status->writable ||\n        false) {"),
     ("rule-33-in-place", "a primary that has lost WAL is started in place", "ha/leader/watch_primary.c",
      "ha_known_status(ha, ha->cluster.last.node)->lost_wal;", "false;"),
     ("rule-33-grantee", "a grantee that has lost WAL starts again under its grant", "ha/member/grantee.c",
@@ -381,9 +382,8 @@ MUTANTS = [
     ("standstill-silence", "who refuses a round of a woken primary does not say why", "ha/rounds.c",
      "} else if (ha_log_epoch(ha) > round->epoch) {", "} else if (false) {"),
     ("standstill-late", "an answer from before the pause renews the guard", "ha/ha.c",
-     "    standstill_watch_clocks(ha); /* Before the event, which may have waited while we were "
-     "paused. */\n    take(ha, event);\n",
-     "    take(ha, event);\n    standstill_watch_clocks(ha);\n"),
+     "    standstill_watch_clocks(ha); /* Before the event, which may have waited while we were paused. */\n",
+     "", "    take(ha, event);\n", "    take(ha, event);\n    standstill_watch_clocks(ha);\n"),
     ("standstill-ignored", "a machine that wakes writes on for the rest of its lease",
      "ha/member/postgres.c", "if (why != NULL && !is_killed", "if (false && !is_killed"),
     ("standstill-start", "a grantee starts PostgreSQL by an answer from before the pause",
@@ -430,7 +430,7 @@ MUTANTS = [
     ("rule-20", "who changes the rule need not have seen the newest one", "ha/state/cluster.c",
      "&& command->sync_version == cluster->sync_version;", ";"),
     ("rule-21", "a node is granted although it may lack a synchronous commit", "ha/candidates.c",
-     " || !sync_has_everything(ha, node));", ");"),
+     "is_unproven(ha, status, sync_has_everything(ha, node));", "is_unproven(ha, status, true);"),
     ("rule-21-data", "a pledge counts with any data directory", "ha/sync.c",
      "status->member.data_dir_id != data_dir_id || status->writable", "status->writable"),
     ("sync-alone", "a primary that wrote alone is followed by a node that lacks commits", "ha/sync.c",
@@ -1041,6 +1041,9 @@ MUTANTS = [
     # Limits.
     ("config-too-large", "a configuration that an older member cannot store is taken", "ha/config_size.c",
      "member->level < CLUSTER_LEVEL_LARGE_CONFIG", "false"),
+    # A new cluster.
+    ("initdb-without-watchdog", "a node that could never be primary makes the cluster",
+     "ha/leader/first_epoch.c", "if (status->watchdog_failed) {", "if (false) {"),
 ]
 
 # What only a test against the real thing can notice: processes, and the order of writes.
