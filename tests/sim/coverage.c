@@ -253,6 +253,10 @@ static void report_sync(struct tally *tally)
     count_one(tally, "suspensions", "a thaw in the same epoch", coverage->thaws[0]);
     count_one(tally, "suspensions", "a thaw in the next epoch", coverage->thaws[1]);
     end_tally(tally, "suspensions");
+    count_one(tally, "forecasts", "nothing is lost", coverage->forecasts[FORECAST_OK]);
+    count_one(tally, "forecasts", "commits may be lost", coverage->forecasts[FORECAST_RISK]);
+    count_one(tally, "forecasts", "no node takes over", coverage->forecasts[FORECAST_NONE]);
+    end_tally(tally, "forecasts");
 }
 
 static void report_actions(struct tally *tally)

@@ -9,14 +9,16 @@
 #include "ha/member/member.h"
 #include "ha/report/view.h"
 #include "tests/lib/chance.h"
+#include "tests/sim/forecast.h"
 #include "tests/sim/world.h"
 
-#define RECOVERY_US   (150 * SECOND)
-#define HELP_EVERY_US (20 * SECOND)
-#define SWITCHOVER_US (40 * SECOND)
-#define COMMITS_US    (20 * SECOND)
-#define LAG_RECORDS   200
-#define ALONE_CHANCE  20 /* Percent. */
+#define RECOVERY_US     (150 * SECOND)
+#define HELP_EVERY_US   (20 * SECOND)
+#define SWITCHOVER_US   (40 * SECOND)
+#define COMMITS_US      (20 * SECOND)
+#define LAG_RECORDS     200
+#define FORECAST_CHANCE 50
+#define ALONE_CHANCE    20 /* Percent. */
 
 static struct sim_node *find_serving(struct world *world)
 {
@@ -461,5 +463,8 @@ void end_check(struct world *world)
         alone_check(world);
         await_whole(world, "after the lost nodes were back");
         await_commits(world);
+    } else if (prng_chance(&world->prng, FORECAST_CHANCE)) {
+        sim_forecast_check(find_serving(world));
+        await_whole(world, "after the forecast");
     }
 }

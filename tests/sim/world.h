@@ -608,7 +608,8 @@ struct coverage {
     uint64_t faults[SIM_FAULTS];
     uint64_t deaths[SIM_CHANGES][SIM_STEPS];
     uint64_t cases[SIM_CASES];
-    uint64_t thaws[2]; /* In the same epoch, and in the next one. */
+    uint64_t forecasts[FORECAST_NONE + 1]; /* That were held against what happened. */
+    uint64_t thaws[2];                     /* In the same epoch, and in the next one. */
     uint64_t edges[SIM_MACHINES][SIM_STATES_MAX][SIM_STATES_MAX];
     uint64_t acknowledged;
     uint64_t lost;
