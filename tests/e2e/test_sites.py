@@ -107,7 +107,7 @@ def test_a_site_takes_over_and_gives_back(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(121,)]], "the rows of site A on site B")
 
 
-def test_a_site_with_its_own_timeline_of_the_same_number_is_copied_once_that_is_allowed(sites):
+def test_a_site_that_has_begun_a_timeline_of_its_own_is_rewound(sites):
     lab = sites
     old = lab.primary()
     lab.sql(old, "CREATE TABLE rows (id int)")
@@ -124,11 +124,7 @@ def test_a_site_with_its_own_timeline_of_the_same_number_is_copied_once_that_is_
         lab.ctl("switchover", "--leader", old, "--candidate", lab.replicas()[0], "--force")
         lab.wait_until_healthy()
     write(lab, 3)
-    assert lab.rest(lab.primary(), "/config", "PATCH", {
-        "standby_cluster": follow(lab, SITE_B)})[0] == 200
-    remedy = "remove_data_directory_on_diverged_timelines"
-    lab.wait_for(lambda: remedy in lab.ctl("list").stdout, "the advice")
-    lab.ctl("edit-config", "--force", "-s", f"postgresql.{remedy}=true")
+    lab.ctl("demote-cluster", "--force", "--host", follow(lab, SITE_B)["host"])  # It allows no clone.
     lab.wait_for(lambda: is_standby(lab), "site A behind site B")
     lab.wait_for(lambda: count(lab) == 2 * [[(20,)]], "the rows of site B on site A")
 

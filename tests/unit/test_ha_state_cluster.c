@@ -1146,7 +1146,7 @@ static void test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further(v
     APPLY(serving(2));
     APPLY(revoke(3));
     APPLY(grant(3, B, false));
-    assert_int_equal(cluster_free_timeline(&cluster), 5); /* The next one, as users expect. */
+    assert_int_equal(cluster_free_timeline(&cluster), 5 + CLUSTER_ERA_TIMELINES);
     APPLY(revoke(4));
     APPLY(grant(4, C, false));
     assert_int_equal(cluster_free_timeline(&cluster), 6 + CLUSTER_ERA_TIMELINES);
