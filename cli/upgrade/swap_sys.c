@@ -15,7 +15,7 @@
 #define OLD_SIZE  (PATH_SIZE + sizeof SWAP_END)
 
 /* Without the first one there is no store. The last one is no part of it, but belongs to it. */
-static const char *const store_files[] = {"data.mdb", "lock.mdb", HISTORY_FILE_NAME};
+static const char *const store_files[] = {"data.mdb", "lock.mdb", "events", HISTORY_FILE_NAME};
 #define HISTORY_FILE (ARRAY_SIZE(store_files) - 1)
 
 /* The daemon's list of directories that it empties before a clone; see files_places_sys.c. */

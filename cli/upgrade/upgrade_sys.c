@@ -14,6 +14,7 @@
 #include "cli/run_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/server_sys.h"
+#include "conf/environment_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
@@ -46,11 +47,8 @@ static enum status run(
 
 enum status upgrade_set_environment(const struct node *variables, struct err *err)
 {
-    for (const struct node *at = variables == NULL ? NULL : variables->first; at != NULL;
-         at = at->next) {
-        if (at->key != NULL && node_text(at) != NULL && setenv(at->key, node_text(at), 1) != 0) {
-            return ERR(err, INVALID, "the variable \"%s\" cannot be set", at->key);
-        }
+    if (environment_set(variables, err) != STATUS_OK) {
+        return err->status;
     }
     /* The programs complain of a directory that they may not read, such as that of root. */
     return chdir("/") == 0 ? STATUS_OK : ERR(err, IO, "could not enter \"/\": %s", strerror(errno));

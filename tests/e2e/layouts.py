@@ -5,7 +5,7 @@ import subprocess
 
 import yaml
 
-from machines import MAJOR, NETWORK
+from machines import FAST, MAJOR, NETWORK
 
 DATA = f"/var/lib/postgresql/{MAJOR}/demo"
 
@@ -101,7 +101,7 @@ class Debian(Layout):
         settings = yaml.safe_load(text)
         settings["bootstrap"]["dcs"]["postgresql"]["pg_hba"].append("host all tester all md5")
         machine.settings = settings | {key: machine.settings[key] for key in ("etcd3", "watchdog")}
-        machine.change({"bootstrap": {"dcs": {"loop_wait": 1}}})
+        machine.change({"bootstrap": {"dcs": FAST}})
         machine.change(parameters(shared_buffers="16MB", checkpoint_completion_target=0))
 
     def fill(self, lab):
@@ -125,7 +125,7 @@ class Roles(Layout):
             "rewind": {"username": "rewinder", "password": "rewind"},
         }}})
         # The samples of Patroni have such a directory.
-        machine.change({"postgresql": {"parameters": {"unix_socket_directories": ".,/run/postgresql"}}})
+        machine.change({"postgresql": {"parameters": {"unix_socket_directories": "..,/run/postgresql"}}})
         machine.change(parameters(shared_preload_libraries=f"pg_stat_statements,{self.library}",
                                   **{"pg_stat_statements.max": 1234}))
 
@@ -191,5 +191,5 @@ def archive_a_segment(lab):
     primary = lab.primary()
     lab.sql(primary, "SELECT pg_logical_emit_message(true, 'test', '')")
     [[segment]] = lab.sql(primary, "SELECT pg_walfile_name(pg_switch_wal())")
-    query = "SELECT FROM pg_stat_archiver WHERE last_archived_wal >= %s"
+    query = "SELECT 1 FROM pg_stat_archiver WHERE last_archived_wal >= %s"
     lab.wait_for(lambda: lab.sql(primary, query, segment), f"{segment} in the archive")

@@ -25,6 +25,7 @@ PATRONI_FILE = "/etc/patroni/config.yml"
 SETTINGS = "/etc/pgbaton/pgbaton.yaml"
 OWN = ("etc/patroni", "etc/pgbaton", "etc/postgresql", "var/lib/pgbaton", "var/lib/postgresql",
        "var/log/postgresql", "run/postgresql", "srv")
+FAST = {"loop_wait": 1, "ttl": 12, "retry_timeout": 5}
 TESTER = "user=tester password=tester dbname=postgres"  # No program of a machine knows this role.
 
 ENTER = f"""
@@ -88,7 +89,7 @@ class Machine:
             "etcd3": {"hosts": f"{self.lab.net.addresses['client']}:2379"},
             "watchdog": {"mode": "off"},
             "bootstrap": {
-                "dcs": {"loop_wait": 1, "postgresql": {
+                "dcs": FAST | {"postgresql": {
                     "use_pg_rewind": True,
                     "parameters": {"shared_buffers": "16MB", "work_mem": "5MB"},
                     "pg_hba": ["local all all trust", "local replication all trust",
