@@ -1044,6 +1044,12 @@ MUTANTS = [
     # A new cluster.
     ("initdb-without-watchdog", "a node that could never be primary makes the cluster",
      "ha/leader/first_epoch.c", "if (status->watchdog_failed) {", "if (false) {"),
+    # Clusters from Patroni.
+    ("first-epoch-standby", "an adopted standby cluster waits for the daemon of the other site",
+     "ha/leader/first_epoch.c", "writable != 0 || ha->dynamic.standby_cluster, reason",
+     "writable != 0, reason"),
+    ("rewind-login", "a refused login never counts as a failed rewind", "pgctl/local/step_uv.c",
+     "local->action.kind == PG_ACTION_REWIND &&", "false &&"),
 ]
 
 # What only a test against the real thing can notice: processes, and the order of writes.
@@ -1079,6 +1085,7 @@ IO_TESTS = {
 
 # Bugs that show only in a whole cluster: the file in tests/e2e, and words of the test's name.
 E2E_TESTS = {
+    "rewind-login": ("test_adopt.py", "diverged"),
     "stranger-without-slot": ("test_sync.py", "a_stranger_has_confirmed and False"),
     "stranger-with-slot": ("test_sync.py", "a_stranger_has_confirmed and True"),
     "names-for-a-moment": ("test_sync.py", "empty_for_a_moment"),
