@@ -97,8 +97,9 @@ static void see_obstacle(struct recorder *recorder, const struct ha *ha)
 }
 
 /* The last look before the grant sees what the leader saw when it chose. */
-static void see_candidates(struct event_choice *choice, const struct ha *ha)
+static void see_candidates(struct event_change *open, const struct ha *ha)
 {
+    struct event_choice *choice = &open->choice;
     const enum choose_moment moment = candidates_moment(ha);
     struct choose_input input;
 
@@ -114,7 +115,8 @@ static void see_candidates(struct event_choice *choice, const struct ha *ha)
         struct event_candidate *entry = &choice->candidates[choice->count];
         const bool has_end = one->heard && (one->pledged || moment == CHOOSE_STOPPED);
 
-        if (one->witness || (one->old_primary && (moment == CHOOSE_STOPPED || !one->pledged))) {
+        if (one->witness ||
+            (one->node == open->from_node && (moment == CHOOSE_STOPPED || !one->pledged))) {
             continue;
         }
         text_copy_cut(entry->name, sizeof entry->name, ha_name(ha, one->node));
@@ -214,7 +216,7 @@ void witness_look(struct recorder *recorder, const struct ha *ha)
         return;
     }
     see_obstacle(recorder, ha);
-    see_candidates(&open->choice, ha);
+    see_candidates(open, ha);
     /* What the same node writes under a new grant is not WAL of the old primary. */
     if (ha->cluster.last.epoch == open->from_epoch) {
         open->choice.last_lsn = u64_max(open->choice.last_lsn, candidates_last_lsn(ha));
