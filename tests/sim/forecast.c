@@ -172,6 +172,7 @@ void sim_forecast_check(struct sim_node *primary)
     if (await_forecast(primary, stuck, &forecast)) {
         check_all_agree(world, &forecast);
         lose_primary(primary, stuck, &forecast);
+        coverage->forecasts[forecast.state]++;
     }
     restore(world);
 }
