@@ -181,6 +181,16 @@ bool raft_member_is_losing_vote(const struct raft *raft, const struct raft_membe
            before->incarnation == member->incarnation;
 }
 
+void raft_member_learn_lost_vote(struct raft *raft)
+{
+    const struct raft_member *self = raft_config_find(&raft->config, raft->self);
+
+    if (self != NULL && self->incarnation == raft->hard.incarnation &&
+        raft_member_is_losing_vote(raft, self)) {
+        raft_commit_to(raft, raft->config.index);
+    }
+}
+
 enum raft_proposal_result raft_member_remove(struct raft *raft, uint64_t id)
 {
     const enum raft_proposal_result result = may_change(raft);

@@ -651,6 +651,9 @@ void raft_step(struct raft *raft, const struct raft_event *event, struct raft_up
     if (!raft->started) {
         raft_memory_check_mark(raft); /* Before anything changes what it is compared with. */
     }
+    if (!raft->started && !raft->lost) {
+        raft_member_learn_lost_vote(raft);
+    }
     if (!raft->lost) {
         handle(raft, event);
     }

@@ -280,6 +280,9 @@ enum raft_proposal_result raft_member_promote(struct raft *raft, uint64_t id);
 enum raft_proposal_result raft_member_demote(struct raft *raft, uint64_t id);
 /* True if the newest membership takes the vote of this member, and is not committed yet. */
 bool raft_member_is_losing_vote(const struct raft *raft, const struct raft_member *member);
+/* After a start. The entry that took the vote of this node was committed before it was sent, so
+ * the node knows what is decided even if no voter comes back. */
+void raft_member_learn_lost_vote(struct raft *raft);
 enum raft_proposal_result raft_member_remove(struct raft *raft, uint64_t id);
 
 /* --- hello.c --- */

@@ -59,7 +59,8 @@ def test_the_primary_serves_alone_and_the_cluster_waits_for_it(lab):
         lab.start(first, second)
         for name in (first, second):
             lab.wait_for(
-                lambda name=name: "waits for the last primary" in listed(lab, name), "the advice"
+                lambda name=name: f'waits for the last primary "{primary}"' in listed(lab, name),
+                "the advice",
             )
         assert "pgbatonctl recover" in " ".join(lab.ctl("list", check=False).stdout.split())
         assert lab.primary() is None

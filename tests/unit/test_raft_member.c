@@ -480,6 +480,8 @@ static void test_those_that_lost_their_votes_elect_nobody(void **state)
     raft_cluster_start(second);
     raft_cluster_run(cluster, 20000);
     assert_null(raft_cluster_leader(cluster));
+    assert_int_equal(raft_applied_index(second->raft), raft_last_index(second->raft));
+    assert_int_equal(raft_applied_index(first->raft), raft_last_index(first->raft));
     cluster->admits = true;
     raft_cluster_start(last);
     raft_cluster_run(cluster, 5000);
