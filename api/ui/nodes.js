@@ -54,7 +54,7 @@ function box(member, { cluster, state }) {
         html("div", "title",
             html("strong", "", member.name),
             html("span", "role", ROLES[member.role] ?? (member.state === "unknown" ? "" : "Replica")),
-            member.name === cluster.forecast?.successor && html("span", "next", "takes over")),
+            member.name === cluster.forecast?.successor && html("span", "next", "next in line")),
         html("div", "state", sign(level), stateText(member, state)),
         html("div", "facts", facts.filter(Boolean).join(" · ")),
         tags(member));
@@ -75,7 +75,8 @@ function wire(member, hasLeader) {
         ? [MODES[member.role], "waits"]
         : WIRES[member.state] ?? ["no stream", "broken"];
     const texts = [];
-    if (hasLeader && typeof lag === "number" && (flows || lag > 0)) {
+    /* For a member that is not heard, the view has the whole WAL as its lag. */
+    if (hasLeader && member.state !== "unknown" && typeof lag === "number" && (flows || lag > 0)) {
         texts.push(lag === 0 ? "no lag" : `${bytes(lag)} behind`);
         if (typeof replayLag === "number" && replayLag - lag >= 1024 * 1024) {
             texts.push(`replay ${bytes(replayLag)}`);

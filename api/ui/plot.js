@@ -10,7 +10,6 @@ const HEIGHT = 190;
 const MARGIN = { left: 54, right: 8, top: 22, bottom: 24 };
 const COLOURS = 6;
 const MINUTE_MS = 60000;
-const SPANS_IN_MINUTES = [2, 5, 15, 30, 60]; /* A daemon that has just started has less than an hour. */
 const LOWEST_TOP = 64 * 1024; /* Below it, the few bytes of an idle cluster would look like a peak. */
 const KINDS = /** @type {const} */ ([["receive_lag", "Received"], ["replay_lag", "Replayed"]]);
 
@@ -53,7 +52,7 @@ class Frame {
         this.bottom = HEIGHT - MARGIN.bottom;
         this.endMs = lag.time_ms;
         this.stepMs = lag.step_ms;
-        this.spanMs = MINUTE_MS * (SPANS_IN_MINUTES.find((span) => span * MINUTE_MS >= steps * lag.step_ms) ?? 60);
+        this.spanMs = Math.max(MINUTE_MS, (steps - 1) * lag.step_ms); /* A new daemon has no hour yet. */
         this.top = 2 ** Math.ceil(Math.log2(peak));
     }
 
@@ -83,7 +82,8 @@ function axes(frame) {
             svg("text", { x: MARGIN.left - 8, y: y + 4, "text-anchor": "end" }, bytes(frame.top * share)),
         ];
     });
-    const everyMs = MINUTE_MS * Math.ceil(frame.spanMs / MINUTE_MS / (frame.width < 500 ? 3 : 6));
+    const mostLabels = frame.width < 500 ? 3 : 6;
+    const everyMs = MINUTE_MS * ([1, 2, 5, 10].find((every) => every * MINUTE_MS * mostLabels >= frame.spanMs) ?? 20);
     for (let agoMs = frame.endMs % everyMs; agoMs <= frame.spanMs; agoMs += everyMs) {
         const x = frame.x(agoMs);
         const anchor = x > frame.right - 20 ? "end" : "middle";

@@ -56,7 +56,7 @@ function* ofCluster(cluster) {
         yield {
             level: "warning",
             subject: "Failover",
-            headline: `Nobody could take over from ${forecast.primary}`,
+            headline: `${forecast.primary} is the primary, but nobody would take over`,
             text,
             commands: unlessNamed(text, "pgbatonctl check"),
         };

@@ -108,12 +108,13 @@ def show():
 # The answer, the headline, and texts that the page must have.
 STATES = {
     "well": ({"members": [LEADER, member("n2"), member("n3", lag=2048)]},
-             "All is well", ["2 replicas stream", "2 kB behind", "takes over", "1 of 3"]),
+             "All is well", ["2 replicas stream", "2 kB behind", "next in line", "1 of 3"]),
     "behind": ({"members": [LEADER, *(member(each, "replica", lag=45 * MB)
                                       for each in ("n2", "n3"))],
                 "forecast": NOBODY},
-               "Nobody could take over from n1", ["45 MB behind", "let them catch up"]),
-    "loss": ({"members": [LEADER, member("n2"), member("n3", "replica", "unknown", lag="unknown")],
+               "n1 is the primary, but nobody would take over",
+               ["45 MB behind", "let them catch up"]),
+    "loss": ({"members": [LEADER, member("n2"), member("n3", "replica", "unknown", lag=69 * MB)],
               "losses": [{"state": "certain", "text": "1,318 commits of n3 were lost."}]},
              "Commits were lost", ["pgbatonctl lost --acknowledge", "not heard for 1 min 23 s"]),
     "no_primary": ({"members": [member("n1", "replica", "unknown"), member("n2", state="running"),
@@ -148,6 +149,7 @@ def test_the_page_names_the_worst_and_fits_each_screen(show, name):
         assert text in page.text("main")
     assert page.count(".node[data-name]") == len(cluster["members"])
     assert page.count("main img") == 0
+    assert "69 MB" not in page.text("#nodes")  # The lag of a member that is not heard.
     for size in ((360, 740, "dark"), (1280, 800, "light")):
         page.look_like(*size)
         assert page.evaluate("document.documentElement.scrollWidth") <= size[0]
