@@ -76,12 +76,43 @@ static void test_a_new_node_waits_a_moment_for_a_replica_with_clonefrom(void **s
     }
 }
 
+static bool visitor_has_joined(const struct lab *lab)
+{
+    return lab->visitor_joined;
+}
+
+static bool primary_has_left(const struct lab *lab)
+{
+    return lab->nodes[PRIMARY - 1].left;
+}
+
+static void test_without_a_primary_a_node_joins_at_once_if_the_last_one_has_said_goodbye(
+    void **state)
+{
+    struct lab *lab = lab_new(3);
+
+    (void)state;
+    lab->dynamic.ttl_ms = 30000;
+    lab->dynamic.failsafe_mode = true;
+    lab_until(lab, lab_all_is_well, 60000);
+    lab_node(lab, 2)->ha->settings.nofailover = lab_node(lab, 3)->ha->settings.nofailover = true;
+    lab_run_long(lab, 60000);
+    assert_int_equal(lab_cluster(lab)->ttl_ms, 30000);
+    lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
+    lab_until(lab, primary_has_left, 30000);
+    lab_daemon_dies(lab, PRIMARY);
+    lab->visitor = (struct ha_stranger){.id = 9, .empty = true};
+    lab_until(lab, visitor_has_joined, 5000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_node_without_its_required_watchdog_runs_no_initdb),
         cmocka_unit_test(test_a_majority_begins_a_cluster_from_a_backup),
         cmocka_unit_test(test_a_new_node_waits_a_moment_for_a_replica_with_clonefrom),
+        cmocka_unit_test(
+            test_without_a_primary_a_node_joins_at_once_if_the_last_one_has_said_goodbye),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
