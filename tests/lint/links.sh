@@ -41,7 +41,7 @@ anchors() {
 # What `make install` puts below share/doc.
 is_installed() {
     case $(realpath --relative-to=. "$1") in
-    docs/*.md | conf/*.yaml | conf/*.cfg | conf/*.conf) return 0 ;;
+    docs/*.md | docs/*.png | conf/*.yaml | conf/*.cfg | conf/*.conf | conf/*.json) return 0 ;;
     LICENSE | README.md | CHANGELOG.md | CONTRIBUTING.md | SECURITY.md) return 0 ;;
     esac
     return 1
