@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "cli/member.h"
+#include "cli/output/outlook.h"
 #include "cli/output/topology.h"
 #include "cli/output/visible.h"
 #include "conf/plain.h"
@@ -744,4 +745,5 @@ void rows_footer(const struct node *cluster, struct text *out)
     }
     add_ttl_change(tree_child(cluster, "ttl_change"), out);
     add_switchover(tree_child(cluster, "scheduled_switchover"), out);
+    outlook_add_footer(cluster, out);
 }
