@@ -74,7 +74,7 @@ static void give_up(struct local *local, const struct run_result *result, const 
     const bool again = result->exit_code == RUN_NOT_STARTED || !local->control_known;
     char why[PG_TEXT_SIZE];
 
-    if (!again || !local->measure->failed) {
+    if (!local->closing && (!again || !local->measure->failed)) {
         run_explain(result, why, sizeof why);
         log_warning("%s did not find the end of WAL: %s", program, why);
     }
