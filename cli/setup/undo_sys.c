@@ -78,7 +78,7 @@ static void find_paths(const struct ctl *ctl, const struct node *root, struct un
         undo->data_dir = data_dir;
         add_path(undo, data_dir);
     }
-    if (here_was_member(undo->store_dir)) {
+    if (undo->store_dir[0] == '/' && here_was_member(undo->store_dir)) {
         add_path(undo, undo->store_dir);
     }
     for (size_t i = 0; i < ARRAY_SIZE(beside); i++) {

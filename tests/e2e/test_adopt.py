@@ -14,13 +14,17 @@ if not shutil.which("patroni") or not POSTGRES_PROGRAMS.is_relative_to("/usr/lib
     pytest.skip("this needs Debian's Patroni and PostgreSQL", allow_module_level=True)
 
 PGPASS = "/var/lib/postgresql/.pgpass"
-WITHOUT_PASSWORDS = {"superuser": {"password": None}, "replication": {"password": None}}
+NO_PASSWORDS = {"superuser": {"password": None}, "replication": {"password": None}}
 
 
 def finish(process, code=""):
     said, _ = process.communicate(f"{code}\n", PATIENCE)
     print(said)  # pytest shows it after a failure.
     return process.returncode, said
+
+
+def votes(machine):
+    return machine.run("pgbatonctl", "member", "list")
 
 
 def postmasters(lab):
@@ -53,7 +57,7 @@ def test_two_nodes_get_a_witness_and_keep_what_their_files_do_not_say():
                 "PATRONI_RESTAPI_PASSWORD": login["password"],
                 "WALG_PLACE": "/srv/shared",
             }
-            lab[name].change({"postgresql": {"pgpass": PGPASS, "authentication": WITHOUT_PASSWORDS}})
+            lab[name].change({"postgresql": {"pgpass": PGPASS, "authentication": NO_PASSWORDS}})
             lab[name].change({"bootstrap": {"dcs": {"ttl": 20}, "post_bootstrap": (
                 "psql -h /run/postgresql -c \"ALTER ROLE postgres PASSWORD 'super';"
                 " CREATE ROLE replicator PASSWORD 'repl'\"")}})
@@ -61,7 +65,8 @@ def test_two_nodes_get_a_witness_and_keep_what_their_files_do_not_say():
                               "restapi": {"connect_address": f"{name}.example:8008"}})
             hosts = lab[name].root / "hosts"  # As Debian's installer writes it.
             hosts.write_text(hosts.read_text().replace(f"{lab[name].address} ", "127.0.1.1 "))
-            lab[name].shell(f"umask 077; printf '*:*:*:%s\\n' postgres:super replicator:repl >{PGPASS}")
+            lab[name].shell(
+                f"umask 077; printf '*:*:*:%s\\n' postgres:super replicator:repl >{PGPASS}")
         lab.start_patroni()
         before = postmasters(lab)
         adopt = ("pgbatonctl", "adopt", "--take-over")
@@ -84,7 +89,7 @@ def test_two_nodes_get_a_witness_and_keep_what_their_files_do_not_say():
         assert postmasters(lab) == before
         assert lab.rest("n1", "/config")[1]["ttl"] == 20
         assert "bootstrap.dcs.ttl" not in (lab["n1"].root / "pgbaton.log").read_text()
-        lab.wait_for(lambda: "3 of 3 voters" in lab["n1"].run("pgbatonctl", "member", "list"), "votes")
+        lab.wait_for(lambda: "3 of 3 voters" in votes(lab["n1"]), "vote of the witness")
 
         # Only a server that the daemon has started shows what the daemon gives it.
         lab["n2"].run("pgbatonctl", "reinit", "n2", "--force", "--wait")
@@ -95,7 +100,7 @@ def test_two_nodes_get_a_witness_and_keep_what_their_files_do_not_say():
         assert "replicator:repl" in lab["n1"].path(PGPASS).read_text()
 
         lab.net.kill_all("n1")
-        lab.wait_for(lambda: "2 of 3 voters" in lab["n2"].run("pgbatonctl", "member", "list"), "loss")
+        lab.wait_for(lambda: "2 of 3 voters" in votes(lab["n2"]), "loss")
         assert lab.primary() == "n2"
 
 
@@ -119,7 +124,7 @@ def test_a_standby_cluster_goes_on_following_the_other_site():
             PATH={POSTGRES_PROGRAMS}:$PATH; export PGDATA=/srv/data
             initdb --no-sync --data-checksums
             printf 'host %s all all md5\\n' all replication >>$PGDATA/pg_hba.conf
-            pg_ctl start -l /srv/log -o '-h *'
+            pg_ctl start -l /srv/log -o '-h 0.0.0.0'
             psql -h /run/postgresql -c "CREATE ROLE tester LOGIN SUPERUSER PASSWORD 'tester';
                 CREATE ROLE replicator LOGIN REPLICATION PASSWORD 'repl';
                 ALTER ROLE postgres PASSWORD 'super'; CREATE TABLE t (n int)" """)
@@ -130,11 +135,13 @@ def test_a_standby_cluster_goes_on_following_the_other_site():
         def leader():
             return next((n for n in lab.nodes if lab.status(n, "/standby-leader") == 200), None)
 
+        def states():
+            return [member["state"] for member in lab.rest("n1", "/cluster")[1]["members"]]
+
         def follow(number):
-            far.shell(f"psql -h /run/postgresql -c 'INSERT INTO t VALUES ({number})'")
+            far.shell(f"psql -h /run/postgresql -c 'DELETE FROM t;INSERT INTO t VALUES ({number})'")
             for name in lab.nodes:
-                lab.wait_for(lambda name=name: lab.try_sql(name, "SELECT max(n) FROM t") == [(number,)],
-                             f"row {number} on {name}")
+                lab.wait_for(lambda n=name: lab.try_sql(n, "TABLE t") == [(number,)], "row")
 
         url = f"http://{lab.net.addresses['client']}:2379"
         lab.etcd = lab.net.popen(
@@ -143,8 +150,7 @@ def test_a_standby_cluster_goes_on_following_the_other_site():
         for name in lab.nodes:
             lab[name].start_patroni()
         follow(1)
-        lab.wait_for(lambda: [member["state"] for member in lab.rest(leader(), "/cluster")[1]["members"]]
-                     == ["running"] * 3, "three members")
+        lab.wait_for(lambda: leader() and states() == ["running"] * 3, "three members")
         before, first = postmasters(lab), leader()
         said = lab.together(first, "adopt", "--take-over", PATRONI_FILE)
         assert "has taken over" in said[first] and leader()
@@ -162,8 +168,9 @@ def test_patroni_goes_on_if_it_cannot_be_stopped():
         (lab["n1"].root / "patroni.pid").unlink()  # Its service is another one than it seems.
         said = lab["n1"].run(*adopt, "--force", status=1)
         assert "still runs" in said and "Patroni goes on as before" in said
-        assert "pause" not in lab.rest("n1", "/config")[1]
-        assert yaml.safe_load(lab["n1"].path(SETTINGS).read_text())["bootstrap"]["dcs"]["ttl"] == 30
+        lab.wait_for(lambda: "pause" not in lab.rest("n1", "/config")[1], "end of the pause")
+        settings = yaml.safe_load(lab["n1"].path(SETTINGS).read_text())
+        assert settings["bootstrap"]["dcs"]["ttl"] == 30
 
         # The data are Patroni's, and stay.
         assert "No data directory" in lab["n1"].run("pgbatonctl", "setup", "--undo", "--force")

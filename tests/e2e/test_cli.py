@@ -430,6 +430,15 @@ def test_a_wrong_scheme_or_no_settings_at_all_are_explained(cluster):
     refused(cluster.ctl("list", env=env), "ctl.yaml names no node", "ctl.hosts")
 
 
+def test_all_settings_may_stand_in_variables(cluster):
+    if pathlib.Path("/etc/pgbaton/pgbaton.yaml").exists():
+        pytest.skip("the file of this machine would win")
+    for env in ({"PATRONI_CONFIGURATION": cluster.settings.read_text()},
+                {"PATRONI_SCOPE": "demo", "PGBATON_CTL_HOSTS": cluster["n2"].url}):
+        cluster.answer_all("POST /reload", 202, "soon")
+        assert "member n3" in well(cluster.ctl("reload", "n3", "--force", env=env, settings=False))
+
+
 def test_a_missing_or_broken_file_is_an_error(cluster):
     missing = str(cluster.folder / "none.yaml")
     refused(cluster.ctl("-c", missing, "list", settings=False), "Error: ", "none.yaml")

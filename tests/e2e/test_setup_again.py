@@ -1,4 +1,4 @@
-"""A cluster of host names: a setup is undone, and a machine with another address replaces a node."""
+"""A cluster of host names: a setup is undone, and another machine replaces a node."""
 
 import pytest
 
@@ -67,8 +67,11 @@ def test_names_work_and_the_files_follow_a_new_address(machines):
         if helper == other:  # The name of the lost machine would do as well.
             replace.kill()
             replace.wait()
-    status, said = machines["new"].run("pgbatonctl", "join", "n1.example", stdin=f"{code}\n")
-    assert status == 0 and replace.wait(PATIENCE) == 0, said
+    join = machines["new"].popen("script", "-qec", "pgbatonctl join n1.example", "/dev/null")
+    assert join.stdout.read(len("Code: ")) == "Code: "
+    said, _ = join.communicate(f"{code}\n", PATIENCE)
+    assert f"{lost} streams from the primary" in said  # On a terminal it follows the clone.
+    assert join.returncode == 0 and replace.wait(PATIENCE) == 0, said
     wait_for(lambda: states(machines["n1"]) == ["running", "streaming", "streaming"], "new node")
 
     config = machines["new"].run("pgbatonctl", "show-config")[1]
