@@ -149,7 +149,7 @@ bootstrap:
     ttl: 2
     # The daemon looks at PostgreSQL once a second, and it reacts to changes at once. (no effect)
     #loop_wait: 10
-    # There is no external store whose answers the daemon could wait for. (no effect)
+    # A primary without a majority is frozen, and waits this long for one. Then it is killed. 0: it is stopped at once. (0..; default 10; reload)
     #retry_timeout: 10
     # A replica that is further behind is not promoted. (0..; default 1048576; reload)
     #maximum_lag_on_failover: 1048576
@@ -296,6 +296,8 @@ postgresql:
   #config_dir: /etc/postgresql
   # The daemon writes this password file for programs that connect. The default is data_dir with .pgpass at its end, or pgpass in raft.data_dir if the daemon may not write there. (restart)
   #pgpass: /var/lib/postgresql/.pgpass_pgbaton
+  # The daemon sets these variables for PostgreSQL, its programs and your commands. (restart)
+  #environment: {WALG_S3_PREFIX: "s3://backups"}
   authentication:
     superuser:
       # The name of the role superuser. (reload)
