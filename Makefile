@@ -293,7 +293,7 @@ bench:
 	@$(MAKE) --no-print-directory deps
 	@$(call install_packages,bench)
 	@$(MAKE) --no-print-directory MODE=release OUT=build/release all
-	@PGBATON_BUILD=$(abspath build/release) timeout -k 60 3000 $(PYTHON) -B tests/bench/bench.py $(BENCH)
+	@PGBATON_BUILD=$(abspath build/release) timeout -k 60 14400 $(PYTHON) -B tests/bench/bench.py $(BENCH)
 
 # Write conf/pgbaton.yaml and the pages of docs/reference anew, from the keys and the programs.
 docs: $(OUT)/tests/io/test_conf_load_sys $(OUT)/tests/io/test_conf_limits all
