@@ -80,6 +80,10 @@ void recorder_noted(struct recorder *recorder, const struct ha *ha, const struct
 {
     const char *kind = note->kind == HA_NOTE_ACTION ? name_action(ha) : NULL;
 
+    if (note->kind == HA_NOTE_ACTION && ha->action.kind == PG_ACTION_STOP &&
+        ha->facts.run != PG_RUN_DYING) {
+        recorder->stopped_start_id = ha->facts.start_id;
+    }
     if (kind != NULL) {
         recorder->action_id = ha->action.id;
         recorder->action_note_id = recorder_act(recorder, ha, kind, note->text, 0);

@@ -35,6 +35,7 @@ struct recorder {
     uint64_t ended_lsn;   /* ... was found to end here. */
     uint64_t reviewed_ms;
 
+    uint64_t stopped_start_id; /* This daemon has stopped this server while it lived. */
     uint64_t note_count;
     uint64_t action_id;      /* The last action that has a note ... */
     uint64_t action_note_id; /* ... and its note. */

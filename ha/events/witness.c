@@ -150,7 +150,9 @@ static enum event_cause find_own_cause(
     if (ha->grant.stopping_epoch == epoch || open->outage.cause == EVENT_CAUSE_UNFIT) {
         return EVENT_CAUSE_UNKNOWN; /* The others know as much. */
     }
-    if (facts->run == PG_RUN_STOPPED && facts->crashed && facts->guard_fenced < epoch) {
+    /* It is not `crashed` if the daemon had to kill what the postmaster has left. */
+    if (facts->run == PG_RUN_STOPPED && facts->guard_fenced < epoch &&
+        !open->testimony.was_suspended && recorder->stopped_start_id != facts->start_id) {
         if (facts->end_signal != 0) {
             text_addf(detail, "by signal %d", facts->end_signal);
         }

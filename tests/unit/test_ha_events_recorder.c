@@ -134,6 +134,28 @@ static void test_a_lost_node_is_silent_and_may_have_taken_commits_along(void **s
     assert_non_null(strstr(forecast().text, "1 of 3 voters would be left"));
 }
 
+/* Its boot clock shows how long ago its machine has started. */
+static void test_a_node_that_is_back_tells_a_power_cut_from_a_dead_daemon(void **state)
+{
+    for (int is_rebooted = 0; is_rebooted < 2; is_rebooted++) {
+        struct ha *ha;
+
+        (void)set_up(state);
+        lab_power_off(lab, old);
+        run(3 * TTL_MS);
+        lab_power_on(lab, old);
+        run(3 * TTL_MS);
+        assert_int_equal(story_cause(newest()), EVENT_CAUSE_SILENT);
+        ha = lab_node(lab, old)->ha;
+        ha->settings.start_wall_ms = ha->wall_ms;
+        ha->wall_ms += is_rebooted ? ha->now_ms : 0;
+        recorders[old].reviewed_ms = 0;
+        look(old);
+        assert_int_equal(
+            story_cause(newest()), is_rebooted ? EVENT_CAUSE_REBOOTED : EVENT_CAUSE_DAEMON_DOWN);
+    }
+}
+
 static void test_a_primary_that_was_cut_off_says_so_when_it_is_back(void **state)
 {
     (void)state;
@@ -223,6 +245,7 @@ int main(void)
         cmocka_unit_test_setup(
             test_nothing_is_recorded_in_peace_or_for_a_replica_that_restarts, set_up),
         cmocka_unit_test_setup(test_a_lost_node_is_silent_and_may_have_taken_commits_along, set_up),
+        cmocka_unit_test(test_a_node_that_is_back_tells_a_power_cut_from_a_dead_daemon),
         cmocka_unit_test_setup(test_a_primary_that_was_cut_off_says_so_when_it_is_back, set_up),
         cmocka_unit_test_setup(test_a_replica_that_was_cut_off_records_no_change, set_up),
         cmocka_unit_test_setup(test_a_switchover_and_a_crash_prove_that_nothing_is_lost, set_up),
