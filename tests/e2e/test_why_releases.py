@@ -1,0 +1,28 @@
+"""Events and the forecast while nodes of the newest release are members too."""
+
+import json
+
+import pytest
+
+from release import NEWEST, upgrade
+
+
+@pytest.mark.long
+def test_one_new_node_explains_a_failover_among_old_ones():
+    with NEWEST.lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        old = lab.primary()
+        new, other = lab.replicas()
+        assert "no node that answers keeps events" in lab.ctl("why", check=False).stderr
+        upgrade(lab, new)
+        lab.wait_for(lambda: lab.rest(new, "/forecast")[1]["successor"], "a forecast")
+
+        lab.wait_until_replicated()
+        lab.kill_postmaster(old)
+        lab.wait_for(lambda: lab.epoch() > 1 and lab.is_healthy(), "the next epoch")
+        change = json.loads(lab.ctl("why", "-f", "json").stdout)
+        assert (change["from"], change["cause"], change["loss"]["state"]) == (old, "died", "none")
+
+        upgrade(lab, other)
+        lab.wait_for(lambda: change in lab.rest(other, "/events")[1]["events"], "the same event")
