@@ -51,13 +51,15 @@ def test_forms_for_programs_have_no_colours_on_a_terminal(cluster, form):
 
 
 def test_json_keeps_the_explanations(cluster):
-    cluster.view.update(problem="another cluster has a primary", pause=True)
+    cluster.view.update(problem="another cluster has a primary", pause=True,
+                        forecast={"primary": "n1", "text": "n2 takes over."})
     cluster.view["members"][2].update(problem="its disk is full", cannot_take_over="lags")
     rows = json.loads(well(cluster.ctl("list", "-f", "json")))
     assert [row.get("Notes") for row in rows] == [None, None, ["n3: its disk is full"]]
     assert rows[2]["Cannot take over"] == "lags"
     for row in rows:
-        assert row["Cluster notes"] == ["Another cluster has a primary", "Maintenance mode: on"]
+        assert row["Cluster notes"] == [
+            "Another cluster has a primary", "Maintenance mode: on", "n2 takes over."]
 
 
 def test_reinit_shows_a_bar_with_the_time_left_and_removes_it(cluster):
