@@ -736,6 +736,36 @@ static void test_a_second_failure_before_anybody_follows_needs_no_operator(void 
     assert_int_equal(lab_primary(lab), 2);
 }
 
+static bool third_grant_is_decided(const struct lab *any)
+{
+    return any->nodes[2].ha->cluster.epoch == 3;
+}
+
+/* As above, but the second node fails once more, before it has served again. */
+static void test_a_grant_that_failed_does_not_undo_the_proof_of_one_that_served(void **state)
+{
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_run(lab, 200);
+    lab_power_off(lab, 1);
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    lab_power_off(lab, 2);
+    lose_data(1);
+    lab_node(lab, 3)->pg.facts.record.data_dir_id++;
+    lab_power_on(lab, 1);
+    lab_run(lab, 4 * TTL_MS);
+    lab_power_on(lab, 2);
+    lab_until(lab, third_grant_is_decided, 5 * TTL_MS);
+    lab_power_off(lab, 2);
+    lab_run(lab, 4 * TTL_MS);
+    assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
+    assert_int_equal(cluster_last_served(lab_cluster(lab))->epoch, 2);
+    lab_power_on(lab, 2);
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 2);
+}
+
 /* The rule of the second primary names the third node, but this lacks commits of the first one. */
 static void test_an_older_rule_is_not_proven_for_a_node_behind_the_last_grant(void **state)
 {
@@ -2266,6 +2296,7 @@ int main(void)
         TEST(test_the_last_replica_can_be_rebuilt),
         TEST(test_a_pledge_with_another_data_directory_does_not_count),
         TEST(test_a_second_failure_before_anybody_follows_needs_no_operator),
+        TEST(test_a_grant_that_failed_does_not_undo_the_proof_of_one_that_served),
         TEST(test_an_older_rule_is_not_proven_for_a_node_behind_the_last_grant),
         TEST(test_a_failover_soon_after_a_rewind_needs_no_operator),
         TEST(test_a_primary_that_was_followed_acknowledges_nothing),
