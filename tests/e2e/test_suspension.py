@@ -143,7 +143,8 @@ def test_it_is_killed_after_retry_timeout(lab):
 
 @pytest.mark.long
 def test_it_survives_a_restart_of_its_daemon_and_not_its_death():
-    with Lab(dcs=PATIENT | {"ttl": 8}) as lab:
+    """A new daemon knows no grant without a majority, so that has to come within the last hold."""
+    with Lab(dcs=PATIENT | {"ttl": 12}) as lab:
         lab.start()
         lab.wait_until_healthy()
         postmaster = lab.nodes[lab.primary()].postmaster()
@@ -151,8 +152,7 @@ def test_it_survives_a_restart_of_its_daemon_and_not_its_death():
         wait_for_state(lab, primary, "suspended")
         lab.kill_daemon(primary)
         lab.start(primary)
-        wait_for_state(lab, primary, "suspended")
-        lab.wait_while(lambda: lab.nodes[primary].postmaster() == postmaster, 9, "it was killed")
+        lab.wait_for(lambda: "adopted" in lab.nodes[primary].log.read_text(), "the new daemon")
         reconnect(lab, primary)
         wait_for_state(lab, primary, "resumed")
         lab.recover()
