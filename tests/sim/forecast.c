@@ -29,6 +29,7 @@ static void run(struct world *world, uint32_t stuck, uint64_t span_us)
 
             if ((stuck & (1U << i)) != 0 && node->pg.batch_due_ms != 0) {
                 node->pg.batch_due_ms = clock_ms(node) + STUCK_MS;
+                node->pg.batch_count = 0; /* A receiver that ends would take it. */
             }
         }
         world_run_one(world, end_us);
