@@ -134,7 +134,7 @@ static void check_replication_password(const struct conf *conf, struct problems 
     }
 }
 
-/* A file of the user's may turn it on. */
+/* Only a warning, because the node may join a cluster that has got TLS since it was made. */
 static void check_tls(const struct conf *conf, struct problems *problems)
 {
     const struct conf_postgresql *postgresql = &conf->postgresql;
@@ -145,7 +145,7 @@ static void check_tls(const struct conf *conf, struct problems *problems)
         postgresql->custom_conf == NULL && tree_get(conf->root, "postgresql.config_dir") == NULL &&
         tree_get(conf->root, "bootstrap.dcs.postgresql.custom_conf") == NULL &&
         !(node_bool(find_parameter(conf, "ssl"), &is_on) && is_on)) {
-        problem_mistake(
+        problem_warning(
             problems, tree_get(conf->root, USERS "replication.sslmode"),
             "no replica can log in with \"%s\", because the new cluster has no TLS; set the "
             "parameters ssl, ssl_cert_file and ssl_key_file",

@@ -10,7 +10,7 @@
 #include "conf/conf.h"
 #include "conf/problem.h"
 
-/* Adds a mistake for each. Ask only while the node has no database: one that is there may have
+/* Adds a problem for each. Ask only while the node has no database: one that is there may have
  * other roles and settings than these would make. */
 void first_cluster_check(const struct conf *conf, struct problems *problems);
 

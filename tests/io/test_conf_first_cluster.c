@@ -40,8 +40,6 @@ static const struct {
     {USERS("replication: {password: null}"), "has no password, so no replica"},
     {USERS("replication: {password: null}") BOOTSTRAP("pg_hba: [host replication all all trust]"),
      NULL},
-    {USERS("replication: {sslmode: require}"), "the new cluster has no TLS"},
-    {PG("authentication: {replication: {sslmode: require}}, parameters: {ssl: on}"), NULL},
     {BOOTSTRAP("pg_hba: [host all all 10.0.0.2 md5]"), "PostgreSQL refuses this line"},
     {BOOTSTRAP("pg_hba: [\"local all all peer\\nhost all all all md5\"]"), NULL},
     {BOOTSTRAP("initdb: [data_checksums]"), "do you mean \"data-checksums\""},
@@ -122,6 +120,18 @@ static void test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong(void 
     assert_null(strchr(node_file_validate(yaml), '\033'));
 }
 
+static void test_tls_that_the_new_cluster_lacks_is_a_warning(void **state)
+{
+    static const char without[] = USERS("replication: {sslmode: require}");
+    static const char with[] =
+        PG("authentication: {replication: {sslmode: require}}, parameters: {ssl: on}");
+
+    (void)state;
+    assert_string_equal(node_file_validate(without), "");
+    assert_non_null(strstr(node_file_load(without, CONF_CHECK_STRICT, true), "has no TLS"));
+    assert_null(strstr(node_file_load(with, CONF_CHECK_STRICT, true), "has no TLS"));
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -129,6 +139,7 @@ int main(void)
         cmocka_unit_test(test_the_daemon_starts_all_the_same),
         cmocka_unit_test(test_a_misspelt_key_is_named_beside_a_wrong_value),
         cmocka_unit_test(test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong),
+        cmocka_unit_test(test_tls_that_the_new_cluster_lacks_is_a_warning),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
