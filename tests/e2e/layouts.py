@@ -124,7 +124,8 @@ class Roles(Layout):
             "replication": {"username": "standby"},
             "rewind": {"username": "rewinder", "password": "rewind"},
         }}})
-        # The samples of Patroni have such a directory.
+        # The samples of Patroni have such a directory. It would make the data directory too open.
+        machine.shell(f"mkdir -p -m 700 {DATA}")
         machine.change({"postgresql": {"parameters": {"unix_socket_directories": "..,/run/postgresql"}}})
         machine.change(parameters(shared_preload_libraries=f"pg_stat_statements,{self.library}",
                                   **{"pg_stat_statements.max": 1234}))

@@ -1,13 +1,17 @@
 """Machines under Debian's Patroni, as its users have them: all have the same paths.
 
 Each machine has its own folders at the places of OWN, a volume at /srv/wal, and a small `systemctl`.
-They share /srv/shared. etcd runs on the client.
+They share /srv/shared. etcd runs on the client. A machine sees only its own processes, because a
+daemon ends those that work in a directory with the path of its own.
 """
 
 import concurrent.futures
 import contextlib
+import os
+import pathlib
 import re
 import shutil
+import signal
 import subprocess
 
 import psycopg2
@@ -28,7 +32,7 @@ OWN = ("etc/patroni", "etc/pgbaton", "etc/postgresql", "var/lib/pgbaton", "var/l
 FAST = {"loop_wait": 1, "ttl": 12, "retry_timeout": 5}
 TESTER = "user=tester password=tester dbname=postgres"  # No program of a machine knows this role.
 
-ENTER = f"""
+BOOT = f"""
 for folder in {" ".join(OWN)}; do
     mkdir -p "/$folder"
     mount --rbind "$MACHINE/$folder" "/$folder"
@@ -36,8 +40,9 @@ done
 mount --bind "$MACHINE/../../shared" /srv/shared
 mount --bind "$MACHINE/hosts" /etc/hosts
 mount --bind "$MACHINE/pgbackrest.conf" /etc/pgbackrest.conf 2>/dev/null || true
-cd /
-exec "$@"
+rm -f "$MACHINE"/*.pid
+echo
+while :; do sleep 1000 & wait; done
 """
 SYSTEMCTL = """#!/bin/sh
 runs() { grep -qs '^State:.[^Z]' "/proc/$(cat "$MACHINE/$1.pid" 2>/dev/null || echo none)/status"; }
@@ -74,6 +79,7 @@ class Machine:
         hosts = "".join(f"{at} {host}.example\n" for host, at in lab.net.addresses.items())
         (self.root / "hosts").write_text(f"127.0.0.1 localhost\n{hosts}")
         (self.root / "pgbackrest.conf").touch()
+        self.power = None  # The machine runs as long as this process does. A command starts it.
         self.variables = {}  # Of Patroni's service.
         self.settings = self._usual_settings()  # Patroni's. They are written when it starts.
 
@@ -123,8 +129,14 @@ class Machine:
         """A command of root, with which one can speak."""
         env = clean_environment() | {
             "MACHINE": str(self.root), "PATH": f"{self.lab.dir}/bin:/usr/bin:/bin:/usr/sbin:/sbin"}
+        if self.power is None or self.power.poll() is not None:
+            self.power = self.lab.net.popen(
+                self.name, ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", BOOT],
+                env=env, stdout=subprocess.PIPE)
+            assert self.power.stdout.readline(), f"{self.name} does not boot"
+        init = pathlib.Path(f"/proc/{self.power.pid}/task/{self.power.pid}/children").read_text().strip()
         return self.lab.net.popen(
-            self.name, ["unshare", "--mount", "sh", "-ec", ENTER, "sh", *map(str, command)], env=env,
+            self.name, ["nsenter", "--target", init, "--mount", "--pid", "--", *map(str, command)], env=env,
             text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def run(self, *command, status=0):
@@ -226,7 +238,8 @@ class Machines(Lab):
             print(f"--- {name} ---\n{said}")  # pytest shows it after a failure.
             if running[name].returncode != 0:
                 for process in running.values():
-                    process.kill()  # The others would wait for it.
+                    if process.poll() is None:  # The others would wait for it.
+                        os.killpg(process.pid, signal.SIGKILL)
             return said
 
         with concurrent.futures.ThreadPoolExecutor() as pool:

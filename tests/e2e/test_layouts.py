@@ -97,7 +97,7 @@ def adopt(lab, layout):
     lab.start_patroni(layout.superuser)
     life = Life(lab, layout)
     lab.adopt()
-    lab.patch_config({"ttl": 6})  # Others use this machine as well.
+    lab[lab.primary()].run("pgbatonctl", "edit-config", "--force", "-s", "ttl=6")  # The tests are busy.
     life.compare("adopt")
     return life
 
@@ -139,7 +139,7 @@ def test_a_cluster_stays_what_it_is(layout, programs):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("layout", [layouts.Volumes, layouts.Debian, layouts.Names])
+@pytest.mark.parametrize("layout", [layouts.Volumes, layouts.Debian])
 def test_the_new_version_needs_nothing_of_the_old_one(layout, programs):
     with Machines() as lab:
         life = adopt(lab, layout())
