@@ -406,7 +406,7 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
         lab.wait_for(lambda: "has got no WAL" not in lab.ctl("list").stdout, "the end of the warning")
     else:
         demote()
-        lab.wait_for(lambda: "diverged from timeline 2" in lab.ctl("list").stdout, "a word about it")
+        lab.wait_for(lambda: "diverged from timeline 10" in lab.ctl("list").stdout, "a word about it")
 
 
 def test_a_site_that_was_promoted_for_a_test_says_that_it_follows_no_more(archived):

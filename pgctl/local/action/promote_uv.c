@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "base/text.h"
@@ -48,6 +49,7 @@
 #define REPLAY_POLL_MS 20
 #define ROOM_MS        5000 /* How long a step is tried again while users have all locks. */
 #define ARCHIVE_MS     60000
+#define ARCHIVE_NEW_MS 2000 /* The same in the first ARCHIVE_MS after a promotion. */
 #define GUARD_MS       5000 /* A guard that has not answered by then hangs. */
 
 #define USUAL_SEGMENT_BYTES (UINT64_C(16) << 20)
@@ -306,25 +308,52 @@ void action_write_marker(struct local *local)
 struct archive_args {
     struct wal_shape shape;
     struct files_timelines timelines;
-    bool is_refused; /* See files_archive_skipped(). */
+    bool is_refused;  /* See files_archive_skipped(). */
+    bool has_skipped; /* The history of the timeline before ours waits for the archiver. */
 };
 
 static enum status work_archive(struct job *job, struct err *err)
 {
     struct archive_args *args = job_args(job, sizeof *args);
+    char ready[FILES_PATH_SIZE + 64];
+    enum status status;
 
     if (args->shape.segment_bytes != 0 &&
         files_restore_partial(&job->files, args->timelines.own, args->shape, err) != STATUS_OK) {
         log_warning("a replica that was away may have to be cloned: %s", err->text);
     }
-    return files_archive_skipped(&job->files, args->timelines.own, &args->is_refused, err);
+    status = files_archive_skipped(&job->files, args->timelines.own, &args->is_refused, err);
+    (void)snprintf(
+        ready, sizeof ready, "%s/pg_wal/archive_status/%08" PRIX32 ".history.ready",
+        job->files.data_dir, args->timelines.own - 1);
+    args->has_skipped = file_exists(ready);
+    return status;
+}
+
+static bool is_new_primary(const struct local *local)
+{
+    return local->logical->promoted_ms != 0 &&
+           time_since(clock_boot_ms(), local->logical->promoted_ms) < ARCHIVE_MS;
+}
+
+/* A site that follows the archive finds the new timeline only behind the skipped ones. By itself
+ * the archiver would look for their files once a minute. */
+static void wake_archiver(const struct local *local)
+{
+    const pid_t archiver = proc_find_child((pid_t)local->status.server_pid, "archiver", NULL);
+
+    if (archiver != 0) {
+        (void)proc_signal(archiver, SIGUSR1); /* It may have ended. */
+    }
 }
 
 static void after_archive(struct local *local, struct job *job)
 {
     struct archive_args *args = job_args(job, sizeof *args);
 
-    (void)local;
+    if (args->has_skipped && local->facts.writable) {
+        wake_archiver(local);
+    }
     if (job->status != STATUS_OK) {
         log_warning("the archive may lack the history of a timeline: %s", job->err.text);
     } else if (args->is_refused) {
@@ -340,7 +369,8 @@ void promote_archive_skipped(struct local *local)
     struct archive_args *args;
 
     if (!local->facts.writable || (local->promotion->skipped_ms != 0 &&
-                                   time_since(now_ms, local->promotion->skipped_ms) < ARCHIVE_MS)) {
+                                   time_since(now_ms, local->promotion->skipped_ms) <
+                                       (is_new_primary(local) ? ARCHIVE_NEW_MS : ARCHIVE_MS))) {
         return;
     }
     local->promotion->skipped_ms = now_ms;
