@@ -91,6 +91,15 @@ enum choose_moment candidates_moment(const struct ha *ha)
                                                                           : CHOOSE_SERVING;
 }
 
+/* The last primary has pledged from the files of a clean shutdown. Only there the unlogged tables
+ * still have their rows. */
+static bool is_shut_down(const struct ha *ha)
+{
+    const struct ha_status *old = ha_known_status(ha, ha->cluster.last.node);
+
+    return old != NULL && old->pledged_epoch == ha->cluster.epoch && old->run == PG_RUN_STOPPED;
+}
+
 void candidates_begin(const struct ha *ha, enum choose_moment moment, struct choose_input *input)
 {
     const struct cluster *cluster = &ha->cluster;
@@ -104,8 +113,8 @@ void candidates_begin(const struct ha *ha, enum choose_moment moment, struct cho
         find_reference(ha, input);
         /* What a standby leader lacks, it gets from outside. */
         input->covered = ha->dynamic.standby_cluster || sync_covers_all(ha);
-        input->prefers_old =
-            cluster->last.standby != ha->dynamic.standby_cluster || leader_why_stay(ha, 0) != NULL;
+        input->prefers_old = cluster->last.standby != ha->dynamic.standby_cluster ||
+                             leader_why_stay(ha, 0) != NULL || is_shut_down(ha);
     } else {
         ask_primary(ha, input);
     }
