@@ -18,11 +18,12 @@ NAMES = ("n1", "n2", "n3")
 # Lines that begin so are not run one by one. These run them, or the reason is given.
 ELSEWHERE = {
     r"sudo pgbatonctl (setup|join|member add|member remove)": "the tests of this file",
-    r"sudo (systemctl (stop|disable --now) pgbaton|find|rm -rf|systemctl daemon-reload)": "too",
+    r"sudo systemctl stop pgbaton": "the last test of this file",
     r"sudo pgbatonctl (member replace|recover)": "test_setup.py",
     r"sudo pgbatonctl upgrade": "test_major_upgrade.py",
     r"sudo pgbatonctl (promote|demote)-cluster": "test_sites.py",
     r"sudo pgbatonctl state load": "test_cli.py",
+    r"touch COPY|postgres -D COPY| +-c recovery_target": "test_why.py",
     r"sudo pgbatonctl adopt": "from_patroni.py",
     r"pgbackrest|curl .* pgbackrest|pgbatonctl failover": "pgbackrest.py",
     r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
@@ -194,8 +195,9 @@ def test_the_samples_are_what_setup_writes(cluster):
 def test_a_machine_joins_after_its_setup_was_undone_and_another_one_leaves(cluster):
     spare = cluster.machines["n4"]
     wait_for(lambda: "running" in shell(spare, "pgbatonctl list")[1], "cluster of its own")
-    for line in manual.lines(manual.section("install", "Undo `setup`")):
-        succeed(spare, here(line))
+    said = succeed(spare, line_of("install", "setup --undo"), "y\n")
+    [sample] = manual.blocks(manual.section("install", "Undo `setup`"), "text")
+    assert all(line in said for line in re.sub(r"\.undone-.*", "", sample).splitlines()), said
     cluster.invite(cluster.whole()[1], line_of("membership", "member add"), ["n4"])
     cluster.names.add("n4")
     _, replica, *_ = cluster.whole()
