@@ -314,6 +314,21 @@ static void test_the_last_primary_starts_alone_and_without_a_recovery(void **sta
     assert_false(lab_cluster(lab)->last.promotes);
 }
 
+static void test_the_last_primary_goes_before_a_replica_that_has_all_its_wal(void **state)
+{
+    (void)state;
+    start(3);
+    lab->write_bytes = 0;
+    stop("23");
+    stop("1");
+    lab_node(lab, 2)->pg.lsn = lab_node(lab, PRIMARY)->pg.lsn; /* As if it had fetched the rest. */
+    lab_daemon_starts(lab, 2);
+    lab_run(lab, 2000);
+    lab_daemon_starts(lab, PRIMARY);
+    lab_until(lab, lab_all_is_well, 5000);
+    assert_int_equal(lab_primary(lab), PRIMARY);
+}
+
 /* Rule 34: the replicas have more of this timeline. */
 static void test_an_old_copy_of_the_last_primary_begins_a_new_timeline(void **state)
 {
@@ -351,6 +366,7 @@ int main(void)
         cmocka_unit_test(test_a_slow_primary_keeps_its_lease_while_all_nodes_stop),
         cmocka_unit_test(test_the_replicas_wait_for_the_last_primary),
         cmocka_unit_test(test_the_last_primary_starts_alone_and_without_a_recovery),
+        cmocka_unit_test(test_the_last_primary_goes_before_a_replica_that_has_all_its_wal),
         cmocka_unit_test(test_an_old_copy_of_the_last_primary_begins_a_new_timeline),
     };
 
