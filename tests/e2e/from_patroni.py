@@ -55,7 +55,8 @@ def pgbatonctl(lab, name, *words):
     for folder in ("etc", "var", "bin"):
         (machine / folder).mkdir(parents=True, exist_ok=True)
         (machine / folder).chmod(0o755)
-    shutil.chown(machine / "var", "postgres")
+    for folder in ("etc", "var"):  # As the package makes them.
+        shutil.chown(machine / folder, "postgres")
     (machine / "bin/systemctl").write_text(SYSTEMCTL)
     (machine / "bin/systemctl").chmod(0o755)
     for program in ("pgbaton", "pgbaton-guard", "pgbatonctl"):  # Where its user can read them.
