@@ -738,7 +738,7 @@ static void test_a_second_failure_before_anybody_follows_needs_no_operator(void 
 
 static bool third_grant_is_decided(const struct lab *any)
 {
-    return any->nodes[2].ha->cluster.epoch == 3;
+    return any->nodes[2].ha->cluster.last.epoch == 3;
 }
 
 /* As above, but the second node fails once more, before it has served again. */
