@@ -152,7 +152,7 @@ static void put_amounts(json_t *item, struct event_loss loss)
     put(item, "transactions",
         number_if(
             loss.state != EVENT_LOSS_POSSIBLE,
-            loss.state == EVENT_LOSS_CERTAIN ? loss.report->wal.transactions : 0));
+            !is_none && loss.report != NULL ? loss.report->wal.transactions : 0));
 }
 
 static void append_loss(json_t *list, const struct event_change *change, struct event_loss loss)
@@ -164,6 +164,7 @@ static void append_loss(json_t *list, const struct event_change *change, struct 
     if (loss.state == EVENT_LOSS_NONE || loss.acknowledged) {
         return;
     }
+    ASSERT(change != NULL || loss.report != NULL);
     if (change != NULL) {
         text_addf(text, "Lost in the change to epoch %" PRIu64 ": ", change->head.id);
     } else {

@@ -92,16 +92,17 @@ static uint32_t add_rows(
 {
     uint32_t count = 0;
 
-    for (const struct node *one = first; one != end; one = one->next) {
+    for (const struct node *one = first; one != NULL && one != end; one = one->next) {
         count += passes(one) ? 1 : 0;
     }
     for (uint32_t left = count < most ? count : most; left > 0; left--) {
-        const struct node *one = first;
+        uint32_t seen = 0;
 
-        for (uint32_t seen = passes(one) ? 1 : 0; seen < left; seen += passes(one) ? 1 : 0) {
-            one = one->next;
+        for (const struct node *one = first; one != NULL && seen < left; one = one->next) {
+            if (passes(one) && ++seen == left) {
+                add_row(one, indent, out);
+            }
         }
-        add_row(one, indent, out);
     }
     return count;
 }

@@ -92,7 +92,7 @@ def read_lost_rows(lab, name, backup, report):
         "-c", f"recovery_target_timeline={report['timeline']}")
     copy = f"host={lab.nodes[name].address} port=5599 user={USER} password=lab-superuser"
     try:
-        lab.wait_for(lambda: lab.try_sql(copy, "SELECT pg_is_in_recovery()") == [(False,)], "replay")
+        lab.wait_for(lambda: lab.try_sql(copy, "SELECT pg_is_in_recovery()") == [(False,)], "end")
         return lab.sql(copy, "SELECT count(*) FROM orders")[0][0]
     finally:
         os.kill(int((backup / "postmaster.pid").read_text().split()[0]), signal.SIGQUIT)
@@ -114,7 +114,8 @@ def test_a_loss_announces_itself_until_it_is_acknowledged(lab):
             cursor.execute("INSERT INTO orders VALUES (%s)", (row,))
     lab.net.cut(old)
     new = lab.wait_for_another_primary(old)
-    wait_for_output(lab, "list", rf"Lost in the change to epoch \d+: perhaps the last commits of {old}")
+    wait_for_output(lab, "list",
+                    rf"Lost in the change to epoch \d+: perhaps the last commits of {old}")
 
     lab.recover()
     loss = f"{LOST_ROWS} transactions that only {old} had"
