@@ -1076,6 +1076,10 @@ MUTANTS = [
      "raft/leader.c", "if (raft_member_is_losing_vote(raft, member)) {", "if (false) {"),
     ("raft-single-voter-copy", "a single voter does not ask its learners", "raft/hello.c",
      "raft->config.count == 1;", "raft_config_voter_count(&raft->config) == 1;"),
+    # The forecast.
+    ("forecast-lag", "the forecast takes no notice of maximum_lag_on_failover", "ha/candidates.c",
+     "    candidates_begin(ha, CHOOSE_REVOKED, input);\n",
+     "    candidates_begin(ha, CHOOSE_REVOKED, input);\n    input->maximum_lag_bytes = UINT64_MAX;\n"),
 ]
 
 # What only a test against the real thing can notice: processes, and the order of writes.

@@ -13,7 +13,7 @@ from lab import BUILD, POSTGRES_PROGRAMS, Lab
 
 # Workers take whole files. If a long one came last, the other workers would have nothing to do.
 LONGEST = ("layouts", "sync", "sites", "backup", "rejoin", "network", "members", "slots",
-           "major_upgrade", "permanent_slots", "manual")
+           "major_upgrade", "permanent_slots", "manual", "why")
 
 
 def pytest_configure(config):
