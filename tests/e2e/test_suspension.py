@@ -1,4 +1,4 @@
-"""A primary without a majority is frozen. It goes on with its sessions, or is killed while frozen."""
+"""A primary without a majority is frozen. It goes on with its sessions, or is killed."""
 
 import contextlib
 import subprocess
