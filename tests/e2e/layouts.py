@@ -17,7 +17,7 @@ def parameters(**values):
 
 class Layout:
     superuser = "postgres"
-    files = ()  # Of each machine. They stay what they are. A path is relative to the data directory.
+    files = ()  # Of each machine. They do not change. A path begins at the data directory.
     gone = ()  # Parameters that the new version does not have.
     keeps_tables = True  # One replica does so in an upgrade.
 
@@ -29,7 +29,6 @@ class Layout:
 
     def check(self, lab):
         """After each step."""
-
 
 
 class Volumes(Layout):
@@ -57,9 +56,10 @@ class Tls(Layout):
     gone = ("vacuum_defer_cleanup_age",)
 
     def configure(self, machine):
+        wal = f"/srv/wal/{MAJOR}/demo"
         machine.change({
-            "bootstrap": {"initdb": [{"waldir": f"/srv/wal/{MAJOR}/demo"}, "no-sync"]},
-            "postgresql": {"basebackup": {"waldir": f"/srv/wal/{MAJOR}/demo", "checkpoint": "fast"}},
+            "bootstrap": {"initdb": [{"waldir": wal}, "no-sync"]},
+            "postgresql": {"basebackup": {"waldir": wal, "checkpoint": "fast"}},
         })
 
     def fill(self, lab):
@@ -126,19 +126,22 @@ class Roles(Layout):
         }}})
         # The samples of Patroni have such a directory. It would make the data directory too open.
         machine.shell(f"mkdir -p -m 700 {DATA}")
-        machine.change({"postgresql": {"parameters": {"unix_socket_directories": "..,/run/postgresql"}}})
+        sockets = {"unix_socket_directories": "..,/run/postgresql"}
+        machine.change({"postgresql": {"parameters": sockets}})
         machine.change(parameters(shared_preload_libraries=f"pg_stat_statements,{self.library}",
                                   **{"pg_stat_statements.max": 1234}))
 
     def fill(self, lab):
         lab.sql(lab.primary(), "CREATE EXTENSION pg_stat_statements")
-        lab.sql(lab.primary(), f"CREATE FUNCTION answer() RETURNS int LANGUAGE c AS '{self.library}'")
+        lab.sql(lab.primary(),
+                f"CREATE FUNCTION answer() RETURNS int LANGUAGE c AS '{self.library}'")
         lab.sql(lab.primary(), "GRANT EXECUTE ON FUNCTION"
                 " pg_logical_emit_message(boolean, text, text) TO standby")
 
     def check(self, lab):
         for name in lab.nodes:
-            assert lab.sql(name, "SELECT answer(), count(*) > 0 FROM pg_stat_statements") == [(42, True)]
+            rows = lab.sql(name, "SELECT answer(), count(*) > 0 FROM pg_stat_statements")
+            assert rows == [(42, True)]
 
 
 class Names(Layout):
@@ -150,13 +153,15 @@ class Names(Layout):
             "restapi": {"connect_address": f"{host}:8008"},
             "postgresql": {
                 "connect_address": f"{host}:5432",
-                "authentication": {"superuser": {"password": None}, "replication": {"password": None}},
+                "authentication": {"superuser": {"password": None},
+                                   "replication": {"password": None}},
                 "recovery_conf": {"restore_command": "cp /srv/shared/%f %p"},
             },
         })
         machine.change(parameters(
             archive_mode="on", archive_command="test ! -f /srv/shared/%f && cp %p /srv/shared/%f"))
-        machine.variables = {"PATRONI_SUPERUSER_PASSWORD": "super", "PATRONI_REPLICATION_PASSWORD": "repl"}
+        machine.variables = {"PATRONI_SUPERUSER_PASSWORD": "super",
+                             "PATRONI_REPLICATION_PASSWORD": "repl"}
 
     def check(self, lab):
         archive_a_segment(lab)
@@ -180,7 +185,8 @@ class Backrest(Layout):
         }})
 
     def fill(self, lab):
-        lab[lab.primary()].shell("pgbackrest --stanza=main stanza-create; pgbackrest --stanza=main backup")
+        lab[lab.primary()].shell(
+            "pgbackrest --stanza=main stanza-create; pgbackrest --stanza=main backup")
 
     def check(self, lab):
         """Debian's pgBackRest does not know the new version."""

@@ -1,8 +1,8 @@
 """Machines under Debian's Patroni, as its users have them: all have the same paths.
 
-Each machine has its own folders at the places of OWN, a volume at /srv/wal, and a small `systemctl`.
-They share /srv/shared. etcd runs on the client. A machine sees only its own processes, because a
-daemon ends those that work in a directory with the path of its own.
+Each machine has its own folders at the places of OWN, a volume at /srv/wal, and a small
+`systemctl`. They share /srv/shared. etcd runs on the client. A machine sees only its own processes,
+because a daemon ends those that work in a directory with the path of its own.
 """
 
 import concurrent.futures
@@ -130,13 +130,13 @@ class Machine:
         env = clean_environment() | {
             "MACHINE": str(self.root), "PATH": f"{self.lab.dir}/bin:/usr/bin:/bin:/usr/sbin:/sbin"}
         if self.power is None or self.power.poll() is not None:
-            self.power = self.lab.net.popen(
-                self.name, ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", BOOT],
-                env=env, stdout=subprocess.PIPE)
+            boot = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", BOOT]
+            self.power = self.lab.net.popen(self.name, boot, env=env, stdout=subprocess.PIPE)
             assert self.power.stdout.readline(), f"{self.name} does not boot"
-        init = pathlib.Path(f"/proc/{self.power.pid}/task/{self.power.pid}/children").read_text().strip()
+        children = pathlib.Path(f"/proc/{self.power.pid}/task/{self.power.pid}/children")
+        enter = ["nsenter", "--target", children.read_text().strip(), "--mount", "--pid", "--"]
         return self.lab.net.popen(
-            self.name, ["nsenter", "--target", init, "--mount", "--pid", "--", *map(str, command)], env=env,
+            self.name, [*enter, *map(str, command)], env=env,
             text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def run(self, *command, status=0):
@@ -211,7 +211,8 @@ class Machines(Lab):
         others = [name for name in self.nodes if name != primary]
         query = "SELECT application_name FROM pg_stat_replication WHERE state = 'streaming'"
         with contextlib.suppress(psycopg2.OperationalError):
-            return (primary is not None and {name for name, in self.sql(primary, query)} >= {*others}
+            return (primary is not None
+                    and {name for name, in self.sql(primary, query)} >= {*others}
                     and all(self.status(name, "/replica") == 200 for name in others))
         return False
 
@@ -233,7 +234,8 @@ class Machines(Lab):
             running[name] = self[name].popen("sh", "-c", " ".join([shown, *more]))
 
         def finish(name):
-            said, _ = running[name].communicate(f"{code[1]}\n" if name != first else "", 2 * PATIENCE)
+            typed = f"{code[1]}\n" if name != first else ""
+            said, _ = running[name].communicate(typed, 2 * PATIENCE)
             said = begun + said if name == first else said
             print(f"--- {name} ---\n{said}")  # pytest shows it after a failure.
             if running[name].returncode != 0:

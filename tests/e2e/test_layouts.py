@@ -47,11 +47,13 @@ def look(lab, name, layout, version, names=()):
     """What must stay. Paths are written as the old version has them."""
     facts = dict(lab.sql(name, SETTINGS, list(names)))
     data = facts["data_directory"]
-    paths = [os.path.join(data, path.replace(f"/{MAJOR}/", f"/{version}/")) for path in layout.files]
+    paths = [os.path.join(data, path.replace(f"/{MAJOR}/", f"/{version}/"))
+             for path in layout.files]
     facts["files"] = lab[name].shell(
         f"df --output=target {data}/pg_wal/; for file in {' '.join(paths)}; do"
         " stat -c '%a %F' $file; cat $file; done")
-    return {key: value.replace(f"/{version}/demo", f"/{MAJOR}/demo") for key, value in facts.items()}
+    return {key: value.replace(f"/{version}/demo", f"/{MAJOR}/demo")
+            for key, value in facts.items()}
 
 
 class Life:
@@ -97,7 +99,7 @@ def adopt(lab, layout):
     lab.start_patroni(layout.superuser)
     life = Life(lab, layout)
     lab.adopt()
-    lab[lab.primary()].run("pgbatonctl", "edit-config", "--force", "-s", "ttl=6")  # The tests are busy.
+    lab[lab.primary()].run("pgbatonctl", "edit-config", "--force", "-s", "ttl=6")
     life.compare("adopt")
     return life
 
@@ -110,7 +112,8 @@ def upgrade(life, programs):
     life.compare("upgrade", NEWEST)
     assert life.history() == history
     assert all(name in text for name in gone for text in said.values())
-    differences = re.search(r"are as before|This differs from before:\n((?:  .*\n)+)", said[primary])
+    differences = re.search(
+        r"are as before|This differs from before:\n((?:  .*\n)+)", said[primary])
     assert re.findall(r"^  (.*?):", differences[1] or "", re.MULTILINE) == list(gone)
     [[table]] = lab.sql(primary, "SELECT current_setting('data_directory') || '/'"
                                  " || pg_relation_filepath('kept')")
@@ -148,8 +151,8 @@ def test_the_new_version_needs_nothing_of_the_old_one(layout, programs):
             lab[name].run("pgbatonctl", "upgrade", "--to", NEWEST, "--done", "--force")
             left = lab[name].run(
                 "find", "/etc/postgresql", "/var/lib/postgresql", "/srv", "-path", "/srv/shared",
-                "-prune", "-o", "(", "-path", f"*/{MAJOR}/demo", "-o", "-name", f"PG_{MAJOR}_*", "-o",
-                "-path", "/srv/wal/0*", ")", "-print")
+                "-prune", "-o", "(", "-path", f"*/{MAJOR}/demo", "-o", "-name", f"PG_{MAJOR}_*",
+                "-o", "-path", "/srv/wal/0*", ")", "-print")
             assert left == ""
         fail_over(lab)
         life.compare("failover", NEWEST)
