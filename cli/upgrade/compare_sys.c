@@ -213,10 +213,13 @@ enum status compare_tell(const struct upgrade *upgrade, FILE *notes, struct err 
     char *before = NULL;
     char *after = NULL;
     size_t size = 0;
-    enum status status = fseek(notes, 0, SEEK_SET) == 0 && getdelim(&before, &size, '\0', notes) > 0
-                             ? read_new(upgrade, &after, err)
-                             : ERR(err, IO, "the facts of the old server cannot be read");
+    enum status status;
 
+    if (fseek(notes, 0, SEEK_SET) != 0 || getdelim(&before, &size, '\0', notes) <= 0) {
+        free(before);
+        return ERR(err, IO, "the facts of the old server cannot be read");
+    }
+    status = read_new(upgrade, &after, err);
     for (int tries = 0; status == STATUS_OK && tries < SLOT_TRIES && lacks_slot(before, after);
          tries++) {
         (void)nanosleep(&pause, NULL);
