@@ -170,7 +170,7 @@ def test_patroni_goes_on_if_it_cannot_be_stopped():
         assert "still runs" in said and "Patroni goes on as before" in said
         lab.wait_for(lambda: "pause" not in lab.rest("n1", "/config")[1], "end of the pause")
         settings = yaml.safe_load(lab["n1"].path(SETTINGS).read_text())
-        assert settings["bootstrap"]["dcs"]["ttl"] == 30
+        assert settings["bootstrap"]["dcs"]["ttl"] == lab.rest("n1", "/config")[1]["ttl"]
 
         # The data are Patroni's, and stay.
         assert "No data directory" in lab["n1"].run("pgbatonctl", "setup", "--undo", "--force")
