@@ -354,7 +354,7 @@ def test_nobody_there_is_an_error(cluster):
 
 
 def test_wrong_use_is_status_2(cluster):
-    for words in ([], ["nonsense"], ["list", "--nonsense"], ["list", "-f", "xml"], ["restart"],
+    for words in ([], ["nonsense"], ["list", "--nonsense"], ["list", "-f", "xml"], ["remove"],
                   ["flush", "demo", "everything"], ["list", "-w", "0"],
                   ["switchover", "demo", "too", "much"]):
         result = cluster.ctl(*words)

@@ -96,7 +96,7 @@ WRONG = [
     (r"ttl: 2\b", "ttl: soon", "ttl"),
     (r"ttl: 2\b", "ttl: -1", "ttl"),
     (r"use_pg_rewind: true", "use_pg_rewind: maybe", "use_pg_rewind"),
-    (r"ttl: 2\b", "synchronous_mode: maybe", "synchronous_mode"),
+    (r"synchronous_mode: quorum", "synchronous_mode: maybe", "synchronous_mode"),
     (r"listen: 0\.0\.0\.0:8008", "listen: 0.0.0.0:80080", "restapi.listen"),
     (r"connect_address: 10\.0\.0\.1:5432", "connect_address: 0.0.0.0:5432", "connect_address"),
     (r"self_addr: 10\.0\.0\.1:2222", "self_addr: 10.0.0.1:zero", "raft.self_addr"),
