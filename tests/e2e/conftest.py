@@ -5,6 +5,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import threading
 
 import pytest
 
@@ -26,8 +27,10 @@ def pytest_collection_modifyitems(items):
 
 
 def pytest_sessionstart():
-    # `timeout` ends us with SIGTERM: fixtures must still be torn down.
-    signal.signal(signal.SIGTERM, lambda *_: pytest.exit("terminated"))
+    # `timeout` ends us with SIGTERM: fixtures must still be torn down. On a busy machine a worker
+    # of xdist may run in another thread, where no handler can be set.
+    if threading.current_thread() is threading.main_thread():
+        signal.signal(signal.SIGTERM, lambda *_: pytest.exit("terminated"))
 
 
 @pytest.fixture(scope="module")
