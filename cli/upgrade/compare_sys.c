@@ -28,7 +28,7 @@ static const char facts_sql[] =
     " SELECT CASE WHEN source = 'default' AND context <> 'internal' THEN 'd' ELSE 'c' END,"
     "  name, current_setting(name) FROM pg_settings"
     "  WHERE source NOT IN ('client', 'session') AND name !~ "
-    "'^(primary_|recovery_target|transaction_)'"
+    "'^(primary_|promote_|recovery_target|transaction_)'"
     "  AND name <> 'synchronous_standby_names' AND (context <> 'internal' OR name IN"
     "  ('data_checksums', 'wal_segment_size', 'data_directory_mode', 'block_size'))"
     " UNION ALL SELECT 'c', concat('database ', datname),"
