@@ -161,6 +161,7 @@ def test_one_command_on_each_machine_upgrades_postgresql(appliance):
         subprocess.run(["sh", "-ec", 'mkdir -p "$1"; cp -a "$0" "$1"', folder, parent], check=True)
     words = command("pgbatonctl upgrade --to 18$").split() + ["--bin-dir", f"{folder}/bin", "--force"]
     primary = appliance.leader("n1")
+    assert appliance.sql("CREATE TABLE upgraded AS SELECT 15 AS n") == ""
     upgrade, code = appliance.begin(primary, *words)
     options = ["--from", appliance.net.addresses[primary]]
     with futures.ThreadPoolExecutor() as pool:
@@ -172,6 +173,14 @@ def test_one_command_on_each_machine_upgrades_postgresql(appliance):
         run.result()
     appliance.wait_until_whole(primary)
     assert appliance.sql("SHOW server_version_num").startswith("18")
+    assert "Settings, files and volumes are as before" in said, said
+    assert appliance.sql("INSERT INTO upgraded VALUES (18)", "SELECT sum(n) FROM upgraded") == "33\n"
+    for machine in appliance.machines.values():
+        assert machine.service("UnitFileState") == "enabled"
+        machine.run(*command("pgbatonctl upgrade --to 18 --done").split(), "--force")
+        machine.run("systemctl", "reload", "pgbaton")
+        assert not machine.has("/var/lib/postgresql/15/ha")
+    appliance.wait_until_whole(primary)
 
 
 def test_the_rpm_package_replaces_only_the_daemon(tmp_path):
