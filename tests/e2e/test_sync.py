@@ -116,7 +116,7 @@ def test_two_confirmations_without_slots_are_told_as_unsafe(lab):
     lab.patch_config({"synchronous_node_count": 2, "postgresql": {"use_slots": False}})
     lab.wait_for(lambda: "may confirm a commit twice" in lab.ctl("list").stdout, "a warning")
     lab.patch_config({"synchronous_node_count": None, "postgresql": {"use_slots": True}})
-    lab.wait_for(lambda: lab.ctl("list").stdout.count("commit") == 0, "no warning")
+    lab.wait_for(lambda: "a commit twice" not in lab.ctl("list").stdout, "no warning")
 
 
 def test_commits_that_wait_for_a_checkpointer_are_told(lab):
