@@ -81,3 +81,8 @@ void progress_clear(struct progress *progress)
         progress->is_drawn = false;
     }
 }
+
+bool progress_is_seen(void)
+{
+    return isatty(STDERR_FILENO) == 1;
+}

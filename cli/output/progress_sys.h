@@ -18,6 +18,9 @@ struct progress {
     bool is_drawn;
 };
 
+/* True if standard error is a terminal, so that somebody sees the line. */
+bool progress_is_seen(void);
+
 /* Shows "label [#####-----]  50%  2.0 of 4.0 GB, 40 s left". */
 void progress_show(
     struct progress *progress, const char *label, uint64_t done_bytes, uint64_t total_bytes);

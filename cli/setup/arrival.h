@@ -1,5 +1,5 @@
 /*
- * cli/setup/arrival.h - shows how a node that has joined gets its data.
+ * cli/setup/arrival.h - shows how a node that has joined, or was upgraded, gets its data.
  */
 #ifndef PGBATON_CLI_ARRIVAL_H
 #define PGBATON_CLI_ARRIVAL_H

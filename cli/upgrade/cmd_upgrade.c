@@ -16,8 +16,10 @@
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
+#include "cli/output/progress_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/rolling.h"
+#include "cli/setup/arrival.h"
 #include "cli/setup/invite.h"
 #include "cli/upgrade/meet.h"
 #include "cli/upgrade/reuse_sys.h"
@@ -492,7 +494,7 @@ static int follow(struct job *job)
                                  : keeps
                                      ? ". It copies everything, so its old data are the way back"
                                      : "");
-    return CTL_OK;
+    return !reuses && !job->node.witness && progress_is_seen() ? arrival_watch(job->ctl) : CTL_OK;
 }
 
 /* --- Which of them --- */

@@ -35,7 +35,7 @@ def new_programs():
 class Command:
     """`pgbatonctl upgrade` as root on a node without systemd: it tells when to stop the daemon."""
 
-    def __init__(self, lab, name, *options, code=None):
+    def __init__(self, lab, name, *options, code=None, errors=subprocess.STDOUT):
         self.lab, self.name, self.options, self.code, self.said = lab, name, options, code, ""
         folder = lab.dir / "bin"
         folder.mkdir(exist_ok=True)
@@ -48,7 +48,7 @@ class Command:
             ["env", "--default-signal=INT",  # The tests may run in the background.
              BUILD / "pgbatonctl", "-c", lab.nodes[name].settings_file, "upgrade", "--to", NEWEST,
              "--force", *options],
-            env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True,
         )
         if code:
             self.process.stdin.write(f"{code}\n")
@@ -66,17 +66,30 @@ class Command:
                 self.lab.start(self.name)
         return None
 
-    def call(self, others):
+    def call(self, others, **more):
         """The same command on other nodes, with the code that this one shows."""
         self.code = self.code or self.read_until("this code: ([a-z0-9-]{19})$")
         assert self.code, self.said
         options = [*self.options, "--from", self.lab.net.addresses[self.name]]
-        return [Command(self.lab, name, *options, code=self.code) for name in others]
+        return [Command(self.lab, name, *options, code=self.code, **more) for name in others]
 
     def finish(self):
         """Its exit status and what it said."""
         self.read_until("(?!)")
         return self.process.wait(timeout=PATIENCE), self.said
+
+
+@contextlib.contextmanager
+def screen():
+    """A terminal to write to. Somebody reads it, so that it never fills up."""
+    reader, terminal = os.openpty()
+    with subprocess.Popen(["cat"], stdin=reader, stdout=subprocess.DEVNULL) as cat:
+        try:
+            yield terminal
+        finally:
+            cat.kill()
+            os.close(reader)
+            os.close(terminal)
 
 
 def upgrade(lab, name, programs, *options):
@@ -207,7 +220,11 @@ def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
     with lab.probe() as probe:
         commands = begin(lab, primary, [], "--bin-dir", programs)
         lab.patch_config({"maximum_lag_on_failover": 2000000})  # While it waits for the others.
-        succeed([*commands, *commands[0].call(others)])
+        with screen() as terminal:
+            commands += commands[0].call(others, errors=terminal)
+            succeed(commands)
+        # On a terminal the replica that copies everything shows its clone to the end.
+        assert ["streams from the primary" in each.said for each in commands] == [False, True, False]
         for node in lab.nodes.values():
             node.data = new_data(node)
         done = now()
