@@ -123,6 +123,9 @@ static bool find_obstacle(
     } else if (ha->cluster.pause_index != 0) {
         text_add(&reason, "the cluster is paused");
         forecast->help = "`" CTL_NAME " resume`";
+    } else if (forecast->voters == 1 && !ha_is_connected(ha, nearest->node)) {
+        text_add(&reason, "no other node has a vote while their daemons are stopped");
+        forecast->help = "start the nodes that are down";
     } else if (other_voters * 2 <= forecast->voters) {
         text_addf(
             &reason, "%u of %u voters would be left, which is no majority", other_voters,
