@@ -11,6 +11,7 @@
 
 /* The problem of a member begins with these. */
 #define WORDS_COMMITS_WAIT     "every commit waits"
+#define WORDS_DAEMON_STOPPED   "its daemon was stopped"
 #define WORDS_NO_WAL_FROM_SITE "gets no WAL from the other site"
 
 /* It contains these. */

@@ -140,7 +140,8 @@ static void check_store(struct check *check, const struct check_member *member)
 /* The others hear it, and we do not: its daemon runs, and something is in between. */
 static void check_silent(struct check *check, const struct check_member *member)
 {
-    if (!text_equal(member_field(member->entry, "state"), "unknown")) {
+    if (!text_equal(member_field(member->entry, "state"), "unknown") &&
+        !text_starts_with(member_field(member->entry, "problem"), WORDS_DAEMON_STOPPED)) {
         check_add(check, CHECK_WRONG, "HTTP", member->name, "%s", member->why);
         check_help(
             check, "let this machine reach the port of its restapi.connect_address, which HAProxy "

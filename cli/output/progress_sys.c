@@ -37,7 +37,7 @@ static void fit(char *line)
 
 static void draw(struct progress *progress, char *line)
 {
-    if (!colour_has_terminal(stderr)) {
+    if (!progress_is_seen()) {
         return;
     }
     text_flatten(line);
@@ -84,5 +84,5 @@ void progress_clear(struct progress *progress)
 
 bool progress_is_seen(void)
 {
-    return isatty(STDERR_FILENO) == 1;
+    return colour_has_terminal(stderr);
 }

@@ -241,10 +241,12 @@ enum event_proof witness_find_proof(
     if (from != NULL && from->standby) {
         return EVENT_PROOF_STANDBY;
     }
-    /* A primary that goes on without a start has written more since the grant was proposed. */
+    /* A primary that goes on without a start has written more since the grant was proposed. And a
+     * restart does not wait until the end of its WAL is known. */
     if (from != NULL && continues && grant->node == from->node &&
         grant->data_dir_id == from->data_dir_id &&
-        (has_lsn >= open->choice.last_lsn || (end_lsn == 0 && !grant->promotes))) {
+        (has_lsn >= open->choice.last_lsn || grant->start.lsn == 0 ||
+         (end_lsn == 0 && !grant->promotes))) {
         return EVENT_PROOF_SAME_FILES;
     }
     if (continues && end_lsn != 0 && has_lsn >= u64_max(end_lsn, open->choice.last_lsn)) {

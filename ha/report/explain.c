@@ -434,7 +434,7 @@ static void explain_absent(
     }
     text_add(
         out, member->known && status->leaving
-                 ? "its daemon was stopped: start it again"
+                 ? WORDS_DAEMON_STOPPED ": start it again"
                  : "its daemon is not reachable: start it, or repair the network");
     /* A daemon that leaves lets them go on, and one that starts does too. */
     if (member->known && status->held != 0 && !status->leaving) {
@@ -549,7 +549,7 @@ void explain_member(
             &text, member->fresh ? "is about to join; if this lasts, its log says why"
                                  : "has joined and never said its name: start its daemon, or "
                                    "remove it by this address");
-    } else if (!member->fresh) {
+    } else if (!member->fresh || (status->leaving && !ha_is_connected(ha, member->id))) {
         explain_absent(ha, member, &text);
     } else if (claims_another_name(ha, member)) {
         text_addf(

@@ -201,9 +201,19 @@ static void describe(const struct ha *ha, struct forecast *forecast)
     }
 }
 
+/* The log names the last primary until a majority decides on the next one. */
+static bool has_primary(const struct ha *ha)
+{
+    const uint64_t node = ha->cluster.last.node;
+    const struct ha_status *status = ha_known_status(ha, node);
+
+    return ha->cluster.phase == CLUSTER_SERVING && status != NULL &&
+           ha_silent_ms(ha, node) < ha_ttl(ha) && status->suspension.state != HA_SUSPENSION_FROZEN;
+}
+
 void forecast_make(const struct ha *ha, struct forecast *forecast)
 {
-    const bool serves = ha->cluster.phase == CLUSTER_SERVING;
+    const bool serves = has_primary(ha);
     struct choose_input input;
     uint32_t other_voters;
     uint64_t chosen;
@@ -218,7 +228,10 @@ void forecast_make(const struct ha *ha, struct forecast *forecast)
     list_candidates(&input, forecast);
     other_voters = count_voters(ha, forecast);
     if (!serves) {
-        text_copy_cut(forecast->text, sizeof forecast->text, "No node is primary now.");
+        text_copy_cut(
+            forecast->text, sizeof forecast->text,
+            ha->cluster.phase == CLUSTER_SERVING ? "No node is known to serve as primary now."
+                                                 : "No node is primary now.");
         return;
     }
     forecast->successor = chosen;

@@ -44,6 +44,13 @@ def announced(lab, name):
     return lab.rest(name, "/events")[1]["losses"]
 
 
+def test_a_restart_of_the_primary_announces_no_loss(lab):
+    primary = lab.primary()
+    lab.ctl("restart", "demo", primary, "--force")
+    wait_for_output(lab, "why", f"Lost: +nothing: {primary} went on with its own files")
+    assert not any(announced(lab, name) for name in lab.nodes)
+
+
 def test_a_full_disk_is_named(lab):
     replica = lab.replicas()[0]
     with full(lab.nodes[replica].home):

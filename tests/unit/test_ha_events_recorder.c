@@ -134,6 +134,17 @@ static void test_a_lost_node_is_silent_and_may_have_taken_commits_along(void **s
     assert_non_null(strstr(forecast().text, "1 of 3 voters would be left"));
 }
 
+static void test_a_primary_that_is_not_heard_has_no_forecast(void **state)
+{
+    (void)state;
+    lab->log_stalled = true;
+    lab_power_off(lab, old);
+    run(2 * TTL_MS);
+    assert_int_equal(lab_cluster(lab)->phase, CLUSTER_SERVING);
+    assert_int_equal(forecast().state, FORECAST_NO_PRIMARY);
+    assert_int_equal(forecast().successor, 0);
+}
+
 /* Its boot clock shows how long ago its machine has started. */
 static void test_a_node_that_is_back_tells_a_power_cut_from_a_dead_daemon(void **state)
 {
@@ -245,6 +256,7 @@ int main(void)
         cmocka_unit_test_setup(
             test_nothing_is_recorded_in_peace_or_for_a_replica_that_restarts, set_up),
         cmocka_unit_test_setup(test_a_lost_node_is_silent_and_may_have_taken_commits_along, set_up),
+        cmocka_unit_test_setup(test_a_primary_that_is_not_heard_has_no_forecast, set_up),
         cmocka_unit_test(test_a_node_that_is_back_tells_a_power_cut_from_a_dead_daemon),
         cmocka_unit_test_setup(test_a_primary_that_was_cut_off_says_so_when_it_is_back, set_up),
         cmocka_unit_test_setup(test_a_replica_that_was_cut_off_records_no_change, set_up),
