@@ -18,9 +18,8 @@
 #define MARKER_BYTES 200u
 #define SYSTEM       7000000000000000001u
 #define CONFIGS_MAX  8
-#define CONFIG_SIZE  128
 
-static char configs[CONFIGS_MAX][CONFIG_SIZE];
+static char *configs[CONFIGS_MAX];
 static uint32_t config_count;
 
 /* Who reaches whom. */
@@ -499,7 +498,9 @@ static void decide(struct lab *lab, const struct command *command)
     *entry = (struct lab_entry){.term = lab->term, .at_ms = lab->now_ms, .command = *command};
     if (command->config != NULL) {
         assert_true(config_count < CONFIGS_MAX);
-        text_copy_cut(configs[config_count], CONFIG_SIZE, command->config);
+        free(configs[config_count]); /* Of an earlier lab. */
+        configs[config_count] = strdup(command->config);
+        assert_non_null(configs[config_count]);
         entry->command.config = configs[config_count++];
     }
     lab->log_count++;
