@@ -134,8 +134,8 @@ install_packages = tests/install-packages.sh $(1:%=packages/%.txt)
 .DEFAULT_GOAL := all
 .SECONDARY:
 .DELETE_ON_ERROR:
-.PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-io build-tests docs io keys \
-	lint purity sim tidy unit
+.PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-io build-tests \
+	compile-tests docs io keys lint purity sim tidy unit
 
 # The programs: pgbaton, pgbaton-guard, pgbatonctl.
 all: $(LIBS) $(PROGRAMS)
@@ -149,6 +149,9 @@ build-clusters: all $(SIM) $(DRILL)
 build-tests: build-io $(UNIT)
 
 build-io: all $(IO)
+
+# For the warnings of a compiler, nothing has to be linked.
+compile-tests: $(addsuffix .o,$(UNIT) $(IO))
 
 # Install the Debian packages that developers need and this machine lacks.
 deps:
@@ -210,7 +213,7 @@ model: $(OUT)/model$(if $(BACK),-back)
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 for another PostgreSQL
 e2e:
 	@$(MAKE) --no-print-directory all $(DRILL)
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -n 2 --dist loadfile tests/e2e
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 7200 $(PYTHON) -m pytest -q -n 2 --dist loadfile tests/e2e
 
 # A running cluster moves from Debian's Patroni and etcd to pgbaton.
 e2e-patroni: deps

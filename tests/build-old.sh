@@ -45,7 +45,7 @@ if [ ! -e "$old/built" ]; then
     else
         # Drills set the clock of a node, which a static guard would not notice.
         # Nobody can mend a release for the warnings of a newer compiler.
-        make -C "$old" -j2 CFLAGS='-O0 -w' GUARD_LDFLAGS_debug= all >&2
+        make -C "$old" -j2 CFLAGS='-O0 -g1 -w' GUARD_LDFLAGS_debug= all >&2
     fi
     touch "$old/built"
 fi

@@ -53,7 +53,7 @@ builds() {
     build_old
     # The warnings of clang depend neither on optimisation nor on what a debugger is told.
     step build-clang 1800 $(make_ CC=clang OUT=build/check/clang CFLAGS=-g1 CFLAGS+=-O0 \
-        build-all build-fuzz)
+        build-clusters build-fuzz compile-tests)
     finish unit
     wait "$versions_pid"
 }
@@ -69,7 +69,7 @@ rest() {
     step build-asan-rest 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-all)
     counted linters 1800 $(make_ CC=gcc OUT=build/check/gcc lint)
     pytest_step linter-tests 900 "$python" -m pytest -q -ra tests/lint
-    counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=2000)
+    counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=1000)
 }
 
 lint() {

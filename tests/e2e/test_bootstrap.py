@@ -24,6 +24,7 @@ exit 0
 """
 
 
+@pytest.mark.long
 def test_an_initdb_that_was_cut_off_is_made_again():
     with Lab() as lab:
         for node in lab.nodes.values():

@@ -67,6 +67,7 @@ def is_ended(session):
 
 
 # It comes first: the daemon's session has not asked for locks yet, so it must read pg_operator.
+@pytest.mark.long
 def test_a_tenant_who_holds_up_only_the_question_for_locks_causes_no_failover(lab, primary):
     def wait_for_lock(session, table):
         with pytest.raises(psycopg2.Error):
@@ -152,6 +153,7 @@ def test_a_tenant_is_only_named_while_people_want_that(lab, primary, key, value)
         assert isinstance(work.exception(PATIENCE), psycopg2.OperationalError)
 
 
+@pytest.mark.long
 def test_a_tenant_who_blinds_the_daemon_costs_the_sessions_of_users_and_no_failover(lab, primary):
     """He looks idle while he has the lock, so in the end the idle ones go too."""
     lab.sql(primary, "CREATE FUNCTION lock_roles() RETURNS void SECURITY DEFINER LANGUAGE sql"

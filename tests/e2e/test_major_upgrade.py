@@ -161,6 +161,7 @@ def test_a_replica_finds_out_beforehand_that_it_lacks_an_extension(lab, programs
     assert status == 1 and 'a function names "$libdir/adminpack"' in output, output
 
 
+@pytest.mark.long
 def test_an_upgrade_that_is_interrupted_costs_no_row(lab, programs):
     """By Ctrl-C, while pg_upgrade runs the old server, which would stay."""
     primary = lab.primary()

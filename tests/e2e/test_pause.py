@@ -122,6 +122,7 @@ def test_what_was_stopped_in_a_pause_starts_when_it_ends(lab):
     lab.assert_nothing_lost(probe)
 
 
+@pytest.mark.long
 def test_no_replica_follows_an_old_copy_of_the_primary(lab):
     """It goes on on the same timeline. They would confirm its commits with their old position."""
     primary, replicas = lab.primary(), lab.replicas()

@@ -9,6 +9,7 @@ import signal
 
 import psycopg2
 import psycopg2.extras
+import pytest
 
 from lab import ROOT, dsn
 
@@ -81,6 +82,7 @@ def test_a_slot_that_never_existed_is_made_by_the_next_primary(lab):
     lab.sql(candidate, "SELECT pg_drop_replication_slot('feed')")
 
 
+@pytest.mark.long
 def test_a_replica_restarts_for_its_copy_only_after_a_dump(lab):
     primary = lab.primary()
     busy, idle = lab.replicas()
@@ -123,6 +125,7 @@ def test_readers_that_do_not_confirm_are_not_waited_for(lab):
     assert "hangs while it sends" not in log
 
 
+@pytest.mark.long
 def test_a_slot_that_cannot_be_made_does_not_stop_the_others(lab):
     primary = lab.primary()
     obstacle = lab.nodes[primary].data / "pg_replslot" / "first.tmp"
@@ -185,6 +188,7 @@ def test_256_slots_with_the_longest_names_go_on_where_their_readers_were(lab):
     assert [name for (name,) in unread] == LOGICAL_NAMES
 
 
+@pytest.mark.long
 def test_list_says_when_there_is_no_room_and_postgres_keeps_its_own_slot(lab):
     """PostgreSQL 19 makes a slot of that name, and refuses to drop it."""
     primary = lab.primary()

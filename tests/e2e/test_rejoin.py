@@ -69,6 +69,7 @@ def test_a_primary_with_wal_of_its_own_is_rewound(lab):
     assert report["transactions"] == listed.count("desc: COMMIT") - listed.count("desc: MESSAGE")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("options", ["ro", "size=4k"], ids=["read-only", "full"])
 def test_lost_transactions_are_reported_although_their_directory_takes_nothing(lab, options):
     old, _, _, _ = diverge(lab)
@@ -113,6 +114,7 @@ def test_a_server_is_killed_if_other_files_are_mounted_over_its_own(lab):
     lab.wait_until_healthy()
 
 
+@pytest.mark.long
 def test_a_copy_that_is_put_in_the_place_of_a_running_replica_is_not_started_as_it_is(lab):
     name = lab.replicas()[0]
     node = lab.nodes[name]
@@ -125,6 +127,7 @@ def test_a_copy_that_is_put_in_the_place_of_a_running_replica_is_not_started_as_
     lab.wait_until_healthy()
 
 
+@pytest.mark.long
 def test_a_database_that_was_copied_meanwhile_has_its_rows_on_the_old_primary(lab):
     def sql(name, database, query):
         with lab.net.inside("client"):
@@ -181,6 +184,7 @@ def test_a_rewound_node_can_become_primary_again(lab):
     assert lab.primary() == old
 
 
+@pytest.mark.long
 def test_replicas_that_get_damaged_wal_from_the_primary_say_what_helps(lab):
     """Each new session makes the deleted segment anew, with zeros before its own records."""
     primary = lab.primary()
@@ -327,6 +331,7 @@ def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
         assert '"rewind" done' not in log.read_text()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_before_promotion", [False, True])
 def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion):
     """The search for the end of its WAL begins behind the damage, and recovery would end there."""
@@ -346,6 +351,7 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
         assert lab.sql(lab.wait_for_primary(), "SELECT count(*) FROM kept") == [(10000,)]
 
 
+@pytest.mark.long
 def test_a_read_error_before_a_rewind_costs_no_data_directory():
     with Lab() as lab:
         lab.start()

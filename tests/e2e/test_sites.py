@@ -189,6 +189,7 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(5,)]], "all rows on site B")
 
 
+@pytest.mark.long
 def test_a_demotion_that_is_refused_costs_no_logical_slot():
     with Lab(names=SITE_A, dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
         def has_slot(name, slot):
@@ -229,6 +230,7 @@ def demote_while_the_line_stands_still(lab):
     return receivers
 
 
+@pytest.mark.long
 def test_a_demotion_does_not_succeed_while_the_other_site_lacks_commits(sites):
     lab = sites
     lab.patch_config({"primary_stop_timeout": 2})
@@ -239,6 +241,7 @@ def test_a_demotion_does_not_succeed_while_the_other_site_lacks_commits(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(300000,)]], "all rows on site A")
 
 
+@pytest.mark.long
 def test_the_successor_of_a_primary_that_is_lost_in_a_demotion_makes_the_same_check():
     with Lab(names=("a1", "a2", "a3"), outsiders=SITE_B) as lab:
         site_a = tuple(lab.nodes)
@@ -282,6 +285,7 @@ def test_a_standby_leader_that_is_ahead_of_a_standby_of_the_other_site_has_not_d
         assert "diverged" not in log.read_text()
 
 
+@pytest.mark.long
 def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
     lab = sites
     primary = lab.primary()
@@ -293,6 +297,7 @@ def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(300000,)]], "all rows on site B")
 
 
+@pytest.mark.long
 def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
     with Lab(names=("a1", "a2", "a3"), outsiders=("b1",)) as lab:
         lab.start()
@@ -345,6 +350,7 @@ def archive_ten_rows(lab):
     lab.wait_for((lab.dir / "archive" / segment).exists, "the last rows in the archive")
 
 
+@pytest.mark.long
 def test_a_site_follows_an_archive_alone(archived):
     lab = archived
     lab.sql("a1", "CREATE TABLE rows (id int)")
@@ -409,6 +415,7 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
         lab.wait_for(lambda: "diverged from timeline 10" in lab.ctl("list").stdout, "a word about it")
 
 
+@pytest.mark.long
 def test_a_site_that_was_promoted_for_a_test_says_that_it_follows_no_more(archived):
     lab = archived
     make_backup(lab)
@@ -422,6 +429,7 @@ def test_a_site_that_was_promoted_for_a_test_says_that_it_follows_no_more(archiv
     assert "has got no WAL from the other site" in lab.ctl("promote-cluster", "--force").stdout
 
 
+@pytest.mark.long
 def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
     lab = archived
     archive = lab.dir / "archive"
@@ -443,6 +451,7 @@ def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
     lab.wait_for(lambda: count(lab) == 2 * [[(4,)]], "all rows on site B")
 
 
+@pytest.mark.long
 def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promotion(archived):
     lab = archived
     join(lab, SITE_B, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, SITE_A[:1])}}})
@@ -466,6 +475,7 @@ def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promo
     assert not any("somebody else started" in node.log.read_text() for node in lab.nodes.values())
 
 
+@pytest.mark.long
 def test_a_demotion_to_an_archive_does_not_end_without_the_primary():
     with Lab() as lab:
         archive = make_dir(lab.dir / "archive")
@@ -482,6 +492,7 @@ def test_a_demotion_to_an_archive_does_not_end_without_the_primary():
         lab.ctl("promote-cluster", "--force")
 
 
+@pytest.mark.long
 def test_a_site_that_stands_before_a_gap_in_the_archive_says_so(archived):
     lab = archived
     lab.sql("a1", "CREATE TABLE rows (id int)")
@@ -497,6 +508,7 @@ def test_a_site_that_stands_before_a_gap_in_the_archive_says_so(archived):
     assert "a promotion here loses commits" in lab.ctl("promote-cluster", "--force").stdout
 
 
+@pytest.mark.long
 def test_the_leader_of_a_synchronous_site_has_a_name_there_that_no_member_can_have(sites):
     lab = sites
     primary = dsn(lab.node(lab.primary()).address)

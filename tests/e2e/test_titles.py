@@ -2,6 +2,8 @@
 
 import contextlib
 
+import pytest
+
 from lab import own_by_postgres
 
 DCS = {"postgresql": {"parameters": {
@@ -29,6 +31,7 @@ def replicas_that_let_nobody_in(lab):
         yield
 
 
+@pytest.mark.long
 def test_a_replica_that_lets_nobody_in_is_promoted(lab):
     old = lab.primary()
     with replicas_that_let_nobody_in(lab):
@@ -38,6 +41,7 @@ def test_a_replica_that_lets_nobody_in_is_promoted(lab):
     assert lab.sql(new, "SHOW update_process_title") == [("off",)]
 
 
+@pytest.mark.long
 def test_a_stop_waits_for_an_archiver_that_moves_on(lab):
     """Each file takes less time than a stop bears an archiver that stands still. All take more."""
     primary = lab.primary()
