@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "api/http/kept_sys.h"
+#include "api/server_sys.h"
 #include "api/server_uv.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
@@ -528,7 +529,7 @@ static void test_headers_without_end_are_cut_off(void **state)
 
 static void test_a_body_that_is_too_large_is_told_so(void **state)
 {
-    const size_t size = 70000;
+    const size_t size = SERVER_BODY_MAX + 4000;
     char *body = malloc(size);
     char head[200];
     int fd;
