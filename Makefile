@@ -212,6 +212,7 @@ model: $(OUT)/model$(if $(BACK),-back)
 
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 for another PostgreSQL
 e2e:
+	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all $(DRILL)
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 7200 $(PYTHON) -m pytest -q -n 2 --dist loadfile tests/e2e
 
