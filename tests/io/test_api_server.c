@@ -19,6 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "api/http/conn_sys.h"
 #include "api/http/kept_sys.h"
 #include "api/server_sys.h"
 #include "api/server_uv.h"
@@ -525,6 +526,27 @@ static void test_headers_without_end_are_cut_off(void **state)
     (void)close(fd);
     call("GET /primary");
     assert_int_equal(answer.code, 200);
+}
+
+static void test_a_head_may_fill_its_limit_and_no_more(void **state)
+{
+    static const char begin[] = "GET /liveness HTTP/1.1\r\nHost: x\r\nX: ";
+    static char head[CONN_HEAD_MAX + 2];
+
+    (void)state;
+    open_server();
+    for (size_t size = CONN_HEAD_MAX; size <= CONN_HEAD_MAX + 1; size++) {
+        const int fd = dial();
+
+        memset(head, 'x', size);
+        memcpy(head, begin, sizeof begin - 1);
+        memcpy(&head[size - 4], "\r\n\r\n", 5);
+        listen_to(fd);
+        say(fd, head);
+        hear(false);
+        assert_int_equal(answer.code, size == CONN_HEAD_MAX ? 200 : 431);
+        (void)close(fd);
+    }
 }
 
 static void test_a_body_that_is_too_large_is_told_so(void **state)
@@ -1643,6 +1665,7 @@ int main(void)
         TEST(test_garbage_is_refused_and_the_server_lives),
         TEST(test_who_hangs_up_in_the_middle_is_forgotten),
         TEST(test_headers_without_end_are_cut_off),
+        TEST(test_a_head_may_fill_its_limit_and_no_more),
         TEST(test_a_body_that_is_too_large_is_told_so),
         TEST(test_a_body_without_end_is_cut_off),
         TEST(test_a_call_without_a_length_is_411),
