@@ -158,6 +158,7 @@ static void check_committed(struct raft_cluster_node *node, const struct raft_en
         CHECK(node, index == cluster->committed_count + 1);
         cluster->committed_count = index;
         cluster->committed[index].term = entry->term;
+        cluster->committed[index].decided_term = raft_term(node->raft);
         cluster->committed[index].hash = hash_entry(entry);
         cluster->committed[index].state_hash =
             hash64(cluster->committed[index - 1].state_hash, &cluster->committed[index].hash, 8);
@@ -249,6 +250,7 @@ static void check_leader(struct raft_cluster_node *node)
     struct raft_cluster *cluster = node->cluster;
     const uint64_t term = raft_term(node->raft);
     const uint64_t incarnation = raft_incarnation(node->raft);
+    uint64_t decided = cluster->committed_count;
 
     if (raft_role(node->raft) != RAFT_LEADER) {
         return;
@@ -260,9 +262,13 @@ static void check_leader(struct raft_cluster_node *node)
         return;
     }
     cluster->leaders[term] = incarnation;
-    /* A new leader has everything that was decided, in whatever older term. */
-    CHECK(node, raft_last_index(node->raft) > cluster->committed_count);
-    for (uint64_t i = raft_first_index(node->raft); i <= cluster->committed_count; i++) {
+    /* A new leader has everything that was decided, in whatever older term. Its last vote may have
+     * been on its way while a later term decided more. */
+    while (decided > 0 && cluster->committed[decided].decided_term > term) {
+        decided--;
+    }
+    CHECK(node, raft_last_index(node->raft) > decided);
+    for (uint64_t i = raft_first_index(node->raft); i <= decided; i++) {
         CHECK(node, raft_term_at(node->raft, i) == cluster->committed[i].term);
     }
 }

@@ -79,6 +79,7 @@ struct raft_cluster {
         uint64_t term;
         uint64_t hash;
         uint64_t state_hash;           /* After it. */
+        uint64_t decided_term;         /* Of the node that applied it first. */
     } committed[CLUSTER_LOG_MAX];      /* By index. */
     uint64_t leaders[CLUSTER_LOG_MAX]; /* Incarnation, by term. */
     uint64_t steps;
