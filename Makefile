@@ -65,10 +65,10 @@ PROGRAMS := $(if $(filter daemon/main.c,$(SRC)),$(OUT)/pgbaton) \
 SIM := $(if $(SIM_SRC),$(OUT)/pgbaton-sim)
 DRILL := $(OUT)/tests/jepsen/hardware.so $(OUT)/tests/jepsen/pgbaton-guard
 
-# What a pure file may not do is proved by `make purity`. assert.c and log.c are the two that
+# What a pure file may not do is proved by `make purity`. act.c, assert.c and log.c
 # end in the outside world on purpose; the commands of a user are not pure.
-PURE := $(filter-out $(foreach s,$(SUFFIXES_IO),%_$(s).c) base/assert.c base/log.c daemon/% cli/%, \
-	$(LIB_SRC) $(GUARD_SRC))
+PURE := $(filter-out $(foreach s,$(SUFFIXES_IO),%_$(s).c) base/act.c base/assert.c base/log.c \
+	daemon/% cli/%, $(LIB_SRC) $(GUARD_SRC))
 
 FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib tests/fake tests/sim \
 	tests/fuzz tests/jepsen tests/model tests/vm,$(f)/*.c $(f)/*.cpp $(f)/*.h))
