@@ -9,8 +9,8 @@
 /* Whether the server serves clients. */
 struct probe {
     /* The look at the data directory. */
-    bool look_running;
     uint64_t look_ms; /* When it began. */
+    bool look_running;
     bool shuts_down;
     char lost[PG_NAME_SIZE]; /* A file that has to be there and is not; "" if all are. */
     /* The disks of the tablespaces. */
@@ -19,11 +19,11 @@ struct probe {
     char why_failed[PG_TEXT_SIZE]; /* "" if they work. */
     /* The log-in, and the commit if there was a sign of trouble. */
     struct sql *sql; /* NULL: none is under way. */
-    bool writes;
     uint64_t began_ms;
     uint64_t ended_ms;     /* The last one. */
     enum sql_failure last; /* How it ended. */
     char why[PG_TEXT_SIZE];
+    bool writes;
     /* WAL that waits to be flushed. */
     uint64_t flushed_lsn;
     uint64_t stalled_ms; /* Since when it does not move; 0: nothing waits. */
