@@ -22,6 +22,7 @@ ctl_command cmd_query;
 ctl_command cmd_switchover;
 ctl_command cmd_failover;
 ctl_command cmd_restart;
+ctl_command cmd_restart_daemon;
 ctl_command cmd_upgrade;
 ctl_command cmd_reload;
 ctl_command cmd_reinit;

@@ -6,7 +6,7 @@
 #include "cli/cmd.h"
 #include "cli/options_sys.h"
 
-static const struct {
+static const struct command_row {
     const char *name;
     ctl_command *run;
     const char *purpose;
@@ -26,6 +26,7 @@ static const struct {
     {"switchover",      cmd_switchover,      "hand the primary over, now or at a time"           },
     {"failover",        cmd_failover,        "make a member the primary, even without a leader"  },
     {"restart",         cmd_restart,         "restart PostgreSQL on members"                     },
+    {"restart-daemon",  cmd_restart_daemon,  "replace the daemon here, while PostgreSQL runs on" },
     {"upgrade",         cmd_upgrade,         "take the data to a new major version"              },
     {"reload",          cmd_reload,          "reload the settings of members"                    },
     {"reinit",          cmd_reinit,          "rebuild replicas from scratch"                     },
@@ -55,11 +56,11 @@ static int help(const struct options_spec specs[], size_t spec_count, bool mista
     return status;
 }
 
-static ctl_command *find(const char *name)
+static const struct command_row *find(const char *name)
 {
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         if (text_equal(commands[i].name, name)) {
-            return commands[i].run;
+            return &commands[i];
         }
     }
     return NULL;
@@ -161,7 +162,7 @@ int main(int argc, char **argv)
         OPTION_FLAG("insecure", 'k', &insecure, "accept any certificate"),
         OPTION_FLAG("version", 0, &version, "print the version of this program"),
     };
-    ctl_command *command = NULL;
+    const struct command_row *command = NULL;
     int first = 0;
 
     switch (options_parse(argc, argv, specs, ARRAY_SIZE(specs), true, &first)) {
@@ -183,5 +184,8 @@ int main(int argc, char **argv)
     if (command == NULL) {
         return no_command(argv[first]);
     }
-    return run(command, file, hosts, insecure, argc - first, argv + first);
+    if (asks_for_help(argc - first, argv + first)) {
+        (void)printf("%s %s - %s\n\n", CTL_NAME, command->name, command->purpose);
+    }
+    return run(command->run, file, hosts, insecure, argc - first, argv + first);
 }

@@ -57,7 +57,7 @@ if [ "$1" -gt 1 ] && systemctl --quiet is-active pgbaton.service; then
     settings=/etc/pgbaton/pgbaton.yaml
     if [ -e $settings ] && ! pgbaton --validate-config $settings; then
         echo "The old pgbaton keeps running, because the new one may not start with $settings." >&2
-        echo "Correct it, and then run: systemctl kill --kill-who=main -s KILL pgbaton" >&2
+        echo "Correct it, and then run: pgbatonctl restart-daemon" >&2
     else
         systemctl kill --kill-who=main --signal=KILL pgbaton.service || :
     fi

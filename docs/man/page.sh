@@ -24,7 +24,7 @@ options() {
 commands() {
     "$program" --help | sed -nE 's/^  ([a-z][a-z-]*)  +/\1 /p' | while read -r name purpose; do
         help=$("$program" "$name" --help)
-        usage=$(echo "$help" | sed -n '1s/^Usage: [^ ]* //p')
+        usage=$(echo "$help" | sed -n 's/^Usage: [^ ]* //p')
         printf '.SS "%s"\n\\&%s\n' "$usage" "$purpose" | sed 's/-/\\-/g'
         echo "$help" | options
     done

@@ -200,6 +200,16 @@ def test_an_upgrade_leaves_the_old_daemon_running_if_the_new_one_would_not_start
     cluster.wait_until_healthy()
 
 
+def test_restart_daemon_leaves_the_primary_running(cluster):
+    name = cluster.primary()
+    machine = cluster[name]
+    daemon, server = machine.service("MainPID"), postmaster(machine)
+    assert "A new daemon runs" in machine.run("pgbatonctl", "restart-daemon")
+    assert machine.service("MainPID") not in (daemon, "0")
+    cluster.wait_until_healthy()
+    assert (cluster.primary(), postmaster(machine)) == (name, server)
+
+
 def test_needrestart_leaves_the_service_alone(cluster):
     machine = cluster[cluster.primary()]
     machine.run("apt-get", "install", "--yes", "needrestart")

@@ -27,8 +27,9 @@ ELSEWHERE = {
     r"sudo pgbatonctl adopt": "from_patroni.py",
     r"pgbackrest|curl .* pgbackrest|pgbatonctl failover": "pgbackrest.py",
     r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
+    r"sudo pgbatonctl restart-daemon": "install.py",
     r"sudo modprobe|echo .* sudo tee": "they change the kernel that all tests share",
-    r"make bench": "it takes twenty minutes",
+    r"make bench": "it takes more than an hour",
 }
 
 COMMANDS = dict.fromkeys(
