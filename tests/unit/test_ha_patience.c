@@ -175,9 +175,38 @@ static void test_no_node_joins_beside_a_longer_lease_of_the_daemon_before(void *
     lab_until(lab, visitor_has_joined, LONG_TTL_MS / 2);
 }
 
+/* The lab has no freezer, so the others get the status of the primary from here. It gets nothing.
+ * Returns the time from the revocation to the grant. */
+static uint64_t time_to_replace(enum ha_suspension_state state)
+{
+    struct ha_message message = {.kind = HA_MESSAGE_STATUS, .from = PRIMARY};
+
+    start(HA_SYNC_QUORUM, TTL_MS);
+    message.status = *ha_known_status(lab_node(lab, PRIMARY)->ha, PRIMARY);
+    message.status.suspension.state = state;
+    lab_node(lab, PRIMARY)->cut = true;
+    for (uint64_t ms = 0; ms < 5 * TTL_MS && lab_count(lab, COMMAND_GRANT) == 1;
+         ms += LAB_STEP_MS) {
+        message.status.number++;
+        status_receive(lab_node(lab, 2)->ha, &message);
+        status_receive(lab_node(lab, 3)->ha, &message);
+        lab_step(lab);
+    }
+    assert_int_not_equal(lab_newest(lab, COMMAND_GRANT)->command.node, PRIMARY);
+    return lab_newest(lab, COMMAND_GRANT)->at_ms - lab_newest(lab, COMMAND_REVOKE)->at_ms;
+}
+
+static void test_the_leader_waits_for_a_suspended_primary_that_it_hears(void **state)
+{
+    (void)state;
+    assert_in_range(time_to_replace(HA_SUSPENSION_NONE), 0, TTL_MS - 1);
+    assert_in_range(time_to_replace(HA_SUSPENSION_FROZEN), TTL_MS, 2 * TTL_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_leader_waits_for_a_suspended_primary_that_it_hears),
         cmocka_unit_test(test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing),
         cmocka_unit_test(test_a_daemon_that_is_back_after_the_revocation_keeps_its_server),
         cmocka_unit_test(test_silence_in_a_pause_is_not_held_against_the_primary),
