@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -17,7 +18,7 @@
 #include "base/assert.h"
 #include "tests/sim/world.h"
 
-#define RUN_SECONDS   120 /* Of real time, for one seed: it hangs. */
+#define RUN_SECONDS   120 /* Of processor time. A seed that needs more hangs. */
 #define SHOWN_MAX     5   /* Failures with their trace. */
 #define PROGRESS_SECS 60
 
@@ -75,14 +76,14 @@ static pid_t start(uint64_t seed, enum trace_mode mode)
     }
     (void)signal(SIGINT, SIG_IGN); /* Of the terminal: each seed that was begun is ended. */
     trace_open(mode);
-    (void)alarm(RUN_SECONDS);
+    (void)setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_sec = RUN_SECONDS}, NULL);
     if (mode == TRACE_OFF) {
         if (freopen("/dev/null", "w", stderr) == NULL) {
             _exit(1);
         }
     } else {
         (void)signal(SIGABRT, on_fatal_signal);
-        (void)signal(SIGALRM, on_fatal_signal);
+        (void)signal(SIGPROF, on_fatal_signal);
         (void)signal(SIGSEGV, on_fatal_signal);
     }
     run_seed(seed);
