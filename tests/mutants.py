@@ -5,8 +5,8 @@ usage: tests/mutants.py [--seeds=N] [--find-only] [name...]
 
 Works on a copy of the tree, in build/mutants. A bug is a piece of text that is replaced in one
 file; if the text is not found exactly once the list has to be brought up to date, and that is a
-failure, which --find-only looks for alone. What noticed is printed: the first seed, else the first
-unit test of the file's folder. The last line is "N passed, N failed".
+failure, which --find-only looks for alone. What noticed first is printed: a seed, or a unit test of
+the file's folder. The last line is "N passed, N failed".
 """
 
 import argparse
@@ -28,6 +28,7 @@ ENVIRONMENT = {**os.environ, "PGBATON_BUILD": str(TREE / "out")}
 BUILD_SECONDS = 900  # Also the tests', which have limits of their own.
 SIM_SECONDS = 900
 E2E_SECONDS = 600
+FIRST_SEEDS = 20  # The other seeds take longer than the unit tests, so they come last.
 
 # Name, what is taken away, file, then each text and its replacement. The numbers are those of
 # docs/dev/architecture.md; rules that speak of synchronous modes come with these.
@@ -1191,11 +1192,11 @@ def copy_tree():
             shutil.copymode(ROOT / name, target)
 
 
-def simulate(seeds):
+def simulate(first, last):
     """The first seed that failed, or None. Anything but a full count is an error of this runner:
     a program that did not run has noticed nothing."""
-    found = run(["out/pgbaton-sim", "--seed=1", f"--seeds={seeds}", "--quiet", "--first"],
-                SIM_SECONDS)
+    found = run(["out/pgbaton-sim", f"--seed={first}", f"--seeds={last - first + 1}", "--quiet",
+                 "--first"], SIM_SECONDS)
     totals = re.search(r"^(\d+) passed, (\d+) failed$", found.stdout, re.MULTILINE)
     failed = re.findall(r"^FAILED: --seed=(\d+)$", found.stdout, re.MULTILINE)
     if totals is None or found.returncode != (1 if failed else 0) or int(totals[2]) != len(failed):
@@ -1255,13 +1256,15 @@ def who_notices(name, path, seeds):
     built = make("out/pgbaton-sim")
     if built.returncode != 0:
         raise RunnerError(f"{path}: does not compile: {built.stderr[-300:]}")
-    seed = simulate(seeds)
-    if seed is not None:
+    first_seeds = min(seeds, FIRST_SEEDS)
+    if seed := simulate(1, first_seeds):
         return f"sim: seed {seed}"
     # One by one, the likeliest first: to link all of them takes longer than to run them.
     for program in sorted(unit_tests(path), key=lambda name: pathlib.Path(path).stem not in name):
         if failing := failing_tests("unit", "UNIT", [program]):
             return f"unit: {failing[0]}"
+    if seeds > first_seeds and (seed := simulate(first_seeds + 1, seeds)):
+        return f"sim: seed {seed}"
     return None
 
 
@@ -1279,7 +1282,7 @@ def check_unmutated(mutants, seeds):
     built = make("out/pgbaton-sim", "out/pgbaton-guard")
     if built.returncode != 0:
         raise RunnerError(f"the tree does not compile: {built.stderr[-600:]}")
-    seed = simulate(seeds)
+    seed = simulate(1, seeds)
     if seed is not None:
         raise RunnerError(f"seed {seed} fails without any planted bug")
     units = sorted({test for mutant in mutants for test in unit_tests(mutant[2])})
