@@ -55,7 +55,7 @@ def arguments():
                         help="only these, without floor and figures; the page stays as it is")
     parser.add_argument("--gigabytes", nargs="+", type=float, default=[1.0], metavar="SIZE",
                         help=f"of the database for the scenario {diverged.NAME} (default 1); "
-                        "the disk needs four times as much")
+                        "the disk needs four times as much. Only the first is for all systems")
     parser.add_argument("--systems", nargs="+", choices=list(systems.SYSTEMS), default=None)
     parser.add_argument("--budget", type=int, help="seconds for our scenarios (default "
                         f"{BUDGET_PER_RUN} for each run)")
@@ -120,6 +120,14 @@ def sizes(options):
     return options.gigabytes if not options.only or diverged.NAME in options.only else []
 
 
+def sizes_for(name, options):
+    """A rewind does not depend on the mode. Large databases take long, and only our time for them
+    is held against that by hand."""
+    if name.endswith("-quorum"):
+        return []
+    return sizes(options) if name == "pgbaton" else sizes(options)[:1]
+
+
 def run_system(name, options, results):
     title, make = systems.SYSTEMS[name]
     found = {"title": title}
@@ -136,7 +144,7 @@ def run_system(name, options, results):
         found["error"] = f"{type(error).__name__}: {error}"
         print(f"  FAILED: {error}", flush=True)
         traceback.print_exc()
-    for size in sizes(options):
+    for size in sizes_for(name, options):
         guarded(
             found, report.diverged_key(size),
             lambda: diverged.measure(make, size, min(runs, 3), OUT / "logs" / name),
