@@ -1,42 +1,13 @@
 #include "api/allow_sys.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "base/hosts_sys.h"
+#include "base/ip_sys.h"
 #include "base/sparse.h"
 #include "base/text.h"
 #include "conf/network_sys.h"
-
-/* ::ffff:a.b.c.d */
-static void map_v4(const void *v4, struct auth_address *address)
-{
-    static const uint8_t prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
-
-    memcpy(&address->bytes[0], prefix, sizeof prefix);
-    memcpy(&address->bytes[sizeof prefix], v4, 4);
-}
-
-bool allow_address(const struct sockaddr *from, struct auth_address *address)
-{
-    if (from->sa_family == AF_INET) {
-        struct sockaddr_in in;
-
-        memcpy(&in, from, sizeof in);
-        map_v4(&in.sin_addr, address);
-        return true;
-    }
-    if (from->sa_family == AF_INET6) {
-        struct sockaddr_in6 in;
-
-        memcpy(&in, from, sizeof in);
-        memcpy(address->bytes, &in.sin6_addr, sizeof address->bytes);
-        return true;
-    }
-    return false;
-}
 
 bool allow_parse(const char *text, struct auth_net *net)
 {
@@ -45,7 +16,7 @@ bool allow_parse(const char *text, struct auth_net *net)
     if (!network_parse(text, &network)) {
         return false;
     }
-    memcpy(net->address.bytes, network.bytes, sizeof net->address.bytes);
+    net->address = network.address;
     net->prefix_bits = network.prefix_bits;
     return true;
 }
@@ -122,15 +93,15 @@ void allow_find_hosts(struct allow *allow)
         for (uint32_t j = 0; j < found.count && !found.is_denied; j++) {
             struct sockaddr_storage address;
 
-            if (hosts_socket_address(found.addresses[j], 0, &address) != 0 &&
-                allow_address((const struct sockaddr *)&address, &host->addresses[host->count])) {
+            if (ip_socket_address(found.addresses[j], 0, &address) != 0 &&
+                ip_of_socket_address(&address, &host->addresses[host->count])) {
                 host->count++;
             }
         }
     }
 }
 
-bool allow_contains(const struct allow *allow, const struct auth_address *address)
+bool allow_contains(const struct allow *allow, const struct ip *address)
 {
     for (uint32_t i = 0; i < allow->net_count; i++) {
         if (auth_net_contains(&allow->nets[i], address)) {

@@ -22,7 +22,7 @@
 struct allow_host {
     char name[CONF_HOST_MAX];
     uint32_t count;
-    struct auth_address addresses[ALLOW_ADDRESSES_MAX];
+    struct ip addresses[ALLOW_ADDRESSES_MAX];
 };
 
 struct allow {
@@ -40,14 +40,9 @@ bool allow_set(
 /* Fills in the addresses of the hosts, as far as they are known now. It never waits. */
 void allow_find_hosts(struct allow *allow);
 
-bool allow_contains(const struct allow *allow, const struct auth_address *address);
+bool allow_contains(const struct allow *allow, const struct ip *address);
 
 /* Reads "10.0.0.0/24" or "::1". False if the text is neither a network nor an address. */
 bool allow_parse(const char *text, struct auth_net *net);
-
-struct sockaddr;
-
-/* False if the address is neither IPv4 nor IPv6. */
-bool allow_address(const struct sockaddr *from, struct auth_address *address);
 
 #endif

@@ -7,7 +7,7 @@
 
 #define ADDRESS_BITS 128
 
-bool auth_net_contains(const struct auth_net *net, const struct auth_address *address)
+bool auth_net_contains(const struct auth_net *net, const struct ip *address)
 {
     ASSERT(net->prefix_bits <= ADDRESS_BITS);
     for (uint32_t bit = 0; bit < net->prefix_bits; bit += 8) {

@@ -17,17 +17,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* An IPv6 address, or an IPv4 address that is mapped to IPv6. */
-struct auth_address {
-    uint8_t bytes[16];
-};
+#include "base/ip.h"
 
 struct auth_net {
-    struct auth_address address;
+    struct ip address;
     uint8_t prefix_bits; /* 0 to 128 */
 };
 
-bool auth_net_contains(const struct auth_net *net, const struct auth_address *address);
+bool auth_net_contains(const struct auth_net *net, const struct ip *address);
 
 /* Copies the host of a URL, "n1" of "https://n1:8008/patroni", without the brackets of an IPv6
  * address. False if the URL has no host or the host does not fit. */

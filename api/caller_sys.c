@@ -1,31 +1,17 @@
 #include "api/caller_sys.h"
 
-#include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/allow_sys.h"
+#include "base/ip_sys.h"
 #include "base/text.h"
 #include "conf/conf.h"
 
-static bool is_loopback(const struct auth_address *address)
-{
-    struct auth_net v4;
-    struct auth_net v6;
-
-    return allow_parse("127.0.0.0/8", &v4) && allow_parse("::1", &v6) &&
-           (auth_net_contains(&v4, address) || auth_net_contains(&v6, address));
-}
-
-static bool same_address(const struct auth_address *a, const struct auth_address *b)
-{
-    return memcmp(a, b, sizeof *a) == 0;
-}
-
 /* A call to the second address of an interface comes from the first one. */
-static bool is_of_this_machine(const struct auth_address *address)
+static bool is_of_this_machine(const struct ip *address)
 {
     struct ifaddrs *all = NULL;
     bool found = false;
@@ -34,10 +20,9 @@ static bool is_of_this_machine(const struct auth_address *address)
         return false;
     }
     for (const struct ifaddrs *at = all; at != NULL && !found; at = at->ifa_next) {
-        struct auth_address own;
+        struct ip own;
 
-        found = at->ifa_addr != NULL && allow_address(at->ifa_addr, &own) &&
-                same_address(&own, address);
+        found = ip_of_socket_address(at->ifa_addr, &own) && ip_equal(&own, address);
     }
     freeifaddrs(all);
     return found;
@@ -76,7 +61,7 @@ static bool names_us(const struct caller *caller, const char *own_host)
         return false;
     }
     if (allow_parse(host, &literal)) {
-        return is_loopback(&literal.address) || same_address(&literal.address, &caller->to);
+        return ip_is_loopback(&literal.address) || ip_equal(&literal.address, &caller->to);
     }
     return strchr(host, '.') == NULL || text_equal_nocase(host, own_host);
 }
@@ -84,7 +69,7 @@ static bool names_us(const struct caller *caller, const char *own_host)
 bool caller_is_local(const struct caller *caller, const char *own_host)
 {
     return !caller->forwarded && names_us(caller, own_host) &&
-           (is_loopback(&caller->from) || same_address(&caller->from, &caller->to) ||
+           (ip_is_loopback(&caller->from) || ip_equal(&caller->from, &caller->to) ||
             is_of_this_machine(&caller->from));
 }
 
@@ -110,17 +95,11 @@ enum auth_page caller_page(const struct caller *caller)
                : AUTH_PAGE_FOREIGN;
 }
 
-void caller_describe(
-    const struct auth_address *from, const uint32_t *uid, char text[CALLER_TEXT_SIZE])
+void caller_describe(const struct ip *from, const uint32_t *uid, char text[CALLER_TEXT_SIZE])
 {
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
-    const bool is_v4 = memcmp(from->bytes, mapped, sizeof mapped) == 0;
-    char address[INET6_ADDRSTRLEN] = "";
+    char address[IP_TEXT_SIZE];
 
-    /* It fails only if there is no room. */
-    (void)inet_ntop(
-        is_v4 ? AF_INET : AF_INET6, from->bytes + (is_v4 ? sizeof mapped : 0), address,
-        sizeof address);
+    ip_print(from, address, sizeof address);
     if (uid == NULL || *uid == 0) {
         (void)snprintf(
             text, CALLER_TEXT_SIZE, "%s at %s", uid == NULL ? "a caller" : "root", address);

@@ -14,8 +14,8 @@
 #include "api/auth.h"
 
 struct caller {
-    struct auth_address from;
-    struct auth_address to; /* The address and port of ours that the caller reached. */
+    struct ip from;
+    struct ip to; /* The address and port of ours that the caller reached. */
     uint16_t to_port;
 
     /* Headers; NULL: the call has none of that name. */
@@ -39,7 +39,6 @@ enum auth_page caller_page(const struct caller *caller);
 /* Says who calls, for people: "root at 127.0.0.1", or "a caller at 10.0.0.7". `uid` is NULL if
  * the user is not known. The name of a login is left out, because everybody may read the text. */
 #define CALLER_TEXT_SIZE 80
-void caller_describe(
-    const struct auth_address *from, const uint32_t *uid, char text[CALLER_TEXT_SIZE]);
+void caller_describe(const struct ip *from, const uint32_t *uid, char text[CALLER_TEXT_SIZE]);
 
 #endif

@@ -9,9 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "api/allow_sys.h"
-
-#define V4_OFFSET 12 /* Of an IPv4 address that is mapped to IPv6. */
+#include "base/ip_sys.h"
 
 struct question {
     struct nlmsghdr head;
@@ -23,14 +21,10 @@ struct reply {
     struct inet_diag_msg body;
 };
 
-static bool read_end(
-    const struct sockaddr_storage *end, struct auth_address *address, in_port_t *port)
+static bool read_end(const struct sockaddr_storage *end, struct ip *address, in_port_t *port)
 {
-    struct sockaddr_in6 in; /* The port of an IPv4 address is in the same place. */
-
-    memcpy(&in, end, sizeof in);
-    *port = in.sin6_port;
-    return allow_address((const struct sockaddr *)end, address);
+    *port = htons(ip_port_of(end));
+    return ip_of_socket_address(end, address);
 }
 
 /* The connection as the other end sees it. */
@@ -41,9 +35,8 @@ static bool make_question(int fd, struct question *question)
     struct sockaddr_storage theirs = {0};
     socklen_t ours_size = sizeof ours;
     socklen_t theirs_size = sizeof theirs;
-    struct auth_address from;
-    struct auth_address to;
-    struct auth_net v4;
+    struct ip from;
+    struct ip to;
     size_t skipped;
 
     *question = (struct question){
@@ -59,11 +52,10 @@ static bool make_question(int fd, struct question *question)
     };
     if (getsockname(fd, (struct sockaddr *)&ours, &ours_size) != 0 ||
         getpeername(fd, (struct sockaddr *)&theirs, &theirs_size) != 0 ||
-        !read_end(&theirs, &from, &id->idiag_sport) || !read_end(&ours, &to, &id->idiag_dport) ||
-        !allow_parse("0.0.0.0/0", &v4)) {
+        !read_end(&theirs, &from, &id->idiag_sport) || !read_end(&ours, &to, &id->idiag_dport)) {
         return false;
     }
-    skipped = auth_net_contains(&v4, &from) ? V4_OFFSET : 0;
+    skipped = ip_is_v4(&from) ? IP_V4_OFFSET : 0;
     question->body.sdiag_family = skipped != 0 ? AF_INET : AF_INET6;
     memcpy(id->idiag_src, &from.bytes[skipped], sizeof from.bytes - skipped);
     memcpy(id->idiag_dst, &to.bytes[skipped], sizeof to.bytes - skipped);

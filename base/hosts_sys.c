@@ -18,6 +18,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
+#include "base/ip_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/thread_sys.h"
@@ -76,32 +77,12 @@ static void unlock(void)
 
 /* --- Addresses and lists. --- */
 
-socklen_t hosts_socket_address(const char *address, uint16_t port, struct sockaddr_storage *out)
-{
-    const struct addrinfo hints = {
-        .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-    struct addrinfo *found = NULL;
-    char service[8];
-    socklen_t size;
-
-    (void)snprintf(service, sizeof service, "%u", (unsigned)port);
-    if (getaddrinfo(address, service, &hints, &found) != 0) {
-        return 0;
-    }
-    size = found->ai_addrlen;
-    ASSERT(size <= sizeof *out);
-    memset(out, 0, sizeof *out);
-    memcpy(out, found->ai_addr, size);
-    freeaddrinfo(found);
-    return size;
-}
-
 static bool is_numeric(const char *host)
 {
     struct sockaddr_storage address;
 
     return strlen(host) < HOSTS_ADDRESS_SIZE && !text_equal(host, "*") &&
-           hosts_socket_address(host, 0, &address) != 0;
+           ip_socket_address(host, 0, &address) != 0;
 }
 
 bool hosts_is_name(const char *host)
@@ -487,7 +468,7 @@ void hosts_wait(const char *name, uint64_t limit_ms, struct hosts_found *found)
 static bool is_here(const char *address)
 {
     struct sockaddr_storage storage;
-    const socklen_t size = hosts_socket_address(address, 0, &storage);
+    const socklen_t size = ip_socket_address(address, 0, &storage);
     const int fd = size == 0 ? -1 : socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     bool is_so;
 

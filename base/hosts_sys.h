@@ -16,7 +16,6 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/socket.h>
 
 #include "base/attr.h"
 
@@ -68,8 +67,5 @@ bool hosts_is_name(const char *host);
 /* Copies the next item of a list with commas, without the blanks around it, and moves `list` behind
  * it. False at the end of the list, where `list` is NULL. */
 MUST_CHECK bool hosts_take_item(const char **list, char item[HOSTS_NAME_SIZE]);
-
-/* Makes a socket address of a numeric address, and returns its size. 0: it is no such address. */
-socklen_t hosts_socket_address(const char *address, uint16_t port, struct sockaddr_storage *out);
 
 #endif

@@ -1,13 +1,11 @@
 #include "cli/place_sys.h"
 
-#include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -19,6 +17,7 @@
 
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/ip_sys.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "cli/run_sys.h"
@@ -50,29 +49,12 @@ enum status place_find_user(struct place_user *user, struct err *err)
 
 /* --- Addresses --- */
 
-static bool is_v4_of_one_machine(const struct in_addr *address)
-{
-    const uint8_t first = (uint8_t)(ntohl(address->s_addr) >> 24);
-
-    return first != 0 && first != IN_LOOPBACKNET &&
-           first < 224; /* From there on they are groups. */
-}
-
-static bool is_v6_of_one_machine(const struct in6_addr *address)
-{
-    return !IN6_IS_ADDR_UNSPECIFIED(address) && !IN6_IS_ADDR_LOOPBACK(address) &&
-           !IN6_IS_ADDR_LINKLOCAL(address) && !IN6_IS_ADDR_MULTICAST(address);
-}
-
 enum status place_read_address(const char *text, char *address, size_t size, struct err *err)
 {
-    struct in_addr v4;
-    struct in6_addr v6;
+    struct ip ip;
 
-    if ((inet_pton(AF_INET, text, &v4) == 1 && is_v4_of_one_machine(&v4) &&
-         inet_ntop(AF_INET, &v4, address, (socklen_t)size) != NULL) ||
-        (inet_pton(AF_INET6, text, &v6) == 1 && is_v6_of_one_machine(&v6) &&
-         inet_ntop(AF_INET6, &v6, address, (socklen_t)size) != NULL)) {
+    if (ip_parse(text, &ip) && ip_is_of_one_machine(&ip)) {
+        ip_print(&ip, address, size);
         return STATUS_OK;
     }
     return ERR(
@@ -83,15 +65,12 @@ enum status place_read_address(const char *text, char *address, size_t size, str
 /* Debian gives the name of a machine the address 127.0.1.1, beside its true one. */
 static int rank(const struct addrinfo *found)
 {
-    struct sockaddr_in6 v6;
-    struct sockaddr_in v4;
+    struct ip ip;
 
-    if (found->ai_family == AF_INET) {
-        memcpy(&v4, found->ai_addr, sizeof v4);
-        return is_v4_of_one_machine(&v4.sin_addr) ? 2 : 0;
+    if (!ip_of_socket_address(found->ai_addr, &ip) || !ip_is_of_one_machine(&ip)) {
+        return 0;
     }
-    memcpy(&v6, found->ai_addr, found->ai_family == AF_INET6 ? sizeof v6 : 0);
-    return found->ai_family == AF_INET6 && is_v6_of_one_machine(&v6.sin6_addr) ? 1 : 0;
+    return ip_is_v4(&ip) ? 2 : 1;
 }
 
 bool place_find_address(const char *host, char *address, size_t size)
@@ -121,19 +100,14 @@ bool place_find_address(const char *host, char *address, size_t size)
 
 static bool print_address(const struct ifaddrs *at, char *text, size_t size)
 {
-    struct sockaddr_in6 v6;
-    struct sockaddr_in v4;
+    struct ip ip;
 
-    if (at->ifa_addr == NULL || (at->ifa_flags & IFF_UP) == 0) {
+    if ((at->ifa_flags & IFF_UP) == 0 || !ip_of_socket_address(at->ifa_addr, &ip) ||
+        ip_is_link_local(&ip)) {
         return false;
     }
-    if (at->ifa_addr->sa_family == AF_INET) {
-        memcpy(&v4, at->ifa_addr, sizeof v4);
-        return inet_ntop(AF_INET, &v4.sin_addr, text, (socklen_t)size) != NULL;
-    }
-    memcpy(&v6, at->ifa_addr, at->ifa_addr->sa_family == AF_INET6 ? sizeof v6 : 0);
-    return at->ifa_addr->sa_family == AF_INET6 && !IN6_IS_ADDR_LINKLOCAL(&v6.sin6_addr) &&
-           inet_ntop(AF_INET6, &v6.sin6_addr, text, (socklen_t)size) != NULL;
+    ip_print(&ip, text, size);
+    return true;
 }
 
 /* `name` gets the interface, if there is one. */
@@ -144,7 +118,7 @@ static bool find_interface(const char *address, char *name, size_t size)
 
     if (getifaddrs(&all) == 0) {
         for (const struct ifaddrs *at = all; at != NULL && !is_here; at = at->ifa_next) {
-            char text[INET6_ADDRSTRLEN];
+            char text[IP_TEXT_SIZE];
 
             is_here = print_address(at, text, sizeof text) && text_equal(text, address);
             if (is_here) {
@@ -185,35 +159,20 @@ void place_own_address(char *address, size_t size)
     }
 }
 
-static bool is_in_network(const struct ifaddrs *at, int family, const uint8_t wanted[])
-{
-    const size_t offset = family == AF_INET ? offsetof(struct sockaddr_in, sin_addr)
-                                            : offsetof(struct sockaddr_in6, sin6_addr);
-    const size_t size = family == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
-
-    if (at->ifa_addr == NULL || at->ifa_netmask == NULL || at->ifa_addr->sa_family != family) {
-        return false;
-    }
-    for (size_t i = 0; i < size; i++) {
-        const uint8_t own = ((const uint8_t *)at->ifa_addr)[offset + i];
-
-        if (((own ^ wanted[i]) & ((const uint8_t *)at->ifa_netmask)[offset + i]) != 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
 bool place_is_near(const char *address)
 {
-    const int family = strchr(address, ':') == NULL ? AF_INET : AF_INET6;
-    uint8_t wanted[sizeof(struct in6_addr)];
     struct ifaddrs *all = NULL;
+    struct ip wanted;
     bool is_near = false;
 
-    if (inet_pton(family, address, wanted) == 1 && getifaddrs(&all) == 0) {
+    if (ip_parse(address, &wanted) && getifaddrs(&all) == 0) {
         for (const struct ifaddrs *at = all; at != NULL && !is_near; at = at->ifa_next) {
-            is_near = (at->ifa_flags & IFF_UP) != 0 && is_in_network(at, family, wanted);
+            struct ip own;
+            struct ip netmask;
+
+            is_near = (at->ifa_flags & IFF_UP) != 0 && ip_of_socket_address(at->ifa_addr, &own) &&
+                      ip_of_socket_address(at->ifa_netmask, &netmask) &&
+                      ip_is_in_network(&wanted, &own, &netmask);
         }
         freeifaddrs(all);
     }
@@ -222,22 +181,20 @@ bool place_is_near(const char *address)
 
 int place_knock(const char *address, uint16_t port, int wait_ms)
 {
-    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(port)};
-    const bool is_v4 = inet_pton(AF_INET, address, &v4.sin_addr) == 1;
+    struct sockaddr_storage to;
+    const socklen_t to_size = ip_socket_address(address, port, &to);
     struct pollfd one = {.events = POLLOUT};
     socklen_t size = sizeof(int);
     int error;
 
-    (void)inet_pton(AF_INET6, address, &v6.sin6_addr);
-    one.fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (to_size == 0) {
+        return EINVAL;
+    }
+    one.fd = socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (one.fd == -1) {
         return errno;
     }
-    error = (is_v4 ? connect(one.fd, (struct sockaddr *)&v4, sizeof v4)
-                   : connect(one.fd, (struct sockaddr *)&v6, sizeof v6)) == 0
-                ? 0
-                : errno;
+    error = connect(one.fd, (struct sockaddr *)&to, to_size) == 0 ? 0 : errno;
     if (error == EINPROGRESS && poll(&one, 1, wait_ms) == 1) {
         (void)getsockopt(one.fd, SOL_SOCKET, SO_ERROR, &error, &size);
     }

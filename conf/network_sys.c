@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/ip_sys.h"
 #include "conf/limits.h"
 #include "conf/value.h"
 
@@ -37,8 +38,8 @@ static bool parse_mask(const char *text, uint32_t max, uint32_t *bits)
 bool network_parse(const char *text, struct network *network)
 {
     const size_t length = strcspn(text, "/");
-    char host[INET6_ADDRSTRLEN];
-    uint32_t max = V4_BITS;
+    char host[IP_TEXT_SIZE];
+    const uint32_t max = memchr(text, ':', length) == NULL ? V4_BITS : V6_BITS;
     uint32_t bits;
 
     if (length >= sizeof host) {
@@ -46,14 +47,8 @@ bool network_parse(const char *text, struct network *network)
     }
     memcpy(host, text, length);
     host[length] = '\0';
-    *network = (struct network){
-        .bytes = {[10] = 0xff, [11] = 0xff}
-    };
-    if (inet_pton(AF_INET, host, &network->bytes[12]) != 1) {
-        max = V6_BITS;
-        if (inet_pton(AF_INET6, host, network->bytes) != 1) {
-            return false;
-        }
+    if (!ip_parse(host, &network->address)) {
+        return false;
     }
     bits = max;
     if (text[length] == '/' && !parse_mask(&text[length + 1], max, &bits)) {

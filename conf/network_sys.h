@@ -7,12 +7,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/ip.h"
 #include "conf/problem.h"
 #include "conf/tree.h"
 
 /* An IPv4 network is the IPv6 network that maps it, ::ffff:a.b.c.d. */
 struct network {
-    uint8_t bytes[16];
+    struct ip address;
     uint8_t prefix_bits;
 };
 

@@ -1,15 +1,14 @@
 #include "daemon/generate_sys.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <net/if.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/ip_sys.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "daemon/source_pq.h"
@@ -44,20 +43,20 @@ int generate_sample(const char *path)
 }
 
 /* The first address that other machines may know; an example if there is none. */
-static void find_address(char address[INET_ADDRSTRLEN])
+static void find_address(char address[IP_TEXT_SIZE])
 {
     struct ifaddrs *all = NULL;
 
-    text_copy_cut(address, INET_ADDRSTRLEN, "10.0.0.1");
+    text_copy_cut(address, IP_TEXT_SIZE, "10.0.0.1");
     if (getifaddrs(&all) != 0) {
         return;
     }
     for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next) {
-        if (at->ifa_addr != NULL && at->ifa_addr->sa_family == AF_INET &&
-            (at->ifa_flags & IFF_LOOPBACK) == 0 && (at->ifa_flags & IFF_UP) != 0) {
-            const struct sockaddr_in *in = (const void *)at->ifa_addr;
+        struct ip ip;
 
-            (void)inet_ntop(AF_INET, &in->sin_addr, address, INET_ADDRSTRLEN);
+        if (ip_of_socket_address(at->ifa_addr, &ip) && ip_is_v4(&ip) &&
+            (at->ifa_flags & IFF_LOOPBACK) == 0 && (at->ifa_flags & IFF_UP) != 0) {
+            ip_print(&ip, address, IP_TEXT_SIZE);
             break;
         }
     }
@@ -67,7 +66,7 @@ static void find_address(char address[INET_ADDRSTRLEN])
 static void add_file(const struct source *source, struct text *text)
 {
     struct sample_value values[SOURCE_VALUES_MAX + OWN_VALUES];
-    char address[INET_ADDRSTRLEN];
+    char address[IP_TEXT_SIZE];
     char name[64] = "n1";
     char api[ADDRESS_SIZE];
     char raft[ADDRESS_SIZE];

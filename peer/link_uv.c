@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/hosts_sys.h"
+#include "base/ip_sys.h"
 #include "base/text.h"
 #include "base/time.h"
 
@@ -150,7 +151,7 @@ static void try_connect(struct link *link, const struct hosts_found *found)
 {
     struct sockaddr_storage address;
     const socklen_t size =
-        hosts_socket_address(found->addresses[link->attempt % found->count], link->port, &address);
+        ip_socket_address(found->addresses[link->attempt % found->count], link->port, &address);
     int rc;
 
     ASSERT(size != 0 && link->state == LINK_WAITING);

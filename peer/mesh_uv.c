@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/clock_sys.h"
 #include "base/hosts_sys.h"
+#include "base/ip_sys.h"
 #include "base/limit.h"
 #include "base/log.h"
 #include "base/prng.h"
@@ -333,10 +334,12 @@ static void name_host(struct accepted *accepted)
 {
     struct sockaddr_storage address;
     int size = sizeof address;
+    struct ip ip;
 
     text_copy_cut(accepted->host, sizeof accepted->host, "unknown");
-    if (uv_tcp_getpeername(&accepted->conn.tcp, (struct sockaddr *)&address, &size) == 0) {
-        (void)uv_ip_name((const struct sockaddr *)&address, accepted->host, sizeof accepted->host);
+    if (uv_tcp_getpeername(&accepted->conn.tcp, (struct sockaddr *)&address, &size) == 0 &&
+        ip_of_socket_address(&address, &ip)) {
+        ip_print(&ip, accepted->host, sizeof accepted->host);
     }
 }
 
@@ -680,7 +683,7 @@ static enum status read_bind_address(
     }
     hosts_wait_for_own(host, &found);
     if (found.count == 0 ||
-        hosts_socket_address(found.addresses[0], (uint16_t)strtoul(port, NULL, 10), address) == 0) {
+        ip_socket_address(found.addresses[0], (uint16_t)strtoul(port, NULL, 10), address) == 0) {
         return ERR(err, INVALID, "could not look up \"%s\": %s", host, found.why);
     }
     return STATUS_OK;
@@ -689,10 +692,11 @@ static enum status read_bind_address(
 /* In /etc/hosts of Debian and Ubuntu, the name of the machine stands for 127.0.1.1. */
 static void warn_of_loopback(const struct sockaddr_storage *address, const char *text)
 {
-    char name[INET6_ADDRSTRLEN] = "";
+    char name[IP_TEXT_SIZE];
+    struct ip ip;
 
-    if (uv_ip_name((const struct sockaddr *)address, name, sizeof name) == 0 &&
-        (text_starts_with(name, "127.") || text_equal(name, "::1"))) {
+    if (ip_of_socket_address(address, &ip) && ip_is_loopback(&ip)) {
+        ip_print(&ip, name, sizeof name);
         log_warning(
             "\"%s\" is %s on this machine, so the other nodes cannot reach this one; correct "
             "/etc/hosts, or give its address in the network",

@@ -26,8 +26,8 @@ struct conn {
     uint64_t deadline_ms;
     int fd;
     struct https_session *tls;
-    struct auth_address from;
-    struct auth_address caller; /* The one that its turns count for, see fair.h. */
+    struct ip from;
+    struct ip caller; /* The one that its turns count for, see fair.h. */
 
     /* What came in: a head that is `head_bytes` long once it is complete, and what follows. */
     char *in;
@@ -63,7 +63,7 @@ struct conns {
 
     uint32_t dropped; /* Closed to make room, since the last warning. */
     uint64_t warned_ms;
-    struct auth_address dropped_from;
+    struct ip dropped_from;
 };
 
 /* --- conn_sys.c --- */

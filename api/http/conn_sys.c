@@ -15,10 +15,10 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "api/allow_sys.h"
 #include "api/user_sys.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/ip_sys.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "base/time.h"
@@ -474,19 +474,19 @@ void conn_answer(struct conn *conn, const struct conn_answer *answer)
     }
 }
 
-const struct auth_address *conn_from(const struct conn *conn)
+const struct ip *conn_from(const struct conn *conn)
 {
     return &conn->from;
 }
 
-bool conn_to(const struct conn *conn, struct auth_address *to, uint16_t *port)
+bool conn_to(const struct conn *conn, struct ip *to, uint16_t *port)
 {
     struct sockaddr_storage address = {0};
     socklen_t size = sizeof address;
 
     *port = listen_port(conn->fd);
     return getsockname(conn->fd, (struct sockaddr *)&address, &size) == 0 &&
-           allow_address((const struct sockaddr *)&address, to);
+           ip_of_socket_address(&address, to);
 }
 
 bool conn_user(const struct conn *conn, uint32_t *uid)

@@ -82,8 +82,8 @@ void conns_run(struct conns *conns);
 void conn_answer(struct conn *conn, const struct conn_answer *answer);
 
 /* The address of the caller, and our own address that it reached. False if that is not known. */
-const struct auth_address *conn_from(const struct conn *conn);
-bool conn_to(const struct conn *conn, struct auth_address *to, uint16_t *port);
+const struct ip *conn_from(const struct conn *conn);
+bool conn_to(const struct conn *conn, struct ip *to, uint16_t *port);
 /* The user of this machine that calls; false if that is not known. See user_sys.h. */
 bool conn_user(const struct conn *conn, uint32_t *uid);
 bool conn_has_certificate(const struct conn *conn);

@@ -7,7 +7,6 @@
  */
 #include "api/http/conn_impl_sys.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -17,9 +16,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "api/allow_sys.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/ip_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -105,7 +104,7 @@ static void take_in(struct conns *conns, int fd, const struct sockaddr *from)
     const int yes = 1;
     struct conn *conn = calloc(1, sizeof *conn);
     struct fair_place *superfluous;
-    struct auth_address to = {{0}};
+    struct ip to = {{0}};
     uint16_t port;
 
     ASSERT(conn != NULL);
@@ -113,7 +112,7 @@ static void take_in(struct conns *conns, int fd, const struct sockaddr *from)
     conn->conns = conns;
     conn->fd = fd;
     conn->state = conns->https == NULL ? CONN_HEAD : CONN_HANDSHAKE;
-    (void)allow_address(from, &conn->from);
+    (void)!ip_of_socket_address(from, &conn->from);
     (void)conn_to(conn, &to, &port);
     conn->caller = fair_caller_of(&conn->from, &to);
     conn_set_deadline(conn, CONN_HEAD_MS);
@@ -185,19 +184,18 @@ static void look(struct conns *conns, uint64_t end_ms)
 
 static void tell_dropped(struct conns *conns, uint64_t now_ms)
 {
-    static const char v4[] = "::ffff:";
-    char address[INET6_ADDRSTRLEN] = "";
+    char address[IP_TEXT_SIZE];
 
     if (conns->dropped == 0 ||
         (conns->warned_ms != 0 && now_ms - conns->warned_ms < WARN_AGAIN_MS)) {
         return;
     }
-    (void)inet_ntop(AF_INET6, conns->dropped_from.bytes, address, sizeof address);
+    ip_print(&conns->dropped_from, address, sizeof address);
     log_warning(
         "http: closed %u connections to make room for others, the last one from %s: too many "
         "callers "
         "are slow or do not close their connections",
-        conns->dropped, text_starts_with(address, v4) ? address + strlen(v4) : address);
+        conns->dropped, address);
     conns->dropped = 0;
     conns->warned_ms = now_ms;
 }

@@ -37,16 +37,16 @@ static void ring_add_last(struct fair_link *ring, struct fair_link *link)
 
 /* Callers. */
 
-static bool is_v4(const struct auth_address *address)
+static bool is_v4(const struct ip *address)
 {
     static const uint8_t prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
     return memcmp(address->bytes, prefix, sizeof prefix) == 0;
 }
 
-struct auth_address fair_caller_of(const struct auth_address *from, const struct auth_address *to)
+struct ip fair_caller_of(const struct ip *from, const struct ip *to)
 {
-    struct auth_address address = *from;
+    struct ip address = *from;
 
     if (!is_v4(from) && memcmp(from->bytes, to->bytes, NETWORK_BYTES) != 0) {
         memset(&address.bytes[NETWORK_BYTES], 0, sizeof address.bytes - NETWORK_BYTES);
@@ -56,7 +56,7 @@ struct auth_address fair_caller_of(const struct auth_address *from, const struct
 
 /* Where a caller of this address is or would be linked. Anybody may choose addresses that meet
  * here: there are as many callers as connections at most. */
-static struct fair_caller **find(struct fair *fair, const struct auth_address *address)
+static struct fair_caller **find(struct fair *fair, const struct ip *address)
 {
     struct fair_caller **at;
     uint32_t hash = 2166136261u;
@@ -71,7 +71,7 @@ static struct fair_caller **find(struct fair *fair, const struct auth_address *a
     return at;
 }
 
-static struct fair_caller *new_caller(struct fair *fair, const struct auth_address *address)
+static struct fair_caller *new_caller(struct fair *fair, const struct ip *address)
 {
     struct fair_caller *caller = fair->unused;
 
@@ -152,8 +152,7 @@ static struct fair_place *superfluous(const struct fair *fair, const struct fair
     return oldest_of(container_of(fair->by_count[fair->most].next, struct fair_caller, equal));
 }
 
-struct fair_place *fair_enter(
-    struct fair *fair, struct fair_place *place, const struct auth_address *address)
+struct fair_place *fair_enter(struct fair *fair, struct fair_place *place, const struct ip *address)
 {
     struct fair_caller **at = find(fair, address);
 

@@ -37,7 +37,7 @@ struct fair_place {
 };
 
 struct fair_caller {
-    struct auth_address address;
+    struct ip address;
     uint32_t count;
     struct fair_link own;
     struct fair_link ready;
@@ -64,7 +64,7 @@ struct fair {
  * can have all addresses that begin with them. But in the network of `to`, our own address, it is
  * the whole address: a load balancer must not share its turns with all its neighbours.
  */
-struct auth_address fair_caller_of(const struct auth_address *from, const struct auth_address *to);
+struct ip fair_caller_of(const struct ip *from, const struct ip *to);
 
 /* `limit`: connections of all callers, up to FAIR_PLACES_MAX. */
 void fair_init(struct fair *fair, uint32_t limit);
@@ -72,7 +72,7 @@ void fair_init(struct fair *fair, uint32_t limit);
 /* Adds a connection of a caller. Returns the connection that has to be closed for it, or NULL if
  * there is room. */
 struct fair_place *fair_enter(
-    struct fair *fair, struct fair_place *place, const struct auth_address *address);
+    struct fair *fair, struct fair_place *place, const struct ip *address);
 void fair_leave(struct fair *fair, struct fair_place *place);
 
 /* Makes the connection the youngest one, because it has completed a request. */

@@ -12,6 +12,7 @@
 
 #include "api/http/kept_sys.h"
 #include "base/hosts_sys.h"
+#include "base/ip_sys.h"
 #include "base/text.h"
 
 #define HOST_SIZE 256
@@ -97,7 +98,7 @@ static enum status open_named(
 
     hosts_wait_for_own(host, &found);
     address.ai_addrlen =
-        found.count == 0 ? 0 : hosts_socket_address(found.addresses[0], port, &storage);
+        found.count == 0 ? 0 : ip_socket_address(found.addresses[0], port, &storage);
     if (address.ai_addrlen == 0) {
         return ERR(err, IO, "could not look up \"%s\": %s", host, found.why);
     }
@@ -182,16 +183,6 @@ uint16_t listen_port(int fd)
 {
     struct sockaddr_storage storage = {0};
     socklen_t size = sizeof storage;
-    struct sockaddr_in6 v6;
-    struct sockaddr_in v4;
 
-    if (getsockname(fd, (struct sockaddr *)&storage, &size) != 0) {
-        return 0;
-    }
-    if (storage.ss_family == AF_INET6) {
-        memcpy(&v6, &storage, sizeof v6);
-        return ntohs(v6.sin6_port);
-    }
-    memcpy(&v4, &storage, sizeof v4);
-    return ntohs(v4.sin_port);
+    return getsockname(fd, (struct sockaddr *)&storage, &size) == 0 ? ip_port_of(&storage) : 0;
 }

@@ -1,6 +1,5 @@
 #include "cli/check/here_sys.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -21,6 +20,7 @@
 #include "api/http/listen_sys.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
+#include "base/ip_sys.h"
 #include "base/name.h"
 #include "cli/check/here_postgres_sys.h"
 #include "cli/place_sys.h"
@@ -58,23 +58,6 @@ void here_become_owner(const char *path)
 
 /* --- Addresses. --- */
 
-static bool print_address(const struct sockaddr *address, char text[INET6_ADDRSTRLEN])
-{
-    struct sockaddr_in6 v6;
-    struct sockaddr_in v4;
-
-    if (address != NULL && address->sa_family == AF_INET) {
-        memcpy(&v4, address, sizeof v4);
-        return inet_ntop(AF_INET, &v4.sin_addr, text, INET6_ADDRSTRLEN) != NULL;
-    }
-    if (address != NULL && address->sa_family == AF_INET6) {
-        memcpy(&v6, address, sizeof v6);
-        return !IN6_IS_ADDR_LINKLOCAL(&v6.sin6_addr) &&
-               inet_ntop(AF_INET6, &v6.sin6_addr, text, INET6_ADDRSTRLEN) != NULL;
-    }
-    return false;
-}
-
 static void list_own_hosts(struct here *here)
 {
     struct ifaddrs *list = NULL;
@@ -83,9 +66,11 @@ static void list_own_hosts(struct here *here)
     text_init(&text, here->own_hosts, sizeof here->own_hosts);
     if (getifaddrs(&list) == 0) {
         for (const struct ifaddrs *at = list; at != NULL; at = at->ifa_next) {
-            char address[INET6_ADDRSTRLEN];
+            char address[IP_TEXT_SIZE];
+            struct ip ip;
 
-            if (print_address(at->ifa_addr, address) && !value_is_loopback(address)) {
+            if (ip_of_socket_address(at->ifa_addr, &ip) && ip_is_of_one_machine(&ip)) {
+                ip_print(&ip, address, sizeof address);
                 text_addf(&text, "%s%s", text.length == 0 ? "" : ", ", address);
             }
         }
@@ -100,7 +85,7 @@ static void list_own_hosts(struct here *here)
 static enum here_host judge_address(const struct addrinfo *found)
 {
     const int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    char address[INET6_ADDRSTRLEN];
+    struct ip ip;
     bool is_ours;
 
     if (fd == -1) {
@@ -111,8 +96,8 @@ static enum here_host judge_address(const struct addrinfo *found)
     if (!is_ours) {
         return HERE_HOST_FOREIGN;
     }
-    return print_address(found->ai_addr, address) && value_is_loopback(address) ? HERE_HOST_LOOPBACK
-                                                                                : HERE_HOST_OURS;
+    return ip_of_socket_address(found->ai_addr, &ip) && ip_is_loopback(&ip) ? HERE_HOST_LOOPBACK
+                                                                            : HERE_HOST_OURS;
 }
 
 static enum here_host judge_host(const char *host)

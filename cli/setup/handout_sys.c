@@ -8,10 +8,7 @@
  */
 #include "cli/setup/handout_sys.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netdb.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +19,7 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/ip_sys.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "cli/place_sys.h"
@@ -159,7 +157,7 @@ static short wanted(const struct channel *channel)
 struct visitor {
     struct channel channel;
     uint64_t end_ms;
-    char address[INET6_ADDRSTRLEN];
+    char address[IP_TEXT_SIZE];
     struct handout_item *item; /* What it was sent. */
     bool is_answered;
 };
@@ -172,36 +170,17 @@ struct giver {
     struct visitor visitors[VISITORS_MAX];
 };
 
-static uint16_t fill_address(
-    const char *text, uint16_t port, struct sockaddr_storage *address, socklen_t *size)
-{
-    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(port)};
-    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-
-    memset(address, 0, sizeof *address);
-    if (inet_pton(AF_INET, text, &v4.sin_addr) == 1) {
-        memcpy(address, &v4, sizeof v4);
-        *size = sizeof v4;
-        return AF_INET;
-    }
-    if (inet_pton(AF_INET6, text, &v6.sin6_addr) == 1) {
-        memcpy(address, &v6, sizeof v6);
-        *size = sizeof v6;
-        return AF_INET6;
-    }
-    return AF_UNSPEC;
-}
-
-static void print_peer(int fd, char text[INET6_ADDRSTRLEN])
+static void print_peer(int fd, char text[IP_TEXT_SIZE])
 {
     struct sockaddr_storage address;
     socklen_t size = sizeof address;
+    struct ip ip;
 
-    if (getpeername(fd, (struct sockaddr *)&address, &size) != 0 ||
-        getnameinfo(
-            (struct sockaddr *)&address, size, text, INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) !=
-            0) {
-        text_copy_cut(text, INET6_ADDRSTRLEN, "an unknown address");
+    if (getpeername(fd, (struct sockaddr *)&address, &size) == 0 &&
+        ip_of_socket_address(&address, &ip)) {
+        ip_print(&ip, text, IP_TEXT_SIZE);
+    } else {
+        text_copy_cut(text, IP_TEXT_SIZE, "an unknown address");
     }
 }
 
@@ -209,13 +188,12 @@ static enum status open_port(const struct handout *handout, int *fd, struct err 
 {
     const int on = 1;
     struct sockaddr_storage address;
-    socklen_t size = 0;
-    const uint16_t family = fill_address(handout->address, handout->port, &address, &size);
+    const socklen_t size = ip_socket_address(handout->address, handout->port, &address);
 
-    if (family == AF_UNSPEC) {
+    if (size == 0) {
         return ERR(err, INVALID, "\"%s\" is no address", handout->address);
     }
-    *fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    *fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (*fd == -1 || setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
         bind(*fd, (struct sockaddr *)&address, size) != 0 || listen(*fd, VISITORS_MAX) != 0) {
         const int why = errno;
@@ -460,20 +438,19 @@ static enum status reach(
     const char *text, uint16_t port, uint64_t end_ms, struct channel *channel, struct err *err)
 {
     struct sockaddr_storage address;
-    socklen_t size = 0;
-    char found[INET6_ADDRSTRLEN];
-    const uint16_t family = place_find_address(text, found, sizeof found)
-                                ? fill_address(found, port, &address, &size)
-                                : AF_UNSPEC;
+    char found[IP_TEXT_SIZE];
+    const socklen_t size = place_find_address(text, found, sizeof found)
+                               ? ip_socket_address(found, port, &address)
+                               : 0;
     socklen_t error_size = sizeof(int);
     enum status status;
     int error = 0;
 
-    if (family == AF_UNSPEC) {
+    if (size == 0) {
         return ERR(
             err, INVALID, "this is no address, and no known host; give that of the first machine");
     }
-    channel->fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    channel->fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (channel->fd == -1 ||
         (connect(channel->fd, (struct sockaddr *)&address, size) != 0 && errno != EINPROGRESS)) {
         return ERR(err, IO, "could not connect: %s", strerror(errno));

@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "base/clock_sys.h"
+#include "base/ip_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -34,25 +35,13 @@ LOCAL_STATE(addresses);
 /* Whether it has another address in the same network. */
 static bool is_near(const uv_interface_address_t *interface, const struct guard_address_item *item)
 {
-    const bool is_v6 = strchr(item->address, ':') != NULL;
-    unsigned char wanted[16];
-    const unsigned char *own;
-    const unsigned char *mask;
+    struct ip wanted;
+    struct ip own;
+    struct ip netmask;
 
-    if (interface->address.address4.sin_family != (is_v6 ? AF_INET6 : AF_INET) ||
-        uv_inet_pton(is_v6 ? AF_INET6 : AF_INET, item->address, wanted) != 0) {
-        return false;
-    }
-    own = is_v6 ? interface->address.address6.sin6_addr.s6_addr
-                : (const unsigned char *)&interface->address.address4.sin_addr;
-    mask = is_v6 ? interface->netmask.netmask6.sin6_addr.s6_addr
-                 : (const unsigned char *)&interface->netmask.netmask4.sin_addr;
-    for (size_t i = 0; i < (is_v6 ? 16 : 4); i++) {
-        if (((own[i] ^ wanted[i]) & mask[i]) != 0) {
-            return false;
-        }
-    }
-    return memcmp(own, wanted, is_v6 ? 16 : 4) != 0;
+    return ip_parse(item->address, &wanted) && ip_of_socket_address(&interface->address, &own) &&
+           ip_of_socket_address(&interface->netmask, &netmask) &&
+           ip_is_in_network(&wanted, &own, &netmask) && !ip_equal(&wanted, &own);
 }
 
 /* The one of the settings, or else the one that is in the same network. */

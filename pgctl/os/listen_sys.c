@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/hosts_sys.h"
+#include "base/ip_sys.h"
 #include "base/text.h"
 
 static bool is_word(const char *at, size_t length, const char *word)
@@ -59,7 +60,7 @@ char *listen_find_needed(const char *hosts, const char *host)
 static bool fails_with(const char *address, uint16_t port, int failure)
 {
     struct sockaddr_storage storage;
-    const socklen_t size = hosts_socket_address(address, port, &storage);
+    const socklen_t size = ip_socket_address(address, port, &storage);
     const int on = 1;
     const int fd = size == 0 ? -1 : socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     bool fails;

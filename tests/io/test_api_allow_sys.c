@@ -7,13 +7,14 @@
 
 #include "api/allow_sys.h"
 #include "base/hosts_sys.h"
+#include "base/ip_sys.h"
 #include "base/text.h"
 #include "tests/fake/api_node.h"
 
 static struct api_node node;
 static struct allow allow;
 
-static struct auth_address address_of(const char *text)
+static struct ip address_of(const char *text)
 {
     struct auth_net net;
 
@@ -23,7 +24,7 @@ static struct auth_address address_of(const char *text)
 
 static bool allows(const char *text)
 {
-    const struct auth_address address = address_of(text);
+    const struct ip address = address_of(text);
 
     return allow_contains(&allow, &address);
 }
@@ -68,16 +69,16 @@ static void test_an_ipv4_caller_is_the_same_over_either_protocol(void **state)
     struct sockaddr_in v4 = {.sin_family = AF_INET};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
     struct sockaddr other = {.sa_family = AF_UNIX};
-    struct auth_address a;
-    struct auth_address b;
+    struct ip a;
+    struct ip b;
 
     (void)state;
     assert_int_equal(inet_pton(AF_INET, "10.1.2.3", &v4.sin_addr), 1);
     assert_int_equal(inet_pton(AF_INET6, "::ffff:10.1.2.3", &v6.sin6_addr), 1);
-    assert_true(allow_address((struct sockaddr *)&v4, &a));
-    assert_true(allow_address((struct sockaddr *)&v6, &b));
+    assert_true(ip_of_socket_address(&v4, &a));
+    assert_true(ip_of_socket_address(&v6, &b));
     assert_memory_equal(&a, &b, sizeof a);
-    assert_false(allow_address(&other, &a));
+    assert_false(ip_of_socket_address(&other, &a));
 }
 
 static void allow_list(const char *first, const char *second)

@@ -13,7 +13,7 @@ static int set_up(void **state)
     return unshare(CLONE_NEWNET);
 }
 
-static struct auth_address address_of(const char *text)
+static struct ip address_of(const char *text)
 {
     struct auth_net net;
 

@@ -138,7 +138,7 @@ static void test_verdicts_have_codes_and_words(void **state)
 static void test_a_network_contains_what_shares_its_first_bits(void **state)
 {
     struct auth_net net = {.address = {{0x20, 0x01, 0xff}}, .prefix_bits = 0};
-    struct auth_address address = {{0}};
+    struct ip address = {{0}};
 
     (void)state;
     assert_true(auth_net_contains(&net, &address));

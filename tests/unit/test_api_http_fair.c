@@ -7,9 +7,9 @@
 static struct fair fair;
 static struct fair_place places[FAIR_PLACES_MAX + FAIR_SPARE];
 
-static struct auth_address v4(uint32_t number)
+static struct ip v4(uint32_t number)
 {
-    struct auth_address address = {
+    struct ip address = {
         {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 10}
     };
 
@@ -28,7 +28,7 @@ static int set_up(void **state)
 }
 
 /* Connection `which` from `address`; the one that had to go for it has left. */
-static struct fair_place *enter(uint32_t which, struct auth_address address)
+static struct fair_place *enter(uint32_t which, struct ip address)
 {
     struct fair_place *superfluous = fair_enter(&fair, &places[which], &address);
 
@@ -102,13 +102,13 @@ static void test_one_caller_has_its_own_limit(void **state)
 /* But the neighbours of this node are many machines, and one may be the load balancer. */
 static void test_whoever_has_one_ipv6_address_has_its_network(void **state)
 {
-    const struct auth_address near = {
+    const struct ip near = {
         {0xfd, 2, [15] = 1}
     };
-    struct auth_address address = {
+    struct ip address = {
         {0xfd, 1}
     };
-    struct auth_address caller;
+    struct ip caller;
 
     (void)state;
     fair_init(&fair, FAIR_PLACES_MAX);
