@@ -342,15 +342,22 @@ def new_lab():
             yield lab
 
 
+def is_filling_up(lab):
+    """Each new timeline copies a file of WAL, which stays until 128 MB more are written. Slow
+    clients write less than that in fifty changes of the primary."""
+    return any(shutil.disk_usage(node.home).used > VOLUMES["postgres"] * 2**20 / 2
+               for node in lab.nodes.values())
+
+
 class Labs:
-    """One cluster for all runs, and another one after a run that has left it broken."""
+    """One cluster for all runs, and another one after a run that has left it broken or full."""
 
     def __init__(self):
         self.open = contextlib.ExitStack()
         self.lab = None
 
     def whole(self):
-        if self.lab is None or self.lab.is_broken:
+        if self.lab is None or self.lab.is_broken or is_filling_up(self.lab):
             self.open.close()
             self.lab = self.open.enter_context(new_lab())
         self.lab.recover()
