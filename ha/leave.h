@@ -48,7 +48,9 @@ void release_tick(struct ha *ha, bool may_change);
 uint64_t alone_find_awaited(const struct ha *ha);
 /* If the cluster waits for its only voter, adds that and what helps, and returns true. */
 bool alone_explain_wait(const struct ha *ha, struct text *out);
-/* Adds a sentence if this primary is the only voter, and no other member runs. */
+/* Whether this primary is the only voter, and no other member runs. */
+bool alone_has_only(const struct ha *ha, uint64_t primary);
+/* Adds a sentence if it is so. */
 void alone_explain_primary(const struct ha *ha, uint64_t primary, struct text *out);
 
 #endif

@@ -132,7 +132,8 @@ static bool is_meant(const struct node *state, const char *name)
     char question[QUESTION_SIZE];
 
     (void)printf(
-        "Use this only if a majority of the nodes is lost for good. What they have and %s lacks is "
+        "Use this only if a majority of the voters is lost for good. What they have and %s lacks "
+        "is "
         "lost.\n",
         name);
     if (end[0] != '\0') {

@@ -73,21 +73,25 @@ bool alone_explain_wait(const struct ha *ha, struct text *out)
     add_name(ha, awaited, out);
     text_add(
         out, ", which alone has a vote and may have the newest commits: start it; if it is lost "
-             "for good, run `" CTL_NAME " recover` on the replica that was stopped last");
+             "for good, run `" CTL_NAME " recover` on the replica with the newest WAL");
     return true;
+}
+
+bool alone_has_only(const struct ha *ha, uint64_t primary)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        if (ha->raft.members[i].id != primary && ha_is_connected(ha, ha->raft.members[i].id)) {
+            return false;
+        }
+    }
+    return ha->raft.member_count > 1 && find_only_voter(ha) == primary;
 }
 
 void alone_explain_primary(const struct ha *ha, uint64_t primary, struct text *out)
 {
-    if (find_only_voter(ha) != primary || ha->raft.member_count < 2) {
-        return;
+    if (alone_has_only(ha, primary)) {
+        text_addf(
+            out, "%sit is alone, and no other node can take over: start the others",
+            out->length == 0 ? "" : "; ");
     }
-    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        if (ha->raft.members[i].id != primary && ha_is_connected(ha, ha->raft.members[i].id)) {
-            return;
-        }
-    }
-    text_addf(
-        out, "%sit is alone, and no other node can take over: start the others",
-        out->length == 0 ? "" : "; and ");
 }

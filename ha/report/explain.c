@@ -363,10 +363,12 @@ static void explain_sync(const struct ha *ha, struct text *out)
             out, "synchronous_mode has no effect yet: install the newest version on all nodes, "
                  "and remove those that never come");
     } else if (sync_waits_for_nobody(ha)) {
-        text_add(
-            out, "no synchronous replica is there, so commits wait for none; if this node is "
-                 "lost, no other one takes over by itself: if this lasts, repair a replica, "
-                 "or look at the tags nosync and sync_priority");
+        text_add(out, "no synchronous replica is there, so commits wait for none");
+        if (!alone_has_only(ha, ha->cluster.last.node)) {
+            text_add(
+                out, "; if this node is lost, no other one takes over by itself: if this lasts, "
+                     "repair a replica, or look at the tags nosync and sync_priority");
+        }
     } else if (!sync_is_wanted(ha) || ha->cluster.phase != CLUSTER_SERVING) {
         return;
     } else if (!sync_covers_all(ha)) {

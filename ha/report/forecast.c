@@ -46,7 +46,7 @@ static void list_candidates(const struct choose_input *input, struct forecast *f
     }
 }
 
-/* Returns how many voters are heard beside the primary. */
+/* Returns how many voters beside the primary are heard, and are not being stopped. */
 static uint32_t count_voters(const struct ha *ha, struct forecast *forecast)
 {
     uint32_t heard = 0;
@@ -54,7 +54,8 @@ static uint32_t count_voters(const struct ha *ha, struct forecast *forecast)
 
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const struct ha_raft_member *member = &ha->raft.members[i];
-        const bool is_heard = member->voter && ha_fresh_status(ha, member->id) != NULL;
+        const struct ha_status *status = ha_fresh_status(ha, member->id);
+        const bool is_heard = member->voter && status != NULL && !status->leaving;
 
         forecast->voters += member->voter ? 1 : 0;
         heard += is_heard ? 1 : 0;

@@ -97,6 +97,15 @@ static void test_the_first_stop_changes_nothing(void **state)
     assert_string_equal(view_of(PRIMARY)->members[0].problem, "");
 }
 
+static void test_the_forecast_does_not_count_on_a_voter_that_has_just_left(void **state)
+{
+    (void)state;
+    start(3);
+    assert_int_not_equal(view_of(PRIMARY)->forecast.successor, 0);
+    stop("3");
+    assert_non_null(strstr(view_of(PRIMARY)->forecast.text, "no node takes over"));
+}
+
 static void test_the_primary_serves_alone_and_returns_the_votes(void **state)
 {
     (void)state;
@@ -107,6 +116,7 @@ static void test_the_primary_serves_alone_and_returns_the_votes(void **state)
         assert_voters("1");
         assert_serves_on(PRIMARY);
         assert_non_null(strstr(view_of(PRIMARY)->members[0].problem, "it is alone"));
+        assert_null(strstr(view_of(PRIMARY)->members[0].problem, "repair"));
         assert_int_equal(lab_node(lab, PRIMARY)->pg.sync.wanted, 0);
         lab_daemon_starts(lab, 2);
         lab_daemon_starts(lab, 3);
@@ -351,6 +361,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_first_stop_changes_nothing),
         cmocka_unit_test(test_the_primary_serves_alone_and_returns_the_votes),
+        cmocka_unit_test(test_the_forecast_does_not_count_on_a_voter_that_has_just_left),
         cmocka_unit_test(test_two_that_stop_together_are_not_both_the_first),
         cmocka_unit_test(test_it_does_not_matter_why_a_voter_is_absent),
         cmocka_unit_test(test_no_more_votes_are_taken_than_the_majority_needs),
