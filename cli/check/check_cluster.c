@@ -99,8 +99,8 @@ static uint32_t count_votes(const struct check_member members[], uint32_t count)
     return votes;
 }
 
-/* Voters whose daemon does not answer. */
-static uint32_t count_lost(const struct check_member members[], uint32_t count)
+/* Members with a vote, or without one, whose daemon does not answer. */
+static uint32_t count_lost(const struct check_member members[], uint32_t count, bool has_vote)
 {
     const struct node *list = tree_child(any_state(members, count), "members");
     const struct node *member = list == NULL ? NULL : list->first;
@@ -108,7 +108,7 @@ static uint32_t count_lost(const struct check_member members[], uint32_t count)
 
     for (; member != NULL; member = member->next) {
         for (uint32_t i = 0; i < count; i++) {
-            lost += member_flag(member, "voter") && members[i].state == NULL &&
+            lost += member_flag(member, "voter") == has_vote && members[i].state == NULL &&
                     text_equal(members[i].name, member_field(member, "name"));
         }
     }
@@ -118,7 +118,7 @@ static uint32_t count_lost(const struct check_member members[], uint32_t count)
 static void check_votes(struct check *check, const struct check_member members[], uint32_t count)
 {
     const uint32_t votes = count_votes(members, count);
-    const uint32_t lost = count_lost(members, count);
+    const uint32_t lost = count_lost(members, count, true);
 
     if (votes == 0) {
         return; /* Nobody tells. */
@@ -128,7 +128,11 @@ static void check_votes(struct check *check, const struct check_member members[]
             check, CHECK_WARNING, "votes", "",
             votes == 1 ? "one node has a vote, so nothing replaces it"
                        : "two nodes have a vote, and the cluster needs both of them");
-        check_help(check, "add a node; one without PostgreSQL is enough: `witness: true`");
+        check_help(
+            check, "%s",
+            count_lost(members, count, false) > 0
+                ? "start the daemons that are stopped, and they get their votes back"
+                : "add a node; one without PostgreSQL is enough: `witness: true`");
         return;
     }
     if (lost > 0) {
@@ -473,7 +477,8 @@ void check_cluster(
     check_primary(check, cluster);
     check_names(check, members, count);
     if (check_has_members(cluster)) {
-        if (!check_forecast(check, cluster)) {
+        /* While a problem keeps all nodes from leading, its line says what to do. */
+        if (!check_forecast(check, cluster) && member_field(cluster, "problem")[0] == '\0') {
             check_failover(check, cluster);
         }
         check_losses(check, cluster);

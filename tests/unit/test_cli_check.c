@@ -288,6 +288,23 @@ static void test_another_revision_of_the_same_version_is_told(void **state)
     expect(fixture, CHECK_WARNING, "n1 has 0.1.0, n2 has 0.1.0+1e23456");
 }
 
+static void test_votes_of_nodes_that_were_stopped_come_back_with_them(void **state)
+{
+    struct fixture *fixture = *state;
+    struct check_member members[] = {{.name = "n1"}, {.name = "n2"}};
+    const struct node *cluster;
+
+    begin(fixture);
+    cluster = parse_changed(
+        fixture, "{\"members\": [{\"name\": \"n1\", \"role\": \"leader\"}]}", NULL, NULL);
+    members[0].state = parse_changed(
+        fixture, "{\"members\": [{\"name\": \"n1\", \"voter\": true}, {\"name\": \"n2\"}]}", NULL,
+        NULL);
+    check_cluster(&fixture->check, cluster, members, 2, 2);
+    assert_non_null(strstr(print(fixture), "they get their votes back"));
+    assert_null(strstr(print(fixture), "witness"));
+}
+
 static void test_commits_on_fewer_nodes_than_may_be_lost_are_told(void **state)
 {
     static const struct {
@@ -671,6 +688,8 @@ static void test_services_of_the_next_boot(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_votes_of_nodes_that_were_stopped_come_back_with_them, set_up, tear_down),
         cmocka_unit_test(test_lines_say_what_is_wrong_and_what_helps),
         cmocka_unit_test(test_a_disk_is_judged_by_its_part_and_its_size),
         cmocka_unit_test(test_a_certificate_warns_a_month_before_its_end),
