@@ -14,6 +14,7 @@
 #define QUESTION_SIZE 2048
 #define POLL_SECONDS  2.0
 #define STOPPED_LOOKS 3
+#define STREAM_LOOKS  3 /* A replica may also take its WAL only from the archive. */
 
 /* "Are you sure you want to <action> members n1, n2?" */
 static int confirm(const char *action, const struct selection *selection, bool force)
@@ -183,12 +184,13 @@ enum rebuild {
     REBUILD_FAILED,
 };
 
-/* Until the member runs as a replica; a member that does not answer is asked again. Between two
+/* Until the member streams; a member that does not answer is asked again. Between two
  * steps it is stopped for a moment, and after a failure for longer and longer. */
 static enum rebuild watch_rebuild(
     struct ctl *ctl, const struct node *member, struct progress *progress)
 {
     const struct tree before = ctl->tree;
+    uint32_t running = 0;
 
     for (uint32_t stopped = 0; stopped < STOPPED_LOOKS;) {
         struct node *status = NULL;
@@ -206,10 +208,13 @@ static enum rebuild watch_rebuild(
             text_equal(member_field(status, "role"), "primary")) {
             return REBUILD_LEADS;
         }
-        if (text_equal(member_field(status, "state"), "running")) {
+        if (!text_equal(member_field(status, "state"), "running")) {
+            stopped = is_under_way(member_field(status, "state")) ? 0 : stopped + 1;
+        } else if (
+            text_equal(member_field(status, "replication_state"), "streaming") ||
+            ++running == STREAM_LOOKS) {
             return REBUILD_DONE;
         }
-        stopped = is_under_way(member_field(status, "state")) ? 0 : stopped + 1;
     }
     return REBUILD_FAILED;
 }

@@ -904,11 +904,13 @@ def test_reload_asks_for_confirmation(cluster):
 
 def test_reinit_takes_replicas_only(cluster):
     cluster["n3"].answers["POST /reinitialize"] = (200, "reinitialize started")
-    cluster["n3"].answers["GET /patroni"] = [(200, {"state": "creating replica"}),
-                                             (200, {"state": "running"})]
+    cluster["n3"].answers["GET /patroni"] = [
+        (200, {"state": "creating replica"}), (200, {"state": "running"}),
+        (200, {"state": "running", "replication_state": "streaming"})]
     out = well(cluster.ctl("reinit", "demo", "n3", "--force", "--wait"))
     assert "Success: reinitialize for member n3\n" in out
     assert "Waiting for reinitialize to complete on: n3\nReinitialize is completed on: n3\n" in out
+    assert cluster["n3"].calls().count("GET /patroni") == 3
     assert cluster["n3"].body("POST /reinitialize") == {"force": True, "from_leader": False}
     ended = cluster.ctl("reinit", "demo", "n1", "--force")
     refused(ended, "n1")

@@ -71,7 +71,8 @@ def test_reinit_shows_a_bar_with_the_time_left_and_removes_it(cluster):
     cluster["n3"].answers.update({
         "POST /reinitialize": (200, "started"),
         "GET /cluster": [copied(1024), copied(2048)],
-        "GET /patroni": [(200, {"state": "creating replica"}), (200, {"state": "running"})],
+        "GET /patroni": [(200, {"state": "creating replica"}),
+                         (200, {"state": "running", "replication_state": "streaming"})],
     })
     shown = screen(cluster, "reinit", "demo", "n3", "--force", "--wait")
     assert "\rn3 [#####---------------]  25%  1.0 of 4.0 MB\033[K" in shown
