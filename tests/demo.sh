@@ -29,6 +29,7 @@ write_port=5000
 read_port=5001
 stats_port=7000
 start_seconds=120
+awaits_primary='the last primary is awaited'
 end_seconds=20
 
 rest_port() { echo $((8007 + $1)); }
@@ -377,6 +378,8 @@ describe() {
         echo complete
     elif [ -z "$json" ]; then
         echo 'no node answers yet'
+    elif [ "$(count "$json" 'waits for the last primary')" -gt 0 ]; then
+        echo "$awaits_primary"
     elif [ "$leaders" -ne 1 ]; then
         echo 'no leader yet'
     else
@@ -398,6 +401,8 @@ wait_complete() {
             echo "demo: not complete within $start_seconds s: $state" >&2
             return 1
         fi
+        # One that has just been started is heard within seconds.
+        [ "$state" != "$awaits_primary" ] || [ "$seconds" -lt 10 ] || return 1
         for node in $1; do
             daemon_runs "$node" || { echo "demo: the daemon of n$node has ended" >&2; return 1; }
         done
@@ -555,7 +560,7 @@ start_node() {
     fi
     exec 9<&- # So that another node can be started while this one is waited for.
     if [ "$(count_running)" -lt 2 ]; then
-        echo "n$started runs, alone. Two of three make a majority: start another one."
+        echo "n$started runs, alone. It needs the others, unless it was stopped last as the primary."
         return 0
     fi
     wait_complete "$started" || { show_list; exit 1; }
