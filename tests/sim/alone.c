@@ -36,6 +36,14 @@ static bool has_all(const struct sim_node *node)
            !node->pg.record.partial && !node->strange && !node->rotten && !node->start_over;
 }
 
+/* The others have left in order. It goes on by itself, and refuses a recovery. */
+static bool is_only_voter(const struct sim_node *node)
+{
+    const struct raft_config *config = raft_config(node->raft);
+
+    return raft_config_voter_count(config) == 1 && raft_role(node->raft) == RAFT_LEADER;
+}
+
 /* The others go on, perhaps with another primary, and decide what this node never hears of. */
 static void cut_off(struct sim_node *node)
 {
@@ -270,7 +278,7 @@ void alone_check(struct world *world)
         cut_off(node);
     }
     lose_others(node);
-    if (!has_all(node)) {
+    if (!has_all(node) || is_only_voter(node)) {
         find_others(world); /* It was just being cloned, say. */
         return;
     }
