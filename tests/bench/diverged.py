@@ -83,11 +83,15 @@ def measure(
     return found
 
 
+def wait_until_replayed(primary: floor.Server, standby: floor.Server) -> None:
+    lsn = primary.sql("SELECT pg_current_wal_lsn()")[0][0]
+    standby.wait_until(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'")
+
+
 def rejoin_by_hand(old: floor.Server, new: floor.Server) -> float:
     """Seconds for the checkpoint that pg_rewind needs, for pg_rewind, and for the start."""
     old.sql("CHECKPOINT")
-    lsn = old.sql("SELECT pg_current_wal_lsn()")[0][0]
-    new.wait_until(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'")
+    wait_until_replayed(old, new)
     new.sql("SELECT pg_promote()")
     change(old.sql)
     old.kill()
@@ -111,9 +115,12 @@ def measure_by_hand(gigabytes: float, runs: int) -> list[float]:
         # pg_rewind reads the WAL back to the last checkpoint that both have.
         servers[0].sql("ALTER SYSTEM SET wal_keep_size = '128MB'")
         servers[0].sql("SELECT pg_reload_conf()")
+        # The standby streams from the start, as in a cluster. A later copy would have an empty
+        # pg_wal, and copying that folder is most of pg_rewind's work.
+        servers.append(floor.clone(servers[0], root / "1", floor.PORTS[1]))
         for statement in fill(gigabytes):
             servers[0].sql(statement)
-        servers.append(floor.clone(servers[0], root / "1", floor.PORTS[1]))
+            wait_until_replayed(*servers)
         for number in range(1, runs + 1):
             found.append(rejoin_by_hand(*servers))
             print(f"  by hand {gigabytes:g} GB {number}: {found[-1]:.2f} s", flush=True)
