@@ -257,8 +257,10 @@ static bool may_damage(const struct sim_node *node)
             other->ha->leaving) {
             return false;
         }
+        /* A node that has left in order may not know that it has no vote. The others do. */
         member = raft_config_find(raft_config_committed(other->raft), node->id);
         if (member == NULL || member->kind != RAFT_MEMBER_VOTER ||
+            raft_config_voter_count(raft_config(other->raft)) < world->node_count ||
             raft_config_committed(other->raft)->index != raft_config(other->raft)->index) {
             return false;
         }
