@@ -1077,6 +1077,8 @@ MUTANTS = [
      "raft/leader.c", "if (raft_member_is_losing_vote(raft, member)) {", "if (false) {"),
     ("raft-single-voter-copy", "a single voter does not ask its learners", "raft/hello.c",
      "raft->config.count == 1;", "raft_config_voter_count(&raft->config) == 1;"),
+    ("era-not-begun", "a primary that goes on alone stays in the epoch of the lost nodes",
+     "ha/leader/watch_primary.c", "cluster->era_epoch > cluster->epoch &&", "false &&"),
     # The forecast.
     ("forecast-lag", "the forecast takes no notice of maximum_lag_on_failover", "ha/candidates.c",
      "    candidates_begin(ha, CHOOSE_REVOKED, input);\n",

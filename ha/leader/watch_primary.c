@@ -523,6 +523,12 @@ void watch_primary_tick(struct ha *ha)
         leader_revoke(ha, "PostgreSQL of the primary runs without a guard");
         return;
     }
+    /* It is granted again and keeps its sessions. Its files then have an epoch of the new era, so
+     * that no lost node comes back with a newer one. */
+    if (cluster->era_epoch > cluster->epoch && cluster->pause_index == 0) {
+        leader_revoke(ha, "the primary went on alone");
+        return;
+    }
     if (cluster->pause_index != 0 && pause_is_overruled(ha)) {
         leader_revoke(ha, "failover asked for, and the primary of the paused cluster is lost");
         return;

@@ -932,9 +932,10 @@ static bool resume(struct cluster *cluster, const struct command *command)
 }
 
 /*
- * If the node is the primary itself, it goes on, perhaps in a pause: its epoch is its own. Another
- * primary is lost, also in a pause. And an epoch that has not served the lost nodes may have given
- * to somebody else: nobody knows whether the grant in the log here was decided.
+ * If the node is the primary itself, it goes on, perhaps in a pause: its epoch is its own, until
+ * watch_primary.c begins the era. Another primary is lost, also in a pause. And an epoch that has
+ * not served the lost nodes may have given to somebody else: nobody knows whether the grant in the
+ * log here was decided.
  */
 static void begin_era(struct cluster *cluster, const struct command *command)
 {

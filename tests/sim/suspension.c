@@ -80,9 +80,12 @@ static bool has_fresh_lease(const struct sim_node *node)
     return false;
 }
 
+/* What lost nodes have granted in an earlier era is given up. */
 static bool has_grant_between(const struct world *world, uint64_t old, uint64_t epoch)
 {
-    for (uint64_t i = sim_place(old) + 1; i < sim_place(epoch); i++) {
+    const uint64_t after = u64_max(old, cluster_era(epoch) * CLUSTER_ERA_EPOCHS);
+
+    for (uint64_t i = sim_place(after) + 1; i < sim_place(epoch); i++) {
         if (world->epochs[i].kind != COMMAND_NONE) {
             return true;
         }

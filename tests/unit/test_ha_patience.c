@@ -203,9 +203,25 @@ static void test_the_leader_waits_for_a_suspended_primary_that_it_hears(void **s
     assert_in_range(time_to_replace(HA_SUSPENSION_FROZEN), TTL_MS, 2 * TTL_MS);
 }
 
+static void test_a_primary_that_goes_on_alone_serves_on_in_the_new_era(void **state)
+{
+    const uint64_t epoch = cluster_next_era(1, 0);
+
+    (void)state;
+    start(HA_SYNC_QUORUM, TTL_MS);
+    const uint64_t start_id = server_start_id();
+
+    lab_ask(
+        lab, PRIMARY,
+        &(struct command){.kind = COMMAND_RECOVERED, .epoch = epoch, .node = PRIMARY, .id = 77});
+    assert_same_server_serves(start_id);
+    assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.record.marker_epoch, epoch);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_primary_that_goes_on_alone_serves_on_in_the_new_era),
         cmocka_unit_test(test_the_leader_waits_for_a_suspended_primary_that_it_hears),
         cmocka_unit_test(test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing),
         cmocka_unit_test(test_a_daemon_that_is_back_after_the_revocation_keeps_its_server),
