@@ -54,6 +54,9 @@ def rejoin(cluster: systems.BatonLab, log_folder: pathlib.Path) -> float:
     cluster.kill_node(old)
     cluster.net.heal()
     new = cluster.wait_for_another_primary(old)
+    scenarios.wait_for(  # Patroni names the primary before its promotion is over.
+        lambda: cluster.try_sql(new, "SELECT pg_is_in_recovery()") == [(False,)], DEADLINE,
+        f"{new} takes writes")
     change(lambda query: cluster.sql(new, query))
     logs = breakdown.Logs(cluster)
     begun = time.monotonic()
