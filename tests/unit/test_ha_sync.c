@@ -2082,9 +2082,10 @@ static void test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease(vo
     assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
     lab_power_on(lab, 1);
     lab_node(lab, 1)->syncs_no_log = true;
-    lab_run(lab, TTL_MS / 4);
+    lab_run(lab, TTL_MS * 6 / 10);
     lab_node(lab, 1)->syncs_no_log = false;
     lab_until(lab, lab_somebody_serves, TTL_MS / 4);
+    assert_true(lab_cluster(lab)->last.fenced);
 }
 
 static void test_a_long_ttl_does_not_hide_a_lost_node_from_people(void **state)
