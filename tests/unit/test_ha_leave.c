@@ -356,9 +356,27 @@ static void test_an_old_copy_of_the_last_primary_begins_a_new_timeline(void **st
     assert_int_not_equal(pg->timeline, 1);
 }
 
+static void test_a_primary_that_leaves_gets_the_leadership_if_its_leader_leaves_too(void **state)
+{
+    (void)state;
+    start(3);
+    lab_node(lab, PRIMARY)->pg.prepare_ms = 10000;
+    lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
+    lab_run(lab, 100);
+    lab->leader = 2;
+    lab->term++;
+    lab_run(lab, SOON_MS);
+    assert_int_equal(lab->leader, 2);
+    lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
+    lab_local(lab, 3, HA_LOCAL_LEAVE, 0);
+    lab_run(lab, SOON_MS);
+    assert_int_equal(lab->leader, PRIMARY);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_primary_that_leaves_gets_the_leadership_if_its_leader_leaves_too),
         cmocka_unit_test(test_the_first_stop_changes_nothing),
         cmocka_unit_test(test_the_primary_serves_alone_and_returns_the_votes),
         cmocka_unit_test(test_the_forecast_does_not_count_on_a_voter_that_has_just_left),

@@ -218,9 +218,49 @@ static void test_a_primary_that_goes_on_alone_serves_on_in_the_new_era(void **st
     assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.record.marker_epoch, epoch);
 }
 
+static bool is_revoked_by_suspicion(bool is_from_pause)
+{
+    start(HA_SYNC_OFF, TTL_MS);
+    struct ha *leader = lab_node(lab, lab->leader)->ha;
+
+    for (uint64_t id = 2; id <= 3; id++) {
+        struct ha_message message = {.kind = HA_MESSAGE_STATUS, .from = id};
+
+        message.status = *ha_known_status(leader, id);
+        message.status.number += 100; /* The next true ones do not replace it. */
+        message.status.suspects_epoch = 1;
+        message.status.left_alone = is_from_pause;
+        status_receive(leader, &message);
+    }
+    lab_run(lab, TTL_MS / 4);
+    return lab_cluster(lab)->epoch > 1;
+}
+
+static void test_a_suspicion_from_the_time_of_a_pause_revokes_nothing(void **state)
+{
+    (void)state;
+    assert_true(is_revoked_by_suspicion(false));
+    assert_false(is_revoked_by_suspicion(true));
+}
+
+static void test_a_server_without_a_guard_is_ended_at_once_if_its_files_have_followed(void **state)
+{
+    (void)state;
+    start(HA_SYNC_OFF, TTL_MS);
+    struct lab_pg *pg = &lab_node(lab, PRIMARY)->pg;
+    const uint64_t start_id = server_start_id();
+
+    pg->facts.record.follow_epoch = 1;
+    lab_guard_dies(lab, PRIMARY);
+    lab_run(lab, TTL_MS / 4);
+    assert_true(pg->facts.run == PG_RUN_STOPPED || server_start_id() != start_id);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_server_without_a_guard_is_ended_at_once_if_its_files_have_followed),
+        cmocka_unit_test(test_a_suspicion_from_the_time_of_a_pause_revokes_nothing),
         cmocka_unit_test(test_a_primary_that_goes_on_alone_serves_on_in_the_new_era),
         cmocka_unit_test(test_the_leader_waits_for_a_suspended_primary_that_it_hears),
         cmocka_unit_test(test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing),

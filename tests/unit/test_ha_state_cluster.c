@@ -1155,9 +1155,28 @@ static void test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further(v
     assert_int_equal(cluster_free_timeline(&cluster), 7 + CLUSTER_ERA_TIMELINES);
 }
 
+static void test_a_node_does_not_simply_go_on_while_an_older_lease_may_run(void **state)
+{
+    struct command proven = grant(2, B, false);
+
+    (void)state;
+    proven.proven = true;
+    APPLY(revoke(2));
+    APPLY(proven);
+    APPLY(serving(2));
+    APPLY(revoke(3));
+    APPLY(grant(3, B, false));
+    assert_false(cluster_goes_on(&cluster));
+    APPLY(serving(3));
+    APPLY(revoke(4));
+    APPLY(grant(4, B, false));
+    assert_true(cluster_goes_on(&cluster));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(test_a_node_does_not_simply_go_on_while_an_older_lease_may_run),
         TEST(test_commands_about_epochs_are_void_in_all_states_but_those_they_expect),
         TEST(test_a_new_cluster_has_nothing),
         TEST(test_a_grant_is_kept_with_all_it_names),
