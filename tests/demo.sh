@@ -380,7 +380,7 @@ describe() {
         echo 'no node answers yet'
     elif [ "$(count "$json" 'waits for the last primary')" -gt 0 ]; then
         echo "$awaits_primary"
-    elif [ "$leaders" -ne 1 ]; then
+    elif [ "$leaders" -ne 1 ] || [ -z "$(primary)" ]; then
         echo 'no leader yet'
     else
         echo "n$(primary) leads, $streaming of $wanted replicas stream"
