@@ -37,18 +37,11 @@ static void ring_add_last(struct fair_link *ring, struct fair_link *link)
 
 /* Callers. */
 
-static bool is_v4(const struct ip *address)
-{
-    static const uint8_t prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
-
-    return memcmp(address->bytes, prefix, sizeof prefix) == 0;
-}
-
 struct ip fair_caller_of(const struct ip *from, const struct ip *to)
 {
     struct ip address = *from;
 
-    if (!is_v4(from) && memcmp(from->bytes, to->bytes, NETWORK_BYTES) != 0) {
+    if (!ip_is_v4(from) && memcmp(from->bytes, to->bytes, NETWORK_BYTES) != 0) {
         memset(&address.bytes[NETWORK_BYTES], 0, sizeof address.bytes - NETWORK_BYTES);
     }
     return address;
