@@ -652,7 +652,12 @@ class Lab:
     # --- SQL ---
 
     def connect(self, target, where="client", patience=10):
-        """A connection from `where` to a node, or to whatever a connection string says."""
+        """A connection from `where` to a node, or to whatever a connection string says.
+
+        None means the primary. primary() says so until a new primary has applied that it serves,
+        and while its rounds are late on a busy machine.
+        """
+        target = target or self.wait_for_primary()
         node = self.nodes.get(target)
         with self.net.inside(where):
             connection = psycopg2.connect(
