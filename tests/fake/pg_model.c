@@ -1490,7 +1490,10 @@ static void step_rewind(struct pg_model *model)
         fail(model, "cannot rewind");
         return;
     }
-    if (model->step == 0 && pg_model_timeline(model) == pg_model_timeline(from)) {
+    if (model->step == 0 && !model->action.upstream.remote &&
+        pg_model_timeline(from) > model->action.upstream.timeline) {
+        fail(model, "the source was promoted again");
+    } else if (model->step == 0 && pg_model_timeline(model) == pg_model_timeline(from)) {
         /* pg_rewind would see nothing to do, so the daemon does not even begin the recovery. */
         end_action(model, PG_RESULT_REFUSED, (struct pg_position){0}, "files of one timeline");
     } else if (model->step == 0) {

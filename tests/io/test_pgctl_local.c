@@ -3521,6 +3521,19 @@ static void test_a_rewind_that_cannot_reach_its_source_changes_nothing(void **st
     assert_false(a->facts.record.partial);
 }
 
+static void test_a_rewind_for_an_older_timeline_of_its_source_changes_nothing(void **state)
+{
+    struct pg_action action = towards(PG_ACTION_REWIND, b);
+    const uint64_t id = a->facts.record.data_dir_id;
+
+    (void)state;
+    action.upstream.timeline--;
+    assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
+    assert_true(text_starts_with(a->done.text, "the source was promoted again"));
+    WAIT_FOR(a, a->facts.data == PG_DATA_VALID);
+    assert_int_equal(a->facts.record.data_dir_id, id);
+}
+
 static void test_a_server_that_ran_before_is_taken_over(void **state)
 {
     (void)state;
@@ -4813,6 +4826,7 @@ int main(void)
         cmocka_unit_test(test_a_rewind_under_load_becomes_consistent_by_streaming),
         cmocka_unit_test(test_a_stop_cancels_a_clone_and_leaves_it_partial),
         cmocka_unit_test(test_a_rewind_that_cannot_reach_its_source_changes_nothing),
+        cmocka_unit_test(test_a_rewind_for_an_older_timeline_of_its_source_changes_nothing),
         cmocka_unit_test(test_a_server_that_ran_before_is_taken_over),
         cmocka_unit_test(test_a_server_that_somebody_starts_beside_us_is_taken_over),
         cmocka_unit_test(test_a_standby_is_not_started_writable),

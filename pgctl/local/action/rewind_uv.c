@@ -611,14 +611,28 @@ static void after_checkpoint(struct local *local, const struct sql_result *resul
     step_poll(local, CHECKPOINT_POLL_MS, ask_source);
 }
 
+/* The timeline that the source writes on; 0: it is in recovery. */
+static uint32_t written_timeline(const struct sql_result *result)
+{
+    const char *segment = sql_cell(result, 0, 3);
+    uint32_t timeline = 0;
+
+    return segment != NULL && wal_segment_timeline(segment, &timeline) ? timeline : 0;
+}
+
 /* Whether its control file has the timeline that it writes on. */
 static bool has_had_checkpoint(const struct sql_result *result)
 {
-    uint32_t timeline = 0;
+    return strtoul(sql_cell(result, 0, 2), NULL, 10) == written_timeline(result);
+}
 
-    return sql_cell(result, 0, 3) != NULL &&
-           wal_segment_timeline(sql_cell(result, 0, 3), &timeline) &&
-           strtoul(sql_cell(result, 0, 2), NULL, 10) == timeline;
+/* The same node may be the primary of a newer epoch than this node knows. Nobody has judged these
+ * files for that epoch: after a grant to torn tables they need a clone (rule 35). */
+static bool is_on_later_timeline(const struct local *local, const struct sql_result *result)
+{
+    const struct pg_upstream *planned = &local->action.upstream;
+
+    return !planned->remote && written_timeline(result) > planned->timeline;
 }
 
 static void on_source(struct local *local, const struct sql_result *result)
@@ -633,6 +647,8 @@ static void on_source(struct local *local, const struct sql_result *result)
             "the source has the system identifier of another cluster");
     } else if (!text_equal(sql_cell(result, 0, 0), "f")) {
         local_fail(local, "the source is in recovery");
+    } else if (is_on_later_timeline(local, result)) {
+        local_fail(local, "the source was promoted again since this rewind was planned");
     } else if (!local->control.data_checksums && text_equal(sql_cell(result, 0, 4), "on")) {
         /* It would take over that they are on, and not find them in the pages that it keeps. */
         refuse(local, "pg_rewind", "data checksums are off here, and on at the primary");
