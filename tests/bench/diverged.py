@@ -1,6 +1,6 @@
 """A primary with WAL of its own comes back: how long it takes until it streams again.
 
-The same is done by hand on two plain servers, with pg_rewind and a start.
+The same is done by hand, with pg_rewind and a start, on two plain servers in the same network.
 """
 
 import contextlib
@@ -18,6 +18,7 @@ import scenarios
 import systems
 
 NAME = "diverged"
+PORTS = dict(zip(("n1", "n2"), floor.PORTS))  # They differ, because the sockets share a folder.
 ROWS_PER_GIGABYTE = 7 * 2**17  # Seven rows fill a page.
 ROWS_AT_ONCE = 100_000
 CHANGED_ROWS = 10_000  # On each side, after the two have parted.
@@ -86,12 +87,24 @@ def measure(
     return found
 
 
+class Host(floor.Server):
+    """A plain server on a host of the lab's network. Loopback would copy twice as fast."""
+
+    def __init__(self, network: net.Net, name: str, root: pathlib.Path) -> None:
+        super().__init__(root / name, PORTS[name], network.addresses[name])
+        self.inside = lambda: network.inside(name)
+
+    def start(self) -> None:
+        with self.inside():
+            super().start()
+
+
 def wait_until_replayed(primary: floor.Server, standby: floor.Server) -> None:
     lsn = primary.sql("SELECT pg_current_wal_lsn()")[0][0]
     standby.wait_until(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'")
 
 
-def rejoin_by_hand(old: floor.Server, new: floor.Server) -> float:
+def rejoin_by_hand(old: Host, new: Host) -> float:
     """Seconds for the checkpoint that pg_rewind needs, for pg_rewind, and for the start."""
     old.sql("CHECKPOINT")
     wait_until_replayed(old, new)
@@ -99,39 +112,41 @@ def rejoin_by_hand(old: floor.Server, new: floor.Server) -> float:
     change(old.sql)
     old.kill()
     change(new.sql)
-    source = f"host=127.0.0.1 port={new.port} user=postgres dbname=postgres"
+    source = f"host={new.address} port={new.port} user=postgres dbname=postgres"
     begun = time.monotonic()
     new.sql("CHECKPOINT")
-    floor.run("pg_rewind", "-D", str(old.directory), "--source-server", source, "-R")
+    with old.inside():
+        floor.run("pg_rewind", "-D", str(old.directory), "--source-server", source, "-R")
     old.start()
     new.wait_until(STREAMS)
     return time.monotonic() - begun
 
 
+def make_pair(servers: list[Host], gigabytes: float) -> None:
+    floor.make_primary(servers[0])
+    # pg_rewind reads the WAL back to the last checkpoint that both have.
+    servers[0].sql("ALTER SYSTEM SET wal_keep_size = '128MB'")
+    servers[0].sql("SELECT pg_reload_conf()")
+    # The standby streams from the start, as in a cluster. A later copy would have an empty
+    # pg_wal, and copying that folder is most of pg_rewind's work.
+    floor.clone(*servers)
+    for statement in fill(gigabytes):
+        servers[0].sql(statement)
+        wait_until_replayed(*servers)
+
+
 def measure_by_hand(gigabytes: float, runs: int) -> list[float]:
     root = pathlib.Path(net.make_dir())
     lab.own_by_postgres(root)
-    servers = [floor.Server(root / "0", floor.PORTS[0])]
     found = []
     try:
-        floor.make_primary(servers[0])
-        # pg_rewind reads the WAL back to the last checkpoint that both have.
-        servers[0].sql("ALTER SYSTEM SET wal_keep_size = '128MB'")
-        servers[0].sql("SELECT pg_reload_conf()")
-        # The standby streams from the start, as in a cluster. A later copy would have an empty
-        # pg_wal, and copying that folder is most of pg_rewind's work.
-        servers.append(floor.clone(servers[0], root / "1", floor.PORTS[1]))
-        for statement in fill(gigabytes):
-            servers[0].sql(statement)
-            wait_until_replayed(*servers)
-        for number in range(1, runs + 1):
-            found.append(rejoin_by_hand(*servers))
-            print(f"  by hand {gigabytes:g} GB {number}: {found[-1]:.2f} s", flush=True)
-            servers.reverse()
+        with contextlib.closing(net.Net(PORTS)) as network, network.inside("client"):
+            servers = [Host(network, name, root) for name in PORTS]
+            make_pair(servers, gigabytes)
+            for number in range(1, runs + 1):
+                found.append(rejoin_by_hand(*servers))
+                print(f"  by hand {gigabytes:g} GB {number}: {found[-1]:.2f} s", flush=True)
+                servers.reverse()
         return found
     finally:
-        for server in servers:
-            if server.process is not None and server.process.poll() is None:
-                with contextlib.suppress(FileNotFoundError):
-                    server.kill()
         shutil.rmtree(root)

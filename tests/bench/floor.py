@@ -23,7 +23,7 @@ DEADLINE = 900  # A copy of 10 GB takes minutes.
 CLIENTS = 4
 SETTINGS = (
     "max_connections=200", "shared_buffers=16MB", "wal_log_hints=on",
-    "restart_after_crash=off", "listen_addresses=127.0.0.1",
+    "restart_after_crash=off",
 )
 
 
@@ -44,7 +44,8 @@ def run(*command):
 class Server:
     """A postmaster of our own, as a child."""
 
-    def __init__(self, directory, port):
+    def __init__(self, directory, port, address="127.0.0.1"):
+        self.address = address
         self.directory = directory
         self.port = port
         self.process = None
@@ -52,7 +53,8 @@ class Server:
 
     def start(self):
         sockets = self.directory.parent  # pg_rewind could not copy one from the data directory.
-        options = (*SETTINGS, f"port={self.port}", f"unix_socket_directories={sockets}")
+        options = (*SETTINGS, f"listen_addresses={self.address}", f"port={self.port}",
+                   f"unix_socket_directories={sockets}")
         self.process = subprocess.Popen(
             as_postgres([
                 str(lab.POSTGRES_PROGRAMS / "postgres"), "-D", str(self.directory),
@@ -64,7 +66,7 @@ class Server:
 
     def connect(self):
         connection = psycopg2.connect(
-            f"host=127.0.0.1 port={self.port} user=postgres dbname=postgres connect_timeout=2"
+            f"host={self.address} port={self.port} user=postgres dbname=postgres connect_timeout=2"
         )
         connection.autocommit = True
         return connection
@@ -147,17 +149,18 @@ def crash(server, under_load):
 def make_primary(server):
     run("initdb", "-D", str(server.directory), "-U", "postgres", "-E", "UTF8", "-k", "-A", "trust",
         "--no-sync")
+    with open(server.directory / "pg_hba.conf", "a") as rules:
+        rules.write("host all all samenet trust\nhost replication all samenet trust\n")
     server.start()
     server.wait_until("SELECT NOT pg_is_in_recovery()")
 
 
-def clone(primary, directory, port):
-    """A standby of `primary` that streams."""
+def clone(primary, standby):
+    """Makes `standby` a copy of `primary` that streams, and returns it."""
     run(
-        "pg_basebackup", "-D", str(directory), "-R", "-c", "fast",
-        "-d", f"host=127.0.0.1 port={primary.port} user=postgres application_name=standby",
+        "pg_basebackup", "-D", str(standby.directory), "-R", "-c", "fast",
+        "-d", f"host={primary.address} port={primary.port} user=postgres application_name=standby",
     )
-    standby = Server(directory, port)
     standby.start()
     primary.wait_until(
         "SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'"
@@ -199,7 +202,7 @@ def measure(runs):
             for name, under_load in (("idle", False), ("load", True)):
                 found.setdefault("crash_" + name, []).append(crash(primary, under_load))
                 index = 1 + 2 * number + under_load
-                standby = clone(primary, root / str(index), PORTS[index % 2])
+                standby = clone(primary, Server(root / str(index), PORTS[index % 2]))
                 stop, promotion = stop_and_promote(primary, standby, under_load)
                 found.setdefault("stop_" + name, []).append(stop)
                 found.setdefault("promote_" + name, []).append(promotion)
