@@ -559,6 +559,19 @@ static char *escape_for_copy(char *json)
     return escaped;
 }
 
+/* After a start a node may know nothing of the cluster until a majority is connected. Its own data
+ * tell that there is one. */
+static void put_system_identifier(json_t *root, const struct ha_view *view)
+{
+    const bool is_unknown = view->member_count == 0 && view->facts->record.marker_epoch != 0;
+    const uint64_t identifier =
+        is_unknown ? view->facts->system_identifier : view->cluster->system_identifier;
+
+    if (identifier != 0) {
+        put_u64_text(root, "system_identifier", identifier);
+    }
+}
+
 char *show_cluster(const struct show *show)
 {
     json_t *root = new_object();
@@ -569,9 +582,7 @@ char *show_cluster(const struct show *show)
     }
     put(root, "members", members);
     put_text(root, "scope", show->scope);
-    if (show->view->cluster->system_identifier != 0) {
-        put_u64_text(root, "system_identifier", show->view->cluster->system_identifier);
-    }
+    put_system_identifier(root, show->view);
     put_if(root, "pause", show->health->paused || show->health->pause_wanted);
     put_scheduled(root, show);
     put_ttl_change(root, show->view->cluster);

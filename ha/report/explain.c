@@ -61,11 +61,16 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
                "nodes that are down; if most stores were lost, run \"" CTL_NAME
                " recover\" on the node with the newest data";
     }
-    return are_stores_lost(ha)
-               ? "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME
-                 " recover\" on the node with the newest data"
-               : "no majority of the voters is connected: start the nodes that are down, or repair "
-                 "the network";
+    if (are_stores_lost(ha)) {
+        return "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME
+               " recover\" on the node with the newest data";
+    }
+    if (ha->cluster.epoch == 0 && ha_some_epoch_served(ha)) {
+        return "no majority of the voters is connected, so this node cannot list the members yet: "
+               "start the nodes that are down, or repair the network";
+    }
+    return "no majority of the voters is connected: start the nodes that are down, or repair the "
+           "network";
 }
 
 /* The lost nodes take no part any more when they come back. So what this node lacks, such as the

@@ -56,7 +56,10 @@ def test_the_primary_serves_alone_and_the_cluster_waits_for_it(lab):
         lab.sql(primary, "CREATE UNLOGGED TABLE written_alone AS SELECT 1")
         lab.stop_daemon(primary)
 
-        lab.start(first, second)
+        lab.start(first)
+        lab.wait_for(lambda: "start the nodes that are down" in listed(lab, first), "the advice")
+        assert "system_identifier" in lab.rest(first, "/cluster")[1]  # Else it is "uninitialized".
+        lab.start(second)
         for name in (first, second):
             lab.wait_for(
                 lambda name=name: f'waits for the last primary "{primary}"' in listed(lab, name),
