@@ -12,6 +12,7 @@
 #include "ha/config_size.h"
 #include "ha/ha_impl.h"
 #include "ha/leader/leader.h"
+#include "ha/leave.h"
 
 #define ASK_EVERY_MS    250
 #define ASK_PATIENCE_MS 20000
@@ -312,9 +313,15 @@ static void send(struct ha *ha, struct ha_ask *ask)
 
 #define IF_LOST "; if they are lost for good, see `" CTL_NAME " recover --help`"
 
+/* The node that left first still counts votes that were given up since. */
+static bool may_be_decided(const struct ha *ha)
+{
+    return hears_majority(ha, 0) && !alone_is_awaited(ha);
+}
+
 static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
 {
-    if (hears_majority(ha, 0)) {
+    if (may_be_decided(ha)) {
         return "status unknown";
     }
     return ask->was_sent ? "status unknown: no majority of the voters is connected; start the "
@@ -331,7 +338,7 @@ static bool is_given_up(const struct ha *ha, const struct ha_ask *ask)
 
     return time_since(ha->now_ms, ask->since_ms) > ASK_PATIENCE_MS ||
            (is_failover && ha->cluster.request.id != ask->id && ha->raft.leader_id == 0 &&
-            !hears_majority(ha, 0));
+            !may_be_decided(ha));
 }
 
 void asks_tick(struct ha *ha)

@@ -46,6 +46,8 @@ void release_tick(struct ha *ha, bool may_change);
 /* report/alone.c */
 /* The only voter, if that is another node and this one does not hear it; 0: there is none. */
 uint64_t alone_find_awaited(const struct ha *ha);
+/* True if the cluster waits for its only voter, even if only another node knows that. */
+bool alone_is_awaited(const struct ha *ha);
 /* If the cluster waits for its only voter, adds that and what helps, and returns true. */
 bool alone_explain_wait(const struct ha *ha, struct text *out);
 /* Whether this primary is the only voter, and no other member runs. */

@@ -62,15 +62,18 @@ static void add_name(const struct ha *ha, uint64_t node, struct text *out)
     }
 }
 
+bool alone_is_awaited(const struct ha *ha)
+{
+    return ha->raft.leader_id == 0 && find_told(ha) != 0;
+}
+
 bool alone_explain_wait(const struct ha *ha, struct text *out)
 {
-    const uint64_t awaited = ha->raft.leader_id == 0 ? find_told(ha) : 0;
-
-    if (awaited == 0) {
+    if (!alone_is_awaited(ha)) {
         return false;
     }
     text_add(out, "the cluster waits for the last primary");
-    add_name(ha, awaited, out);
+    add_name(ha, find_told(ha), out);
     text_add(
         out, ", which alone has a vote and may have the newest commits: start it; if it is lost "
              "for good, run `" CTL_NAME " recover` on the replica with the newest WAL");

@@ -66,6 +66,9 @@ def test_the_primary_serves_alone_and_the_cluster_waits_for_it(lab):
                 "the advice",
             )
         assert "pgbatonctl recover" in " ".join(lab.ctl("list", check=False).stdout.split())
+        for name in (first, second):
+            status, answer = lab.rest(name, "/failover", "POST", {"candidate": second})
+            assert status == 503 and "nothing was changed" in answer and "recover" in answer
         assert lab.primary() is None
         lab.start(primary)
         wait_for_all_votes(lab)
