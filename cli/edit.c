@@ -4,6 +4,8 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "cli/output/visible.h"
+#include "conf/conf.h"
 #include "conf/pgparams.h"
 
 #define PARAMETERS "postgresql.parameters."
@@ -268,6 +270,44 @@ void edit_tell_overruled(const struct node *patch, const struct node *own, struc
          at != NULL && own_parameters != NULL; at = at->next) {
         if (!pgparams_is_shared(at->key)) {
             tell_if_overruled(at, tree_child_nocase(own_parameters, at->key), out);
+        }
+    }
+}
+
+static void find_problems(struct tree *tree, const struct node *config, struct problems *problems)
+{
+    struct conf_dynamic dynamic;
+
+    problems_init(problems);
+    conf_dynamic_read(&dynamic, tree, config, problems);
+}
+
+static bool is_among(const struct problems *problems, const struct problem *problem)
+{
+    for (uint32_t i = 0; i < problems->count; i++) {
+        if (text_equal(problems->items[i].text, problem->text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The cluster judges the errors, because its version may know other settings than this one. */
+void edit_tell_warnings(
+    struct tree *tree, const struct node *before, const struct node *wanted, struct text *out)
+{
+    struct problems old;
+    struct problems found;
+
+    find_problems(tree, before, &old);
+    find_problems(tree, wanted, &found);
+    for (uint32_t i = 0; i < found.count; i++) {
+        const struct problem *problem = &found.items[i];
+
+        if (!problem->is_error && !problem->is_mistake && !is_among(&old, problem)) {
+            text_add(out, "Warning: ");
+            visible_add(out, problem->text);
+            text_add(out, "\n");
         }
     }
 }

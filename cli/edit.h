@@ -42,4 +42,8 @@ bool edit_is_compatible(
  */
 void edit_tell_overruled(const struct node *patch, const struct node *own, struct text *out);
 
+/* Adds a line for each warning that is new in `wanted`, such as of a value that is too low. */
+void edit_tell_warnings(
+    struct tree *tree, const struct node *before, const struct node *wanted, struct text *out);
+
 #endif

@@ -270,10 +270,10 @@ static void tell_ttl(const struct node *config, const struct node *wanted)
     const int64_t new_ms = ttl_of(wanted);
     const int64_t wait_ms = (old_ms > new_ms ? old_ms : new_ms) * 101 / 100;
 
-    if (old_ms != new_ms) {
+    if (old_ms != new_ms && new_ms >= 1000) { /* Less is not taken. */
         (void)printf(
-            "The new ttl takes effect %lld s after the change, or as long after a failover. "
-            "Until then a failover may take that long, and a further change of ttl waits\n",
+            "The new ttl takes effect %lld s after the change. A failover before that may take as "
+            "long, and begins this wait again. A further change of ttl waits, too\n",
             (long long)(wait_ms + 999) / 1000);
     }
 }
@@ -335,6 +335,16 @@ static bool is_stdin(const char *path)
     return path != NULL && text_equal(path, "-");
 }
 
+static void tell_effects(struct ctl *ctl, const struct edited *edited, const struct node *wanted)
+{
+    const struct node *difference = edit_difference(&ctl->tree, edited->config, wanted);
+
+    tell_ttl(edited->config, wanted);
+    restarts_tell(edited->config, wanted, edited->cluster, &ctl->text);
+    edit_tell_overruled(difference, ctl->settings.postgresql, &ctl->text);
+    edit_tell_warnings(&ctl->tree, edited->config, wanted, &ctl->text);
+}
+
 /* Shows the difference, asks whether it is meant, and sends it. */
 static enum outcome change_to(
     struct ctl *ctl, const struct change *change, const struct edited *edited, struct node *wanted,
@@ -350,11 +360,7 @@ static enum outcome change_to(
         if (show_difference(ctl, edited->before, wanted) != CTL_OK) {
             return OUTCOME_ENDED;
         }
-        tell_ttl(edited->config, wanted);
-        restarts_tell(edited->config, wanted, edited->cluster, &ctl->text);
-        edit_tell_overruled(
-            edit_difference(&ctl->tree, edited->config, wanted), ctl->settings.postgresql,
-            &ctl->text);
+        tell_effects(ctl, edited, wanted);
         if (ctl_print(ctl) != CTL_OK) {
             return OUTCOME_ENDED;
         }

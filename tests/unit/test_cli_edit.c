@@ -261,6 +261,38 @@ static void test_what_a_file_of_a_node_overrules_is_told(void **state)
     }
 }
 
+static void test_a_value_that_is_not_used_is_told(void **state)
+{
+    static const struct {
+        const char *wanted;
+        const char *told; /* NULL: nothing. */
+    } cases[] = {
+        {"{\"ttl\": 0}",                                                   "ttl: 0 is too low"  },
+        {"{\"postgresql\": {\"parameters\": {\"max_connections\": 20}}}",  "the default is used"},
+        {"{\"postgresql\": {\"parameters\": {\"max_connections\": 200}}}", NULL                 },
+        {"{\"ttl\": 30, \"loop_wait\": null}",                             NULL                 },
+        {"{\"ttl\": \"ten\"}",                                             NULL                 },
+        {"{\"owner\": \"shop\"}",                                          "Warning: owner"     },
+        {"{\"synchronous_node_count\": 0}",                                NULL                 },
+    };
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct text text;
+
+        start(fixture);
+        text_init(&text, fixture->out, sizeof fixture->out);
+        edit_tell_warnings(
+            &fixture->tree, parse(fixture, "{\"synchronous_node_count\": 0}"),
+            parse(fixture, cases[i].wanted), &text);
+        if (cases[i].told == NULL) {
+            assert_string_equal(fixture->out, "");
+        } else {
+            assert_non_null(strstr(fixture->out, cases[i].told));
+        }
+    }
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -272,6 +304,7 @@ int main(void)
         cmocka_unit_test(test_the_difference_is_as_small_as_can_be),
         cmocka_unit_test(test_two_changes_are_compatible_unless_they_concern_the_same_settings),
         cmocka_unit_test(test_what_a_file_of_a_node_overrules_is_told),
+        cmocka_unit_test(test_a_value_that_is_not_used_is_told),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
