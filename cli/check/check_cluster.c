@@ -197,9 +197,10 @@ static void check_ttl(
 {
     const double ttl =
         (double)member_number(tree_child(any_state(members, count), "lease"), "ttl_ms") / 1000;
+    const double limit = ttl * (is_proven ? 0.3 : 0.5);
     uint64_t silence_ms;
     uint64_t watched_ms;
-    char bytes[160];
+    char bytes[200];
     struct text seen;
 
     if (ttl <= 0) {
@@ -217,10 +218,13 @@ static void check_ttl(
                 &seen, minutes < 120 ? "%u min" : "%u h", minutes < 120 ? minutes : minutes / 60);
         }
         text_addf(&seen, " was %.1f s, and %.3g s is usual", (double)silence_ms / 1000, ttl / 10);
+        if ((double)silence_ms / 1000 > limit) {
+            text_add(&seen, "; `" CTL_NAME " why --all` tells what came of it");
+        }
     }
     check_add(
-        check, CHECK_OK, "ttl", "", "%g s: a silence of %g s changes the primary%s", ttl,
-        ttl * (is_proven ? 0.3 : 0.5), bytes);
+        check, CHECK_OK, "ttl", "", "%g s: a silence of %g s changes the primary%s", ttl, limit,
+        bytes);
 }
 
 void check_synchronous(

@@ -548,9 +548,10 @@ static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest
         const char *said;
     } cases[] = {
         {"replica",        "{}",
-         "2 s: a silence of 1 s changes the primary; the longest in the last day was 0.7 s"},
-        {"quorum_standby", "{}",                       "a silence of 0.6 s changes"        },
-        {"quorum_standby", "{\"strict_reads\": true}", "a silence of 1 s changes"          },
+         "2 s: a silence of 1 s changes the primary; the longest in the last day was 0.7 s"    },
+        {"quorum_standby", "{}",                       "a silence of 0.6 s changes"            },
+        {"quorum_standby", "{}",                       "is usual; `pgbatonctl why --all` tells"},
+        {"quorum_standby", "{\"strict_reads\": true}", "a silence of 1 s changes"              },
     };
     static const unsigned silences_ms[] = {200, 9000, 700}; /* The second node was cut off. */
     struct fixture *fixture = *state;
