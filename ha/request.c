@@ -262,8 +262,10 @@ static uint32_t refuse_leader(const struct ha *ha, char *text, size_t size)
     return 412;
 }
 
-static uint32_t refuse_candidate(const struct cluster *cluster, char *text, size_t size)
+static uint32_t refuse_candidate(const struct ha *ha, char *text, size_t size)
 {
+    const struct cluster *cluster = &ha->cluster;
+    const char *why_unknown = cluster->epoch == 0 ? explain_no_grant(ha, ha->now_ms) : "";
     const char *comma = ": the members are ";
     struct text answer;
 
@@ -274,6 +276,9 @@ static uint32_t refuse_candidate(const struct cluster *cluster, char *text, size
             text_addf(&answer, "%s%s", comma, cluster->members[i].name);
             comma = ", ";
         }
+    }
+    if (why_unknown[0] != '\0') {
+        text_addf(&answer, "; %s", why_unknown);
     }
     return 412;
 }
@@ -325,7 +330,7 @@ uint32_t ha_check_request(
         return refuse_leader(ha, text, text_size);
     }
     if (to[0] != '\0' && new == NULL) {
-        return refuse_candidate(cluster, text, text_size);
+        return refuse_candidate(ha, text, text_size);
     }
     request->from = old == NULL ? 0 : old->id;
     request->to = new == NULL ? 0 : new->id;

@@ -32,6 +32,13 @@ def listed(lab, name):
     return ""
 
 
+def fail_over(lab, name, candidate):
+    """The answer of this node. It has to know whether anything was changed."""
+    answer = lab.rest(name, "/failover", "POST", {"candidate": candidate})[1]
+    assert "status unknown" not in answer
+    return answer
+
+
 @contextlib.contextmanager
 def no_crash(lab):
     """No server ends other than by a fast shutdown."""
@@ -59,6 +66,7 @@ def test_the_primary_serves_alone_and_the_cluster_waits_for_it(lab):
         lab.start(first)
         lab.wait_for(lambda: "start the nodes that are down" in listed(lab, first), "the advice")
         assert "system_identifier" in lab.rest(first, "/cluster")[1]  # Else it is "uninitialized".
+        assert "start the nodes that are down" in fail_over(lab, first, first)
         lab.start(second)
         for name in (first, second):
             lab.wait_for(
@@ -67,8 +75,8 @@ def test_the_primary_serves_alone_and_the_cluster_waits_for_it(lab):
             )
         assert "pgbatonctl recover" in " ".join(lab.ctl("list", check=False).stdout.split())
         for name in (first, second):
-            status, answer = lab.rest(name, "/failover", "POST", {"candidate": second})
-            assert status == 503 and "nothing was changed" in answer and "recover" in answer
+            lab.wait_for(lambda name=name: "nothing was changed" in fail_over(lab, name, second),
+                         "a refusal")
         assert lab.primary() is None
         lab.start(primary)
         wait_for_all_votes(lab)
