@@ -51,7 +51,7 @@ def managers(cluster, name):
     """pid to program of the daemons on a node, without PostgreSQL."""
     found = {}
     for pid in cluster.net.pids(name):
-        with contextlib.suppress(FileNotFoundError):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             command = pathlib.Path(f"/proc/{pid}/comm").read_text().strip()
             if command in cluster.programs:
                 found[pid] = command
