@@ -222,7 +222,8 @@ struct ha_grant {
 /* WAL of a stopped primary that has not arrived; see tail.c. */
 struct ha_lacking {
     uint64_t epoch;    /* Its primary has stopped as planned, and this node lacks WAL ... */
-    uint64_t since_ms; /* ... since this time. */
+    uint64_t since_ms; /* ... since this time, or since its last try to fetch it. */
+    uint32_t tries;
 };
 
 /* The newest pledge of this node; see pledge.c. */

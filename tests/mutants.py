@@ -144,7 +144,7 @@ MUTANTS = [
     ("fetch-forked", "a standby with WAL of its own fetches the last WAL of the primary",
      "ha/member/tail.c", "!facts->record.forked && postgres_marker(ha)", "postgres_marker(ha)"),
     ("fetch-never-planned", "a switchover is broken off if the stream of its candidate has ended",
-     "ha/member/tail.c", "(stopped->planned && waits_for_stream(ha))", "stopped->planned"),
+     "ha/member/tail.c", "stopped->planned ? waits_for_stream(ha) :", "stopped->planned ||"),
     ("names-unseen", "names that the session of the daemon has not read stay in effect",
      "pgctl/local/monitor/sync_uv.c", "is_to_count != (replica->sync_priority > 0)", "false"),
     ("names-no-checkpoint", "names count again before the checkpointer has read them",

@@ -7,7 +7,8 @@
  * crash recovery.
  *
  * A primary that stops as planned sends all its WAL. A standby fetches then only if it still lacks
- * some a moment later, because its stream has broken.
+ * some a moment later, because its stream has broken. If that fails it tries again, because the
+ * primary's node may leave, and nobody else has this WAL.
  *
  * For the protocol this is the rest of the stream: the same WAL of the same epoch, before any
  * pledge.
@@ -22,6 +23,8 @@
 /* After a planned stop. By then a standby knows what its stream has brought. */
 #define STREAM_MS 300
 
+#define AGAIN_MAX_MS 60000 /* The wait doubles with each try, up to this. */
+
 /* The report of the primary that its WAL ends for good; NULL: there is none. */
 static const struct ha_stopped *find_end(const struct ha *ha, const struct ha_status *primary)
 {
@@ -34,13 +37,13 @@ static bool is_ready(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    return ha->cluster.phase == CLUSTER_SERVING && ha->done.fetched_epoch != ha->cluster.epoch &&
-           facts->run == PG_RUN_UP && facts->sql_ok && facts->in_recovery && !facts->mute &&
-           !facts->replay_paused && !facts->replay_delayed && !ha->settings.nofailover &&
-           !facts->record.forked && postgres_marker(ha) == ha->cluster.epoch;
+    return ha->cluster.phase == CLUSTER_SERVING && facts->run == PG_RUN_UP && facts->sql_ok &&
+           facts->in_recovery && !facts->mute && !facts->replay_paused && !facts->replay_delayed &&
+           !ha->settings.nofailover && !facts->record.forked &&
+           postgres_marker(ha) == ha->cluster.epoch;
 }
 
-bool tail_may_fetch(const struct ha *ha)
+static bool can_fetch(const struct ha *ha)
 {
     const struct ha_status *primary;
     const struct ha_stopped *stopped;
@@ -59,25 +62,35 @@ bool tail_may_fetch(const struct ha *ha)
            stopped->end.lsn - own.lsn <= TAIL_BYTES_MAX;
 }
 
+/* The leader waits only for the first try. */
+bool tail_may_fetch(const struct ha *ha)
+{
+    return ha->done.fetched_epoch != ha->cluster.epoch && can_fetch(ha);
+}
+
 static bool waits_for_stream(struct ha *ha)
 {
-    if (ha->lacking.epoch != ha->cluster.epoch) {
-        ha->lacking.epoch = ha->cluster.epoch;
-        ha->lacking.since_ms = ha->now_ms;
+    struct ha_lacking *lacking = &ha->lacking;
+
+    if (lacking->epoch != ha->cluster.epoch) {
+        *lacking = (struct ha_lacking){.epoch = ha->cluster.epoch, .since_ms = ha->now_ms};
     }
-    return time_since(ha->now_ms, ha->lacking.since_ms) < STREAM_MS;
+    return time_since(ha->now_ms, lacking->since_ms) <
+           time_pause(STREAM_MS, lacking->tries + 1, AGAIN_MAX_MS);
 }
 
 bool tail_fetch(struct ha *ha)
 {
     const uint64_t primary = ha->cluster.last.node;
     const struct ha_stopped *stopped =
-        tail_may_fetch(ha) ? find_end(ha, ha_fresh_status(ha, primary)) : NULL;
+        can_fetch(ha) ? find_end(ha, ha_fresh_status(ha, primary)) : NULL;
     struct pg_action action = {.kind = PG_ACTION_FETCH, .epoch = ha->cluster.epoch};
 
-    if (stopped == NULL || (stopped->planned && waits_for_stream(ha))) {
+    if (stopped == NULL || (stopped->planned ? waits_for_stream(ha) : !tail_may_fetch(ha))) {
         return false;
     }
+    ha->lacking.since_ms = ha->now_ms;
+    ha->lacking.tries++;
     action.end = stopped->end;
     action.upstream.node = primary;
     text_copy_cut(action.upstream.name, sizeof action.upstream.name, ha_name(ha, primary));

@@ -2584,6 +2584,20 @@ static void test_the_candidate_of_a_switchover_fetches_what_it_has_not_received(
     assert_int_equal(epoch(), 2);
 }
 
+static void test_after_a_planned_stop_a_fetch_that_has_failed_is_tried_again(void **state)
+{
+    (void)state;
+    running(3);
+    lab_node(lab, 3)->pg.stalled = true;
+    lab_switchover(lab, 1, 1, 3, 7);
+    lab_run(lab, 1500);
+    assert_int_equal(lab_node(lab, 3)->ha->done.fetched_epoch, 1);
+    lab_node(lab, 3)->pg.fetches = true;
+    lab_until(lab, another_serves, 2000);
+    assert_int_equal(lab_primary(lab), 3);
+    assert_int_equal(epoch(), 2);
+}
+
 static bool first_node_prepares_its_stop(const struct lab *any)
 {
     return any->nodes[0].pg.action.kind == PG_ACTION_PREPARE_STOP;
@@ -4286,6 +4300,7 @@ int main(void)
         TEST(test_a_switchover_goes_to_nobody_who_has_more_than_the_primary_wrote),
         TEST(test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_new_epoch),
         TEST(test_the_candidate_of_a_switchover_fetches_what_it_has_not_received),
+        TEST(test_after_a_planned_stop_a_fetch_that_has_failed_is_tried_again),
         TEST(test_only_a_switchover_that_begins_makes_the_primary_log_in_elsewhere),
         TEST(test_one_replica_that_could_not_log_in_again_holds_up_no_switchover),
         TEST(test_nobody_is_granted_before_a_majority_has_told_of_its_pledge),
