@@ -44,6 +44,12 @@ def change(sql: Sql) -> None:
     )
 
 
+def tell_wal(sql: Sql) -> None:
+    """pg_rewind copies all WAL files of its source, and their number differs from run to run."""
+    size = sql("SELECT pg_size_pretty(sum(size)) FROM pg_ls_waldir()")[0][0]
+    print(f"  the source has {size} in pg_wal", flush=True)
+
+
 def rejoin(cluster: systems.BatonLab, log_folder: pathlib.Path) -> float:
     """Seconds from the start of the old primary's daemon until all nodes stream."""
     old = cluster.wait_for_primary()
@@ -59,6 +65,7 @@ def rejoin(cluster: systems.BatonLab, log_folder: pathlib.Path) -> float:
         lambda: cluster.try_sql(new, "SELECT pg_is_in_recovery()") == [(False,)], DEADLINE,
         f"{new} takes writes")
     change(lambda query: cluster.sql(new, query))
+    tell_wal(lambda query: cluster.sql(new, query))
     logs = breakdown.Logs(cluster)
     begun = time.monotonic()
     cluster.start(old)
@@ -88,7 +95,7 @@ def measure(
 
 
 class Host(floor.Server):
-    """A plain server on a host of the lab's network. Loopback would copy twice as fast."""
+    """A plain server on a host of the lab's network. It copies as fast as a node there."""
 
     def __init__(self, network: net.Net, name: str, root: pathlib.Path) -> None:
         super().__init__(root / name, PORTS[name], network.addresses[name])
@@ -112,6 +119,7 @@ def rejoin_by_hand(old: Host, new: Host) -> float:
     change(old.sql)
     old.kill()
     change(new.sql)
+    tell_wal(new.sql)
     source = f"host={new.address} port={new.port} user=postgres dbname=postgres"
     begun = time.monotonic()
     new.sql("CHECKPOINT")
