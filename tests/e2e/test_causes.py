@@ -93,6 +93,9 @@ def test_a_replica_whose_wal_is_gone_takes_no_reads_from_its_start(lab):
     for _ in range(4):
         lab.sql(primary, WAL, 1)
         lab.sql(primary, "SELECT pg_switch_wal(); CHECKPOINT")
+    # The replica goes by the position that the primary's daemon tells, which may be a second old.
+    [(lsn,)] = lab.sql(primary, "SELECT pg_current_wal_flush_lsn() - '0/0'")
+    lab.wait_for(lambda: lab.rest(primary, "/patroni")[1]["xlog"]["location"] >= lsn, "the LSN")
     lab.start(replica)
 
     def has_told():
