@@ -247,8 +247,9 @@ void check_command(
     struct sim_epoch *epoch = epoch_of(node, command_epoch(command));
     struct sim_epoch *written = epoch_of(node, command->parent);
 
-    if (command->kind == COMMAND_SYNC_BESIDE || command->kind == COMMAND_SYNC_ALONE) {
-        node->world->sync_changed_index = u64_max(node->world->sync_changed_index, index);
+    if ((command->kind == COMMAND_SYNC_BESIDE || command->kind == COMMAND_SYNC_ALONE) &&
+        !sync_covers_all(node->ha)) {
+        node->world->async_index = u64_max(node->world->async_index, index);
     }
     if (command->kind == COMMAND_SYNC_ALONE && ha_cluster(node->ha)->sync_count == 0) {
         end_synchronous(node->world, index);

@@ -298,7 +298,7 @@ static uint64_t node_due_us(const struct sim_node *node)
  * restarted reads its log again, and may still be where it was synchronous. */
 static bool is_kept_here(const struct sim_node *node, uint64_t epoch)
 {
-    return node->up && ha_applied_index(node->ha) >= node->world->sync_changed_index &&
+    return node->up && ha_applied_index(node->ha) >= node->world->async_index &&
            ha_cluster(node->ha)->last.epoch >= epoch && sync_covers_all(node->ha) &&
            cluster_newest_sync(ha_cluster(node->ha))->owner == node->id;
 }

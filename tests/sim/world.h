@@ -404,7 +404,7 @@ struct world {
     uint64_t rot_us; /* When SIM_FAULT_PG_WAL_ROTS strikes, which it does once; 0: not planned. */
     struct sim_node *doomed;   /* It loses power when its synchronous_standby_names are set back. */
     uint64_t sync_ended_index; /* The newest entry that ended synchronous replication. */
-    uint64_t sync_changed_index; /* The newest entry that added or removed a synchronous rule. */
+    uint64_t async_index;      /* The newest change of the rules that left an asynchronous one. */
     uint32_t waiting_count;
     struct sim_waiting waiting[SIM_WAITING_MAX];
     uint64_t acknowledged;
