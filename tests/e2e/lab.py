@@ -654,8 +654,8 @@ class Lab:
     def connect(self, target, where="client", patience=10):
         """A connection from `where` to a node, or to whatever a connection string says.
 
-        None means the primary. primary() says so until a new primary has applied that it serves,
-        and while its rounds are late on a busy machine.
+        None waits for the primary. primary() returns None until a new primary has applied that it
+        serves, and while its rounds are late on a busy machine.
         """
         target = target or self.wait_for_primary()
         node = self.nodes.get(target)

@@ -64,7 +64,7 @@ def test_the_primary_serves_alone_and_the_cluster_waits_for_it(lab):
         lab.stop_daemon(primary)
 
         lab.start(first)
-        lab.wait_for(lambda: "start the nodes that are down" in listed(lab, first), "the advice")
+        lab.wait_for(lambda: "cannot list the members yet" in listed(lab, first), "the advice")
         assert "system_identifier" in lab.rest(first, "/cluster")[1]  # Else it is "uninitialized".
         assert "start the nodes that are down" in fail_over(lab, first, first)
         lab.start(second)
