@@ -71,7 +71,7 @@ PURE := $(filter-out $(foreach s,$(SUFFIXES_IO),%_$(s).c) base/act.c base/assert
 	daemon/% cli/%, $(LIB_SRC) $(GUARD_SRC))
 
 FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib tests/fake tests/sim \
-	tests/fuzz tests/jepsen tests/model tests/vm,$(f)/*.c $(f)/*.cpp $(f)/*.h))
+	tests/fuzz tests/jepsen tests/model tests/model/votes tests/vm,$(f)/*.c $(f)/*.cpp $(f)/*.h))
 
 # --- Flags. The compiler and pkg-config are asked only when something is to be compiled, so ---
 # --- that `make deps` works on a machine that has neither. ---
@@ -207,7 +207,7 @@ mutants:
 
 # The rules of the protocol as a model. BROKEN=1: without each rule, V=1: how it shows; BACK=1: after faults.
 model: MODEL_RUNS := $(if $(BACK),$(if $(BROKEN),stuck,back),$(if $(BROKEN),broken,holds))
-model: $(OUT)/model$(if $(BACK),-back)
+model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 	@tests/model/run.sh $< $(MODEL_RUNS) $(MODEL_STATES)
 
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 for another PostgreSQL
@@ -460,8 +460,10 @@ $(OUT)/pgbaton-sim: $(SIM_SRC:%.c=$(OUT)/%.o) $(OUT)/libtest.a $(OUT)/libguard.a
 # Service may need many epochs to come back, and they make the states larger.
 $(OUT)/model-back: MODEL_FLAGS := -DMODEL_EPOCHS=7
 $(OUT)/model $(OUT)/model-back: tests/model/lease.cpp $(wildcard tests/model/*.h)
+$(OUT)/model-votes: tests/model/votes/votes.cpp tests/model/explore.h $(wildcard tests/model/votes/*.h)
+$(OUT)/model $(OUT)/model-back $(OUT)/model-votes:
 	@mkdir -p $(@D)
-	$(call say,CXX) $(CXX) -std=c++17 -O2 -Wall -Wextra -Wshadow -Werror -I. $(MODEL_FLAGS) -o $@ $<
+	$(call say,CXX) $(CXX) -std=c++17 -O2 -Wall -Wextra -Wshadow -Werror -I. $(MODEL_FLAGS) -o $@ $(filter %.cpp,$^)
 
 ifdef FLAGS
 -include $(patsubst %.c,$(OUT)/%.d,$(SRC) $(TEST_LIB_SRC) $(SIM_SRC) $(UNIT_SRC) $(IO_SRC) $(FUZZ_SRC))

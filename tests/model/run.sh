@@ -20,8 +20,12 @@ esac
 states=${3:-$states}
 while read -r run arguments; do
     [ "$run" = "$kind" ] || continue
+    case $arguments in
+    "votes "*) model=$program-votes ;;
+    *) model=$program ;;
+    esac
     # shellcheck disable=SC2086 # One word each.
-    "$program" states="$states" $arguments >"$found" 2>&1
+    "$model" states="$states" ${arguments#votes } >"$found" 2>&1
     code=$?
     if [ "$code" -eq "$wanted" ]; then
         passed=$((passed + 1))
