@@ -21,6 +21,31 @@
 
 /* Changes of the primary, and of the members: the cluster decides them. */
 
+/* The daemon first makes this node the only voter, or refuses that. */
+static void begin_era(struct exchange *exchange, enum cluster_request_kind kind)
+{
+    struct command *command = &exchange->action->command;
+
+    command->kind = COMMAND_RECOVERED;
+    command->id = calls_new_id();
+    command->node = calls_look(exchange->api).view->self;
+    command->request.kind = kind;
+    answer_later(exchange, command->id);
+}
+
+static void fail_over_without_quorum(struct exchange *exchange, const struct request_change *change)
+{
+    if (change->kind != CLUSTER_REQUEST_FAILOVER || change->scheduled_wall_ms != 0 ||
+        change->candidate == NULL || !text_equal(change->candidate, exchange->api->conf->name)) {
+        answer_sentence(
+            exchange, 400,
+            "\"without_quorum\" is only for a failover to the node that is asked: send it to "
+            "/members/CANDIDATE/failover, without \"leader\" and \"scheduled_at\"");
+        return;
+    }
+    begin_era(exchange, CLUSTER_REQUEST_FAILOVER);
+}
+
 static void change_primary(struct exchange *exchange, enum cluster_request_kind kind)
 {
     struct api *api = exchange->api;
@@ -30,6 +55,10 @@ static void change_primary(struct exchange *exchange, enum cluster_request_kind 
 
     if (!request_change_read(exchange->body, kind, &change, &refusal)) {
         answer_refusal(exchange, &refusal);
+        return;
+    }
+    if (change.without_quorum) {
+        fail_over_without_quorum(exchange, &change);
         return;
     }
     refusal.code = api->ops->check_request(
@@ -148,29 +177,9 @@ void call_member_delete(struct exchange *exchange)
     answer_later(exchange, command->id);
 }
 
-/* The daemon first makes this node the only voter, or refuses that. */
 void call_recover(struct exchange *exchange)
 {
-    const struct show show = calls_look(exchange->api);
-    struct command *command = &exchange->action->command;
-    const char *between = "";
-    struct text reason;
-
-    command->kind = COMMAND_RECOVERED;
-    command->id = calls_new_id();
-    command->node = show.view->self;
-    text_init(&reason, command->reason, sizeof command->reason);
-    text_add(&reason, "the majority was lost, and this node went on without ");
-    for (uint32_t i = 0; i < show.view->member_count; i++) {
-        if (show.view->members[i].id != show.view->self) {
-            text_addf(&reason, "%s%s", between, show.view->members[i].member.name);
-            between = ", ";
-        }
-    }
-    if (between[0] == '\0') {
-        text_add(&reason, "the others"); /* A daemon that was just started has no names yet. */
-    }
-    answer_later(exchange, command->id);
+    begin_era(exchange, CLUSTER_REQUEST_NONE);
 }
 
 /* What this node does to its own PostgreSQL. */

@@ -63,6 +63,16 @@ static bool has_only_texts(const struct node *body, struct request_refusal *refu
     return true;
 }
 
+static bool read_flag(
+    const struct node *body, const char *key, bool *flag, struct request_refusal *refusal)
+{
+    const struct node *field = tree_get(body, key);
+
+    *flag = false;
+    return field == NULL || node_bool(field, flag) ||
+           refuse(refusal, 400, "\"%s\" should be true or false", key);
+}
+
 bool request_change_read(
     const struct node *body, enum cluster_request_kind kind, struct request_change *change,
     struct request_refusal *refusal)
@@ -78,6 +88,9 @@ bool request_change_read(
         .leader = field_text(body, "leader"),
         .candidate = field_text(body, "candidate"),
     };
+    if (!read_flag(body, "without_quorum", &change->without_quorum, refusal)) {
+        return false;
+    }
     if (change->candidate == NULL) {
         change->candidate = field_text(body, "member");
     }
@@ -177,16 +190,6 @@ bool request_restart_read(
         }
     }
     return true;
-}
-
-static bool read_flag(
-    const struct node *body, const char *key, bool *flag, struct request_refusal *refusal)
-{
-    const struct node *field = tree_get(body, key);
-
-    *flag = false;
-    return field == NULL || node_bool(field, flag) ||
-           refuse(refusal, 400, "\"%s\" should be true or false", key);
 }
 
 bool request_reinit_read(

@@ -25,6 +25,7 @@ struct request_change {
     const char *leader;
     const char *candidate;
     uint64_t scheduled_wall_ms; /* 0: now. */
+    bool without_quorum;        /* The caller confirms that the last primary is off. */
 };
 
 /* `kind` is what the path says. A failover that names a leader becomes a switchover. */

@@ -67,7 +67,8 @@ const struct route *route_find(const char *method, const char *path)
 bool route_is_for_one_node(const struct route *route)
 {
     return route->kind == ROUTE_RESTART || route->kind == ROUTE_RESTART_DELETE ||
-           route->kind == ROUTE_RELOAD || route->kind == ROUTE_REINITIALIZE;
+           route->kind == ROUTE_RELOAD || route->kind == ROUTE_REINITIALIZE ||
+           route->kind == ROUTE_FAILOVER;
 }
 
 const char *route_rest(const char *path)

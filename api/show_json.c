@@ -529,6 +529,9 @@ static void put_problem(json_t *root, const struct show *show)
     if (show->view->problem[0] != '\0') {
         put_text(root, "problem", problem);
     }
+    if (show->view->needs_failover) {
+        put_flag(root, "without_quorum", true);
+    }
 }
 
 /*

@@ -22,4 +22,7 @@
 #define WORDS_PEER_IS_WRONG    "wrong "
 #define WORDS_PEER_CERTIFICATE "its certificate"
 
+/* An era is refused for a reason that passes within seconds. */
+#define WORDS_TRY_AGAIN "try this again"
+
 #endif

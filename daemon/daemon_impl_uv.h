@@ -77,6 +77,15 @@ struct daemon {
         struct machine found;
     } machine_watch;
 
+    struct alone_note { /* See alone_uv.c. */
+        uv_work_t work;
+        bool is_writing; /* The worker thread has `status` and `err`. */
+        bool has_failed;
+        uint64_t due_ms;
+        enum status status;
+        struct err err;
+    } alone_note;
+
     uint64_t hba_names;    /* The last hba_names_fingerprint() of all lines. */
     uint64_t mesh_cluster; /* The cluster id that the mesh was told last. */
     uint64_t peers_index;  /* The membership that the mesh was told last. */
@@ -102,6 +111,12 @@ void daemon_closed_part(struct daemon *daemon);
 MUST_CHECK enum status daemon_open_engine(struct daemon *daemon, struct err *err);
 struct engine_time daemon_time(void);
 void daemon_feed(struct daemon *daemon, struct ha_event event);
+
+/* --- alone_uv.c --- */
+
+/* True if the daemon before this one was the only voter, less than HA_ALONE_MS ago in this boot. */
+bool alone_was_lately(const struct daemon *daemon);
+void alone_keep_note(struct daemon *daemon); /* Call this before each wait of the loop. */
 
 /* --- hosts_uv.c --- */
 

@@ -109,6 +109,7 @@ static void on_before_wait(uv_prepare_t *handle)
     clients_lead(daemon);
     postgres_keep_address(daemon);
     events_look(daemon);
+    alone_keep_note(daemon);
     span_ms = time_since(engine_wake_ms(daemon->engine), clock_boot_ms());
     /* libuv's clock only wakes us. What is due is decided by CLOCK_BOOTTIME, in the cores. */
     uv_update_time(&daemon->loop);

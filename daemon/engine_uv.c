@@ -20,8 +20,10 @@ static void on_ended(void *owner, enum engine_end end)
         log_error(
             "the raft store shows less than this node has acknowledged, or leads nowhere (the line "
             "before says why): it is emptied, and this node joins again as a learner");
-        daemon->start_over = true;
+    } else if (end == ENGINE_REJOINS) {
+        log_info("this node empties its Raft store, and joins the cluster that has gone on");
     }
+    daemon->start_over = end == ENGINE_LOST_MEMORY || end == ENGINE_REJOINS;
     daemon_stop(daemon, end == ENGINE_GAVE_UP ? 1 : 0);
 }
 
@@ -79,6 +81,7 @@ enum status daemon_open_engine(struct daemon *daemon, struct err *err)
                              files_is_left_behind(daemon->conf.conf.postgresql.data_dir);
         settings_raft(daemon, &raft);
         settings_ha(daemon, &ha);
+        ha.was_alone = alone_was_lately(daemon);
         cluster_member_claims(&ha.member, raft.claims);
         daemon->engine = engine_init(
             memory,

@@ -194,7 +194,9 @@ static void check_change(struct daemon *daemon, const struct command *command)
 static bool go_on_alone(struct daemon *daemon, const struct command *command)
 {
     const struct raft *raft = engine_raft(daemon->engine);
-    const char *why_not = ha_why_not_alone(engine_ha(daemon->engine));
+    struct ha_era era;
+    const char *why_not = ha_plan_era(
+        engine_ha(daemon->engine), command->request.kind == CLUSTER_REQUEST_FAILOVER, &era);
     char text[RAFT_ADDRESS_SIZE + 200] = "";
     uint32_t code = 412;
 
@@ -202,7 +204,7 @@ static bool go_on_alone(struct daemon *daemon, const struct command *command)
         api_reply(daemon->api, command->id, code, why_not);
         return false;
     }
-    switch (engine_recover(daemon->engine, daemon_time(), command)) {
+    switch (engine_recover(daemon->engine, daemon_time(), command, &era)) {
     case RAFT_PROPOSAL_TAKEN:
         return true;
     case RAFT_PROPOSAL_BUSY:
@@ -210,7 +212,7 @@ static bool go_on_alone(struct daemon *daemon, const struct command *command)
             text, sizeof text,
             "the node at %s still answers, and has a vote; nothing was changed. If the majority is "
             "lost all the same, stop the daemon there, and try it again",
-            raft_answering_voter(raft));
+            raft_answering_voter(raft, NULL, 0));
         break;
     case RAFT_PROPOSAL_INVALID:
         /* Somebody types it again, because the first time was broken off. */

@@ -121,7 +121,7 @@ static void tell_retired(struct daemon *daemon)
     if (daemon->local != NULL) {
         local_set_left_behind(daemon->local, is_retired);
     }
-    if (is_retired && !daemon->retired_told) {
+    if (is_retired && !daemon->retired_told && !raft_is_kept(engine_raft(daemon->engine))) {
         daemon->retired_told = true;
         log_error(
             "cluster \"%s\" went on without this node, because its majority was lost (%s recover); "

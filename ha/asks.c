@@ -12,7 +12,6 @@
 #include "ha/config_size.h"
 #include "ha/ha_impl.h"
 #include "ha/leader/leader.h"
-#include "ha/leave.h"
 
 #define ASK_EVERY_MS    250
 #define ASK_PATIENCE_MS 20000
@@ -133,6 +132,10 @@ static const char *why_not(const struct ha *ha, const struct command *command)
 {
     const struct cluster *cluster = &ha->cluster;
 
+    if (ha_must_ask_members(ha) && command->kind != COMMAND_RECOVERED) {
+        return "nothing was changed: too few members are heard; `" CTL_NAME
+               " list` says what helps";
+    }
     if (!leader_all_know(ha, command->kind) || config_is_too_large_for(ha, command) != NULL) {
         return "a member runs an older version, which does not know this request";
     }
@@ -316,13 +319,17 @@ static void send(struct ha *ha, struct ha_ask *ask)
 /* The node that left first still counts votes that were given up since. */
 static bool may_be_decided(const struct ha *ha)
 {
-    return hears_majority(ha, 0) && !alone_is_awaited(ha);
+    return hears_majority(ha, 0) && era_find_awaited(ha) == 0 && !era_needs_failover(ha);
 }
 
 static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
 {
     if (may_be_decided(ha)) {
         return "status unknown";
+    }
+    if (era_needs_failover(ha) && !ask->was_sent) {
+        return "nothing was changed: the members that run can elect no leader; `" CTL_NAME
+               " list` says what helps";
     }
     return ask->was_sent ? "status unknown: no majority of the voters is connected; start the "
                            "nodes that are down, or repair the network" IF_LOST

@@ -250,6 +250,9 @@ static void add(
     candidate->position =
         input->moment == CHOOSE_REVOKED ? status->pledged_position : status->position;
     candidate->shared_lsn = cluster_shared_lsn(cluster, input->last_marker, status->marker_epoch);
+    /* Rule 41: a shutdown loses nothing, in any mode. */
+    candidate->unproven |= input->moment == CHOOSE_REVOKED && cluster_was_shut_down(cluster) &&
+                           !ha->dynamic.standby_cluster && choose_lag(input, candidate) > 0;
     candidate->replays_long =
         status->in_recovery && (status->replay_stands ||
                                 status->position.lsn >= status->replayed_lsn + REPLAYS_LONG_BYTES);

@@ -41,6 +41,7 @@ struct ha *ha_init(void *memory, const struct ha_settings *settings, uint64_t no
     ha->self = settings->self;
     ha->now_ms = now_ms;
     ha->start_ms = now_ms;
+    ha->alone.has_asked = settings->was_alone;
     ha->log.phase_since_ms = now_ms;
     ha->log.granted_ms = now_ms;
     cluster_init(&ha->cluster, FIRST_TTL_MS);
@@ -424,7 +425,9 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     update->demote_voter = 0;
     update->remove_member = 0;
     update->reply_count = 0;
+    update->promotes_absent = false;
     update->left = false;
+    update->start_over = false;
     ha->update = update;
 
     standstill_watch_clocks(ha); /* Before the event, which may have waited while we were paused. */
@@ -433,6 +436,7 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
         silence_note(&ha->silence, ha->now_ms, rounds_silent_ms(ha), ha_ttl(ha));
     }
     take(ha, event);
+    era_tick(ha);
     rounds_tick(ha);
     suspension_tick(ha);
     outage_watch(ha);

@@ -61,14 +61,19 @@ struct ha_dynamic {
 
 #define HA_SETTING_SIZE 64 /* Of the path of a setting. */
 
+/* The only voter may go on by itself if it was away for less than this. An operator who goes on
+ * without it has confirmed that it is away for longer (rule 42). */
+#define HA_ALONE_MS 60000
+
 struct ha_settings {
     uint64_t self;
     uint64_t start_id;            /* A random number that is not 0. */
     uint64_t start_wall_ms;       /* Older decisions are not logged as news; 0: all are. */
     struct cluster_member member; /* Name and addresses from the settings. `id` is this node. */
     bool witness;
-    bool joins_only;    /* Its cluster went on without its data, so no new one begins with them. */
-    bool can_bootstrap; /* There is a section `bootstrap`, or initdb may run with defaults. */
+    bool joins_only; /* Its cluster went on without its data, so no new one begins with them. */
+    bool was_alone;  /* The daemon before was the only voter, under HA_ALONE_MS ago in this boot. */
+    bool can_bootstrap;    /* There is a section `bootstrap`, or initdb may run with defaults. */
     bool custom_bootstrap; /* It names a method of its own in place of initdb. */
     bool novote;           /* It stays a learner. */
     bool nofailover;
@@ -96,6 +101,7 @@ struct ha_settings {
 struct ha_raft_member {
     uint64_t id;
     bool voter;
+    bool answers;   /* It is heard as a node of this cluster, with the store that is meant. */
     bool caught_up; /* It may get a vote. Only the leader knows this. */
     char address[PG_HOST_SIZE];
 };
@@ -108,6 +114,8 @@ struct ha_raft {
     bool position_checked;
     bool member;   /* The newest membership of the log names this node with its present store. */
     bool retired;  /* The cluster went on without this node, and has another primary. */
+    bool kept;     /* That cluster has kept it as a member. */
+    bool is_full;  /* There is no room for another voter. */
     bool left_out; /* Another node has just said that this one is no member. */
     uint32_t member_count; /* Of the newest membership of the log. */
     struct ha_raft_member members[CLUSTER_MEMBERS_MAX];
@@ -263,13 +271,15 @@ struct ha_update {
     uint64_t transfer_to;   /* Raft leadership; 0: no. */
     uint64_t add_learner;   /* Id of a stranger; 0: no. */
     uint64_t promote_voter; /* 0: no. */
+    bool promotes_absent;   /* That one is not there. */
     uint64_t demote_voter;  /* It becomes a learner; 0: no. */
     uint64_t remove_member; /* From Raft's membership; 0: no. */
 
     uint32_t reply_count;
     struct ha_reply replies[HA_REPLIES_MAX];
-    bool left;  /* LEAVE is done, and the process may end. */
-    bool fatal; /* The process must end with status 1. A CRITICAL note says why. */
+    bool left;       /* LEAVE is done, and the process may end. */
+    bool start_over; /* The store must be emptied, so that this node joins the new era. */
+    bool fatal;      /* The process must end with status 1. A CRITICAL note says why. */
 
     uint32_t note_count;
     struct ha_note notes[HA_NOTES_MAX];
@@ -301,8 +311,21 @@ const struct cluster *ha_cluster(const struct ha *ha);
 uint64_t ha_applied_index(const struct ha *ha);
 uint64_t ha_log_epoch(const struct ha *ha); /* The highest in the log, even if not decided. */
 
-/* Why no cluster could go on with this node alone, and what helps; NULL: one could. */
-const char *ha_why_not_alone(const struct ha *ha);
+/* True if this node is the only voter, and knows that the others have not gone on without it. */
+bool ha_is_alone(const struct ha *ha);
+
+/* How this node goes on without a quorum (ha/era.c). */
+struct ha_era {
+    bool is_failover; /* It has a majority of the members, and keeps all of them. */
+    uint32_t kept_count;
+    uint64_t kept[CLUSTER_MEMBERS_MAX]; /* The other nodes that stay members. */
+};
+/* Fills `era`, and returns NULL. Or returns why no era may begin here, and what helps. */
+const char *ha_plan_era(const struct ha *ha, bool is_failover, struct ha_era *era);
+/* Gives a COMMAND_RECOVERED its reason and its request. */
+void ha_describe_era(const struct ha *ha, const struct ha_era *era, struct command *command);
+/* Raft has begun this era. Call it before the next step. */
+void ha_era_began(struct ha *ha, const struct ha_era *era);
 
 const char *ha_note_text(enum ha_note_kind kind);
 

@@ -5,6 +5,7 @@
 #define PGBATON_HA_HA_IMPL_H
 
 #include "base/text.h"
+#include "ha/era.h"
 #include "ha/ha.h"
 #include "ha/leave.h"
 #include "ha/member/suspension.h"
@@ -398,7 +399,8 @@ struct ha {
     struct ha_leader leader;
     struct ha_upkeep upkeep;
     struct ha_admission admission;
-    struct ha_release release;
+    struct ha_votes votes;
+    struct ha_alone alone;
 
     struct ha_told told;
 
@@ -454,8 +456,13 @@ const char *ha_name(const struct ha *ha, uint64_t node);
  * (cluster_ttl_max()). So no lease outlives a wait while the log names two values (rule 3). */
 uint64_t ha_ttl(const struct ha *ha);
 /* True if every entry of the log about epochs and the membership is applied, and the membership
- * names this node with its present store (rule 19). */
+ * names this node with its present store (rule 19). Nor may it still have to ask the members. */
 bool ha_settled(const struct ha *ha);
+/* True if no entry about epochs and the membership waits in the log. */
+bool ha_has_applied_all(const struct ha *ha);
+/* Rules 42 and 43: true while this node decides nothing and answers no round, because the other
+ * members may have gone on without it. */
+bool ha_must_ask_members(const struct ha *ha);
 /* True if the log says that an epoch has served, even if that is not applied yet. */
 bool ha_some_epoch_served(const struct ha *ha);
 /* The newest status of a node, or NULL if it was not heard within ttl / 2. It works for this node
@@ -478,6 +485,16 @@ uint64_t ha_told_lsn(const struct ha *ha, uint64_t node, uint64_t epoch);
 uint64_t ha_flushed_lsn(const struct ha *ha, uint64_t node, uint64_t epoch);
 bool ha_in_raft(const struct ha *ha, uint64_t node);
 bool ha_is_voter(const struct ha *ha, uint64_t node);
+/* True if it has a vote, or has one when the cluster is whole. */
+bool ha_votes_when_whole(const struct ha *ha, const struct ha_raft_member *member);
+/* The number of these members. */
+uint32_t ha_count_whole(const struct ha *ha);
+/* The node with this id that is heard with another store than the membership names; NULL: none. */
+const struct ha_stranger *ha_find_stranger(const struct ha *ha, uint64_t node);
+/* True if it is connected with its store, and its daemon is not being stopped. */
+bool ha_stays(const struct ha *ha, uint64_t node);
+/* True if another node than `except` stays that runs PostgreSQL. */
+bool ha_some_server_stays(const struct ha *ha, uint64_t except);
 /* A voter whose store is a new one counts again when a majority has let it in. If too many have
  * lost theirs, this never happens. */
 bool ha_majority_has_lost_its_stores(const struct ha *ha);

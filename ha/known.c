@@ -22,18 +22,28 @@ uint64_t ha_log_epoch(const struct ha *ha)
     return epoch;
 }
 
-bool ha_settled(const struct ha *ha)
+bool ha_has_applied_all(const struct ha *ha)
 {
-    /* A store that was emptied gets the log from its beginning, and piece by piece. */
-    if (!ha->raft.member && ha->cluster.epoch != 0) {
-        return false;
-    }
     for (uint32_t i = 0; i < ha->log.tail_count; i++) {
         if (ha->log.tail[i].binding) {
             return false;
         }
     }
     return true;
+}
+
+/* If all members vote, Raft itself needs a majority of them. */
+bool ha_must_ask_members(const struct ha *ha)
+{
+    return !ha->alone.has_asked && ha_is_voter(ha, ha->self) &&
+           ha_count_voters(ha) < ha_count_whole(ha);
+}
+
+bool ha_settled(const struct ha *ha)
+{
+    /* A store that was emptied gets the log from its beginning, and piece by piece. */
+    return (ha->raft.member || ha->cluster.epoch == 0) && ha_has_applied_all(ha) &&
+           !ha_must_ask_members(ha);
 }
 
 /* After a start the log is applied again. So an entry of the log counts before it is applied. */
@@ -186,6 +196,57 @@ uint32_t ha_count_voters(const struct ha *ha)
     return count;
 }
 
+bool ha_votes_when_whole(const struct ha *ha, const struct ha_raft_member *member)
+{
+    const struct cluster_member *known = cluster_find(&ha->cluster, member->id);
+
+    return member->voter || (known != NULL && known->has_voted);
+}
+
+uint32_t ha_count_whole(const struct ha *ha)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        count += ha_votes_when_whole(ha, &ha->raft.members[i]);
+    }
+    return count;
+}
+
+const struct ha_stranger *ha_find_stranger(const struct ha *ha, uint64_t node)
+{
+    for (uint32_t i = 0; i < ha->raft.stranger_count; i++) {
+        if (ha->raft.strangers[i].id == node) {
+            return &ha->raft.strangers[i];
+        }
+    }
+    return NULL;
+}
+
+bool ha_stays(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *status = ha_known_status(ha, node);
+
+    if (node == ha->self) {
+        return !ha->leaving;
+    }
+    return status != NULL && !status->leaving && ha_is_connected(ha, node) &&
+           ha_find_stranger(ha, node) == NULL;
+}
+
+bool ha_some_server_stays(const struct ha *ha, uint64_t except)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_raft_member *member = &ha->raft.members[i];
+
+        if (member->id != except && ha_votes_when_whole(ha, member) && ha_stays(ha, member->id) &&
+            !ha_is_witness(ha, member->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool ha_is_connected(const struct ha *ha, uint64_t node)
 {
     const struct ha_peer *peer = ha_peer(ha, node);
@@ -267,9 +328,7 @@ bool ha_majority_has_lost_its_stores(const struct ha *ha)
 
     for (uint32_t i = 0; i < raft->member_count; i++) {
         voters += raft->members[i].voter;
-        for (uint32_t j = 0; j < raft->stranger_count; j++) {
-            lost += raft->members[i].voter && raft->strangers[j].id == raft->members[i].id;
-        }
+        lost += raft->members[i].voter && ha_find_stranger(ha, raft->members[i].id) != NULL;
     }
     return lost > 0 && 2 * (voters - lost) <= voters;
 }

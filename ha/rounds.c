@@ -23,7 +23,8 @@ static struct lease_log look_up(const struct ha *ha, const struct ha_round *roun
         .ttl_max_ms = cluster_ttl_max(&ha->cluster),
         /* A store that was emptied gets the log from its beginning, with memberships that mean the
          * store before: what that one pledged it does not know yet. */
-        .position_checked = ha->raft.position_checked && ha->raft.member,
+        .position_checked =
+            ha->raft.position_checked && ha->raft.member && !ha_must_ask_members(ha),
     };
 
     if (last->epoch == round->epoch && last->grant_term == round->grant_term &&

@@ -202,8 +202,12 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .can_bootstrap = settings->can_bootstrap,
         .has_first_config = settings->initial_config != NULL,
         .leaving = ha->leaving,
-        .awaits_release = ha->leave.asked_ms != 0,
-        .awaited_voter = alone_find_awaited(ha),
+        .awaits_release = ha->leave.asked_ms != 0 && !ha->leave.may_go,
+        .lingers = leave_lingers(ha),
+        .log_index = u64_max(ha->log.appended_index, ha->log.applied_index),
+        .era_age_ms = era_age_ms(ha),
+        .heard_primary_ms = era_heard_primary_ms(ha),
+        .awaited_voter = era_find_own_awaited(ha),
         /* A switchover does not wait for ever for what has failed once. */
         .stopping =
             (ha->action.kind == PG_ACTION_PREPARE_STOP &&

@@ -546,13 +546,26 @@ static bool lacks_bypassed(const struct ha *ha, struct end end)
     return is_behind(end, bypassed);
 }
 
+/* Rule 41: the newest primary was shut down, and this is all its WAL. */
+static bool has_all_of_shutdown(const struct ha *ha, struct end end)
+{
+    const struct cluster *cluster = &ha->cluster;
+    const struct end last = {
+        .marker_epoch = cluster->last.epoch,
+        .at = {.timeline = cluster->last.served_at.timeline, .lsn = cluster->flushed_lsn},
+    };
+
+    return cluster_was_shut_down(cluster) && cluster->last.served && has_all_of(end, last);
+}
+
 static bool is_proven(
     const struct ha *ha, end_finder *find, const struct cluster_sync *rule, struct end end)
 {
     struct end other;
     uint32_t count = 0;
 
-    if (was_proven(ha, rule, end)) {
+    if (was_proven(ha, rule, end) ||
+        (is_of_grantee(rule, &ha->cluster.last) && has_all_of_shutdown(ha, end))) {
         return true;
     }
     if (find(ha, rule->owner, rule->data_dir_id, &other) && has_all_of(end, other) &&
@@ -645,19 +658,26 @@ static bool has_all_of_last(const struct ha *ha, uint64_t node)
 
     return served != NULL && served->epoch == ha->cluster.last.epoch && status != NULL &&
            find_end(ha, node, status->member.data_dir_id, &own) &&
-           find_end(ha, served->node, served->data_dir_id, &last) && has_all_of(own, last) &&
-           !was_rolled_back(ha, served->node, last);
+           (has_all_of_shutdown(ha, own) ||
+            (find_end(ha, served->node, served->data_dir_id, &last) && has_all_of(own, last) &&
+             !was_rolled_back(ha, served->node, last)));
 }
 
 void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, size_t size)
 {
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
+    const struct cluster_grant *served = cluster_last_served(&ha->cluster);
     const struct ha_status *status = ha_known_status(ha, grantee);
     char lsn[PG_LSN_TEXT_SIZE];
     struct text text;
     struct end end;
 
     text_init(&text, proof, size);
+    if (cluster_begins_era(&ha->cluster) && served != NULL && served->node != grantee &&
+        !served->standby) {
+        text_addf(&text, PROOF_NONE "what \"%s\" wrote alone is lost", served->name);
+        return;
+    }
     if (newest == NULL) {
         return;
     }
@@ -687,10 +707,12 @@ bool sync_proof_holds(const struct cluster_grant *grant)
            !text_starts_with(grant->proof, PROOF_IN_PART);
 }
 
+/* Rule 44: the lost nodes may have decided rules that the log of a new era lacks. */
 bool sync_may_be_proven(const struct ha *ha, const struct cluster_sync *rule)
 {
-    return sync_covers_all(ha) && rule->wanted > 0 && !ha->dynamic.strict_reads &&
-           !sync_some_commit_alone(ha) && leader_all_know(ha, COMMAND_OVER);
+    return sync_covers_all(ha) && !cluster_begins_era(&ha->cluster) && rule->wanted > 0 &&
+           !ha->dynamic.strict_reads && !sync_some_commit_alone(ha) &&
+           leader_all_know(ha, COMMAND_OVER);
 }
 
 bool sync_standbys_prove(const struct ha *ha)

@@ -138,7 +138,9 @@ static void move_log(struct engine *engine)
     if (update->add_learner != 0 && !engine->has_ended) {
         add_learner(engine, update->add_learner);
     }
-    change_raft(engine, RAFT_EVENT_PROMOTE, update->promote_voter);
+    change_raft(
+        engine, update->promotes_absent ? RAFT_EVENT_PROMOTE_ABSENT : RAFT_EVENT_PROMOTE,
+        update->promote_voter);
     change_raft(engine, RAFT_EVENT_DEMOTE, update->demote_voter);
     change_raft(engine, RAFT_EVENT_REMOVE, update->remove_member);
 }
@@ -165,5 +167,7 @@ void engine_step_ha(struct engine *engine, struct ha_event event)
     engine->ha_wake_ms = update->wake_ms;
     if (update->fatal || update->left) {
         engine_end(engine, update->fatal ? ENGINE_GAVE_UP : ENGINE_LEFT);
+    } else if (update->start_over) {
+        engine_end(engine, ENGINE_REJOINS);
     }
 }

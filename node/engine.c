@@ -142,7 +142,8 @@ void engine_peer_down(struct engine *engine, struct engine_time time, uint64_t i
 }
 
 enum raft_proposal_result engine_recover(
-    struct engine *engine, struct engine_time time, const struct command *command)
+    struct engine *engine, struct engine_time time, const struct command *command,
+    const struct ha_era *era)
 {
     struct driver_result result = {.proposal = RAFT_PROPOSAL_NONE};
     struct command recovered = *command;
@@ -150,14 +151,20 @@ enum raft_proposal_result engine_recover(
     if (begin(engine, time)) {
         recovered.epoch = cluster_next_era(ha_log_epoch(engine->ha), command->id);
         recovered.wall_ms = time.wall_ms;
+        ha_describe_era(engine->ha, era, &recovered);
         engine_feed_raft(
             engine,
             (struct raft_event){
                 .kind = RAFT_EVENT_RECOVER,
+                .kept = era->kept,
+                .kept_count = era->kept_count,
                 .data = engine->frame,
                 .size_bytes =
                     (uint32_t)command_encode(&recovered, engine->frame, RAFT_ENTRY_BYTES_MAX)},
             &result);
+        if (result.proposal == RAFT_PROPOSAL_TAKEN) {
+            ha_era_began(engine->ha, era);
+        }
         finish(engine);
     }
     return result.proposal;

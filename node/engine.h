@@ -32,6 +32,7 @@ enum engine_end {
     ENGINE_LEFT,        /* Somebody asked it to leave, and PostgreSQL is stopped. */
     ENGINE_GAVE_UP,     /* A person has to help. A critical note says why. */
     ENGINE_LOST_MEMORY, /* The store must be emptied. Then the node starts again. */
+    ENGINE_REJOINS,     /* The same, because the cluster has begun a new era with this node. */
 };
 
 #define ENGINE_NOTE_MAP(X)                                                                  \
@@ -141,10 +142,11 @@ void engine_received(
 void engine_peer_up(struct engine *engine, struct engine_time time, uint64_t id);
 void engine_peer_down(struct engine *engine, struct engine_time time, uint64_t id);
 
-/* The majority is lost for good, and a person has said so: RAFT_EVENT_RECOVER. `command` is the
- * COMMAND_RECOVERED that tells of it. Its epoch is filled here. */
+/* A person has said that the cluster is to go on without a quorum: RAFT_EVENT_RECOVER. `command` is
+ * the COMMAND_RECOVERED that tells of it, and `era` is what ha_plan_era() has allowed. */
 enum raft_proposal_result engine_recover(
-    struct engine *engine, struct engine_time time, const struct command *command);
+    struct engine *engine, struct engine_time time, const struct command *command,
+    const struct ha_era *era);
 
 /* An event from PostgreSQL, a user or the settings. The engine makes the events MESSAGE and RAFT
  * itself. It also makes DYNAMIC when the configuration changes. The caller hands DYNAMIC in if new

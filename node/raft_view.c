@@ -38,6 +38,8 @@ void raft_view_fill(const struct raft *raft, struct ha_raft *view)
     view->position_checked = raft_position_checked(raft);
     view->membership_settled = config->index == decided->index && config->term == decided->term;
     view->retired = raft_is_retired(raft);
+    view->kept = raft_is_kept(raft);
+    view->is_full = !has_room;
     view->left_out = raft_is_left_out(raft) && !view->retired;
     view->member_count = config->count;
     for (uint32_t i = 0; i < config->count; i++) {
@@ -51,6 +53,7 @@ void raft_view_fill(const struct raft *raft, struct ha_raft *view)
         /* Nobody renews a lease of a cluster that went on elsewhere. */
         view->members[i].voter =
             config->members[i].kind == RAFT_MEMBER_VOTER && !raft_is_retired(raft);
+        view->members[i].answers = raft_member_answers(raft, &config->members[i]);
         (void)raft_peer_view(raft, config->members[i].id, &peer);
         view->members[i].caught_up = peer.caught_up && !view->members[i].voter && has_room;
         text_copy_cut(

@@ -132,7 +132,20 @@ static bool is_caught_up(const struct raft *raft, uint64_t id)
            raft->now_ms - view.heard_ms <= raft->settings.patience_ms;
 }
 
-enum raft_proposal_result raft_member_promote(struct raft *raft, uint64_t id)
+static bool can_bear_absent_voter(const struct raft *raft)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < raft->config.count; i++) {
+        const struct raft_member *member = &raft->config.members[i];
+
+        count += member->kind == RAFT_MEMBER_VOTER &&
+                 (member->id == raft->self || is_caught_up(raft, member->id));
+    }
+    return count >= quorum_size(raft_config_voter_count(&raft->config) + 1);
+}
+
+enum raft_proposal_result raft_member_promote(struct raft *raft, uint64_t id, bool is_absent)
 {
     const enum raft_proposal_result result = may_change(raft);
     struct raft_config config = raft->config;
@@ -142,7 +155,7 @@ enum raft_proposal_result raft_member_promote(struct raft *raft, uint64_t id)
         return result;
     }
     if (position == config.count || config.members[position].kind != RAFT_MEMBER_LEARNER ||
-        !is_caught_up(raft, id)) {
+        !(is_absent ? can_bear_absent_voter(raft) : is_caught_up(raft, id))) {
         return RAFT_PROPOSAL_INVALID;
     }
     config.members[position].kind = RAFT_MEMBER_VOTER;
@@ -183,11 +196,24 @@ bool raft_member_is_losing_vote(const struct raft *raft, const struct raft_membe
 
 void raft_member_learn_lost_vote(struct raft *raft)
 {
-    const struct raft_member *self = raft_config_find(&raft->config, raft->self);
+    struct raft_config config = raft->config;
+    uint64_t taken_index = 0;
 
-    if (self != NULL && self->incarnation == raft->hard.incarnation &&
-        raft_member_is_losing_vote(raft, self)) {
-        raft_commit_to(raft, raft->config.index);
+    for (;;) {
+        const struct raft_member *self = raft_config_find(&config, raft->self);
+
+        if (self == NULL || self->incarnation != raft->hard.incarnation) {
+            return;
+        }
+        if (self->kind == RAFT_MEMBER_VOTER) {
+            raft_commit_to(raft, taken_index);
+            return;
+        }
+        if (config.index <= raft->commit_index) {
+            return;
+        }
+        taken_index = config.index;
+        raft_member_config_at(raft, config.index - 1, &config);
     }
 }
 

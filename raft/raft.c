@@ -384,6 +384,9 @@ static void receive(struct raft *raft, const struct raft_message *message)
     peer = raft_peer_find(raft, message->from);
     if (peer != NULL && is_sign_of_life(message->kind)) {
         peer->heard_ms = raft->now_ms;
+        peer->mate_ms = raft->now_ms;
+        peer->mate_incarnation =
+            message->cluster_id == raft->hard.cluster_id ? message->from_incarnation : 0;
     }
     if (message->kind != RAFT_PREVOTE) { /* Its term is one that the sender does not have yet. */
         raft_memory_add(raft, message->from, message->from_incarnation, message->term, 0);
@@ -549,7 +552,9 @@ static void handle(struct raft *raft, const struct raft_event *event)
         update->proposal = raft_member_add_learner(raft, &event->member);
         return;
     case RAFT_EVENT_PROMOTE:
-        update->proposal = raft_member_promote(raft, event->member_id);
+    case RAFT_EVENT_PROMOTE_ABSENT:
+        update->proposal =
+            raft_member_promote(raft, event->member_id, event->kind == RAFT_EVENT_PROMOTE_ABSENT);
         return;
     case RAFT_EVENT_DEMOTE:
         update->proposal = raft_member_demote(raft, event->member_id);
@@ -567,7 +572,7 @@ static void handle(struct raft *raft, const struct raft_event *event)
         peer_found(raft, event->member_id);
         return;
     case RAFT_EVENT_RECOVER:
-        update->proposal = raft_recover(raft, event->data, event->size_bytes);
+        update->proposal = raft_recover(raft, event);
         return;
     case RAFT_EVENT_KINDS:
         break;

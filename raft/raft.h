@@ -184,17 +184,19 @@ enum raft_event_kind {
     RAFT_EVENT_TRANSFER,    /* Hand leadership to `member_id`. */
     RAFT_EVENT_ADD_LEARNER, /* `member` joins. It replaces a member with the same id. */
     RAFT_EVENT_PROMOTE,     /* Learner `member_id` becomes a voter; only when it has caught up. */
-    RAFT_EVENT_DEMOTE,      /* Voter `member_id`, which is not this node, becomes a learner. */
-    RAFT_EVENT_REMOVE,      /* `member_id` leaves. */
+    /* The same for one that is not there, if the voters that have caught up stay a majority. */
+    RAFT_EVENT_PROMOTE_ABSENT,
+    RAFT_EVENT_DEMOTE, /* Voter `member_id`, which is not this node, becomes a learner. */
+    RAFT_EVENT_REMOVE, /* `member_id` leaves. */
     /* The bytes of the state machine at `index`, which is applied. The log is then compacted. */
     RAFT_EVENT_SNAPSHOT_TAKEN,
     /* The connection to `member_id` broke or could not be opened: do not wait for its answers. */
     RAFT_EVENT_PEER_LOST,
     RAFT_EVENT_PEER_FOUND, /* There is a connection to `member_id` again: say HELLO at once. */
     /* The majority is lost for good, and a person has said so. This node becomes the only voter of
-     * a new cluster, which has the log of the old one. BUSY: another voter answers. INVALID: this
-     * node is no member, or it needs nobody else. `data`, if there is any, becomes the first entry
-     * of the new cluster. */
+     * a new cluster, which has the log of the old one. The members in `kept` are its learners.
+     * BUSY: a voter answers that is not kept. INVALID: this node is no member, or the only one.
+     * `data`, if there is any, becomes the first entry of the new cluster. */
     RAFT_EVENT_RECOVER,
     RAFT_EVENT_KINDS,
 };
@@ -209,6 +211,8 @@ struct raft_event {
     uint64_t index; /* SNAPSHOT_TAKEN */
     uint64_t member_id;
     struct raft_member member;
+    const uint64_t *kept; /* RECOVER: ids of other members. */
+    uint32_t kept_count;
 };
 
 /* What the store must do, in this order and in one transaction. The data are in the core's
@@ -406,8 +410,16 @@ bool raft_is_left_out(const struct raft *raft);
  * somebody empties its store. */
 bool raft_is_retired(const struct raft *raft);
 
-/* The address of another voter that answers now; "": there is none. */
-const char *raft_answering_voter(const struct raft *raft);
+/* True if this node has retired, and the new cluster has just said that it has kept it as a member.
+ * It joins that cluster when its store is empty. */
+bool raft_is_kept(const struct raft *raft);
+
+/* The address of another voter that answers now, and is not one of `except`; "": there is none. */
+const char *raft_answering_voter(const struct raft *raft, const uint64_t *except, uint32_t count);
+
+/* True if this member has spoken in the last seconds, as one of this cluster and with the store
+ * that the membership names. So it has not gone on without this node. */
+bool raft_member_answers(const struct raft *raft, const struct raft_member *member);
 
 /* True if an entry of the current term is committed. Then the state machine of the leader is
  * current. */

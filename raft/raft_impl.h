@@ -79,7 +79,9 @@ struct peer {
     enum peer_link link;
     bool seed;
     char address[RAFT_ADDRESS_SIZE];
-    uint64_t heard_ms; /* When it last sent anything; 0: never. */
+    uint64_t heard_ms;         /* When it last sent anything; 0: never. */
+    uint64_t mate_ms;          /* When it last did so as a node of our cluster ... */
+    uint64_t mate_incarnation; /* ... and with which store. */
 
     /* What its last HELLO or HELLO_ANSWER said. */
     uint64_t hello_ms; /* When; 0: never. */
@@ -156,6 +158,7 @@ struct raft {
     uint64_t hello_ms;    /* When to check which nodes need a HELLO. */
     uint64_t form_ms;     /* When to form a cluster without the missing nodes; 0: not ready. */
     uint64_t left_out_ms; /* When a node last said that we are no member; 0: never. */
+    uint64_t kept_ms;     /* When the cluster that went on last said that we are one; 0: never. */
     uint64_t dead_ms;     /* When to start over, as this store cannot become useful; 0: it can. */
     uint32_t peer_count;
     struct peer peers[RAFT_PEERS_MAX];
@@ -276,7 +279,7 @@ void raft_member_config_at(const struct raft *raft, uint64_t index, struct raft_
 void raft_member_set_config(struct raft *raft, const struct raft_config *config);
 enum raft_proposal_result raft_member_add_learner(
     struct raft *raft, const struct raft_member *member);
-enum raft_proposal_result raft_member_promote(struct raft *raft, uint64_t id);
+enum raft_proposal_result raft_member_promote(struct raft *raft, uint64_t id, bool is_absent);
 enum raft_proposal_result raft_member_demote(struct raft *raft, uint64_t id);
 /* True if the newest membership takes the vote of this member, and is not committed yet. */
 bool raft_member_is_losing_vote(const struct raft *raft, const struct raft_member *member);
@@ -309,7 +312,7 @@ void raft_memory_raise_mark(struct raft *raft);
 
 /* --- recover.c --- */
 
-enum raft_proposal_result raft_recover(struct raft *raft, const uint8_t *data, uint32_t size_bytes);
+enum raft_proposal_result raft_recover(struct raft *raft, const struct raft_event *event);
 /* Retires this node if the sender knows of a cluster that went on without it. */
 void raft_recover_check(struct raft *raft, const struct raft_message *message);
 /* True if the cluster of this node went on in place of that one, or the id is that of a node that

@@ -88,6 +88,11 @@ static int list_votes(struct ctl *ctl)
     }
     table_render(&table, &ctl->text);
     add_majority(members, &ctl->text);
+    /* A node that was removed has no such answer, and its table is worth showing all the same. */
+    if (ctl_get(ctl, "/cluster", &state, NULL, &err) == STATUS_OK &&
+        member_field(state, "problem")[0] != '\0') {
+        text_addf(&ctl->text, " %s\n", member_field(state, "problem"));
+    }
     return ctl_print(ctl);
 }
 

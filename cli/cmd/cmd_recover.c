@@ -5,57 +5,13 @@
 
 #include "base/name.h"
 #include "cli/cmd.h"
+#include "cli/era.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/prompt_sys.h"
 
-#define QUESTION_SIZE 256
-#define LOOK_SECONDS  0.25
-#define LOOKS_MAX     60 /* The old lease may have to run out first. */
-
-/* Prints what the node answers, unless it is 200. */
-static int ask_node(struct ctl *ctl, const char *path, const struct node *body)
-{
-    const struct ctl_request request = {
-        .method = "POST", .path = path, .body = body, .timeout_ms = CTL_ACTION_MS};
-    struct client_answer answer;
-    struct err err;
-    int status = CTL_OK;
-
-    if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
-        status = ctl_fail(&err);
-    } else if (answer.code != 200) {
-        (void)printf("Failed: %ld, %s\n", answer.code, ctl_answer_text(&answer));
-        status = CTL_FAILED;
-    }
-    client_answer_deinit(&answer);
-    return status;
-}
-
-/* Whether PostgreSQL of this node runs. `leads`: as what this node leads the cluster; NULL: it does
- * not. */
-static bool runs(struct ctl *ctl, const char *name, const char **leads)
-{
-    struct node *cluster = NULL;
-    const struct node *member;
-    struct err err;
-
-    *leads = NULL;
-    if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
-        return false;
-    }
-    member = member_find(cluster, name);
-    if (member == NULL || !(text_equal(member_field(member, "state"), "running") ||
-                            text_equal(member_field(member, "state"), "streaming") ||
-                            text_equal(member_field(member, "state"), "in archive recovery"))) {
-        return false;
-    }
-    if (member == member_find_leader(cluster)) {
-        *leads = text_equal(member_field(member, "role"), "standby_leader") ? "standby leader"
-                                                                            : "primary";
-    }
-    return true;
-}
+#define LOOK_SECONDS 0.25
+#define LOOKS_MAX    60 /* The old lease may have to run out first. */
 
 /* The primary will let no client commit, although all seems to be well. */
 static void warn_of_strict_mode(const struct node *config)
@@ -90,35 +46,53 @@ static int end_pause(struct ctl *ctl)
     return status;
 }
 
+/* 0: the node does not tell. */
+static uint32_t count_members(struct ctl *ctl)
+{
+    const struct node *members;
+    struct node *state = NULL;
+    uint32_t count = 0;
+    struct err err;
+
+    members = ctl_get(ctl, "/state", &state, NULL, &err) == STATUS_OK ? tree_child(state, "members")
+                                                                      : NULL;
+    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
+         at = at->next) {
+        count += member_flag(at, "in_raft");
+    }
+    return count;
+}
+
 /*
  * The cluster may refuse to name this node by itself, because another one may have had more. Who
- * recovers a cluster has decided that this does not matter.
+ * recovers a cluster has decided that this does not matter. If it has kept other members, the
+ * daemon has named this node already.
  */
 static int make_primary(struct ctl *ctl, const char *name)
 {
     struct node *body = tree_map(&ctl->tree);
     bool is_asked = false;
     const char *leads;
-    bool is_up = runs(ctl, name, &leads);
+    bool is_up = era_runs(ctl, name, &leads);
 
     for (int i = 0; i < LOOKS_MAX && leads == NULL; i++) {
-        if (i >= LOOKS_MAX / 4 && is_up && !is_asked) {
+        if (i >= LOOKS_MAX / 4 && is_up && !is_asked && count_members(ctl) <= 1) {
             is_asked = true;
             ctl_put_text(ctl, body, "candidate", name);
-            if (ask_node(ctl, "/failover", body) != CTL_OK) {
+            if (era_ask(ctl, "/failover", body) != CTL_OK) {
                 return CTL_FAILED;
             }
         }
         if (!prompt_pause(LOOK_SECONDS)) {
             return CTL_FAILED;
         }
-        is_up = runs(ctl, name, &leads);
+        is_up = era_runs(ctl, name, &leads);
     }
     if (leads == NULL) {
         return ctl_error("%s is not the primary yet; \"%s list\" says why", name, CTL_NAME);
     }
     (void)printf(
-        "%s is the %s. For new nodes use \"%s member add\". An old one that comes back takes "
+        "%s is the %s. For new nodes use \"%s member add\". An old one that was off takes "
         "no part before its raft.data_dir is emptied. Empty one after the other.\n",
         name, leads, CTL_NAME);
     return CTL_OK;
@@ -129,7 +103,6 @@ static bool is_meant(const struct node *state, const char *name)
 {
     const struct node *postgresql = tree_child(state, "postgresql");
     const char *end = member_field(postgresql, "wal_end");
-    char question[QUESTION_SIZE];
 
     (void)printf(
         "Use this only if a majority of the voters is lost for good. What they have and %s lacks "
@@ -142,8 +115,7 @@ static bool is_meant(const struct node *state, const char *name)
             "go on with the one that has the highest epoch and, in it, the highest end.\n",
             name, member_field(postgresql, "wal_epoch"), end);
     }
-    (void)snprintf(question, sizeof question, "Is %.60s to go on alone?", name);
-    return prompt_confirm(question);
+    return era_confirm(name, "go on alone");
 }
 
 int cmd_recover(struct ctl *ctl, int argc, char **argv)
@@ -167,9 +139,12 @@ int cmd_recover(struct ctl *ctl, int argc, char **argv)
         return ctl_fail(&err);
     }
     name = member_field(state, "name");
-    if ((!force && !is_meant(state, name)) || ask_node(ctl, "/recover", NULL) != CTL_OK) {
+    if ((!force && !is_meant(state, name)) || era_ask(ctl, "/recover", NULL) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("%s is the only member now.\n", name);
+    (void)printf(
+        count_members(ctl) <= 1 ? "%s is the only member now.\n"
+                                : "%s goes on. The members that it hears join it by themselves.\n",
+        name);
     return end_pause(ctl) == CTL_OK ? make_primary(ctl, name) : CTL_FAILED;
 }

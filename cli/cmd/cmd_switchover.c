@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/cmd.h"
+#include "cli/era.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/outlook.h"
@@ -22,6 +23,7 @@ struct change {
     const char *action; /* "switchover" or "failover" */
     bool planned;       /* A switchover. */
     bool force;
+    bool without_quorum;   /* A failover that begins a new era. */
     const char *leader;    /* As typed; NULL: not said. */
     const char *candidate; /* As typed; NULL: not said; "": anybody. */
     const char *scheduled; /* As typed; NULL: not said. */
@@ -97,7 +99,7 @@ static int check_candidate(const struct change *change, const struct node *clust
     if (member == NULL) {
         return select_unknown(members, change->candidate);
     }
-    if (member_is_leader(member)) {
+    if (member_is_leader(member) && !change->without_quorum) {
         return ctl_error("member \"%s\" is the leader already", change->candidate);
     }
     return CTL_OK;
@@ -232,7 +234,7 @@ static void tell_who_is_ahead(const struct change *change, const struct node *cl
             "start it first, or commits may be lost\n",
             member_field(untold, "name"), change->candidate);
     }
-    if ((ahead != NULL || untold != NULL) &&
+    if ((ahead != NULL || untold != NULL) && !change->without_quorum &&
         text_equal(member_field(member_find_leader(cluster), "state"), "running")) {
         (void)printf("This does not matter if the primary still runs.\n");
     }
@@ -290,8 +292,13 @@ static int prepare(struct change *change, const struct node *cluster)
     if (leader == NULL && change->planned) {
         return ctl_no_leader(cluster, "to switch over from; `failover` does not need one");
     }
+    change->without_quorum = !change->planned && member_flag(cluster, "without_quorum");
     status = change->planned ? ask_leader(change, leader) : CTL_OK;
     status = status != CTL_OK ? status : ask_candidate(change, cluster);
+    if (status == CTL_OK && change->without_quorum) {
+        tell_who_is_ahead(change, cluster);
+        return era_is_meant(change->candidate, change->force) ? CTL_OK : CTL_FAILED;
+    }
     if (status == CTL_OK) {
         tell_loss(change, cluster);
         tell_who_is_ahead(change, cluster);
@@ -368,7 +375,10 @@ static int run(struct ctl *ctl, const char *name, struct change *change)
     text_add(&ctl->text, "Current cluster topology\n");
     status = show_members(ctl, cluster, ROWS_PRETTY, false);
     status = status != CTL_OK ? status : prepare(change, cluster);
-    status = status != CTL_OK ? status : send_change(ctl, change);
+    if (status == CTL_OK) {
+        status = change->without_quorum ? era_fail_over(ctl, change->candidate)
+                                        : send_change(ctl, change);
+    }
     if (status != CTL_OK) {
         return status;
     }

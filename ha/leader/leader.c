@@ -17,7 +17,8 @@ void leader_say_no_grant(struct ha *ha, const char *reason)
     }
 }
 
-void leader_revoke(struct ha *ha, const char *reason)
+/* `end`: of the WAL of a primary that was shut down; NULL: it was not. */
+static void revoke(struct ha *ha, const char *reason, const struct pg_position *end)
 {
     const struct cluster_grant *served = cluster_last_served(&ha->cluster);
     struct command command = {.kind = COMMAND_REVOKE, .epoch = cluster_next_epoch(&ha->cluster)};
@@ -31,11 +32,25 @@ void leader_revoke(struct ha *ha, const char *reason)
         command.parent = served->epoch;
         command.position.lsn = ha_flushed_lsn(ha, served->node, served->epoch);
     }
+    if (end != NULL) {
+        command.fenced = true;
+        command.position = *end;
+    }
     text_copy_cut(command.reason, sizeof command.reason, reason);
     if (leader_propose(ha, &command) && ha->leader.suspected_epoch != ha->cluster.epoch) {
         ha->leader.suspected_epoch = ha->cluster.epoch;
         ha_note(ha, HA_NOTE_REVOKING, command.epoch, ha->cluster.last.node, "%s", reason);
     }
+}
+
+void leader_revoke(struct ha *ha, const char *reason)
+{
+    revoke(ha, reason, NULL);
+}
+
+void leader_record_shutdown(struct ha *ha, struct pg_position end)
+{
+    revoke(ha, "the primary's daemon was stopped", &end);
 }
 
 bool leader_stopped_as_planned(const struct ha *ha)
@@ -75,6 +90,12 @@ bool leader_hopeless_in_place(const struct ha *ha, const struct ha_stopped *stop
 
 void leader_tick(struct ha *ha)
 {
+    if (ha_must_ask_members(ha)) {
+        char reason[HA_WHY_SIZE];
+
+        alone_explain_asking(ha, reason, sizeof reason);
+        leader_say_no_grant(ha, reason);
+    }
     if (!ha_settled(ha)) {
         return;
     }

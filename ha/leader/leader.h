@@ -9,6 +9,8 @@
 /* leader.c: how the Raft leader changes the primary, and what the three phases of this share. */
 void leader_tick(struct ha *ha);
 void leader_revoke(struct ha *ha, const char *reason);
+/* Rule 41: a revocation which also says that the primary is gone, and where its WAL ends. */
+void leader_record_shutdown(struct ha *ha, struct pg_position end);
 /* Says for people why no node is granted. "" means that one is, or will be at once. */
 void leader_say_no_grant(struct ha *ha, const char *reason);
 /* True if the grantee has stopped because somebody asked for it. It waits for the next grant, which

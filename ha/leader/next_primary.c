@@ -213,12 +213,12 @@ static void count_voters(const struct ha *ha, uint32_t *voters, uint32_t *pledge
 }
 
 /* "The grantee of e has reported, pledged to e + 1, that it is gone." A standby leader was never
- * writable. */
+ * writable, and the log has this report of a primary that was shut down. */
 static bool old_is_gone(const struct ha *ha)
 {
     const struct ha_status *old = ha_known_status(ha, ha->cluster.last.node);
 
-    if (ha->cluster.last.standby) {
+    if (ha->cluster.last.standby || ha->cluster.shutdown_epoch == ha->cluster.last.epoch) {
         return true;
     }
     return old != NULL && old->log_epoch >= ha->cluster.epoch &&
@@ -384,12 +384,9 @@ static void describe_choice(
 
 static bool has_lost_its_store(const struct ha *ha, uint64_t member)
 {
-    for (uint32_t i = 0; i < ha->raft.stranger_count; i++) {
-        if (ha->raft.strangers[i].id == member && ha->raft.strangers[i].empty) {
-            return true;
-        }
-    }
-    return false;
+    const struct ha_stranger *stranger = ha_find_stranger(ha, member);
+
+    return stranger != NULL && stranger->empty;
 }
 
 /*

@@ -32,6 +32,14 @@ bool upkeep_serves(const struct ha *ha)
     return ha_is_mine(ha) && ha->cluster.phase == CLUSTER_SERVING && rounds_lease_stands(ha);
 }
 
+/* Rule 42: a few voters of many members must not take in the nodes that have left for a new era. */
+static bool may_be_left_behind(const struct ha *ha)
+{
+    const uint32_t voters = ha_count_voters(ha);
+
+    return voters > 1 && voters < ha_count_whole(ha) && !era_majority_answers(ha);
+}
+
 /*
  * Rule 15: only a leader that is itself the serving primary changes the membership. Rule 25: a
  * majority of the membership before the change has given its lease. Each majority after the change
@@ -47,7 +55,8 @@ static bool may_change_members(const struct ha *ha)
 {
     const bool nobody_serves = ha->cluster.phase == CLUSTER_REVOKED && ha->leader.nobody_ms != 0 &&
                                time_since(ha->now_ms, ha->leader.nobody_ms) >=
-                                   time_lengthen(cluster_ttl_max(&ha->cluster));
+                                   time_lengthen(cluster_ttl_max(&ha->cluster)) &&
+                               !may_be_left_behind(ha);
 
     return ha->cluster.phase == CLUSTER_NONE || nobody_serves ||
            (upkeep_serves(ha) && cluster_older_is_over(&ha->cluster));
@@ -68,10 +77,11 @@ static bool is_in_log(const struct ha *ha, enum command_kind kind)
  * member_slots_ttl from then on, whichever daemons are restarted meanwhile. A leader that was just
  * started has not heard anybody yet.
  */
-static bool find_news(const struct ha *ha, uint64_t node, struct cluster_member *member)
+static bool find_news(
+    const struct ha *ha, const struct ha_raft_member *one, struct cluster_member *member)
 {
-    const struct ha_status *status = ha_fresh_status(ha, node);
-    const struct cluster_member *known = cluster_find(&ha->cluster, node);
+    const struct ha_status *status = ha_fresh_status(ha, one->id);
+    const struct cluster_member *known = cluster_find(&ha->cluster, one->id);
 
     if (status != NULL) {
         *member = status->member;
@@ -79,16 +89,17 @@ static bool find_news(const struct ha *ha, uint64_t node, struct cluster_member 
         if (known != NULL && ha->cluster.pause_index != 0) {
             memcpy(member->name, known->name, sizeof member->name);
         }
-        return known == NULL || !cluster_same_member(known, member);
-    }
-    if (known == NULL || known->absent_wall_ms != 0 || !ha_is_absent(ha, node) ||
-        time_since(ha->now_ms, ha->led_since_ms) < HA_ABSENT_MS ||
-        is_in_log(ha, COMMAND_MEMBER_SET)) {
+    } else if (known == NULL || is_in_log(ha, COMMAND_MEMBER_SET)) {
         return false;
+    } else {
+        *member = *known;
+        if (known->absent_wall_ms == 0 && ha_is_absent(ha, one->id) &&
+            time_since(ha->now_ms, ha->led_since_ms) >= HA_ABSENT_MS) {
+            member->absent_wall_ms = ha->wall_ms;
+        }
     }
-    *member = *known;
-    member->absent_wall_ms = ha->wall_ms;
-    return true;
+    member->has_voted = votes_keeps_mark(ha, one);
+    return known == NULL || !cluster_same_member(known, member);
 }
 
 static void keep_members(struct ha *ha)
@@ -98,7 +109,7 @@ static void keep_members(struct ha *ha)
         const struct cluster_member *known = cluster_find(&ha->cluster, node);
         struct cluster_member member;
 
-        if (!find_news(ha, node, &member)) {
+        if (!find_news(ha, &ha->raft.members[i], &member)) {
             continue;
         }
         /* The membership also says which nodes run PostgreSQL, because a failsafe quorum needs them
@@ -165,18 +176,6 @@ static bool may_return(const struct ha *ha, uint64_t node)
            node == ha->cluster.last.node;
 }
 
-/* One that the member table does not have would be a voter that nobody sees. One that leaves may
- * have been released, and would take the majority with it. */
-static bool may_get_vote(struct ha *ha, const struct ha_raft_member *member)
-{
-    const struct ha_status *status = ha_fresh_status(ha, member->id);
-
-    return !member->voter && member->caught_up && status != NULL && !status->novote &&
-           !status->leaving && ha_is_connected(ha, member->id) &&
-           cluster_find(&ha->cluster, member->id) != NULL &&
-           !admission_is_too_old(ha, member->id, status->member.level);
-}
-
 static void keep_membership(struct ha *ha)
 {
     const bool is_free = may_change_members(ha);
@@ -184,12 +183,11 @@ static void keep_membership(struct ha *ha)
     if (!ha->raft.membership_settled) {
         return;
     }
-    release_tick(ha, is_free);
-    if (ha->update->demote_voter != 0 ||
+    votes_tick(ha, is_free);
+    if (ha->update->demote_voter != 0 || ha->update->promote_voter != 0 ||
         time_since(ha->now_ms, ha->upkeep.membership_ms) < MEMBERSHIP_EVERY_MS) {
         return;
     }
-    ASSERT(ha->update->add_learner == 0 && ha->update->promote_voter == 0);
     for (uint32_t i = 0; i < ha->raft.stranger_count; i++) {
         /* Only an empty store is taken in: one that was removed comes back when it is wiped. */
         const struct ha_stranger *stranger = &ha->raft.strangers[i];
@@ -197,6 +195,7 @@ static void keep_membership(struct ha *ha)
         if (stranger->empty && (is_free || may_return(ha, stranger->id)) &&
             !admission_refuses(ha, stranger->id, stranger->claims)) {
             ha->update->add_learner = stranger->id;
+            ha->votes.joined_ms = ha->now_ms;
             ha->upkeep.membership_ms = ha->now_ms;
             ha_note(ha, HA_NOTE_MEMBER_CHANGE, 0, ha->update->add_learner, "joins as a learner");
             return;
@@ -204,17 +203,6 @@ static void keep_membership(struct ha *ha)
     }
     if (!is_free) {
         give_primary_its_vote(ha);
-        return;
-    }
-    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        if (may_get_vote(ha, &ha->raft.members[i])) {
-            ha->update->promote_voter = ha->raft.members[i].id;
-            ha->upkeep.membership_ms = ha->now_ms;
-            ha_note(
-                ha, HA_NOTE_MEMBER_CHANGE, 0, ha->update->promote_voter,
-                "has caught up and gets a vote");
-            return;
-        }
     }
 }
 
@@ -384,7 +372,7 @@ static void keep_position(struct ha *ha)
 static bool is_about_to_go(const struct ha *ha, const struct ha_status *primary)
 {
     return primary->leaving && (primary->stopped.epoch == ha->cluster.epoch ||
-                                !(ha->leaving || release_is_awaited(ha)));
+                                !(ha->leaving || votes_release_is_awaited(ha)));
 }
 
 /* The leader holds the lease: fewer nodes that matter at a time. */
@@ -400,7 +388,8 @@ static void keep_leadership(struct ha *ha)
         is_about_to_go(ha, status) || ha->rounds.seen_ms <= ha->led_since_ms ||
         rounds_silent_ms(ha) >= ha_ttl(ha) / 4 || stall_holds_grantee(ha) ||
         time_since(ha->now_ms, ha->upkeep.transfer_ms) <
-            (ha->leaving || release_is_awaited(ha) ? TRANSFER_LEAVING_MS : TRANSFER_EVERY_MS)) {
+            (ha->leaving || votes_release_is_awaited(ha) ? TRANSFER_LEAVING_MS
+                                                         : TRANSFER_EVERY_MS)) {
         return;
     }
     ASSERT(primary != 0 && ha->update->transfer_to == 0);

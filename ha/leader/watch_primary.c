@@ -187,6 +187,37 @@ static void start_in_place(struct ha *ha, const struct ha_stopped *stopped, cons
     hand_over(ha, ha->cluster.last.node, stopped, reason);
 }
 
+/* A replica that waits for its release fetches what its stream has not brought; see tail.c. */
+static bool somebody_awaits_wal(const struct ha *ha, const struct ha_stopped *stopped)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
+
+        if (status != NULL && status->awaits_release && status->run == PG_RUN_UP &&
+            status->in_recovery && status->position.lsn < stopped->end.lsn) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Its daemon is being stopped, and no node takes over. */
+static void after_leaving(struct ha *ha, const struct ha_stopped *stopped, uint64_t since_ms)
+{
+    const bool is_shutdown = leader_all_have_level(ha, CLUSTER_LEVEL_VOTES) &&
+                             !ha_some_server_stays(ha, ha->cluster.last.node) && has_same_files(ha);
+
+    if (is_shutdown && since_ms < END_PATIENCE_MS &&
+        (!stopped->end_final || somebody_awaits_wal(ha, stopped))) {
+        return;
+    }
+    if (is_shutdown && stopped->end_final) {
+        leader_record_shutdown(ha, stopped->end);
+    } else {
+        leader_revoke(ha, "the primary's daemon was stopped");
+    }
+}
+
 static void after_planned_stop(
     struct ha *ha, const struct ha_status *old, const struct ha_stopped *stopped)
 {
@@ -222,7 +253,7 @@ static void after_planned_stop(
     } else if (!old->leaving) {
         revoke_instead(ha, why_not);
     } else if (runs_postgres(ha, ha->cluster.last.node) && ha->raft.member_count > 1) {
-        leader_revoke(ha, "the primary's daemon was stopped");
+        after_leaving(ha, stopped, since_ms);
     }
 }
 

@@ -401,7 +401,7 @@ const char *grantee_why_stop(const struct ha *ha)
     if (ha->restart.wanted && ha->facts.start_id == ha->restart.start_id) {
         return "restart";
     }
-    return ha->leaving ? "the daemon is being stopped" : NULL;
+    return ha->leaving && !leave_serves_on(ha) ? "the daemon is being stopped" : NULL;
 }
 
 static void serve(struct ha *ha)

@@ -636,7 +636,7 @@ static void plan(struct ha *ha)
         grantee_plan(ha);
     } else if (ha->facts.unfit == PG_UNFIT_SHUTTING && action_may_start(ha)) {
         action_stop_server(ha, PG_STOP_FAST, ha->facts.why_unfit);
-    } else if (!ha->leaving) {
+    } else if (!ha->leaving || leave_keeps_streaming(ha)) {
         standby_plan(ha);
     }
 }

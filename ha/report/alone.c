@@ -15,37 +15,6 @@ static uint64_t find_only_voter(const struct ha *ha)
     return 0;
 }
 
-static bool is_heard(const struct ha *ha, uint64_t node)
-{
-    return ha_fresh_status(ha, node) != NULL;
-}
-
-uint64_t alone_find_awaited(const struct ha *ha)
-{
-    const uint64_t voter = find_only_voter(ha);
-
-    return voter == ha->self || ha->raft.leader_id != 0 || is_heard(ha, voter) ? 0 : voter;
-}
-
-/* A node that left before the last one does not know that it has no vote, so the others tell it.
- * One with an older log than this node may speak of a time that is over. */
-static uint64_t find_told(const struct ha *ha)
-{
-    uint64_t epoch = ha_log_epoch(ha);
-    uint64_t awaited = 0;
-
-    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
-
-        if (status != NULL && status->awaited_voter != 0 && status->log_epoch >= epoch &&
-            !is_heard(ha, status->awaited_voter)) {
-            epoch = status->log_epoch;
-            awaited = status->awaited_voter;
-        }
-    }
-    return awaited;
-}
-
 /* After a start without a leader a node does not know what is decided, not even the names. */
 static void add_name(const struct ha *ha, uint64_t node, struct text *out)
 {
@@ -62,22 +31,58 @@ static void add_name(const struct ha *ha, uint64_t node, struct text *out)
     }
 }
 
-bool alone_is_awaited(const struct ha *ha)
-{
-    return ha->raft.leader_id == 0 && find_told(ha) != 0;
-}
+#define FAILOVER "`" CTL_NAME " failover`"
+#define RECOVER  "`" CTL_NAME " recover`"
 
 bool alone_explain_wait(const struct ha *ha, struct text *out)
 {
-    if (!alone_is_awaited(ha)) {
-        return false;
+    const uint64_t awaited = era_find_awaited(ha);
+
+    if (awaited != 0) {
+        text_add(out, "the cluster waits for the last primary");
+        add_name(ha, awaited, out);
+        text_addf(
+            out,
+            ", which alone has a vote and may have the newest commits: start it; if it is lost, %s",
+            era_needs_failover(ha) ? "name the replica with the newest WAL in " FAILOVER
+                                   : "start the other nodes that are left, or run " RECOVER
+                                     " on the replica with the newest WAL");
+    } else if (era_needs_failover(ha)) {
+        text_add(
+            out,
+            "a majority of the members runs, but they can elect no leader: start the nodes "
+            "that are down; if these are lost, name the node with the newest WAL in " FAILOVER);
     }
-    text_add(out, "the cluster waits for the last primary");
-    add_name(ha, find_told(ha), out);
-    text_add(
-        out, ", which alone has a vote and may have the newest commits: start it; if it is lost "
-             "for good, run `" CTL_NAME " recover` on the replica with the newest WAL");
-    return true;
+    return awaited != 0 || era_needs_failover(ha);
+}
+
+void alone_explain_asking(const struct ha *ha, char *sentence, size_t size)
+{
+    const char *between = "";
+    struct text text;
+
+    text_init(&text, sentence, size);
+    if (ha->alone.era_needs != 0) {
+        text_add(
+            &text, "it goes on without a quorum, and waits until the other members have emptied "
+                   "their Raft stores; if this lasts, make sure that the last primary is off, and "
+                   "give the command again");
+        return;
+    }
+    text_addf(
+        &text,
+        "the other members may have gone on without \"%.40s\", so it waits until it hears a "
+        "majority of them; if they are lost for good, run " RECOVER " on it, and otherwise start",
+        ha_name(ha, ha->self));
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_raft_member *member = &ha->raft.members[i];
+
+        if (ha_votes_when_whole(ha, member) && !member->answers) {
+            text_add(&text, between);
+            add_name(ha, member->id, &text);
+            between = ",";
+        }
+    }
 }
 
 bool alone_has_only(const struct ha *ha, uint64_t primary)
@@ -92,9 +97,19 @@ bool alone_has_only(const struct ha *ha, uint64_t primary)
 
 void alone_explain_primary(const struct ha *ha, uint64_t primary, struct text *out)
 {
+    const char *before = out->length == 0 ? "" : "; ";
+
+    if (ha->raft.leader_id != primary || find_only_voter(ha) != primary ||
+        ha_must_ask_members(ha)) {
+        return;
+    }
     if (alone_has_only(ha, primary)) {
+        text_addf(out, "%sit is alone, and no other node can take over: start the others", before);
+    } else if (ha_count_whole(ha) > 1) {
         text_addf(
-            out, "%sit is alone, and no other node can take over: start the others",
-            out->length == 0 ? "" : "; ");
+            out,
+            "%sit has the only vote until %u of the %u members run, so no other node takes over if "
+            "it is lost: start the others",
+            before, ha_count_whole(ha) / 2 + 1, ha_count_whole(ha));
     }
 }

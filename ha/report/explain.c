@@ -73,28 +73,6 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
            "network";
 }
 
-/* The lost nodes take no part any more when they come back. So what this node lacks, such as the
- * rest of a clone, nobody could give it. */
-const char *ha_why_not_alone(const struct ha *ha)
-{
-    const enum pg_data data = ha->facts.data;
-
-    if (ha->settings.witness) {
-        return "a witness has no data with which a cluster could go on";
-    }
-    if (!ha->facts_known || data == PG_DATA_UNKNOWN) {
-        return "the daemon has not looked at its data directory yet; try it again";
-    }
-    if (data == PG_DATA_VALID && datadir_has(ha, FLAW_FORKED)) {
-        return "its data directory has WAL that no other node has: if the others are lost, delete "
-               "pgbaton.record in it, restart the daemon and run this again";
-    }
-    if (data == PG_DATA_VALID || (data == PG_DATA_EMPTY && ha->dynamic.clone_without_primary)) {
-        return NULL;
-    }
-    return "this node has no data directory that can be used; run it on a node that has one";
-}
-
 /* What is under way while there is no reason to tell. */
 static void explain_change(const struct ha *ha, struct text *out)
 {
@@ -413,22 +391,12 @@ static void add_sync(const struct ha *ha, const struct ha_status *status, struct
     }
 }
 
-static bool is_stranger(const struct ha_raft *raft, uint64_t node)
-{
-    for (uint32_t i = 0; i < raft->stranger_count; i++) {
-        if (raft->strangers[i].id == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void explain_absent(
     const struct ha *ha, const struct ha_member_view *member, struct text *out)
 {
     const struct ha_status *status = &member->status;
 
-    if (is_stranger(&ha->raft, member->id)) {
+    if (ha_find_stranger(ha, member->id) != NULL) {
         text_add(
             out, "its Raft store was emptied or is old, so it waits until a majority lets it in");
         return;

@@ -97,6 +97,7 @@ static void fill_member(
     const struct ha *ha, uint64_t id, uint64_t now_ms, struct ha_member_view *view)
 {
     const struct cluster_member *member = cluster_find(&ha->cluster, id);
+    const uint64_t awaited = era_find_awaited(ha); /* This node may not know of taken votes. */
 
     *view = (struct ha_member_view){.id = id, .self = id == ha->self};
     if (member != NULL) {
@@ -105,7 +106,7 @@ static void fill_member(
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         if (ha->raft.members[i].id == id) {
             view->in_raft = true;
-            view->voter = ha->raft.members[i].voter;
+            view->voter = awaited != 0 ? id == awaited : ha->raft.members[i].voter;
         }
     }
     view->leader = ha->cluster.phase == CLUSTER_SERVING && cluster_grantee(&ha->cluster) == id;
@@ -207,6 +208,7 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
     view->watched_ms = u64_min(time_since(now_ms, ha->start_ms), SILENCE_HOURS * SILENCE_HOUR_MS);
     view->no_grant_reason = explain_no_grant(ha, now_ms);
     explain_cluster(ha, now_ms, view->problem, sizeof view->problem);
+    view->needs_failover = era_needs_failover(ha);
     view->facts = &ha->facts;
     view->wal_epoch = postgres_marker(ha);
     view->wal_end =

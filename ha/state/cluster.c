@@ -400,7 +400,7 @@ bool cluster_goes_on(const struct cluster *cluster)
 bool cluster_same_member(const struct cluster_member *a, const struct cluster_member *b)
 {
     return a->data_dir_id == b->data_dir_id && a->witness == b->witness &&
-           a->pg_port == b->pg_port && a->level == b->level &&
+           a->pg_port == b->pg_port && a->level == b->level && a->has_voted == b->has_voted &&
            a->absent_wall_ms == b->absent_wall_ms && text_equal(a->name, b->name) &&
            text_equal(a->pg_host, b->pg_host) && text_equal(a->api_url, b->api_url);
 }
@@ -738,7 +738,7 @@ static bool set_sync_alone(struct cluster *cluster, const struct command *comman
 static bool note_position(struct cluster *cluster, const struct command *command)
 {
     if (cluster->served.epoch == 0 || command->parent != cluster->served.epoch ||
-        command->position.lsn <= cluster->flushed_lsn) {
+        command->position.lsn <= cluster->flushed_lsn || cluster_was_shut_down(cluster)) {
         return false;
     }
     cluster->flushed_lsn = command->position.lsn;
@@ -758,6 +758,10 @@ static bool revoke(struct cluster *cluster, const struct command *command)
     if (cluster->phase == CLUSTER_REVOKED || command->epoch != cluster_next_epoch(cluster) ||
         is_held_by_pause(cluster)) {
         return false;
+    }
+    if (command->fenced && cluster->phase == CLUSTER_SERVING) {
+        cluster->shutdown_epoch = cluster->epoch;
+        cluster->flushed_lsn = command->position.lsn;
     }
     cluster->epoch = command->epoch;
     cluster->phase = CLUSTER_REVOKED;
@@ -937,11 +941,17 @@ static bool resume(struct cluster *cluster, const struct command *command)
  * not served the lost nodes may have given to somebody else: nobody knows whether the grant in the
  * log here was decided.
  */
-static void begin_era(struct cluster *cluster, const struct command *command)
+static void begin_era(struct cluster *cluster, const struct command *command, uint64_t index)
 {
     const bool serves = cluster->phase == CLUSTER_SERVING && cluster->last.node == command->node;
 
     cluster->era_epoch = u64_max(cluster->era_epoch, command->epoch);
+    cluster->era_has_kept = command->request.kind != CLUSTER_REQUEST_NONE;
+    cluster->shutdown_epoch = 0; /* The lost nodes may have started again since. */
+    if (!serves && cluster->era_has_kept) {
+        memset(&cluster->request, 0, sizeof cluster->request);
+        (void)set_request(cluster, command, index);
+    }
     if (!serves && command->epoch != 0) {
         cluster->epoch = cluster_next_epoch(cluster);
         cluster->phase = CLUSTER_REVOKED;
@@ -951,7 +961,7 @@ static void begin_era(struct cluster *cluster, const struct command *command)
     }
 }
 
-static bool note_recovery(struct cluster *cluster, const struct command *command)
+static bool note_recovery(struct cluster *cluster, const struct command *command, uint64_t index)
 {
     struct cluster_recovery *recovery = &cluster->recoveries[cluster->recovery_count];
     const uint64_t epoch = cluster->epoch;
@@ -960,7 +970,7 @@ static bool note_recovery(struct cluster *cluster, const struct command *command
         return false; /* A late copy. */
     }
     note_outcome(cluster, command->id, 200, "this node goes on alone");
-    begin_era(cluster, command);
+    begin_era(cluster, command, index);
     if (cluster->recovery_count == CLUSTER_RECOVERIES_MAX) {
         return true;
     }
@@ -1181,7 +1191,7 @@ static bool apply(
     case COMMAND_RESUME:
         return resume(cluster, command);
     case COMMAND_RECOVERED:
-        return note_recovery(cluster, command);
+        return note_recovery(cluster, command, index);
     case COMMAND_OVER:
         return note_over(cluster, command);
     case COMMAND_NONE:

@@ -35,14 +35,16 @@
 /* The level of commands that this version knows. Each member reports its own. Level 0 is revision
  * 8dcf003, level 1 adds COMMAND_POSITION, level 2 the rules for synchronous commits, level 3 the
  * pause, level 4 grants that are proven and those of a standby cluster, and level 5 eras. Level 6
- * adds suspended primaries, nodes that announce that they leave, and events. */
-#define CLUSTER_LEVEL 6
+ * adds suspended primaries, nodes that announce that they leave, and events. Level 7 adds the two
+ * states of the votes, the record of a shutdown, and eras that keep members. */
+#define CLUSTER_LEVEL 7
 
 /* What the cluster knows of one member. Raft has its own membership. */
 struct cluster_member {
     uint64_t id;          /* raft_id() of its peer address; 0: a free place. */
     uint64_t data_dir_id; /* 0: none yet, or a witness. */
     bool witness;         /* It votes and runs no PostgreSQL. */
+    bool has_voted;       /* It votes when the cluster is whole, even if it has no vote now. */
     uint16_t pg_port;
     uint32_t level;          /* The CLUSTER_LEVEL that it has reported. */
     uint64_t absent_wall_ms; /* Since when the leader does not hear it; 0: it does. */
@@ -184,6 +186,10 @@ struct cluster {
     uint64_t era_epoch;   /* The next epoch is this one or a later one. */
     uint64_t over_epoch;  /* Leases older than this epoch are over; see cluster_older_is_over(). */
     uint64_t flushed_lsn; /* The highest LSN that its primary is known to have had on disk. */
+    /* The primary of this epoch was shut down, and its WAL ends at `flushed_lsn`. It counts while
+     * no later epoch has served (rule 41). */
+    uint64_t shutdown_epoch;
+    bool era_has_kept;       /* The newest era has kept members of the one before. */
     bool has_removed_member; /* One with PostgreSQL, which may stream on (rule 34). */
 
     uint64_t ttl_ms;       /* In force. */
@@ -222,7 +228,8 @@ enum command_kind {
     COMMAND_MEMBER_SET,
     COMMAND_MEMBER_REMOVE,
     COMMAND_INIT,          /* There is no system identifier yet. `node` may run initdb. */
-    COMMAND_REVOKE,        /* `epoch` - 1, and its phase is not REVOKED. */
+    COMMAND_REVOKE,        /* `epoch` - 1, and its phase is not REVOKED. `fenced`: its primary was
+                            * shut down, and its WAL ends at `position`. */
     COMMAND_GRANT,         /* `epoch` is REVOKED. */
     COMMAND_SERVING,       /* `epoch` is GRANTED. */
     COMMAND_HANDOVER,      /* `epoch` - 1 is SERVING, or GRANTED and fenced, on the node `from`, and
@@ -239,7 +246,8 @@ enum command_kind {
     COMMAND_PAUSE,         /* `epoch` is SERVING, and no pause stands. */
     COMMAND_RESUME,        /* `epoch` is SERVING, and the pause of the entry `pause` stands. */
     COMMAND_RECOVERED, /* `node` went on alone. `epoch` is the first one of the new era. 0: by an
-                        * older version, which only noted it. */
+                        * older version, which only noted it. A `request` names the first primary of
+                        * an era that keeps other members. */
     COMMAND_OVER,      /* `epoch` is GRANTED or SERVING, and older leases may still run. */
     COMMAND_KINDS,
 };
@@ -304,6 +312,7 @@ uint32_t command_level(enum command_kind kind);
 #define CLUSTER_LEVEL_SUSPEND 6
 #define CLUSTER_LEVEL_LEAVE   6
 #define CLUSTER_LEVEL_EVENTS  6
+#define CLUSTER_LEVEL_VOTES   7
 /* A version before this one takes no configuration of CLUSTER_SMALL_CONFIG_SIZE bytes or more. */
 #define CLUSTER_LEVEL_LARGE_CONFIG 6
 #define CLUSTER_SMALL_CONFIG_SIZE  49152u
@@ -393,6 +402,16 @@ const struct cluster_sync *cluster_newest_sync(const struct cluster *cluster);
 bool cluster_same_standbys(const struct cluster_sync *a, const struct cluster_sync *b);
 /* The newest grant that served, even if the history no longer has it. NULL: no grant has served. */
 const struct cluster_grant *cluster_last_served(const struct cluster *cluster);
+/* True if the last primary that served was shut down, and the state tells where its WAL ends. */
+static inline bool cluster_was_shut_down(const struct cluster *cluster)
+{
+    return cluster->shutdown_epoch != 0 && cluster->shutdown_epoch == cluster->served.epoch;
+}
+/* True from the begin of an era until one of its epochs has served. */
+static inline bool cluster_begins_era(const struct cluster *cluster)
+{
+    return cluster->era_epoch > cluster->served.epoch;
+}
 /* True if some grant after this epoch is one that the next grant did not continue. */
 bool cluster_has_branch_after(const struct cluster *cluster, uint64_t epoch);
 /* The timeline that the newest grant may begin: no grant before it can have begun the same one. */

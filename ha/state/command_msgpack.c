@@ -51,6 +51,8 @@ static const struct field cluster_fields[] = {
     FIELD_UINT("over", struct cluster, over_epoch),
     FIELD_UINT("era", struct cluster, era_epoch),
     FIELD_UINT("flushed", struct cluster, flushed_lsn),
+    FIELD_UINT("shutdown", struct cluster, shutdown_epoch),
+    FIELD_BOOL("era.kept", struct cluster, era_has_kept),
     FIELD_BOOL("removed", struct cluster, has_removed_member),
     FIELD_UINT("sync.version", struct cluster, sync_version),
 };

@@ -72,6 +72,7 @@ struct field {
     FIELD_UINT(key "id", type, member.id), FIELD_UINT(key "dir", type, member.data_dir_id),        \
         FIELD_BOOL(key "witness", type, member.witness),                                           \
         FIELD_UINT(key "port", type, member.pg_port), FIELD_UINT(key "level", type, member.level), \
+        FIELD_BOOL(key "voted", type, member.has_voted),                                           \
         FIELD_UINT(key "absent", type, member.absent_wall_ms),                                     \
         FIELD_TEXT(key "name", type, member.name), FIELD_TEXT(key "host", type, member.pg_host),   \
         FIELD_TEXT(key "api", type, member.api_url)

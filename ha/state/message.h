@@ -118,8 +118,12 @@ struct ha_status {
     uint64_t log_epoch; /* The highest epoch in my log on disk. This is my pledge as a voter. */
     uint64_t applied_index;
     bool position_checked;
-    bool awaits_release;    /* My daemon ends as soon as the primary lets it. */
-    uint64_t awaited_voter; /* It alone has a vote in my log, and I do not hear it; 0: none. */
+    bool awaits_release;       /* My daemon stops as soon as the primary lets it. */
+    bool lingers;              /* It would rather wait than have votes taken for it. */
+    uint64_t log_index;        /* Of the last entry of my log. */
+    uint64_t heard_primary_ms; /* A countdown from when I last heard a leader or primary. */
+    uint64_t era_age_ms;       /* I have begun an era this long ago, and wait for members; 0: no. */
+    uint64_t awaited_voter;    /* It alone has a vote in my log, and I do not hear it; 0: none. */
 
     /* Lease, as seen from here. */
     uint64_t suspects_epoch; /* I saw no completed round of this epoch for ttl / 2; 0: all well. */

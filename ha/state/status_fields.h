@@ -108,6 +108,10 @@
     X(AT_ONCE, BOOL, "pending", pending_restart)                                          \
     X(AT_ONCE, BOOL, "leaving", leaving)                                                  \
     X(AT_ONCE, BOOL, "awaits_release", awaits_release)                                    \
+    X(AT_ONCE, BOOL, "lingers", lingers)                                                  \
+    X(LATER, UINT, "log.index", log_index)                                                \
+    X(WHEN_OVER, UINT, "heard_primary", heard_primary_ms)                                 \
+    X(WHEN_OVER, UINT, "era.age", era_age_ms)                                             \
     X(AT_ONCE, UINT, "awaited_voter", awaited_voter)                                      \
     X(AT_ONCE, BOOL, "stopping", stopping)                                                \
     X(AT_ONCE, UINT, "restart.at", restart.at_wall_ms)                                    \

@@ -55,12 +55,19 @@ const char *raft_message_kind_name(enum raft_message_kind kind)
 static const char *raft_event_kind_name(enum raft_event_kind kind)
 {
     static const char *const names[] = {
-        [RAFT_EVENT_TICK] = "TICK",           [RAFT_EVENT_MESSAGE] = "MESSAGE",
-        [RAFT_EVENT_PERSISTED] = "PERSISTED", [RAFT_EVENT_PROPOSE] = "PROPOSE",
-        [RAFT_EVENT_TRANSFER] = "TRANSFER",   [RAFT_EVENT_ADD_LEARNER] = "ADD_LEARNER",
-        [RAFT_EVENT_PROMOTE] = "PROMOTE",     [RAFT_EVENT_DEMOTE] = "DEMOTE",
-        [RAFT_EVENT_REMOVE] = "REMOVE",       [RAFT_EVENT_SNAPSHOT_TAKEN] = "SNAPSHOT_TAKEN",
-        [RAFT_EVENT_PEER_LOST] = "PEER_LOST", [RAFT_EVENT_PEER_FOUND] = "PEER_FOUND",
+        [RAFT_EVENT_TICK] = "TICK",
+        [RAFT_EVENT_MESSAGE] = "MESSAGE",
+        [RAFT_EVENT_PERSISTED] = "PERSISTED",
+        [RAFT_EVENT_PROPOSE] = "PROPOSE",
+        [RAFT_EVENT_TRANSFER] = "TRANSFER",
+        [RAFT_EVENT_ADD_LEARNER] = "ADD_LEARNER",
+        [RAFT_EVENT_PROMOTE] = "PROMOTE",
+        [RAFT_EVENT_DEMOTE] = "DEMOTE",
+        [RAFT_EVENT_PROMOTE_ABSENT] = "promote absent",
+        [RAFT_EVENT_REMOVE] = "REMOVE",
+        [RAFT_EVENT_SNAPSHOT_TAKEN] = "SNAPSHOT_TAKEN",
+        [RAFT_EVENT_PEER_LOST] = "PEER_LOST",
+        [RAFT_EVENT_PEER_FOUND] = "PEER_FOUND",
         [RAFT_EVENT_RECOVER] = "RECOVER",
     };
 
@@ -199,6 +206,7 @@ static void add_event_fields(struct text *text, const struct raft_event *event)
         return;
     case RAFT_EVENT_TRANSFER:
     case RAFT_EVENT_PROMOTE:
+    case RAFT_EVENT_PROMOTE_ABSENT:
     case RAFT_EVENT_DEMOTE:
     case RAFT_EVENT_REMOVE:
     case RAFT_EVENT_PEER_LOST:

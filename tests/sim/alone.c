@@ -30,18 +30,11 @@ static bool has_all(const struct sim_node *node)
 {
     const struct raft_member *self =
         node->up ? raft_config_find(raft_config(node->raft), node->id) : NULL;
+    struct ha_era era;
 
     return self != NULL && self->incarnation == node->disk.hard.incarnation &&
-           ha_why_not_alone(node->ha) == NULL && node->pg.data == PG_DATA_VALID &&
+           ha_plan_era(node->ha, false, &era) == NULL && node->pg.data == PG_DATA_VALID &&
            !node->pg.record.partial && !node->strange && !node->rotten && !node->start_over;
-}
-
-/* The others have left in order. It goes on by itself, and refuses a recovery. */
-static bool is_only_voter(const struct sim_node *node)
-{
-    const struct raft_config *config = raft_config(node->raft);
-
-    return raft_config_voter_count(config) == 1 && raft_role(node->raft) == RAFT_LEADER;
 }
 
 /* The others go on, perhaps with another primary, and decide what this node never hears of. */
@@ -109,7 +102,7 @@ static void forget_others(struct sim_node *node)
         memset(&world->committed[i], 0, sizeof world->committed[i]);
     }
     world->committed_count = u64_min(world->committed_count, node->applied_index);
-    for (uint64_t i = raft_term(node->raft) + 1; i < SIM_LOG_MAX; i++) {
+    for (uint64_t i = node->disk.hard.term + 1; i < SIM_LOG_MAX; i++) {
         world->leaders[i] = 0;
     }
     for (uint64_t i = sim_place(ha_cluster(node->ha)->epoch) + 1; i <= world->armed_place; i++) {
@@ -122,6 +115,38 @@ static void forget_others(struct sim_node *node)
     }
     world->lost += world->commit_count - kept;
     world->commit_count = kept;
+}
+
+/* Whether the node has begun an era. Its number is the next one, for which the world has a place.
+ */
+static bool begin_era(struct sim_node *node, bool is_failover)
+{
+    struct world *world = node->world;
+    const struct command command = {
+        .kind = COMMAND_RECOVERED,
+        .node = node->id,
+        .id = ++world->next_ask_id * CLUSTER_ERA_CHOICES};
+    struct ha_era era;
+
+    if (ha_plan_era(node->ha, is_failover, &era) != NULL ||
+        engine_recover(node->engine, node_time(node), &command, &era) != RAFT_PROPOSAL_TAKEN) {
+        return false;
+    }
+    world->cluster_id = raft_cluster_id(node->raft);
+    trace(world, node, "*** begins an era, and keeps %u members", era.kept_count);
+    return true;
+}
+
+bool alone_begin_era(struct sim_node *node, bool is_failover)
+{
+    struct ha_era era;
+
+    if (!has_all(node) || (is_failover && ha_plan_era(node->ha, true, &era) != NULL) ||
+        !begin_era(node, is_failover)) {
+        return false;
+    }
+    forget_others(node);
+    return true;
 }
 
 static bool serves(const struct sim_node *node)
@@ -139,18 +164,11 @@ static void go_on_alone(struct sim_node *node)
     struct world *world = node->world;
     const uint64_t end_us = world->now_us + ALONE_US;
     uint64_t help_us = world->now_us + HELP_US;
-    /* So the next era is the one after this, for which the world has a place. */
-    const struct command command = {
-        .kind = COMMAND_RECOVERED,
-        .node = node->id,
-        .id = ++world->next_ask_id * CLUSTER_ERA_CHOICES};
 
     while (!node->up || raft_cluster_id(node->raft) != world->cluster_id || !serves(node)) {
         CHECK(node, world->now_us < end_us, "LIVENESS: is alone, and does not serve");
-        if (node->up && raft_cluster_id(node->raft) != world->cluster_id &&
-            engine_recover(node->engine, node_time(node), &command) == RAFT_PROPOSAL_TAKEN) {
-            world->cluster_id = raft_cluster_id(node->raft);
-            trace(world, node, "*** goes on alone");
+        if (node->up && raft_cluster_id(node->raft) != world->cluster_id) {
+            (void)begin_era(node, false); /* It is tried again. */
         }
         end_pause(world, false);
         world_run_to(world, world->now_us + SECOND / 4);
@@ -168,7 +186,7 @@ static void go_on_alone(struct sim_node *node)
 
 /* Some stores are emptied before the nodes start, others when the nodes say that they have retired.
  * A node that finds its store damaged has emptied it by itself. */
-static void bring_back(struct sim_node *node)
+void alone_bring_back(struct sim_node *node)
 {
     struct world *world = node->world;
     const uint64_t end_us = world->now_us + ALONE_US;
@@ -271,14 +289,14 @@ void alone_check(struct world *world)
 {
     struct sim_node *node = choose_node(world);
 
-    if (!has_all(node)) {
+    if (!has_all(node) || world->cluster_id != 0) {
         return;
     }
     if (prng_chance(&world->prng, 60)) {
         cut_off(node);
     }
     lose_others(node);
-    if (!has_all(node) || is_only_voter(node)) {
+    if (!has_all(node) || raft_config(node->raft)->count == 1) {
         find_others(world); /* It was just being cloned, say. */
         return;
     }
@@ -289,7 +307,7 @@ void alone_check(struct world *world)
     }
     for (uint32_t i = 0; i < world->node_count; i++) {
         if (i != node->number) {
-            bring_back(&world->nodes[i]);
+            alone_bring_back(&world->nodes[i]);
         }
     }
 }

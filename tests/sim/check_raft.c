@@ -111,7 +111,7 @@ static void check_leader(struct sim_node *node)
     const uint64_t term = raft_term(node->raft);
     const uint64_t incarnation = raft_incarnation(node->raft);
 
-    if (raft_role(node->raft) != RAFT_LEADER) {
+    if (raft_role(node->raft) != RAFT_LEADER || check_is_given_up(node)) {
         return;
     }
     CHECK(node, term < SIM_LOG_MAX, "the run is too long for its tables");

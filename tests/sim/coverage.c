@@ -235,6 +235,9 @@ static void report_sync(struct tally *tally)
         [SIM_CASE_PRIORITY] = "a standby with a lower sync_priority is left out",
         [SIM_CASE_LAG] = "a standby past maximum_lag_on_syncnode is left out",
         [SIM_CASE_QUICK] = "a primary is suspected before ttl/2",
+        [SIM_CASE_SHUTDOWN] = "a majority starts after a shutdown",
+        [SIM_CASE_ERA_FAILOVER] = "a failover without a quorum",
+        [SIM_CASE_ERA_KEEPS] = "recover keeps a node",
     };
 
     for (int change = 0; change < SIM_CHANGES; change++) {

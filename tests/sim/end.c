@@ -18,6 +18,7 @@
 #define COMMITS_US      (20 * SECOND)
 #define LAG_RECORDS     200
 #define FORECAST_CHANCE 50
+#define MAJORITY_CHANCE 60
 #define ALONE_CHANCE    20 /* Percent. */
 
 static struct sim_node *find_serving(struct world *world)
@@ -455,7 +456,11 @@ void end_check(struct world *world)
     await_whole(world, "after the switchover");
     await_commits(world);
     if (world->swarm.fault_weight[SIM_FAULT_ORDERLY] != 0) {
-        orderly_check(world);
+        if (prng_chance(&world->prng, MAJORITY_CHANCE)) {
+            majority_check(world);
+        } else {
+            orderly_check(world);
+        }
         await_whole(world, "after the orderly stops");
         await_commits(world);
     }

@@ -82,8 +82,13 @@ static void send(
 
 static void raft_stepped(void *owner)
 {
-    check_raft(owner);
-    check_ha_log(owner);
+    struct sim_node *node = owner;
+
+    check_raft(node);
+    check_ha_log(node);
+    if (ha_is_alone(node->ha)) {
+        node->alone_ms = clock_ms(node);
+    }
 }
 
 static bool read_dynamic(const char *config, struct ha_dynamic *dynamic)
@@ -263,7 +268,7 @@ static void ended(void *owner, enum engine_end end)
         "the daemon gives up: another system identifier");
     node->gave_up = end == ENGINE_GAVE_UP;
     node->ended = true;
-    if (end == ENGINE_LOST_MEMORY) {
+    if (end == ENGINE_LOST_MEMORY || end == ENGINE_REJOINS) {
         node->start_over = true;
         trace(node->world, node, "lost its memory: starts over with an empty store");
     }
@@ -688,6 +693,7 @@ static void fill_ha_settings(struct sim_node *node, struct ha_settings *settings
     text_copy_cut(settings->member.name, sizeof settings->member.name, node->name);
     text_copy_cut(settings->member.pg_host, sizeof settings->member.pg_host, node->name);
     settings->witness = node->witness;
+    settings->was_alone = node->alone_ms != 0 && clock_ms(node) - node->alone_ms < HA_ALONE_MS;
     settings->can_bootstrap = true;
     settings->clonefrom = node->number % 2 == 1;
     if (world->swarm.replicatefrom[node->number] != 0) {
@@ -867,6 +873,7 @@ void node_power_off(struct sim_node *node, uint64_t off_us)
     }
     node->suspended_us = 0;
     node->powered = false;
+    node->alone_ms = 0;
     node->power_us = node->world->now_us + off_us;
     /* A daemon that its operator keeps down is not started by that. */
     node->start_us = u64_max(node->start_us, node->power_us + RESTART_US);

@@ -63,7 +63,7 @@ static bool is_any_up(const struct world *world, uint32_t nodes)
     return false;
 }
 
-static const struct sim_node *find_serving(const struct world *world)
+const struct sim_node *orderly_find_serving(const struct world *world)
 {
     for (uint32_t i = 0; i < world->node_count; i++) {
         const struct sim_node *node = &world->nodes[i];
@@ -99,7 +99,7 @@ static uint32_t draw_one(struct world *world, uint32_t nodes)
     return number;
 }
 
-static void stop_all_of(struct world *world, uint32_t nodes)
+void orderly_stop_all_of(struct world *world, uint32_t nodes, uint64_t within_us)
 {
     const struct pg_model_weather *pg = &world->swarm.pg;
     const uint64_t most_us =
@@ -111,7 +111,13 @@ static void stop_all_of(struct world *world, uint32_t nodes)
 
         left &= ~(1U << number);
         ask_to_leave(&world->nodes[number], KEPT_DOWN_US);
-        wait_a_while(world);
+        if (within_us == 0) {
+            wait_a_while(world);
+        } else {
+            world_run_to(
+                world,
+                world->now_us + prng_between(&world->prng, 0, within_us / (world->node_count - 1)));
+        }
     }
     end_us = world->now_us + most_us;
     while (is_any_up(world, nodes)) {
@@ -123,7 +129,7 @@ static void stop_all_of(struct world *world, uint32_t nodes)
 }
 
 /* Seconds of loss or delay may keep a node from being heard, or from hearing its release. */
-static bool is_network_good(const struct world *world)
+bool orderly_is_network_good(const struct world *world)
 {
     return world->swarm.loss == 0 && world->swarm.delay_max_us * 100 <= world->swarm.ttl_ms * 1000;
 }
@@ -137,7 +143,7 @@ static void check_primary_stays(struct world *world, const struct sim_node *prim
 {
     world_run_to(world, world->now_us + 2 * world->swarm.ttl_ms * 1000);
     CHECK(
-        primary, find_serving(world) == primary && ha_cluster(primary->ha)->epoch == epoch,
+        primary, orderly_find_serving(world) == primary && ha_cluster(primary->ha)->epoch == epoch,
         "ORDERLY STOP: only other nodes have left, and it does not serve on");
 }
 
@@ -164,8 +170,8 @@ void orderly_check(struct world *world)
 
     /* Older leases end, so that rule 23 lets the membership change. */
     world_run_to(world, world->now_us + 2 * world->swarm.ttl_ms * 1000);
-    primary = find_serving(world);
-    if (primary == NULL || !is_network_good(world) || ha_is_moving(primary->ha) ||
+    primary = orderly_find_serving(world);
+    if (primary == NULL || !orderly_is_network_good(world) || ha_is_moving(primary->ha) ||
         primary->dynamic.pause || !orderly_may_stop(world)) {
         return;
     }
@@ -173,7 +179,7 @@ void orderly_check(struct world *world)
     lost = world->lost;
     trace(world, NULL, "*** orderly stops");
     world->stops_in_order = true;
-    stop_all_of(world, nodes);
+    orderly_stop_all_of(world, nodes, 0);
     if (!is_chosen(nodes, primary->number)) {
         check_primary_stays(world, primary, epoch);
     }

@@ -5,8 +5,8 @@
  * One seed determines everything: how the world is made (swarm.c), what fails and when (faults.c),
  * and each delay. Reading order: world.c (time and its events), node.c (one daemon: the engine of
  * node/ and what surrounds it), net.c, check_raft.c and check_ha.c (what must always be true),
- * end.c (what must become true after the faults), sync.c, suspension.c, alone.c, coverage.c,
- * trace.c, main.c.
+ * end.c (what must become true after the faults), sync.c, suspension.c, majority.c, alone.c,
+ * coverage.c, trace.c, main.c.
  *
  * True time is in microseconds; a node sees milliseconds of its own clock. A check that fails
  * ends the process.
@@ -126,6 +126,9 @@ enum sim_case {
     SIM_CASE_PRIORITY,
     SIM_CASE_LAG,
     SIM_CASE_QUICK,
+    SIM_CASE_SHUTDOWN,
+    SIM_CASE_ERA_FAILOVER,
+    SIM_CASE_ERA_KEEPS,
     SIM_CASES,
 };
 
@@ -257,6 +260,7 @@ struct sim_node {
     uint64_t start_us;     /* When it is started again. */
     uint64_t kept_down_us; /* For this long after it has left in order. */
     uint64_t paused_us;    /* Until; 0: not. */
+    uint64_t alone_ms;     /* When it was last the only voter in this boot; 0: never. */
     bool start_over;
     bool ended;   /* It ended in this step and must be taken down. */
     bool gave_up; /* Its operator has to look at it. */
@@ -552,6 +556,11 @@ void end_pause(struct world *world, bool keep_standby);
 bool orderly_may_stop(const struct world *world);
 void orderly_stop_some(struct world *world);
 void orderly_see_fenced(const struct sim_node *node);
+const struct sim_node *orderly_find_serving(const struct world *world);
+bool orderly_is_network_good(const struct world *world);
+/* Stops these nodes in a random order and waits for their end. `within_us`: all are told within
+ * this time; 0: it may take many seconds. */
+void orderly_stop_all_of(struct world *world, uint32_t nodes, uint64_t within_us);
 /* Stops some nodes of a cluster that is well, and starts them again. */
 void orderly_check(struct world *world);
 
@@ -559,6 +568,16 @@ void orderly_check(struct world *world);
 
 /* If the node that is drawn cannot go on, nothing happens. */
 void alone_check(struct world *world);
+/* As an operator does it with `failover` or `recover`. False if the node refuses. */
+bool alone_begin_era(struct sim_node *node, bool is_failover);
+/* A node that the new era has not kept returns, and its operator empties its store. */
+void alone_bring_back(struct sim_node *node);
+
+/* --- majority.c --- */
+
+/* Stops, kills and starts the nodes of a cluster that is well. A majority must always have a way.
+ */
+void majority_check(struct world *world);
 
 /* --- check_raft.c --- */
 

@@ -1,0 +1,115 @@
+#include "cli/era.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "base/url.h"
+#include "base/words.h"
+#include "cli/member.h"
+#include "cli/prompt_sys.h"
+
+#define LINE_SIZE    512
+#define LOOK_SECONDS 0.25
+#define LOOKS_MAX    240
+#define TRIES_MAX    16 /* A node that has just started needs three seconds. */
+
+int era_ask(struct ctl *ctl, const char *path, const struct node *body)
+{
+    const struct ctl_request request = {
+        .method = "POST", .path = path, .body = body, .timeout_ms = CTL_ACTION_MS};
+    bool is_early = true;
+    int status = CTL_OK;
+
+    for (int i = 1; is_early; i++) {
+        struct client_answer answer;
+        struct err err;
+
+        is_early = false;
+        if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
+            status = ctl_fail(&err);
+        } else if (answer.code != 200) {
+            is_early = i < TRIES_MAX && strstr(ctl_answer_text(&answer), WORDS_TRY_AGAIN) != NULL &&
+                       prompt_pause(LOOK_SECONDS);
+            if (!is_early) {
+                (void)printf("Failed: %ld, %s\n", answer.code, ctl_answer_text(&answer));
+                status = CTL_FAILED;
+            }
+        }
+        client_answer_deinit(&answer);
+    }
+    return status;
+}
+
+bool era_runs(struct ctl *ctl, const char *name, const char **leads)
+{
+    struct node *cluster = NULL;
+    const struct node *member;
+    struct err err;
+
+    *leads = NULL;
+    if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+        return false;
+    }
+    member = member_find(cluster, name);
+    if (member == NULL || !(text_equal(member_field(member, "state"), "running") ||
+                            text_equal(member_field(member, "state"), "streaming") ||
+                            text_equal(member_field(member, "state"), "in archive recovery"))) {
+        return false;
+    }
+    if (member == member_find_leader(cluster)) {
+        *leads = text_equal(member_field(member, "role"), "standby_leader") ? "standby leader"
+                                                                            : "primary";
+    }
+    return true;
+}
+
+bool era_confirm(const char *name, const char *what)
+{
+    char question[LINE_SIZE];
+
+    (void)printf(
+        "Make sure of both, or there may be two primaries:\n"
+        "- The machines of the members that are not heard are off, or their services have been "
+        "stopped for over a minute. A machine that is frozen or cut off is not down.\n"
+        "- Nobody has gone on there, with `recover` or `failover`.\n");
+    (void)snprintf(question, sizeof question, "Are both true? Is %.60s to %s?", name, what);
+    return prompt_confirm(question);
+}
+
+bool era_is_meant(const char *candidate, bool force)
+{
+    (void)printf(
+        "The cluster has no quorum, so it cannot know what the last primary wrote alone. That is "
+        "lost, in every mode.\n");
+    return force || era_confirm(candidate, "take over");
+}
+
+/* The node that is asked may be one of those that start over, so it does not answer for a while. */
+int era_fail_over(struct ctl *ctl, const char *candidate)
+{
+    struct node *body = tree_map(&ctl->tree);
+    const char *leads = NULL;
+    char path[LINE_SIZE];
+    struct text text;
+
+    text_init(&text, path, sizeof path);
+    text_add(&text, "/members/");
+    url_add_escaped(&text, candidate);
+    text_add(&text, "/failover");
+    ctl_put_text(ctl, body, "candidate", candidate);
+    ctl_put_true(ctl, body, "without_quorum");
+    if (era_ask(ctl, path, body) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    for (int i = 0; i < LOOKS_MAX && !(era_runs(ctl, candidate, &leads) && leads != NULL); i++) {
+        if (!prompt_pause(LOOK_SECONDS)) {
+            return CTL_FAILED;
+        }
+    }
+    if (leads == NULL) {
+        return ctl_error("%s is not the primary yet; \"%s list\" says why", candidate, CTL_NAME);
+    }
+    (void)printf("Successfully failed over to \"%s\"\n", candidate);
+    return CTL_OK;
+}

@@ -1,0 +1,418 @@
+/*
+ * Whether this node may begin an era, whether it joins one, and when it knows that there is none.
+ */
+#include "ha/era.h"
+
+#include "base/name.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "base/words.h"
+#include "ha/ha_impl.h"
+#include "ha/member/member.h"
+
+/* An election has ended by then, even if a node that lacks its vote had to wait before it voted. */
+#define STUCK_MS 10000
+
+/* An era begins only if no member has heard a primary for this long. A member allows for half of it
+ * as the delay of the status that tells the age of the era. */
+#define HEARD_MS 3000
+
+#define ANSWER_MS    500  /* The answer to the operator may pass through this node. */
+#define LEFT_MARK_MS 3000 /* For the record in the data directory. */
+
+/* --- What is heard. --- */
+
+static bool is_emptied(const struct ha *ha, uint64_t node)
+{
+    const struct ha_stranger *stranger = ha_find_stranger(ha, node);
+
+    return stranger != NULL && stranger->empty;
+}
+
+/* Rule 42. A member that says it has just heard a primary joins no era that has begun before. */
+static bool answers(const struct ha *ha, const struct ha_raft_member *member)
+{
+    const struct ha_status *status = ha_fresh_status(ha, member->id);
+
+    return member->id == ha->self ||
+           (member->answers && status != NULL &&
+            (status->heard_primary_ms == HEARD_MS || status->member.level < CLUSTER_LEVEL_VOTES));
+}
+
+static bool runs(const struct ha *ha, const struct ha_raft_member *member)
+{
+    return ha_is_connected(ha, member->id) || is_emptied(ha, member->id);
+}
+
+static bool holds_for_majority(
+    const struct ha *ha, bool (*holds)(const struct ha *, const struct ha_raft_member *))
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        count += ha_votes_when_whole(ha, &ha->raft.members[i]) && holds(ha, &ha->raft.members[i]);
+    }
+    return count * 2 > ha_count_whole(ha);
+}
+
+bool era_majority_answers(const struct ha *ha)
+{
+    return holds_for_majority(ha, answers);
+}
+
+static bool has_leader(const struct ha *ha)
+{
+    return ha->raft.leader_id != 0 && !(ha->raft.leader_id == ha->self && ha_must_ask_members(ha));
+}
+
+/* The node that leads or serves, as far as this one hears; 0: none does. */
+static uint64_t find_heard_primary(const struct ha *ha)
+{
+    const uint64_t primary = ha->cluster.last.node;
+    const struct ha_status *status = ha_fresh_status(ha, primary);
+
+    if (has_leader(ha)) {
+        return ha->raft.leader_id;
+    }
+    return status != NULL && status->writable && ha_is_connected(ha, primary) ? primary : 0;
+}
+
+/* What its last daemon has heard is not known, so the start counts too. */
+static uint64_t find_heard_ms(const struct ha *ha)
+{
+    return u64_max(ha->alone.primary_ms, ha->start_ms);
+}
+
+uint64_t era_heard_primary_ms(const struct ha *ha)
+{
+    return time_since(find_heard_ms(ha) + HEARD_MS, ha->now_ms);
+}
+
+uint64_t era_age_ms(const struct ha *ha)
+{
+    return ha->alone.era_needs == 0 ? 0 : time_since(ha->now_ms, ha->alone.era_ms) + 1;
+}
+
+/* A leader that has to ask the members is itself the one that they hear. */
+static bool somebody_heard_primary(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count && ha->raft.leader_id != ha->self; i++) {
+        const uint64_t node = ha->raft.members[i].id;
+        const struct ha_status *status = ha_fresh_status(ha, node);
+
+        if (status != NULL && ha_is_connected(ha, node) && status->heard_primary_ms != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t era_find_own_awaited(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count && ha->raft.leader_id == 0; i++) {
+        const struct ha_raft_member *member = &ha->raft.members[i];
+
+        if (member->voter && ha_count_voters(ha) == 1 && member->id != ha->self &&
+            ha_fresh_status(ha, member->id) == NULL) {
+            return member->id;
+        }
+    }
+    return 0;
+}
+
+/* An older version does not tell the length of its log. */
+static bool knows_better(const struct ha_status *a, const struct ha_status *b)
+{
+    if (a->log_epoch != b->log_epoch) {
+        return a->log_epoch > b->log_epoch;
+    }
+    return a->log_index == b->log_index || a->log_index == 0 || b->log_index == 0
+               ? a->awaited_voter != 0
+               : a->log_index > b->log_index;
+}
+
+uint64_t era_find_awaited(const struct ha *ha)
+{
+    const struct ha_status *best = NULL;
+
+    for (uint32_t i = 0; i < ha->raft.member_count && ha->raft.leader_id == 0; i++) {
+        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
+
+        if (status != NULL && (best == NULL || knows_better(status, best))) {
+            best = status;
+        }
+    }
+    return best == NULL || ha_fresh_status(ha, best->awaited_voter) != NULL ? 0
+                                                                            : best->awaited_voter;
+}
+
+static bool is_stuck(const struct ha *ha)
+{
+    return ha->alone.stuck_ms != 0 &&
+           (era_find_awaited(ha) != 0 || time_since(ha->now_ms, ha->alone.stuck_ms) >= STUCK_MS);
+}
+
+/* The new era counts its members by their marks. */
+static bool are_all_marked(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct cluster_member *member = cluster_find(&ha->cluster, ha->raft.members[i].id);
+
+        if (ha->raft.members[i].voter && (member == NULL || !member->has_voted)) {
+            return false;
+        }
+    }
+    return leader_all_have_level(ha, CLUSTER_LEVEL_VOTES);
+}
+
+bool era_needs_failover(const struct ha *ha)
+{
+    return is_stuck(ha) && are_all_marked(ha);
+}
+
+/* --- An operator begins an era. --- */
+
+/* The lost nodes take no part any more when they come back. So what this node lacks, such as the
+ * rest of a clone, nobody could give it. */
+static const char *judge_data(const struct ha *ha)
+{
+    const enum pg_data data = ha->facts.data;
+
+    if (ha->settings.witness) {
+        return "a witness has no data with which a cluster could go on";
+    }
+    if (!ha->facts_known || data == PG_DATA_UNKNOWN) {
+        return "the daemon has not looked at its data directory yet; " WORDS_TRY_AGAIN;
+    }
+    if (data == PG_DATA_VALID && datadir_has(ha, FLAW_FORKED)) {
+        return "its data directory has WAL that no other node has: if the others are lost, delete "
+               "pgbaton.record in it, restart the daemon and run this again";
+    }
+    if (data == PG_DATA_VALID || (data == PG_DATA_EMPTY && ha->dynamic.clone_without_primary)) {
+        return NULL;
+    }
+    return "this node has no data directory that can be used; run it on a node that has one";
+}
+
+#define NOT_QUIET                                                                              \
+    "nothing was changed: a member has just started, or hears a leader or a primary; look at " \
+    "`" CTL_NAME " list`, and " WORDS_TRY_AGAIN
+
+static const char *plan_failover(const struct ha *ha, struct ha_era *era)
+{
+    if (!era_needs_failover(ha)) {
+        return "nothing was changed: the candidate hears no majority of the members, or they may "
+               "still elect a leader; `" CTL_NAME " list` says what helps";
+    }
+    if (somebody_heard_primary(ha)) {
+        return NOT_QUIET;
+    }
+    if (ha->settings.novote) {
+        return "a node with the tag novote does not become the primary: name another one";
+    }
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        if (ha->raft.members[i].id != ha->self) {
+            era->kept[era->kept_count++] = ha->raft.members[i].id;
+        }
+    }
+    return NULL;
+}
+
+static bool may_elect(const struct ha *ha)
+{
+    uint32_t heard = 0;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        heard += ha->raft.members[i].voter && ha_is_connected(ha, ha->raft.members[i].id);
+    }
+    return heard * 2 > ha_count_voters(ha) && !is_stuck(ha) && era_find_awaited(ha) == 0 &&
+           !ha_must_ask_members(ha);
+}
+
+/* Raft refuses while a voter answers that is not kept. So a cluster that can help itself does. */
+static const char *plan_recovery(const struct ha *ha, struct ha_era *era)
+{
+    if (ha_is_alone(ha)) {
+        return "this node needs no other one for a majority";
+    }
+    for (uint32_t i = 0; i < ha->raft.member_count && !may_elect(ha); i++) {
+        const uint64_t node = ha->raft.members[i].id;
+        const struct ha_status *status = ha_fresh_status(ha, node);
+
+        if (node != ha->self && status != NULL && ha_is_connected(ha, node) &&
+            status->member.level >= CLUSTER_LEVEL_VOTES) {
+            era->kept[era->kept_count++] = node;
+        }
+    }
+    return era->kept_count > 0 && somebody_heard_primary(ha) ? NOT_QUIET : NULL;
+}
+
+const char *ha_plan_era(const struct ha *ha, bool is_failover, struct ha_era *era)
+{
+    const char *why_not = judge_data(ha);
+
+    *era = (struct ha_era){.is_failover = is_failover};
+    if (why_not != NULL) {
+        return why_not;
+    }
+    return is_failover ? plan_failover(ha, era) : plan_recovery(ha, era);
+}
+
+static bool is_kept(const struct ha_era *era, uint64_t node)
+{
+    for (uint32_t i = 0; i < era->kept_count; i++) {
+        if (era->kept[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void describe_lost(const struct ha *ha, const struct ha_era *era, struct text *reason)
+{
+    const char *between = "";
+
+    text_add(reason, "the majority was lost, and this node went on without ");
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct cluster_member *member = &ha->cluster.members[i];
+
+        if (member->id != 0 && member->id != ha->self && !is_kept(era, member->id)) {
+            text_addf(reason, "%s%s", between, member->name);
+            between = ", ";
+        }
+    }
+    if (between[0] == '\0') {
+        text_add(reason, "the others"); /* A daemon that was just started has no names yet. */
+    }
+}
+
+void ha_describe_era(const struct ha *ha, const struct ha_era *era, struct command *command)
+{
+    struct text reason;
+
+    text_init(&reason, command->reason, sizeof command->reason);
+    if (era->is_failover) {
+        text_add(&reason, "a failover without a quorum: what the last primary wrote alone is lost");
+    } else {
+        describe_lost(ha, era, &reason);
+    }
+    /* Otherwise a kept node could join, and be chosen in place of the one that the operator means.
+     */
+    if (era->kept_count > 0) {
+        command->request = (struct cluster_request){
+            .kind = CLUSTER_REQUEST_FAILOVER, .id = ~command->id, .to = ha->self};
+    }
+}
+
+/* Rule 43. Until a kept member has started over, it could still answer the old primary. */
+void ha_era_began(struct ha *ha, const struct ha_era *era)
+{
+    uint32_t marked = 0;
+
+    for (uint32_t i = 0; i < era->kept_count; i++) {
+        const struct cluster_member *member = cluster_find(&ha->cluster, era->kept[i]);
+
+        marked += member != NULL && member->has_voted;
+    }
+    ha->alone.era_ms = ha->now_ms;
+    ha->alone.era_needs = (uint32_t)u64_min(marked, ha_count_whole(ha) / 2);
+    ha->alone.has_asked = ha->alone.era_needs == 0;
+    ha->alone.stuck_ms = 0;
+}
+
+/* --- In each step. --- */
+
+bool ha_is_alone(const struct ha *ha)
+{
+    return ha->alone.has_asked && ha->raft.member_count > 1 && ha_count_voters(ha) == 1 &&
+           ha_is_voter(ha, ha->self);
+}
+
+static uint32_t count_emptied(const struct ha *ha)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_raft_member *member = &ha->raft.members[i];
+
+        count += ha_votes_when_whole(ha, member) && is_emptied(ha, member->id);
+    }
+    return count;
+}
+
+/* Until the log is applied, this node does not know which members there are. */
+static void ask_members(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    struct ha_alone *alone = &ha->alone;
+
+    if (alone->has_asked || !ha->raft.member) {
+        return;
+    }
+    if (alone->era_needs == 0) {
+        alone->has_asked = facts->writable || (facts->writable_start && facts->run == PG_RUN_UP) ||
+                           (ha_has_applied_all(ha) && era_majority_answers(ha));
+    } else if (count_emptied(ha) >= alone->era_needs) {
+        alone->has_asked = true;
+        alone->era_needs = 0;
+        ha->voter.start_ms = ha->now_ms; /* They may have answered rounds until now (rule 4). */
+    }
+}
+
+/* The era counts an empty store as the word that this node has not answered the old primary since
+ * the operator's confirmation. If that is not sure, it waits until the era serves without it. */
+static bool may_join(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *status = ha_fresh_status(ha, node);
+    const uint64_t heard_ms = ha->alone.primary == node ? ha->start_ms : find_heard_ms(ha);
+
+    if (status == NULL || node == ha->self) {
+        return false;
+    }
+    if (status->era_age_ms == 0) {
+        return cluster_era(status->ready_epoch) > cluster_era(ha_log_epoch(ha));
+    }
+    return time_since(ha->now_ms, heard_ms) >=
+           ha_silent_ms(ha, node) + status->era_age_ms + HEARD_MS / 2;
+}
+
+/* The record in the data directory comes first, because it keeps emptied nodes from forming a
+ * cluster of their own. */
+static void join_era(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool is_marked = facts->record.left_behind || facts->data != PG_DATA_VALID;
+    const bool may_write =
+        facts->run != PG_RUN_STOPPED && (facts->writable_start || facts->writable);
+
+    if (!ha->raft.kept) {
+        return;
+    }
+    ha->alone.kept_ms = ha->alone.kept_ms == 0 ? ha->now_ms : ha->alone.kept_ms;
+    if (ha->leaving || may_write || !(ha->settings.witness || ha->facts_known) ||
+        time_since(ha->now_ms, ha->alone.kept_ms) < (is_marked ? ANSWER_MS : LEFT_MARK_MS)) {
+        return;
+    }
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        ha->update->start_over = ha->update->start_over || may_join(ha, ha->raft.members[i].id);
+    }
+}
+
+void era_tick(struct ha *ha)
+{
+    const uint64_t primary = find_heard_primary(ha);
+    struct ha_alone *alone = &ha->alone;
+
+    if (primary != 0 && !ha->raft.retired) {
+        alone->primary = primary;
+        alone->primary_ms = ha->now_ms;
+    }
+    ask_members(ha);
+    if (has_leader(ha) || !ha->raft.member || !holds_for_majority(ha, runs)) {
+        alone->stuck_ms = 0;
+    } else if (alone->stuck_ms == 0) {
+        alone->stuck_ms = ha->now_ms;
+    }
+    join_era(ha);
+}
