@@ -1,0 +1,243 @@
+/*
+ * A majority always has a way. Nodes of a calm cluster are stopped, killed and started in any
+ * order, and some stay off to the end. Whenever a majority of the members runs, and one of them is
+ * the last primary, somebody must serve. Without the last primary one `failover` must be enough.
+ *
+ * A node dies only when the votes are at rest, because the design names a price for other deaths.
+ */
+#include "base/number.h"
+#include "tests/lib/chance.h"
+#include "tests/sim/world.h"
+
+#define OFF_US      (3600 * SECOND)
+#define SERVE_US    (60 * SECOND)
+#define REST_US     (15 * SECOND)
+#define SHUTDOWN_US (5 * SECOND / 2) /* The promise is for three seconds, on clocks that drift. */
+#define LATE_US     (10 * SECOND)
+#define LOOK_US     (SECOND / 4)
+#define STEPS_MAX   8
+
+static uint32_t find_running(const struct world *world)
+{
+    uint32_t nodes = 0;
+
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        nodes |= (world->nodes[i].up ? 1U : 0U) << i;
+    }
+    return nodes;
+}
+
+static uint32_t find_off(const struct world *world)
+{
+    return ((1U << world->node_count) - 1) & ~find_running(world);
+}
+
+static bool is_majority(const struct world *world, uint32_t nodes)
+{
+    return 2 * (uint32_t)__builtin_popcount(nodes) > world->node_count;
+}
+
+static struct sim_node *draw(struct world *world, uint32_t nodes)
+{
+    uint32_t number;
+
+    do {
+        number = (uint32_t)prng_between(&world->prng, 0, world->node_count - 1);
+    } while ((nodes >> number & 1) == 0);
+    return &world->nodes[number];
+}
+
+static struct sim_node *find_last_primary(struct world *world)
+{
+    return &world->nodes[__builtin_ctz(world->epochs[world->armed_place].armed)];
+}
+
+static void start(struct sim_node *node)
+{
+    struct world *world = node->world;
+
+    node->power_us = world->now_us;
+    node->start_us = world->now_us;
+    world_run_to(world, world->now_us + prng_between(&world->prng, 1, SECOND));
+}
+
+/* Rule 40: all vote if a majority runs. Otherwise only the primary does, if it serves. */
+static bool are_votes_at_rest(const struct world *world, const struct sim_node *primary)
+{
+    const struct raft_config *config = raft_config(primary->raft);
+    const uint32_t wanted = is_majority(world, find_running(world)) ? world->node_count : 1;
+
+    return raft_config_voter_count(config) == wanted && raft_is_voter(primary->raft) &&
+           raft_commit_index(primary->raft) >= config->index;
+}
+
+static bool await_service(struct world *world, uint64_t span_us)
+{
+    const uint64_t end_us = world->now_us + span_us;
+
+    for (; world->now_us < end_us; world_run_to(world, world->now_us + LOOK_US)) {
+        const struct sim_node *primary = orderly_find_serving(world);
+
+        if (primary != NULL && are_votes_at_rest(world, primary)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void demand_service(struct world *world, const char *why)
+{
+    if (!await_service(world, SERVE_US)) {
+        sim_fail(
+            world, NULL, "MAJORITY: %s, and %s", why,
+            orderly_find_serving(world) == NULL ? "nobody serves" : "the votes are in no state");
+    }
+}
+
+/* The operator has seen that the machines of the others are off. */
+static bool begin_era(struct world *world, bool is_failover)
+{
+    struct sim_node *node = draw(world, find_running(world));
+
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        if (!world->nodes[i].up) {
+            node_power_off(&world->nodes[i], OFF_US);
+        }
+    }
+    return world->cluster_id == 0 && alone_begin_era(node, is_failover);
+}
+
+/* The old primary boots at any time, and its links come late. The checks of one writer watch it. */
+static void fail_over(struct world *world)
+{
+    struct sim_node *old = find_last_primary(world);
+
+    if (!begin_era(world, true)) {
+        return;
+    }
+    coverage->cases[SIM_CASE_ERA_FAILOVER]++;
+    world_run_to(world, world->now_us + prng_between(&world->prng, 0, 4 * SECOND));
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        if (i != old->number) {
+            net_block(world, i, old->number, LATE_US);
+            net_block(world, old->number, i, LATE_US);
+        }
+    }
+    start(old);
+    world_run_to(world, world->now_us + LATE_US);
+    demand_service(world, "an operator has asked for a failover");
+}
+
+/* The nodes that run are no majority. Those that `recover` hears stay members. */
+static void recover(struct world *world)
+{
+    const uint32_t kept = find_running(world);
+    const uint64_t end_us = world->now_us + SERVE_US;
+    const struct sim_node *primary = NULL;
+
+    if (!begin_era(world, false)) {
+        return;
+    }
+    coverage->cases[SIM_CASE_ERA_KEEPS]++;
+    while (primary == NULL || raft_config_voter_count(raft_config(primary->raft)) <
+                                  (uint32_t)__builtin_popcount(kept)) {
+        if (world->now_us >= end_us) {
+            sim_fail(world, NULL, "MAJORITY: the nodes that `recover` has heard do not go on");
+        }
+        world_run_to(world, world->now_us + LOOK_US);
+        primary = orderly_find_serving(world);
+    }
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        alone_bring_back(&world->nodes[i]);
+    }
+}
+
+/* Rule 41. Afterwards any majority serves that has a node with all WAL, and loses nothing. */
+static void shut_down(struct world *world)
+{
+    const uint64_t lost = world->lost;
+    const uint32_t voters = raft_config_voter_count(raft_config(orderly_find_serving(world)->raft));
+    const struct sim_node *last;
+    bool has_all = false;
+
+    world->stops_in_order = true;
+    orderly_stop_all_of(world, find_running(world), SHUTDOWN_US);
+    world->stops_in_order = false;
+    last = find_last_primary(world);
+    while (!is_majority(world, find_running(world))) {
+        struct sim_node *node = draw(world, find_off(world));
+
+        has_all = has_all || (!node->witness && node->pg.wal.count >= last->pg.wal.count &&
+                              (voters > 1 || node == last));
+        start(node);
+    }
+    if (has_all) {
+        coverage->cases[SIM_CASE_SHUTDOWN]++;
+        demand_service(world, "a majority with all WAL runs after a shutdown");
+    } else {
+        (void)await_service(world, REST_US);
+    }
+    CHECK(last, world->lost == lost, "MAJORITY: a shutdown has lost commits");
+}
+
+static void take_step(struct world *world)
+{
+    const uint32_t running = find_running(world);
+    const uint64_t kind = prng_between(&world->prng, 0, 9);
+
+    if (running == 0 || (kind < 3 && find_off(world) != 0)) {
+        start(draw(world, find_off(world)));
+    } else if (kind == 3 && orderly_find_serving(world) != NULL) {
+        shut_down(world);
+    } else if (kind == 4 || kind == 5) {
+        node_power_off(draw(world, running), OFF_US);
+    } else {
+        orderly_stop_all_of(world, 1U << draw(world, running)->number, 0);
+    }
+    world_run_to(world, world->now_us + 2 * world->swarm.ttl_ms * 1000);
+}
+
+/* False if an operator has begun an era. */
+static bool ask_the_question(struct world *world)
+{
+    const uint32_t running = find_running(world);
+
+    if (is_majority(world, running) && find_last_primary(world)->up) {
+        demand_service(world, "a majority with the last primary runs");
+    } else if (running != 0 && !await_service(world, REST_US) && prng_chance(&world->prng, 50)) {
+        const uint64_t before = world->cluster_id;
+
+        if (is_majority(world, running)) {
+            fail_over(world);
+        } else if (__builtin_popcount(running) > 1) {
+            recover(world);
+        }
+        return world->cluster_id == before;
+    }
+    return true;
+}
+
+void majority_check(struct world *world)
+{
+    const uint64_t steps = prng_between(&world->prng, 1, STEPS_MAX);
+    const struct sim_node *primary;
+
+    world_run_to(world, world->now_us + 2 * world->swarm.ttl_ms * 1000);
+    primary = orderly_find_serving(world);
+    if (primary == NULL || !orderly_is_network_good(world) || ha_is_moving(primary->ha) ||
+        primary->dynamic.pause || !orderly_may_stop(world)) {
+        return;
+    }
+    trace(world, NULL, "*** nodes come and go");
+    for (uint64_t i = 0; i < steps; i++) {
+        take_step(world);
+        if (!ask_the_question(world)) {
+            break;
+        }
+    }
+    for (uint32_t off = find_off(world), i = 0; i < world->node_count; i++) {
+        if ((off >> i & 1) != 0) {
+            start(&world->nodes[i]);
+        }
+    }
+}
