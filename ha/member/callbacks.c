@@ -1,5 +1,8 @@
 /*
  * When the scripts of the user hear of a start, a stop or another role.
+ *
+ * To them a freeze is a stop and a thaw is a start: a script that moves an address must give it up
+ * before the successor takes it, and a frozen server may be killed much later.
  */
 #include "ha/member/member.h"
 
@@ -38,20 +41,28 @@ static bool is_stop_to_tell(const struct ha *ha)
     const bool stays =
         ha->facts.crashed && (ha_is_mine(ha) || ha->callbacks.role != HA_ROLE_PRIMARY);
 
-    return ha->facts.run == PG_RUN_STOPPED && ha->callbacks.start_id != 0 && !stays;
+    return ha->callbacks.start_id != 0 &&
+           (ha->facts.freeze.is_frozen || (ha->facts.run == PG_RUN_STOPPED && !stays));
+}
+
+/* A restart is told as one event. Until it has stopped the server, that one may still be frozen. */
+static bool is_within_restart(const struct ha *ha)
+{
+    return ha->restart.wanted && !ha->facts.freeze.is_frozen &&
+           !(ha->facts.run == PG_RUN_UP && ha->facts.start_id == ha->restart.start_id);
 }
 
 void callbacks_tick(struct ha *ha)
 {
     const enum ha_member_role role = member_role_now(ha);
-    const bool up = ha->facts.run == PG_RUN_UP && ha->facts.sql_ok;
+    const bool up = ha->facts.run == PG_RUN_UP && ha->facts.sql_ok && !ha->facts.freeze.is_frozen;
     /* A primary that is taken over: by its role it is none before it is granted, and whoever
      * moves an address must not hear of a replica meanwhile. */
     const bool undecided =
         up && !ha->facts.in_recovery &&
         (!ha->facts.writable_start || (role == HA_ROLE_PROMOTED && ha->callbacks.start_id == 0));
 
-    if (ha->update->callback != PG_CALLBACK_NONE || ha->restart.wanted || undecided) {
+    if (ha->update->callback != PG_CALLBACK_NONE || is_within_restart(ha) || undecided) {
         return;
     }
     if (is_stop_to_tell(ha)) {

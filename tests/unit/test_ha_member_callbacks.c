@@ -1,0 +1,80 @@
+/*
+ * What the scripts of a primary hear of a suspension. The lab has no freezer, so the tests change
+ * the facts themselves.
+ */
+#include "tests/lib/ha_lab.h"
+
+#include "ha/ha_impl.h"
+#include "ha/member/member.h"
+
+static struct lab *lab;
+static struct ha *ha;
+
+static int start(void **state)
+{
+    (void)state;
+    lab = lab_new(1);
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run(lab, 1000);
+    assert_string_equal(lab_node(lab, 1)->callbacks, "start primary");
+    ha = lab_node(lab, 1)->ha;
+    return 0;
+}
+
+static enum pg_callback tick(void)
+{
+    ha->update = &lab_node(lab, 1)->update;
+    ha->update->callback = PG_CALLBACK_NONE;
+    callbacks_tick(ha);
+    return ha->update->callback;
+}
+
+static void assert_told_once(enum pg_callback callback, const char *role)
+{
+    assert_int_equal(tick(), callback);
+    assert_string_equal(ha->update->callback_role, role);
+    assert_int_equal(tick(), PG_CALLBACK_NONE);
+}
+
+static void test_a_freeze_is_a_stop_and_a_thaw_is_a_start(void **state)
+{
+    (void)state;
+    ha->facts.freeze.is_frozen = true;
+    assert_told_once(PG_CALLBACK_STOP, "primary");
+    ha->facts.freeze.is_frozen = false;
+    assert_told_once(PG_CALLBACK_START, "primary");
+}
+
+static void test_a_restart_that_has_not_begun_hides_neither(void **state)
+{
+    ha->restart.wanted = true;
+    ha->restart.start_id = ha->facts.start_id;
+    test_a_freeze_is_a_stop_and_a_thaw_is_a_start(state);
+    ha->facts.run = PG_RUN_STOPPED;
+    assert_int_equal(tick(), PG_CALLBACK_NONE);
+}
+
+static void test_the_kill_of_a_frozen_server_is_no_second_stop(void **state)
+{
+    (void)state;
+    ha->facts.freeze.is_frozen = true;
+    assert_told_once(PG_CALLBACK_STOP, "primary");
+    ha->facts.freeze.is_frozen = false;
+    ha->facts.run = PG_RUN_STOPPED;
+    assert_int_equal(tick(), PG_CALLBACK_NONE);
+    ha->facts.run = PG_RUN_UP;
+    ha->facts.start_id++;
+    ha->facts.in_recovery = true;
+    assert_told_once(PG_CALLBACK_ROLE_CHANGE, "replica");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_a_freeze_is_a_stop_and_a_thaw_is_a_start, start),
+        cmocka_unit_test_setup(test_a_restart_that_has_not_begun_hides_neither, start),
+        cmocka_unit_test_setup(test_the_kill_of_a_frozen_server_is_no_second_stop, start),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
