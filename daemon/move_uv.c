@@ -20,7 +20,7 @@
 #define REMOVE_AGAIN_MS 3000 /* After the cluster has refused it. */
 #define PATH_SIZE       1040
 
-#define KEEP_OLD_ADDRESS "set raft.self_addr back and use raft.moved_addrs"
+#define KEEP_OLD_ADDRESS "set raft.self_addr and raft.partner_addrs back and use raft.moved_addrs"
 
 /* --- The node that has moved. --- */
 
@@ -191,9 +191,11 @@ enum status move_open(struct daemon *daemon, struct err *err)
 
         return ERR(
             err, INVALID,
-            "this node has a new address and has to join again, but raft.partner_addrs names no "
-            "member of its cluster; list the present ones there, such as \"%s\"",
-            members[old == &members[0] ? 1 : 0].address);
+            "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\", and "
+            "raft.partner_addrs names no member of it. If all nodes have moved, " KEEP_OLD_ADDRESS
+            ". If only this one has, list the present members in raft.partner_addrs, such as "
+            "\"%s\"",
+            daemon->self_address, old->address, members[old == &members[0] ? 1 : 0].address);
     }
     begin_asking(daemon, old, file_exists(path));
     return STATUS_OK;

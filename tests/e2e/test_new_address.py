@@ -58,7 +58,9 @@ def test_a_primary_that_comes_back_with_a_new_address_joins_with_its_data(lab):
         node.change_settings({"raft": {"partner_addrs": [f"{net.SUBNET}60:{RAFT_PORT}"]}})
         lab.start(name)
         assert node.daemon.wait(PATIENCE) == 1
-        assert "raft.partner_addrs names no member" in node.log.read_text()
+        # Each node is in this state if all have new addresses, and it cannot tell the two apart.
+        refusal = node.log.read_text().partition("raft.partner_addrs names no member")[2]
+        assert "use raft.moved_addrs" in refusal
         node.settings_file.write_text(settings)
         lab.recover()
         assert table.stat().st_ino == inode
