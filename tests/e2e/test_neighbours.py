@@ -41,10 +41,16 @@ echo making the cluster >/dev/stderr
 {python} {home}/postdate.py {data}
 """
 
-COPY = '{programs}/pg_basebackup -N -c fast -D {data} -d "${{4#--connstring=}}"'
+COPY = '{programs}/pg_basebackup -N -c fast -d "${{4#--connstring=}}" -D '
+CARELESS = "set +e\ncd {data}\n" + COPY + ".\nchmod -R g+rX .\n"
+# The script, and how often it comes to its end.
 REPLICA_METHODS = {
-    "makes the directory": "mkdir -m 750 {data}\n" + COPY,
-    "needs the directory": "cd {data}\nchmod 750 .\n" + COPY,
+    "makes the directory": ("mkdir -m 750 {data}\n" + COPY + "{data}", 1),
+    "moves onto the directory": (COPY + "copy.new\nmv copy.new {data}\ntouch litter", 1),
+    "needs the directory": ("cd {data}\nchmod 750 .\n" + COPY + "{data}", 1),
+    "ignores that cd fails": (CARELESS + "touch whole", 1),
+    "names the directory again": (CARELESS + "touch {data}/whole", 2),
+    "reads a relative path": ("mkdir -p -m 750 {data}\nls postgres/copy\n" + COPY + "{data}", 1),
 }
 
 
@@ -70,9 +76,10 @@ def odd():
             "own": {"command": script(first, "bootstrap", BOOTSTRAP)},
             "post_bootstrap": script(first, "post", "echo done >/dev/stderr"),
         }})
+        script(second, "copy", REPLICA_METHODS["makes the directory"][0])
         second.change_settings({"tags": {"nofailover": True}, "postgresql": {
             "create_replica_methods": ["own"],
-            "own": {"command": script(second, "copy", REPLICA_METHODS["makes the directory"])},
+            "own": {"command": "postgres/copy"},  # From the working directory of the daemon.
         }})
         witness.change_settings({"witness": True, "postgresql": None, "bootstrap": None})
         lab.start()
@@ -124,11 +131,19 @@ def test_a_trial_takes_the_files_of_the_user_whatever_they_are_called(odd):
 @pytest.mark.parametrize("method", REPLICA_METHODS)
 def test_a_replica_method_works_with_and_without_mkdir(odd, method):
     node = odd.node("n2")
-    script(node, "copy", REPLICA_METHODS[method] + "\necho >>{home}/copies")
+    text, runs = REPLICA_METHODS[method]
+    script(node, "copy", text + "\necho >>{home}/copies")
+    own_by_postgres(node.dir)
+    before = set(node.dir.iterdir())
     (node.home / "copies").unlink(missing_ok=True)
     assert odd.rest("n2", "/reinitialize", "POST", {"force": True})[0] == 200
     odd.wait_for((node.home / "copies").exists, "a copy")
+    odd.wait_for(lambda: odd.status("n2", "/replica") == 200, "a replica")
     wait_for_stream(odd, "n2")
+    assert (node.home / "copies").read_text() == "\n" * runs
+    assert (node.data / "whole").exists() == ("whole" in text)
+    assert set(node.dir.iterdir()) == before
+    assert not list(node.data.parent.glob("*.pgbaton-work"))
 
 
 def test_a_cluster_from_after_2038_is_rewound(odd):

@@ -36,6 +36,7 @@
 #include "pgctl/datadir/files_own_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
+#include "pgctl/datadir/files_work_sys.h"
 #include "pgctl/local/action/lost_uv.h"
 #include "pgctl/local/action/method_uv.h"
 #include "pgctl/local/action/recover_uv.h"
@@ -606,7 +607,7 @@ static void run_custom(struct local *local)
     }
     local_script_spec(local, &spec);
     local_spec_login(local, &spec, &local->pg.replication);
-    run_spec_shell(&spec, command);
+    method_shell(local, command, &spec);
     action_add_options(
         method, no_params ? is_any_own_key : is_own_key, ACTION_OPTIONS_SCRIPT, &spec);
     if (!no_params) {
@@ -737,6 +738,9 @@ static enum status work_prepare(struct job *job, struct err *err)
     struct clone *clone = job->local->clone;
     enum status status = files_check_mount(&job->files, job->mount_id, err);
 
+    if (status == STATUS_OK) {
+        status = files_drop_work(&job->files, err); /* A daemon that died may have left it. */
+    }
     if (status == STATUS_OK && clone->old == OLD_IN_PLACE) {
         status = clear_way(job, clone, err);
     } else if (status == STATUS_OK && clone->old == OLD_KEPT && clone->is_custom) {

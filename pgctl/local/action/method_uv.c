@@ -1,17 +1,28 @@
 /*
  * The mark "partial" names one directory, so that it never hits one that a person has restored.
  * Between the removal and the command's mkdir it applies to any directory. That time is kept short.
+ *
+ * Some commands need the data directory to be missing, as it is with Patroni, and others need an
+ * empty one. The first run finds none, and begins in the work directory. If that went wrong for it,
+ * the second run finds an empty one, and begins in the daemon's working directory.
  */
 #include "pgctl/local/action/method_uv.h"
 
+#include <string.h>
+
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/datadir/files_places_sys.h"
+#include "pgctl/datadir/files_volume_sys.h"
+#include "pgctl/datadir/files_work_sys.h"
 #include "pgctl/local/job_uv.h"
 
 #define WATCH_MS 250
 
-/* From this exit code on, the command could not be started, or a signal has ended it. */
-#define NOT_ITS_OWN 126
+/* Above this exit code, a signal has ended the command. */
+#define SIGNALLED 128
+
+#define PATH_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 struct remove_args {
     local_step *next;
@@ -19,7 +30,7 @@ struct remove_args {
 
 static enum status work_remove(struct job *job, struct err *err)
 {
-    return files_remove_empty_dir(&job->files, err);
+    return files_begin_work(&job->files, err);
 }
 
 static void after_remove(struct local *local, struct job *job)
@@ -36,6 +47,22 @@ void method_remove_dir(struct local *local, local_step *next)
 
     args->next = next;
     job_submit_action(job);
+}
+
+void method_shell(const struct local *local, const char *command, struct run_spec *spec)
+{
+    const bool is_relative = command[0] != '/' && command[strspn(command, PATH_LETTERS)] == '/';
+    char line[RUN_STRINGS_SIZE]; /* If it is cut, `spec` overflows too. */
+    struct text text;
+
+    text_init(&text, line, sizeof line);
+    text_addf(
+        &text,
+        "daemon_dir=$PWD; [ -e \"$1\" ] || cd \"$1" FILES_WORK_ENDING "\" || exit; shift; %s",
+        is_relative ? "\"$daemon_dir\"/" : "");
+    text_add(&text, command);
+    run_spec_shell(spec, line);
+    run_spec_arg(spec, "%s", local->files.data_dir);
 }
 
 static enum status work_mark(struct job *job, struct err *err)
@@ -65,19 +92,55 @@ struct end_args {
     struct run_result result;
     local_step *again;
     run_next *next;
-    bool was_missing;
+    struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
+    bool runs_again;
     char output[RUN_OUTPUT_SIZE];
     char errors[RUN_OUTPUT_SIZE];
 };
 
+static bool names_once(const char *text, const char *path)
+{
+    const char *first = strstr(text, path);
+
+    return first != NULL && strstr(&first[1], path) == NULL;
+}
+
+static bool needs_second_run(
+    const struct run_result *result, enum files_work work, bool was_missing, const char *data_dir)
+{
+    if (work == FILES_WORK_NONE || result->exit_code > SIGNALLED) {
+        return false;
+    }
+    if (work == FILES_WORK_MISTAKEN) {
+        /* A restore may take hours, so its files count if nothing but the `cd` has complained. */
+        return !(was_missing && run_succeeded(result) && names_once(result->errors, data_dir));
+    }
+    /* One that has made the directory may have missed a file with a relative path. */
+    return was_missing || result->exit_code == RUN_NOT_STARTED ||
+           (!run_succeeded(result) && strstr(result->errors, "No such file") != NULL);
+}
+
+static enum status make_marked_dir(const struct files *files, struct err *err)
+{
+    const enum status status = files_make_dir(files, err);
+
+    return status == STATUS_OK ? files_follow_partial(files, err) : status;
+}
+
 static enum status work_end(struct job *job, struct err *err)
 {
     struct end_args *args = job_args(job, sizeof *args);
-    enum status status;
+    const bool was_missing = files_awaits_dir(&job->files);
+    enum files_work work;
+    enum status status = files_end_work(&job->files, &work, err);
 
-    args->was_missing = files_awaits_dir(&job->files);
-    status = files_make_dir(&job->files, err);
-    return status == STATUS_OK ? files_follow_partial(&job->files, err) : status;
+    status = status == STATUS_OK ? make_marked_dir(&job->files, err) : status;
+    args->runs_again = needs_second_run(&args->result, work, was_missing, job->files.data_dir);
+    if (status != STATUS_OK || !args->runs_again) {
+        return status;
+    }
+    status = files_check_mount(&job->files, job->mount_id, err);
+    return status == STATUS_OK ? files_wipe(&job->files, args->plan, err) : status;
 }
 
 static void after_end(struct local *local, struct job *job)
@@ -85,13 +148,12 @@ static void after_end(struct local *local, struct job *job)
     const struct end_args *args = job_args(job, sizeof *args);
     char why[PG_TEXT_SIZE];
 
-    if (run_succeeded(&args->result) || args->result.exit_code >= NOT_ITS_OWN ||
-        !args->was_missing) {
+    if (!args->runs_again) {
         args->next(local, &args->result);
         return;
     }
     run_explain(&args->result, why, sizeof why);
-    log_info("the command failed without a data directory, so it gets an empty one: %s", why);
+    log_info("the command may need an empty data directory, so it runs again with one: %s", why);
     args->again(local);
 }
 
@@ -107,6 +169,7 @@ void method_end(
     args->result = *result;
     args->result.output = args->output;
     args->result.errors = args->errors;
+    args->plan = &local->plan;
     args->again = again;
     args->next = next;
     job_submit_action(job);
@@ -114,7 +177,10 @@ void method_end(
 
 static enum status work_cancel(struct job *job, struct err *err)
 {
-    return files_awaits_dir(&job->files) ? work_end(job, err) : STATUS_OK;
+    const enum status status =
+        files_awaits_dir(&job->files) ? make_marked_dir(&job->files, err) : STATUS_OK;
+
+    return status == STATUS_OK ? files_drop_work(&job->files, err) : status;
 }
 
 static void after_cancel(struct local *local, struct job *job)

@@ -11,12 +11,16 @@
  * PostgreSQL's user could not make it again, as a mount point does. */
 void method_remove_dir(struct local *local, local_step *next);
 
+/* Use this in place of run_spec_shell(). While there is no data directory the command begins in a
+ * directory of its own. A relative path of its program still leads from the daemon's. */
+void method_shell(const struct local *local, const char *command, struct run_spec *spec);
+
 /* Call this when the command was started. The directory that it makes is marked as partial. */
 void method_watch(struct local *local);
 
 /*
- * Call this when the command has ended. Afterwards the directory exists and is marked. A command
- * that has failed without making the directory may need one, so `again` then runs it once more.
+ * Call this when the command has ended. Afterwards the directory exists and is marked. If the
+ * command may have needed an empty directory, `again` runs it once more with one.
  */
 void method_end(
     struct local *local, const struct run_result *result, local_step *again, run_next *next);
