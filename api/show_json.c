@@ -494,8 +494,9 @@ static void put_scheduled(json_t *root, const struct show *show)
 }
 
 /* A failover takes as long as with the longer of the two until the newer one stands alone. */
-static void put_ttl_change(json_t *root, const struct cluster *cluster)
+static void put_ttl_change(json_t *root, const struct ha_view *view)
 {
+    const struct cluster *cluster = view->cluster;
     json_t *change;
 
     if (cluster->ttl_other_ms == 0) {
@@ -505,6 +506,7 @@ static void put_ttl_change(json_t *root, const struct cluster *cluster)
     put_number(change, "from_ms", cluster->ttl_ms);
     put_number(change, "to_ms", cluster->ttl_other_ms);
     put_number(change, "within_ms", time_lengthen(cluster_ttl_max(cluster)));
+    put_number(change, "wanted_ms", view->wanted_ttl_ms);
     put(root, "ttl_change", change);
 }
 
@@ -588,7 +590,7 @@ char *show_cluster(const struct show *show)
     put_system_identifier(root, show->view);
     put_if(root, "pause", show->health->paused || show->health->pause_wanted);
     put_scheduled(root, show);
-    put_ttl_change(root, show->view->cluster);
+    put_ttl_change(root, show->view);
     put_problem(root, show);
     events_put_cluster(root, show);
     return escape_for_copy(finish(root));

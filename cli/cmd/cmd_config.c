@@ -3,10 +3,12 @@
  * the user wants, and sends only the difference. It also sends the version that it read. So if two
  * users edit at the same time, one of them is told.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "cli/cmd.h"
 #include "cli/cmd/config.h"
 #include "cli/edit.h"
@@ -25,6 +27,7 @@
 #define YAML_BYTES       ((size_t)1 << 20)
 #define DIFFERENCE_BYTES (3 * YAML_BYTES) /* Both texts, and a mark before each line. */
 #define WRONG_SIZE       4096
+#define TTL_LEAST_MS     1000 /* The cluster refuses less. */
 #define TRIES_MAX        5
 #define COMMENT          "#!" /* What our own comments in an edited text begin with. */
 
@@ -263,19 +266,33 @@ static int64_t ttl_of(const struct node *config)
     return ttl_ms < CONF_TTL_MAX_MS ? ttl_ms : CONF_TTL_MAX_MS;
 }
 
-/* It is in use only when no lease of the old one can run any more. */
-static void tell_ttl(const struct node *config, const struct node *wanted)
+/* A step that is under way ends first. Each further one at most doubles the ttl, and takes as long
+ * as the longer of its two values (keep_ttl() in ha/leader/upkeep.c). */
+static void tell_ttl(const struct edited *edited, const struct node *wanted)
 {
-    const int64_t old_ms = ttl_of(config);
-    const int64_t new_ms = ttl_of(wanted);
-    const int64_t wait_ms = (old_ms > new_ms ? old_ms : new_ms) * 101 / 100;
+    const struct node *step = tree_child(edited->cluster, "ttl_change");
+    const uint64_t old_ms = (uint64_t)ttl_of(edited->config);
+    const uint64_t new_ms = (uint64_t)ttl_of(wanted);
+    uint64_t ttl_ms = u64_max(step == NULL ? old_ms : member_number(step, "to_ms"), TTL_LEAST_MS);
+    uint64_t wait_ms = member_number(step, "within_ms");
+    const bool takes_steps = new_ms > 2 * ttl_ms;
 
-    if (old_ms != new_ms && new_ms >= 1000) { /* Less is not taken. */
-        (void)printf(
-            "The new ttl takes effect %lld s after the change. A failover before that may take as "
-            "long, and begins this wait again. A further change of ttl waits, too\n",
-            (long long)(wait_ms + 999) / 1000);
+    if (old_ms == new_ms || new_ms < TTL_LEAST_MS) {
+        return;
     }
+    while (ttl_ms != new_ms) {
+        const uint64_t next_ms = u64_min(new_ms, 2 * ttl_ms);
+
+        wait_ms += u64_max(ttl_ms, next_ms) * 101 / 100;
+        ttl_ms = next_ms;
+    }
+    (void)printf(
+        "The new ttl takes effect %s%" PRIu64 " s after the change. %s\n",
+        step == NULL ? "" : "at most ", (wait_ms + 999) / 1000,
+        takes_steps ? "Until then ttl rises in steps that at most double it, so a mistake that is "
+                      "corrected soon costs little"
+                    : "A failover before that may take as long, and begins this wait again. A "
+                      "further change of ttl waits, too");
 }
 
 /* Somebody else was faster. True if that changed other settings, so that the same difference is
@@ -339,7 +356,7 @@ static void tell_effects(struct ctl *ctl, const struct edited *edited, const str
 {
     const struct node *difference = edit_difference(&ctl->tree, edited->config, wanted);
 
-    tell_ttl(edited->config, wanted);
+    tell_ttl(edited, wanted);
     restarts_tell(edited->config, wanted, edited->cluster, &ctl->text);
     edit_tell_overruled(difference, ctl->settings.postgresql, &ctl->text);
     edit_tell_warnings(&ctl->tree, edited->config, wanted, &ctl->text);

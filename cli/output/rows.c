@@ -693,19 +693,26 @@ static void add_member_lines(const struct node *member, struct text *out)
     }
 }
 
+/* An older node takes no steps, and names no wanted value. */
 static void add_ttl_change(const struct node *change, struct text *out)
 {
-    int64_t to_ms = 0;
-    int64_t within_ms = 0;
+    const uint64_t to_ms = member_number(change, "to_ms");
+    const uint64_t wanted_ms = member_number(change, "wanted_ms");
+    const uint64_t within_s = (member_number(change, "within_ms") + 999) / 1000;
 
-    if (value_count(member_field(change, "to_ms"), &to_ms) &&
-        value_count(member_field(change, "within_ms"), &within_ms)) {
-        text_addf(
-            out,
-            " The new ttl of %g s takes effect %lld s after its change; a failover may take that "
-            "long\n",
-            (double)to_ms / 1000, (long long)(within_ms + 999) / 1000);
+    if (to_ms == 0) {
+        return;
     }
+    if (wanted_ms == 0 || wanted_ms == to_ms) {
+        text_addf(
+            out, " The new ttl of %g s takes effect %" PRIu64 " s after its change",
+            (double)to_ms / 1000, within_s);
+    } else {
+        text_addf(
+            out, " The ttl goes to %g s in steps, and the present one to %g s takes %" PRIu64 " s",
+            (double)wanted_ms / 1000, (double)to_ms / 1000, within_s);
+    }
+    text_add(out, "; a failover may take that long\n");
 }
 
 static void add_switchover(const struct node *switchover, struct text *out)

@@ -201,6 +201,7 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
     view->primary = ha->cluster.phase == CLUSTER_SERVING ? cluster_grantee(&ha->cluster) : 0;
     view->lease_runs = lease_holder_runs(&ha->holder, now_ms);
     view->lease_left_ms = time_since(ha->holder.expires_ms, now_ms);
+    view->wanted_ttl_ms = ha->dynamic.ttl_ms;
     view->round_number = ha->holder.number;
     view->completed_number = ha->holder.completed_number;
     view->completed_ago_ms = time_since(now_ms, u64_max(ha->rounds.seen_ms, ha->start_ms));

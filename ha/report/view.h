@@ -75,6 +75,7 @@ struct ha_view {
     uint64_t primary;       /* Node id of the grantee of a SERVING epoch; 0: none. */
     bool lease_runs;
     uint64_t lease_left_ms;
+    uint64_t wanted_ttl_ms; /* That of the configuration. `cluster` gets there in steps. */
     uint64_t round_number;
     uint64_t completed_number;
     uint64_t completed_ago_ms;

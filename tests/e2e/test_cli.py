@@ -1031,6 +1031,20 @@ ttl: 30
 """
 
 
+def test_the_steps_of_a_raised_ttl_are_told_and_its_correction_waits_only_for_one(cluster):
+    cluster.answer_all("GET /config", 200, {"ttl": 2})
+    cluster.answer_all("PATCH /config", 200, {})
+    assert "takes effect 23 s after the change. Until then ttl rises in steps" in well(
+        cluster.ctl("edit-config", "-s", "ttl=10", "--force"))
+    cluster.answer_all("GET /config", 200, {"ttl": 2000})
+    cluster.view["ttl_change"] = {
+        "from_ms": 4000, "to_ms": 8000, "within_ms": 8081, "wanted_ms": 2000000}
+    assert "goes to 2000 s in steps, and the present one to 8 s takes 9 s" in well(
+        cluster.ctl("list"))
+    assert "takes effect at most 17 s after the change" in well(
+        cluster.ctl("edit-config", "-s", "ttl=2", "--force"))
+
+
 def test_edit_config_shows_and_sends_the_difference(cluster):
     give_config(cluster)
     result = cluster.ctl("edit-config", "-s", "ttl=20", "-p", "work_mem=null",

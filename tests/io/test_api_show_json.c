@@ -412,6 +412,8 @@ static void test_a_new_ttl_shows_until_it_counts(void **state)
     expect_no_part(show_cluster(&show), "ttl_change");
     node.cluster.ttl_ms = 30000;
     node.cluster.ttl_other_ms = 2000;
+    node.view.wanted_ttl_ms = 5000;
+    expect_part(show_cluster(&show), "\"wanted_ms\": 5000}");
     expect_part(
         show_cluster(&show),
         "\"ttl_change\": {\"from_ms\": 30000, \"to_ms\": 2000, \"within_ms\": 30");

@@ -365,21 +365,71 @@ static void test_while_ttl_changes_a_restarted_primary_removes_nobody(void **sta
     assert_int_equal(lab_node(lab, 1)->update.remove_member, 3);
 }
 
-static bool ttl_is_alone(const struct lab *any)
+static bool ttl_is_as_wanted(const struct lab *any)
 {
-    return lab_cluster(any)->ttl_ms == 30000 && lab_cluster(any)->ttl_other_ms == 0;
+    return lab_cluster(any)->ttl_ms == any->dynamic.ttl_ms && lab_cluster(any)->ttl_other_ms == 0;
 }
 
-static void test_a_change_of_primary_ends_the_wait_for_another_ttl(void **state)
+static bool ttl_is_16_s(const struct lab *any)
+{
+    return lab_cluster(any)->ttl_ms == 16000;
+}
+
+static bool another_serves(const struct lab *any)
+{
+    return lab_primary(any) > 1;
+}
+
+static void test_a_raised_ttl_at_most_doubles_in_each_step(void **state)
+{
+    static const uint64_t steps_ms[] = {4000, 8000, 9000};
+
+    (void)state;
+    lab->dynamic.ttl_ms = 9000;
+    ask(1, configuration("{\"ttl\":9}", 1, 7));
+    for (size_t i = 0; i < ARRAY_SIZE(steps_ms); i++) {
+        lab_run(lab, 1000);
+        assert_int_equal(lab_cluster(lab)->ttl_other_ms, steps_ms[i]);
+        lab_run(lab, steps_ms[i] - 1000);
+    }
+    lab_until(lab, ttl_is_as_wanted, 2000);
+}
+
+static void test_a_mistaken_ttl_delays_a_failover_about_as_long_as_it_stood(void **state)
 {
     (void)state;
-    lab->dynamic.ttl_ms = 30000;
-    ask(1, configuration("{\"ttl\":30}", 1, 7));
-    lab_run(lab, 3000);
-    assert_int_equal(lab_cluster(lab)->ttl_other_ms, 30000);
+    lab->dynamic.ttl_ms = 2000000;
+    ask(1, configuration("{\"ttl\":2000}", 1, 7));
+    lab_run(lab, 5000);
+    lab->dynamic.ttl_ms = 2000;
+    ask(1, configuration("{\"ttl\":2}", 2, 8));
+    lab_run(lab, 200);
+    lab_power_off(lab, 1);
+    lab_until(lab, another_serves, 10000);
+    lab_until(lab, ttl_is_as_wanted, 20000);
+}
+
+static void test_a_change_of_primary_ends_the_wait_for_one_step_of_ttl(void **state)
+{
+    (void)state;
+    lab->dynamic.ttl_ms = 2000000;
+    ask(1, configuration("{\"ttl\":2000}", 1, 7));
+    lab_run(lab, 14000);
+    assert_int_equal(lab_cluster(lab)->ttl_other_ms, 16000);
     lab_switchover(lab, 1, 1, 2, 8);
-    lab_until(lab, ttl_is_alone, 3000);
+    lab_until(lab, ttl_is_16_s, 3000);
+    lab_run(lab, 3000);
     assert_int_equal(lab_primary(lab), 2);
+    assert_int_equal(cluster_ttl_max(lab_cluster(lab)), 32000);
+}
+
+static void test_the_first_ttl_of_a_cluster_takes_no_steps(void **state)
+{
+    (void)state;
+    lab = lab_new(3);
+    lab->dynamic.ttl_ms = 60000;
+    lab_until(lab, lab_all_is_well, 10000);
+    assert_true(ttl_is_as_wanted(lab));
 }
 
 static void test_what_may_not_be_asked_for_is_refused(void **state)
@@ -493,7 +543,10 @@ int main(void)
         TEST(test_a_grantee_removes_nobody_before_it_serves),
         TEST(test_a_second_change_waits_until_the_first_membership_has_given_a_lease),
         TEST(test_while_ttl_changes_a_restarted_primary_removes_nobody),
-        TEST(test_a_change_of_primary_ends_the_wait_for_another_ttl),
+        TEST(test_a_raised_ttl_at_most_doubles_in_each_step),
+        TEST(test_a_mistaken_ttl_delays_a_failover_about_as_long_as_it_stood),
+        TEST(test_a_change_of_primary_ends_the_wait_for_one_step_of_ttl),
+        cmocka_unit_test(test_the_first_ttl_of_a_cluster_takes_no_steps),
         TEST(test_what_may_not_be_asked_for_is_refused),
         TEST(test_without_a_leader_the_one_who_asks_is_told_in_the_end),
         TEST(test_without_a_majority_the_one_who_asks_is_told_so),
