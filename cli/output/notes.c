@@ -21,7 +21,7 @@ static bool put_footer(
         return false;
     }
     text_init(&text, footer, FOOTER_SIZE);
-    rows_footer(part, &text);
+    rows_footer(part, true, &text);
     for (char *rest = footer; rest != NULL;) {
         const char *line = strsep(&rest, "\n");
 

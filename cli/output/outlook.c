@@ -18,12 +18,22 @@ void outlook_add_losses(const struct node *losses, const char *indent, struct te
     }
 }
 
-void outlook_add_footer(const struct node *cluster, struct text *out)
+bool outlook_is_usual(const struct node *cluster)
+{
+    const struct node *forecast = tree_child(cluster, "forecast");
+    const struct node *members = tree_child(cluster, "members");
+
+    return (members != NULL && members->count < 3) ||
+           (member_field(forecast, "successor")[0] != '\0' &&
+            !member_flag(forecast, "slots_at_risk"));
+}
+
+void outlook_add_footer(const struct node *cluster, bool with_forecast, struct text *out)
 {
     const struct node *forecast = tree_child(cluster, "forecast");
     const struct node *losses = tree_child(cluster, "losses");
 
-    if (member_field(forecast, "primary")[0] != '\0') {
+    if (with_forecast && member_field(forecast, "primary")[0] != '\0') {
         text_add(out, " ");
         visible_add(out, member_field(forecast, "text"));
         text_add(out, "\n");

@@ -13,8 +13,12 @@
 /* What helps against a loss that nobody has acknowledged. */
 #define OUTLOOK_LOSS_HELP "see `" CTL_NAME " lost`, and then run `" CTL_NAME " lost --acknowledge`"
 
+/* True if the forecast is that of a healthy cluster: a node takes over and keeps the slots, or
+ * there are too few members for any failover. */
+bool outlook_is_usual(const struct node *cluster);
+
 /* Adds the lines below the table of members. */
-void outlook_add_footer(const struct node *cluster, struct text *out);
+void outlook_add_footer(const struct node *cluster, bool with_forecast, struct text *out);
 
 /* Adds a line for each of these losses. Each begins with `indent`. `losses` may be NULL. */
 void outlook_add_losses(const struct node *losses, const char *indent, struct text *out);

@@ -732,7 +732,7 @@ static void add_switchover(const struct node *switchover, struct text *out)
     }
 }
 
-void rows_footer(const struct node *cluster, struct text *out)
+void rows_footer(const struct node *cluster, bool with_forecast, struct text *out)
 {
     const char *problem = member_field(cluster, "problem");
     const struct node *members = tree_child(cluster, "members");
@@ -752,5 +752,5 @@ void rows_footer(const struct node *cluster, struct text *out)
     }
     add_ttl_change(tree_child(cluster, "ttl_change"), out);
     add_switchover(tree_child(cluster, "scheduled_switchover"), out);
-    outlook_add_footer(cluster, out);
+    outlook_add_footer(cluster, with_forecast, out);
 }

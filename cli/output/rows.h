@@ -70,8 +70,8 @@ void rows_header(const struct node *cluster, struct text *out);
 /*
  * Adds the lines below the table: why no node is primary, why a member does not run as it should,
  * restarts that are pending or scheduled, the pause, and a scheduled switchover. Normally there are
- * none.
+ * none but the forecast.
  */
-void rows_footer(const struct node *cluster, struct text *out);
+void rows_footer(const struct node *cluster, bool with_forecast, struct text *out);
 
 #endif

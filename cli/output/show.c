@@ -5,7 +5,9 @@
 #include "cli/edit.h"
 #include "cli/output/colour_sys.h"
 #include "cli/output/notes.h"
+#include "cli/output/outlook.h"
 #include "cli/output/visible.h"
+#include "cli/prompt_sys.h"
 #include "conf/tree_json.h"
 #include "conf/tree_yaml.h"
 
@@ -80,7 +82,8 @@ static void add_footer(struct ctl *ctl, const struct node *cluster)
     const size_t table_length = ctl->text.length;
     const char *footer;
 
-    rows_footer(cluster, &ctl->text);
+    /* `list | grep n1` shall find only the row of n1 while all is well. */
+    rows_footer(cluster, prompt_is_terminal() || !outlook_is_usual(cluster), &ctl->text);
     footer = tree_text(&ctl->tree, &ctl->text.data[table_length]);
     ctl->text.length = table_length;
     ctl->text.data[table_length] = '\0';

@@ -50,6 +50,20 @@ def test_forms_for_programs_have_no_colours_on_a_terminal(cluster, form):
     assert "\033" not in screen(cluster, "list", "-f", form)
 
 
+@pytest.mark.parametrize("command", ["list", "topology"])
+def test_only_a_terminal_gets_the_forecast_of_a_healthy_cluster(cluster, command):
+    def is_in_a_pipe(**forecast):
+        cluster.view["forecast"] = {"primary": "n1", "text": "If n1 is lost now", **forecast}
+        assert "If n1 is lost now" in screen(cluster, command)
+        return well(cluster.ctl(command)).count("n1") > 1
+
+    assert not is_in_a_pipe(successor="n2")
+    assert is_in_a_pipe(successor="n2", slots_at_risk=True)
+    assert is_in_a_pipe(successor=None)
+    del cluster.view["members"][2]  # Two nodes never have a successor.
+    assert not is_in_a_pipe(successor=None)
+
+
 def test_json_keeps_the_explanations(cluster):
     cluster.view.update(problem="another cluster has a primary", pause=True,
                         forecast={"primary": "n1", "text": "n2 takes over."})

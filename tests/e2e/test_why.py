@@ -63,7 +63,7 @@ def test_replicas_that_lag_are_no_way_out(lab):
     replicas = lab.replicas()
     lab.sql(old, "CREATE TABLE filler (text text)")
     lab.wait_until_replicated()
-    wait_for_output(lab, "list", rf"If {old} is lost now, n\d takes over")
+    wait_for_output(lab, "list -f json", rf"If {old} is lost now, n\d takes over")
     for name in replicas:
         lab.net.cut_port(old, name, 5432)
     lab.sql(old, "INSERT INTO filler SELECT repeat('x', 1000) FROM generate_series(1, %s)",
@@ -172,7 +172,8 @@ def test_a_lost_node_loses_nothing_with_synchronous_commits(lab):
     lab.patch_config({"synchronous_mode": "quorum"})
     lab.wait_until_synchronous()
     old = lab.primary()
-    wait_for_output(lab, "list", rf"If {old} is lost now, n\d takes over, and no commit is lost")
+    wait_for_output(lab, "list -f json",
+                    rf"If {old} is lost now, n\d takes over, and no commit is lost")
     lab.net.cut(old)
     lab.kill_node(old)
     new = lab.wait_for_another_primary(old)

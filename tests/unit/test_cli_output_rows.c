@@ -68,7 +68,7 @@ static const char *render(
         table_render_tsv(&table, &text);
     } else {
         table_render(&table, &text);
-        rows_footer(cluster, &text);
+        rows_footer(cluster, true, &text);
     }
     assert_false(tree_full(&fixture->tree));
     assert_false(text_overflowed(&text));
