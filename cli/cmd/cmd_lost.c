@@ -52,6 +52,39 @@ static bool collect(
     return all;
 }
 
+/* A member of an older version has its report, and does not tell the others of it. */
+static bool has_report_of(const struct node *rows, const struct node *loss)
+{
+    for (const struct node *row = rows->first; row != NULL; row = row->next) {
+        if (text_equal(member_field(row, "member"), member_field(loss, "node")) &&
+            strcmp(member_field(row, "time"), member_field(loss, "time")) >= 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* False if a failover may have lost commits that no row names. A script must not take that for
+ * "nothing was lost". */
+static bool is_complete(const struct node *events, const struct node *rows)
+{
+    const struct node *losses = tree_child(events, "losses");
+    bool complete = true;
+
+    for (const struct node *loss = losses == NULL ? NULL : losses->first; loss != NULL;
+         loss = loss->next) {
+        if (text_equal(member_field(loss, "state"), "possible") && !has_report_of(rows, loss)) {
+            (void)ctl_error(
+                "the list may be incomplete, because \"%s\" has not reported what the change to "
+                "epoch %s has lost; it does so when it rejoins. If its data are gone, run "
+                "`" CTL_NAME " lost --acknowledge`",
+                member_field(loss, "node"), member_field(loss, "epoch"));
+            complete = false;
+        }
+    }
+    return complete;
+}
+
 static void add_unacknowledged(struct ctl *ctl, const struct node *events)
 {
     const struct node *losses = tree_child(events, "losses");
@@ -101,7 +134,7 @@ static int show_reports(struct ctl *ctl, const struct node *cluster, enum rows_f
         add_unacknowledged(ctl, events);
         status = ctl_print(ctl);
     }
-    return all ? status : CTL_FAILED;
+    return is_complete(events, rows) && all ? status : CTL_FAILED;
 }
 
 static int tell_acknowledged(struct ctl *ctl, struct client_answer *answer, enum rows_form form)

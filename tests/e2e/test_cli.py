@@ -1031,6 +1031,23 @@ ttl: 30
 """
 
 
+def test_lost_fails_while_a_possible_loss_has_no_report(cluster):
+    loss = {"epoch": 5, "node": "n3", "state": "possible", "time": "2026-08-01T03:00:00+00:00"}
+    events = {"events": [], "losses": [loss], "reports": []}
+    cluster.answer_all("GET /events", 200, events)
+    cluster.answer_all("GET /lost", 200, [])
+    cluster["n3"].answers["GET /lost"] = (None, "")
+    result = cluster.ctl("lost", "-f", "json")
+    refused(result, '"n3" has not reported what the change to epoch 5 has lost')
+    assert result.stdout == "[]\n"
+    for time, status in (("2026-07-01T03:00:00+00:00", 1), ("2026-08-01T03:00:09+00:00", 0)):
+        cluster["n3"].answers["GET /lost"] = (200, [{"time": time, "transactions": 7}])
+        assert cluster.ctl("lost", "-f", "json").returncode == status
+    cluster["n3"].answers["GET /lost"] = (None, "")
+    events["losses"] = []
+    assert cluster.ctl("lost", "-f", "json").returncode == 0
+
+
 def test_the_steps_of_a_raised_ttl_are_told_and_its_correction_waits_only_for_one(cluster):
     cluster.answer_all("GET /config", 200, {"ttl": 2})
     cluster.answer_all("PATCH /config", 200, {})

@@ -58,7 +58,7 @@ def test_a_primary_with_wal_of_its_own_is_rewound(lab):
         )
 
     # The report names them all, and the WAL is there for whoever wants to have them back.
-    reports = json.loads(lab.ctl("lost", "-f", "json").stdout)
+    reports = json.loads(lab.ctl("lost", "-f", "json", check=False).stdout)
     report = next(r for r in reports if r["member"] == old and r["transactions"] >= len(alone))
     assert report["wal_kept"]
     kept = max((lab.nodes[old].data.parent / f"{lab.nodes[old].data.name}.lost").iterdir())
@@ -78,7 +78,7 @@ def test_lost_transactions_are_reported_although_their_directory_takes_nothing(l
     own_by_postgres(folder)
 
     def count_spare():
-        reports = json.loads(lab.ctl("lost", "-f", "json").stdout)
+        reports = json.loads(lab.ctl("lost", "-f", "json", check=False).stdout)
         return sum(r["directory"].startswith(str(lab.nodes[old].raft)) for r in reports)
 
     before = len(list(lab.nodes[old].raft.glob("lost/*")))

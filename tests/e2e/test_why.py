@@ -123,6 +123,7 @@ def test_a_loss_announces_itself_until_it_is_acknowledged(lab):
     new = lab.wait_for_another_primary(old)
     wait_for_output(lab, "list",
                     rf"Lost in the change to epoch \d+: perhaps the last commits of {old}")
+    assert lab.ctl("lost", "-f", "json", check=False).returncode == 1
 
     lab.recover()
     loss = f"{LOST_ROWS} transactions that only {old} had"

@@ -180,7 +180,7 @@ def listed_xids(report):
 
 def note_reports(lab, notes):
     """Notes what is new in `pgbatonctl lost`. A node keeps only its last reports."""
-    for report in json.loads(lab.ctl("lost", "-f", "json").stdout):
+    for report in json.loads(lab.ctl("lost", "-f", "json", check=False).stdout):
         xids = listed_xids(report)
         if (report["directory"], xids) not in notes.reports:
             notes.reports.add((report["directory"], xids))
