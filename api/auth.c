@@ -79,7 +79,7 @@ enum auth_verdict auth_judge(const struct auth_rules *rules, const struct auth_c
         return AUTH_ADDRESS;
     }
     if (rules->check_certificate && !caller->certificate_ok) {
-        return AUTH_CERTIFICATE;
+        return caller->certificate_is_misused ? AUTH_PURPOSE : AUTH_CERTIFICATE;
     }
     if (caller->page == AUTH_PAGE_FOREIGN ||
         (caller->page == AUTH_PAGE_OWN && rules->username == NULL)) {
@@ -101,6 +101,7 @@ uint32_t auth_code(enum auth_verdict verdict)
         return 200;
     case AUTH_ADDRESS:
     case AUTH_CERTIFICATE:
+    case AUTH_PURPOSE:
     case AUTH_PAGE:
     case AUTH_NOT_LOCAL:
         return 403;
@@ -121,6 +122,10 @@ const char *auth_text(enum auth_verdict verdict)
     case AUTH_CERTIFICATE:
         return "client certificate required: this node takes changes only from callers that show "
                "one";
+    case AUTH_PURPOSE:
+        return "client certificate required: the purposes of yours do not include clientAuth, and "
+               "it is no server certificate of a member; give ctl.certfile one with clientAuth, "
+               "or name this one as ctl.certfile on every node, and reload";
     case AUTH_PAGE:
         return "Access is denied: a web page may not change anything here, unless it came from "
                "this node and has a "

@@ -53,6 +53,7 @@ struct auth_caller {
     enum auth_page page;
     bool address_allowed;
     bool certificate_ok;
+    bool certificate_is_misused; /* Our authority has signed it, but for another purpose. */
     bool has_login;
     const char *username; /* NULL: none. */
     const char *password;
@@ -62,6 +63,7 @@ enum auth_verdict {
     AUTH_OK,
     AUTH_ADDRESS,     /* 403 */
     AUTH_CERTIFICATE, /* 403 */
+    AUTH_PURPOSE,     /* 403 */
     AUTH_PAGE,        /* 403 */
     AUTH_NOT_LOCAL,   /* 403 */
     AUTH_NO_LOGIN,    /* 401 */

@@ -402,6 +402,30 @@ static bool is_trusted_user(const struct server *server, const struct conn *conn
     return conn_user(conn, &uid) && api_trusts_user(server->api, uid);
 }
 
+/*
+ * An authority may sign the certificates of many servers, and those must not change this cluster.
+ * But a member may call with its own: whoever has that key can already pass for the member.
+ */
+static bool is_misused(struct server *server, struct https_session *session)
+{
+    const enum https_certificate certificate = https_certificate(session);
+    const struct ha_view *view;
+
+    if (certificate != HTTPS_CERTIFICATE_SERVER) {
+        return certificate == HTTPS_CERTIFICATE_OTHER;
+    }
+    view = api_view(server->api);
+    for (uint32_t i = 0; i < view->member_count; i++) {
+        char host[CONF_HOST_MAX];
+
+        if (auth_url_host(view->members[i].member.api_url, host, sizeof host) &&
+            https_names_host(session, host)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static enum auth_verdict judge(
     struct server *server, struct conn *conn, const struct http_request *request)
 {
@@ -421,9 +445,12 @@ static enum auth_verdict judge(
                  is_trusted_user(server, conn),
         .page = caller_page(&from),
         .address_allowed = !rules.check_address || allow_contains(server_allow(server), &from.from),
-        .certificate_ok = !rules.check_certificate || conn_has_certificate(conn),
     };
 
+    if (rules.check_certificate && https_certificate(conn_https(conn)) != HTTPS_CERTIFICATE_NONE) {
+        caller.certificate_is_misused = is_misused(server, conn_https(conn));
+        caller.certificate_ok = !caller.certificate_is_misused;
+    }
     caller.has_login =
         authorization != NULL &&
         http_login(authorization, login, sizeof login, &caller.username, &caller.password);
@@ -708,6 +735,12 @@ static void on_request(
     struct server *server = owner;
     const struct route *route = route_find(request->method, request->path);
 
+    /* The handshake has refused all other callers that may not even read. */
+    if (server->tls && server->conf->restapi.verify_client == CONF_VERIFY_REQUIRED &&
+        is_misused(server, conn_https(conn))) {
+        answer_sentence(server, conn, auth_code(AUTH_PURPOSE), auth_text(AUTH_PURPOSE));
+        return;
+    }
     switch (route->kind) {
     case ROUTE_HEALTH:
     case ROUTE_LIVENESS:
@@ -743,7 +776,7 @@ static enum status open_conns(struct server *server, struct err *err)
     enum status status = STATUS_OK;
 
     if (settings->certfile != NULL) {
-        status = https_open(settings, &https, err);
+        status = https_open(server->conf, &https, err);
     }
     if (status == STATUS_OK) {
         status = listen_open(settings->listen.host, settings->listen.port, backlog, &sockets, err);
@@ -792,7 +825,7 @@ static void renew_certificate(struct server *server)
     if (!server->tls || server->conf->restapi.certfile == NULL) {
         return; /* Between HTTP and HTTPS there is a restart. */
     }
-    if (https_open(&server->conf->restapi, &https, &err) != STATUS_OK) {
+    if (https_open(server->conf, &https, &err) != STATUS_OK) {
         log_error("the API keeps the certificate that it has: %s", err.text);
         return;
     }

@@ -54,10 +54,21 @@ static void check_restapi(const struct conf *conf, struct problems *problems)
     if (conf->restapi.certfile == NULL) {
         return;
     }
-    if (https_open(&conf->restapi, &https, &err) == STATUS_OK) {
+    if (https_open(conf, &https, &err) == STATUS_OK) {
         https_close(https);
     } else {
         add_error(conf, err.text, problems);
+    }
+}
+
+void certificates_check_ctl(const struct conf *conf, struct problems *problems)
+{
+    if (https_file_is_misused(conf->ctl.certfile, conf->restapi.connect_address.host)) {
+        problem_warning(
+            problems, tree_get(conf->root, "ctl.certfile"),
+            "its purposes do not include clientAuth, and it is no server certificate for "
+            "restapi.connect_address, so only nodes with the same ctl.certfile take it; give one "
+            "with clientAuth");
     }
 }
 
@@ -65,4 +76,7 @@ void certificates_check(const struct conf *conf, struct problems *problems)
 {
     check_raft(conf, problems);
     check_restapi(conf, problems);
+    if (conf->restapi.verify_client != CONF_VERIFY_NONE) {
+        certificates_check_ctl(conf, problems);
+    }
 }

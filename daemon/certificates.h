@@ -11,4 +11,8 @@
  * file is missing, or a key does not belong to its certificate. */
 void certificates_check(const struct conf *conf, struct problems *problems);
 
+/* The part of it that also suits a machine that is no node: it warns of a ctl.certfile that nodes
+ * may refuse for its purposes. */
+void certificates_check_ctl(const struct conf *conf, struct problems *problems);
+
 #endif

@@ -494,7 +494,7 @@ bool conn_user(const struct conn *conn, uint32_t *uid)
     return user_find_peer(conn->fd, uid);
 }
 
-bool conn_has_certificate(const struct conn *conn)
+struct https_session *conn_https(const struct conn *conn)
 {
-    return conn->tls != NULL && https_has_certificate(conn->tls);
+    return conn->tls;
 }

@@ -86,6 +86,6 @@ const struct ip *conn_from(const struct conn *conn);
 bool conn_to(const struct conn *conn, struct ip *to, uint16_t *port);
 /* The user of this machine that calls; false if that is not known. See user_sys.h. */
 bool conn_user(const struct conn *conn, uint32_t *uid);
-bool conn_has_certificate(const struct conn *conn);
+struct https_session *conn_https(const struct conn *conn); /* NULL without TLS. */
 
 #endif

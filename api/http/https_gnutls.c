@@ -13,20 +13,21 @@
 #define DEFAULT_CIPHERS "NORMAL"
 #define NO_OLD_VERSIONS ":-VERS-TLS1.0:-VERS-TLS1.1"
 #define WARNINGS_MAX    4
+#define PURPOSE_SIZE    128
 
 struct https {
     uint32_t users; /* Whoever opened it, and its sessions: GnuTLS does not copy credentials. */
     gnutls_certificate_credentials_t credentials;
     gnutls_priority_t ciphers;
     gnutls_certificate_request_t request; /* Whether callers are asked for a certificate. */
+    gnutls_x509_crt_t own_client;         /* That of ctl.certfile, or NULL. */
 };
 
 struct https_session {
     gnutls_session_t tls;
     struct https *https;
-    /* A certificate that names its purposes must name that of a client. GnuTLS keeps pointers. */
-    gnutls_typed_vdata_st purpose;
-    unsigned char purpose_name[sizeof GNUTLS_KP_TLS_WWW_CLIENT];
+    bool is_judged;
+    enum https_certificate certificate;
 };
 
 /* Certificates. */
@@ -65,6 +66,57 @@ static enum status load(
     return status;
 }
 
+/* NULL if the bytes are no certificate. */
+static gnutls_x509_crt_t import(const gnutls_datum_t *bytes, gnutls_x509_crt_fmt_t format)
+{
+    gnutls_x509_crt_t certificate = NULL;
+
+    if (gnutls_x509_crt_init(&certificate) != 0) {
+        return NULL;
+    }
+    if (gnutls_x509_crt_import(certificate, bytes, format) != 0) {
+        gnutls_x509_crt_deinit(certificate);
+        return NULL;
+    }
+    return certificate;
+}
+
+/* The first certificate of the file, or NULL. The command line complains of a file that it cannot
+ * use, and the daemon need not have the right to read it. */
+static gnutls_x509_crt_t import_file(const char *path)
+{
+    gnutls_x509_crt_t certificate = NULL;
+    gnutls_datum_t pem;
+
+    if (path != NULL && gnutls_load_file(path, &pem) == 0) {
+        certificate = import(&pem, GNUTLS_X509_FMT_PEM);
+        gnutls_free(pem.data);
+    }
+    return certificate;
+}
+
+static bool names_host(gnutls_x509_crt_t certificate, const char *host)
+{
+    return host[0] != '\0' && gnutls_x509_crt_check_hostname2(
+                                  certificate, host, GNUTLS_VERIFY_DO_NOT_ALLOW_WILDCARDS) != 0;
+}
+
+bool https_file_is_misused(const char *path, const char *host)
+{
+    gnutls_x509_crt_t certificate = import_file(path);
+    bool is_misused;
+
+    if (certificate == NULL) {
+        return false;
+    }
+    is_misused =
+        gnutls_x509_crt_check_key_purpose(certificate, GNUTLS_KP_TLS_WWW_CLIENT, 0) == 0 &&
+        (gnutls_x509_crt_check_key_purpose(certificate, GNUTLS_KP_TLS_WWW_SERVER, 0) == 0 ||
+         !names_host(certificate, host));
+    gnutls_x509_crt_deinit(certificate);
+    return is_misused;
+}
+
 /* TLS before 1.2 is spoken only if the settings add versions by name. */
 static int choose_ciphers(struct https *https, const char *ciphers)
 {
@@ -80,8 +132,9 @@ static int choose_ciphers(struct https *https, const char *ciphers)
     return rc;
 }
 
-enum status https_open(const struct conf_restapi *settings, struct https **out, struct err *err)
+enum status https_open(const struct conf *conf, struct https **out, struct err *err)
 {
+    const struct conf_restapi *settings = &conf->restapi;
     const char *ciphers = settings->ciphers == NULL ? DEFAULT_CIPHERS : settings->ciphers;
     struct https *https = calloc(1, sizeof *https);
     enum status status;
@@ -106,6 +159,7 @@ enum status https_open(const struct conf_restapi *settings, struct https **out, 
         https_close(https);
         return status;
     }
+    https->own_client = import_file(conf->ctl.certfile);
     *out = https;
     return STATUS_OK;
 }
@@ -119,7 +173,84 @@ void https_close(struct https *https)
     if (https->ciphers != NULL) {
         gnutls_priority_deinit(https->ciphers);
     }
+    if (https->own_client != NULL) {
+        gnutls_x509_crt_deinit(https->own_client);
+    }
     free(https);
+}
+
+/* The certificates of callers. */
+
+/* What speaks against the caller's certificate, or 0. With "" any purpose will do. */
+static unsigned find_flaws(const struct https_session *session, const char *purpose)
+{
+    char name[PURPOSE_SIZE];
+    gnutls_typed_vdata_st wanted = {
+        .type = GNUTLS_DT_KEY_PURPOSE_OID, .data = (unsigned char *)name};
+    unsigned flaws = 0;
+
+    (void)snprintf(name, sizeof name, "%s", purpose);
+    if (gnutls_certificate_type_get(session->tls) != GNUTLS_CRT_X509 ||
+        gnutls_certificate_verify_peers(session->tls, &wanted, name[0] != '\0', &flaws) != 0) {
+        return GNUTLS_CERT_INVALID;
+    }
+    return flaws;
+}
+
+static const gnutls_datum_t *shown_by_caller(const struct https_session *session)
+{
+    unsigned count = 0;
+    const gnutls_datum_t *chain = gnutls_certificate_get_peers(session->tls, &count);
+
+    return count == 0 ? NULL : chain;
+}
+
+static enum https_certificate judge(const struct https_session *session)
+{
+    const unsigned flaws = find_flaws(session, GNUTLS_KP_TLS_WWW_CLIENT);
+    gnutls_x509_crt_t own = session->https->own_client;
+
+    if (flaws == 0) {
+        return HTTPS_CERTIFICATE_CLIENT;
+    }
+    if ((flaws & GNUTLS_CERT_PURPOSE_MISMATCH) == 0 || find_flaws(session, "") != 0) {
+        return HTTPS_CERTIFICATE_NONE;
+    }
+    if (own != NULL && gnutls_x509_crt_equals2(own, shown_by_caller(session)) != 0) {
+        return HTTPS_CERTIFICATE_CLIENT;
+    }
+    return find_flaws(session, GNUTLS_KP_TLS_WWW_SERVER) == 0 ? HTTPS_CERTIFICATE_SERVER
+                                                              : HTTPS_CERTIFICATE_OTHER;
+}
+
+enum https_certificate https_certificate(struct https_session *session)
+{
+    if (!session->is_judged) {
+        session->certificate = judge(session);
+        session->is_judged = true;
+    }
+    return session->certificate;
+}
+
+bool https_names_host(const struct https_session *session, const char *host)
+{
+    const gnutls_datum_t *shown = shown_by_caller(session);
+    gnutls_x509_crt_t certificate = shown == NULL ? NULL : import(shown, GNUTLS_X509_FMT_DER);
+    bool names = false;
+
+    if (certificate != NULL) {
+        names = names_host(certificate, host);
+        gnutls_x509_crt_deinit(certificate);
+    }
+    return names;
+}
+
+/* A wrong purpose does not end the handshake, because only an answer can say what is wrong. */
+static int require_certificate(gnutls_session_t tls)
+{
+    return https_certificate(gnutls_session_get_ptr(tls)) == HTTPS_CERTIFICATE_NONE
+               ? GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR
+               : 0;
 }
 
 /* Sessions. */
@@ -135,9 +266,6 @@ struct https_session *https_session_open(struct https *https, int fd)
     }
     session->https = https;
     https->users++;
-    memcpy(session->purpose_name, GNUTLS_KP_TLS_WWW_CLIENT, sizeof session->purpose_name);
-    session->purpose =
-        (gnutls_typed_vdata_st){.type = GNUTLS_DT_KEY_PURPOSE_OID, .data = session->purpose_name};
     if (gnutls_priority_set(session->tls, https->ciphers) != 0 ||
         gnutls_credentials_set(session->tls, GNUTLS_CRD_CERTIFICATE, https->credentials) != 0) {
         https_session_close(session);
@@ -146,7 +274,8 @@ struct https_session *https_session_open(struct https *https, int fd)
     gnutls_certificate_server_set_request(session->tls, https->request);
     handshake_limit(session->tls);
     if (https->request == GNUTLS_CERT_REQUIRE) {
-        gnutls_session_set_verify_cert2(session->tls, &session->purpose, 1, 0);
+        gnutls_session_set_ptr(session->tls, session);
+        gnutls_session_set_verify_function(session->tls, require_certificate);
     }
     gnutls_transport_set_int(session->tls, fd);
     return session;
@@ -208,13 +337,4 @@ int64_t https_send(struct https_session *session, const void *bytes, size_t size
 void https_end(struct https_session *session)
 {
     (void)gnutls_bye(session->tls, GNUTLS_SHUT_WR);
-}
-
-bool https_has_certificate(const struct https_session *session)
-{
-    gnutls_typed_vdata_st purpose = session->purpose;
-    unsigned status = 0;
-
-    return gnutls_certificate_type_get(session->tls) == GNUTLS_CRT_X509 &&
-           gnutls_certificate_verify_peers(session->tls, &purpose, 1, &status) == 0 && status == 0;
 }

@@ -17,9 +17,9 @@
 struct https; /* Certificate, key, authorities, ciphers. */
 struct https_session;
 
-/* Reads the files of `settings`. NOT_FOUND if one is missing, INVALID if one cannot be used. */
-MUST_CHECK enum status https_open(
-    const struct conf_restapi *settings, struct https **https, struct err *err);
+/* Reads the files of `restapi`. NOT_FOUND if one is missing, INVALID if one cannot be used. It also
+ * reads ctl.certfile, if it may. */
+MUST_CHECK enum status https_open(const struct conf *conf, struct https **https, struct err *err);
 void https_close(struct https *https); /* Its sessions go on until their end; NULL is fine. */
 
 /* Begins a session on a connected socket, which still belongs to the caller. NULL: there is no
@@ -41,7 +41,20 @@ int64_t https_send(struct https_session *session, const void *bytes, size_t size
 /* Tells the other end that nothing more comes. It does not wait. */
 void https_end(struct https_session *session);
 
-/* True if the caller has shown a certificate that one of our authorities signed. */
-bool https_has_certificate(const struct https_session *session);
+/* What the caller has shown. A certificate that names no purposes is good for all. */
+enum https_certificate {
+    HTTPS_CERTIFICATE_NONE,   /* Nothing that one of our authorities has signed. */
+    HTTPS_CERTIFICATE_CLIENT, /* One for clients, or the very one of our ctl.certfile. */
+    HTTPS_CERTIFICATE_SERVER,
+    HTTPS_CERTIFICATE_OTHER,
+};
+enum https_certificate https_certificate(struct https_session *session);
+
+/* True if the caller's certificate names this host, and not only by a wildcard. */
+bool https_names_host(const struct https_session *session, const char *host);
+
+/* True if the certificate in this file is neither for clients nor for a server at `host`, which may
+ * be "". False also if the file has no certificate that can be read. */
+bool https_file_is_misused(const char *path, const char *host);
 
 #endif

@@ -368,6 +368,9 @@ static bool load(struct check *check, struct conf_file *file, const char *path)
         return false;
     }
     if (!is_of_node(&file->conf)) {
+        problems_init(&problems);
+        certificates_check_ctl(&file->conf, &problems);
+        tell_problems(check, &problems, false);
         conf_unload(file);
         return false;
     }

@@ -1357,6 +1357,7 @@ static size_t shown_bytes;
 
 /* What the server refused us with in the last call over TLS, or -1. */
 static int last_alert;
+static char refused_for[512]; /* The body of the last 403 over TLS. */
 
 static void note_certificate(gnutls_session_t session)
 {
@@ -1416,6 +1417,12 @@ static int call_tls_with(const char *head, gnutls_certificate_credentials_t cred
         answer.head[rc] = '\0';
         assert_int_equal(sscanf(answer.head, "HTTP/1.1 %d ", &code), 1);
     }
+    /* The reason of a refusal may come in a record of its own. */
+    while (code == 403 && text_ends_with(answer.head, "\r\n\r\n") &&
+           again(gnutls_record_recv(session, memset(text, 0, sizeof text), sizeof text - 1))) {
+        turn();
+    }
+    text_copy_cut(refused_for, sizeof refused_for, text);
 
 out:
     if (rc == GNUTLS_E_FATAL_ALERT_RECEIVED) {
@@ -1482,35 +1489,68 @@ static void test_required_certificates_are_for_everything(void **state)
     assert_int_equal(call_tls("POST /reload", &tls.client), 202);
 }
 
-static void test_a_certificate_must_be_meant_for_a_client(void **state)
+static void make_caller(
+    struct identity *id, const char *purpose, const char *host, const struct identity *signer)
+{
+    make_identity(id, "caller", signer);
+    check(gnutls_x509_crt_set_key_purpose_oid(id->certificate, purpose, 0));
+    check(gnutls_x509_crt_set_subject_alt_name(
+        id->certificate, GNUTLS_SAN_DNSNAME, host, (unsigned)strlen(host), GNUTLS_FSAN_SET));
+    check(gnutls_x509_crt_sign2(
+        id->certificate, signer->certificate, signer->key, GNUTLS_DIG_SHA256, 0));
+}
+
+static void test_a_certificate_must_be_that_of_a_client_or_of_a_member(void **state)
 {
     static const struct {
         const char *purpose;
-        int verify_client;
-        int want;
+        const char *host;
+        bool is_ctl_certfile;
+        bool is_signed;
+        bool is_taken;
     } cases[] = {
-        {GNUTLS_KP_TLS_WWW_CLIENT, CONF_VERIFY_OPTIONAL, 202},
-        {GNUTLS_KP_TLS_WWW_SERVER, CONF_VERIFY_OPTIONAL, 403},
-        {GNUTLS_KP_CODE_SIGNING,   CONF_VERIFY_OPTIONAL, 403},
-        {GNUTLS_KP_TLS_WWW_CLIENT, CONF_VERIFY_REQUIRED, 202},
-        {GNUTLS_KP_TLS_WWW_SERVER, CONF_VERIFY_REQUIRED, 0  },
+        {GNUTLS_KP_TLS_WWW_CLIENT, "www.db.example", false, true,  true },
+        {GNUTLS_KP_TLS_WWW_SERVER, "www.db.example", false, true,  false},
+        {GNUTLS_KP_TLS_WWW_SERVER, "*.db.example",   false, true,  false},
+        {GNUTLS_KP_TLS_WWW_SERVER, "n2.db.example",  false, true,  true },
+        {GNUTLS_KP_TLS_WWW_SERVER, "www.db.example", true,  true,  true },
+        {GNUTLS_KP_TLS_WWW_SERVER, "n2.db.example",  true,  false, false},
+        {GNUTLS_KP_CODE_SIGNING,   "n2.db.example",  false, true,  false},
     };
+    struct cluster_member *member = &node.view.members[1].member;
+    char path[TEST_PATH_SIZE];
 
     (void)state;
+    text_copy_cut(member->api_url, sizeof member->api_url, "https://n2.db.example:8008/patroni");
+    test_path(path, tls.dir, "ctl.crt");
     node.conf.restapi.cafile = tls.authority;
-    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(cases); i++) {
+        const bool is_required = i % 2 == 1;
+        const int refusal = is_required && !cases[i / 2].is_signed ? 0 : 403;
+        const bool is_taken = cases[i / 2].is_taken;
         struct identity id;
+        gnutls_datum_t pem;
 
-        make_identity(&id, "caller", &tls.root);
-        check(gnutls_x509_crt_set_key_purpose_oid(id.certificate, cases[i].purpose, 0));
-        check(gnutls_x509_crt_sign2(
-            id.certificate, tls.root.certificate, tls.root.key, GNUTLS_DIG_SHA256, 0));
-        node.conf.restapi.verify_client = cases[i].verify_client;
+        make_caller(
+            &id, cases[i / 2].purpose, cases[i / 2].host,
+            cases[i / 2].is_signed ? &tls.root : &tls.stranger);
+        check(gnutls_x509_crt_export2(
+            cases[i / 2].is_ctl_certfile ? id.certificate : tls.client.certificate,
+            GNUTLS_X509_FMT_PEM, &pem));
+        write_pem(path, &pem);
+        gnutls_free(pem.data);
+        node.conf.ctl.certfile = path;
+        node.conf.restapi.verify_client = is_required ? CONF_VERIFY_REQUIRED : CONF_VERIFY_OPTIONAL;
         open_server();
-        assert_int_equal(call_tls("POST /reload", &id), cases[i].want);
+        assert_int_equal(call_tls("GET /primary", &id), is_taken || !is_required ? 200 : refusal);
+        assert_int_equal(call_tls("POST /reload", &id), is_taken ? 202 : refusal);
+        if (!is_taken && cases[i / 2].is_signed) {
+            assert_non_null(strstr(refused_for, "do not include clientAuth"));
+        }
         close_server();
         drop_identity(&id);
     }
+    node.conf.ctl.certfile = NULL;
 }
 
 static void test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them(void **state)
@@ -1697,7 +1737,7 @@ int main(void)
         TLS(test_a_renewed_certificate_is_shown_after_a_reload),
         TLS(test_optional_certificates_are_for_changes),
         TLS(test_required_certificates_are_for_everything),
-        TLS(test_a_certificate_must_be_meant_for_a_client),
+        TLS(test_a_certificate_must_be_that_of_a_client_or_of_a_member),
         TLS(test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them),
         TLS(test_a_message_may_come_in_many_records),
         TLS(test_a_key_that_takes_long_to_use_is_refused),
