@@ -21,7 +21,7 @@
 #define ASK_WAIT_MS 22000
 
 /* Bodies are small, but every brace of one may become a node. */
-#define TREE_BYTES ((size_t)16 << 20)
+#define TREE_BYTES ((size_t)24 << 20)
 
 static void (*const calls[])(struct exchange *exchange) = {
     [ROUTE_PATRONI] = call_patroni,

@@ -13,7 +13,8 @@
 #include "base/clock_sys.h"
 #include "conf/tree_json.h"
 
-#define TAGS_TREE_BYTES (40 * HA_TAGS_SIZE) /* Every second byte may begin a node. */
+#define TAGS_TREE_BYTES \
+    ((sizeof(struct node) + 8) * HA_TAGS_SIZE / 2) /* Every second byte may begin a node. */
 
 struct show calls_look(struct api *api)
 {

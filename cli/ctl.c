@@ -13,7 +13,7 @@
 #include "cli/place_sys.h"
 #include "conf/tree_json.h"
 
-#define TREE_BYTES  ((size_t)64 << 20) /* Touched only as far as it is used. */
+#define TREE_BYTES  ((size_t)96 << 20) /* Touched only as far as it is used. */
 #define ERROR_BYTES ((size_t)64 << 10)
 #define TEXT_BYTES  ((size_t)8 << 20)
 

@@ -10,50 +10,14 @@
 
 #define PARAMETERS "postgresql.parameters."
 
-static void attach_after(struct node *map, struct node *previous, struct node *child)
-{
-    struct node **link = previous == NULL ? &map->first : &previous->next;
-
-    child->next = *link;
-    *link = child;
-    if (child->next == NULL) {
-        map->last = child;
-    }
-    map->count++;
-}
-
-/* Insertion sort: maps are small, and a list has no places to swap. */
-static void sort_map(struct node *map)
-{
-    struct node *sorted = map->first; /* The last one that is in its place. */
-
-    while (sorted != NULL && sorted->next != NULL) {
-        struct node *previous = NULL;
-        struct node *child;
-
-        if (strcmp(sorted->key, sorted->next->key) <= 0) {
-            sorted = sorted->next;
-            continue;
-        }
-        child = tree_detach_after(map, sorted);
-        for (struct node *at = map->first; strcmp(at->key, child->key) < 0; at = at->next) {
-            previous = at;
-        }
-        attach_after(map, previous, child);
-    }
-}
-
 static void drop_nulls_of_map(struct node *map)
 {
-    struct node *previous = NULL;
+    for (struct node *next = map->first; next != NULL;) {
+        struct node *child = next;
 
-    while ((previous == NULL ? map->first : previous->next) != NULL) {
-        struct node *child = previous == NULL ? map->first : previous->next;
-
+        next = child->next;
         if (child->kind == NODE_NULL) {
-            (void)tree_detach_after(map, previous);
-        } else {
-            previous = child;
+            tree_detach(child);
         }
     }
 }
@@ -61,12 +25,7 @@ static void drop_nulls_of_map(struct node *map)
 /* The child of `parent` that `node` is, to be changed. */
 static struct node *own(struct node *parent, const struct node *node)
 {
-    struct node *child = parent->first;
-
-    while (child != node) {
-        child = child->next;
-    }
-    return child;
+    return node->previous == NULL ? parent->first : node->previous->next;
 }
 
 /*
@@ -96,7 +55,7 @@ static void for_each_map(struct node *root, void (*change)(struct node *map))
 
 void edit_sort(struct node *root)
 {
-    for_each_map(root, sort_map);
+    for_each_map(root, tree_sort_map);
 }
 
 void edit_drop_nulls(struct node *root)

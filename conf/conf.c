@@ -70,24 +70,26 @@ static const char *why_local(const void *owner, const struct node *node, const c
     return strchr(path, '.') != NULL ? "is ignored, because there is no such setting" : unknown;
 }
 
-static bool is_replica_method(const struct node *methods, const char *name)
+/* A map with the words of the list as its keys, in which a word is quick to find. */
+static const struct node *map_of_words(struct tree *tree, const struct node *list)
 {
-    for (const struct node *at = methods == NULL ? NULL : methods->first; at != NULL;
-         at = at->next) {
-        if (text_equal(at->text, name)) {
-            return true;
+    struct node *map = tree_map(tree);
+
+    for (const struct node *at = list == NULL ? NULL : list->first; at != NULL; at = at->next) {
+        if (tree_child(map, at->text) == NULL) {
+            tree_put(tree, map, at->text, tree_map(tree));
         }
     }
-    return false;
+    return map;
 }
 
+/* `owner` has the names of the methods that make replicas. */
 static const char *why_postgresql(const void *owner, const struct node *node, const char *path)
 {
-    const struct conf_postgresql *postgresql = owner;
     const char *misplaced = conf_why_misplaced(node);
 
     /* Maps of methods not in use now are kept by many for a later day. */
-    if (is_replica_method(postgresql->create_replica_methods, path) ||
+    if (tree_child(owner, path) != NULL ||
         (node->kind == NODE_MAP && tree_child(node, "command") != NULL)) {
         return NULL;
     }
@@ -1095,7 +1097,8 @@ void conf_postgresql_read(
     }
     if (section != NULL) {
         conf_read_unknown(
-            tables, ARRAY_SIZE(tables), section, why_postgresql, postgresql, problems);
+            tables, ARRAY_SIZE(tables), section, why_postgresql,
+            map_of_words(tree, postgresql->create_replica_methods), problems);
         check_postgresql_section(postgresql, conf_begins_synchronous(conf), problems);
     }
     postgresql->basebackup = options_without_dashes(tree, postgresql->basebackup);

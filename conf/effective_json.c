@@ -6,9 +6,12 @@
 #include "conf/problem.h"
 #include "conf/tree_json.h"
 
-/* Most texts need little. Where every brace becomes a node the longest one needs nearly 32 MB. */
-#define TREE_BYTES_FIRST ((size_t)64 << 10)
-#define TREE_BYTES_MAX   ((size_t)64 << 20)
+/* Most texts need little. Where every brace becomes a node the longest one needs nearly 46 MB. */
+#define TREE_BYTES_FIRST ((size_t)96 << 10)
+#define TREE_BYTES_MAX   ((size_t)96 << 20)
+#define TREE_BYTES_USUAL                                                    \
+    32 /* For each byte of a text with short keys. Each try reads it again. \
+        */
 
 /* FULL if that much memory is too little. */
 static enum status read_into(
@@ -49,6 +52,9 @@ enum status conf_effective_create(
 
     *effective = calloc(1, sizeof **effective);
     ASSERT(*effective != NULL);
+    while (memory_bytes / TREE_BYTES_USUAL < size && memory_bytes < TREE_BYTES_MAX) {
+        memory_bytes *= 4;
+    }
     status = read_into(*effective, memory_bytes, conf, json, size, problems, err);
     while (status == STATUS_FULL && memory_bytes < TREE_BYTES_MAX) {
         memory_bytes *= 4;

@@ -10,7 +10,7 @@
 #include "conf/tree.h"
 
 /* Memory for the texts of all files and for the trees that are made from them. */
-#define CONF_MEMORY_BYTES ((size_t)16 << 20)
+#define CONF_MEMORY_BYTES ((size_t)24 << 20)
 
 /* The largest size of one file. */
 #define CONF_FILE_BYTES ((size_t)1 << 20)

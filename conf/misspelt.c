@@ -54,6 +54,25 @@ static uint64_t count_slips(const char *typed, const char *name)
     return slips[rows][columns];
 }
 
+/* The letters that one of the two has and the other lacks, wherever they stand. There are at least
+ * as many slips, and these are much quicker to count. */
+static uint64_t count_other_letters(const char *typed, const char *name)
+{
+    uint8_t unused[UINT8_MAX + 1] = {0};
+    uint64_t common = 0;
+
+    for (const char *at = name; *at != '\0'; at++) {
+        unused[(uint8_t)*at]++;
+    }
+    for (const char *at = typed; *at != '\0'; at++) {
+        if (unused[(uint8_t)*at] > 0) {
+            unused[(uint8_t)*at]--;
+            common++;
+        }
+    }
+    return u64_max(strlen(typed), strlen(name)) - common;
+}
+
 /* "sync_mode" for synchronous_mode, and "maximum_lag" for maximum_lag_on_failover. One word alone
  * must be half of the name: "primary" may be anybody's. */
 static bool is_shortened(const char *typed, const char *name)
@@ -99,14 +118,20 @@ const char *misspelt_key(struct conf_table table, const char *path, int *length)
         const char *key = table.keys[i].path;
         char name[NAME_SIZE];
         uint64_t slips = 0;
+        uint64_t most = 0;
 
         if (strncmp(key, path, above) != 0) {
             continue;
         }
         make_plain(&key[above], strcspn(&key[above], "."), name);
+        most = strlen(name) >= LONG_LETTERS ? 2 : 1;
+        if (is_shortened(typed, name) || has_unit(typed, name)) {
+            most = UINT64_MAX;
+        } else if (count_other_letters(typed, name) > most) {
+            continue;
+        }
         slips = count_slips(typed, name);
-        if (slips < fewest && (slips <= (strlen(name) >= LONG_LETTERS ? 2U : 1U) ||
-                               is_shortened(typed, name) || has_unit(typed, name))) {
+        if (slips < fewest && slips <= most) {
             fewest = slips;
             found = key;
             *length = (int)(above + strlen(name));

@@ -20,6 +20,11 @@ void problems_init(struct problems *problems)
     problems->count = 0;
 }
 
+bool problems_drop_warnings(const struct problems *problems)
+{
+    return problems->count >= WARNINGS_MAX;
+}
+
 static void add_place(struct text *text, const struct node *node)
 {
     char path[TREE_PATH_MAX];

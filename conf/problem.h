@@ -50,6 +50,9 @@ void problem_missing(struct problems *problems, const char *file, const char *fo
 PRINTF(3, 4)
 void problem_notice(struct problems *problems, const char *file, const char *format, ...);
 
+/* True if further warnings are only counted. Then their texts need no care. */
+bool problems_drop_warnings(const struct problems *problems);
+
 /* Makes a mistake of each error from items[first] on. */
 void problems_tolerate(struct problems *problems, uint32_t first);
 

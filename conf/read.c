@@ -615,7 +615,9 @@ void conf_read_unknown(
             if (reason != NULL) {
                 problem_warning(
                     problems, node, "%s%s", reason,
-                    conf_hint(tables, table_count, node, path + above, hint));
+                    problems_drop_warnings(problems)
+                        ? ""
+                        : conf_hint(tables, table_count, node, path + above, hint));
             }
             break;
         }

@@ -81,6 +81,9 @@ enum conf_match conf_table_match(struct conf_table table, const char *path)
     for (size_t i = 0; i < table.count; i++) {
         const struct conf_key *key = &table.keys[i];
 
+        if (key->path[0] != path[0]) {
+            continue; /* A configuration may have tens of thousands of keys that are not ours. */
+        }
         if (text_equal(key->path, path) ||
             (conf_type_is_open(key->type) && lies_below(path, key->path))) {
             return CONF_MATCH_KEY;

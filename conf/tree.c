@@ -185,6 +185,62 @@ const char *node_kind_text(enum node_kind kind)
     UNREACHABLE();
 }
 
+/*
+ * The index of a map is a binary tree of its children, and the bits of a key's hash say which way
+ * to go. Case does not matter for the first half of them. So keys that differ only by case begin
+ * with the same way, and the first of them lies on it.
+ */
+#define NOCASE_BITS 32
+
+static uint64_t way_of(const char *key, size_t length)
+{
+    uint64_t exact = 0;
+    uint64_t nocase = 0;
+
+    for (size_t i = 0; i < length; i++) {
+        const uint8_t byte = (uint8_t)key[i];
+
+        exact = (exact ^ exact >> 29 ^ byte) * UINT64_C(0x9e3779b97f4a7c15);
+        nocase = (nocase ^ nocase >> 29 ^ (byte | 0x20U)) * UINT64_C(0x9e3779b97f4a7c15);
+    }
+    return exact >> NOCASE_BITS << NOCASE_BITS | nocase >> NOCASE_BITS;
+}
+
+static unsigned twig_at(uint64_t way, uint32_t depth)
+{
+    return way >> depth % 64 & 1;
+}
+
+/* The link to `child` in the index. If `child` is NULL, the free link for a child with this key. */
+static struct node **link_to(struct node *map, const char *key, const struct node *child)
+{
+    const uint64_t way = way_of(key, strlen(key));
+    struct node **link = &map->index;
+
+    for (uint32_t depth = 0; *link != child; depth++) {
+        ASSERT(*link != NULL);
+        link = &(*link)->twigs[twig_at(way, depth)];
+    }
+    return link;
+}
+
+/* `heir` takes the place of `old` in the index, and may be NULL if `old` has no twigs. */
+static void inherit(struct node **link, const struct node *old, struct node *heir)
+{
+    *link = heir;
+    if (heir != NULL) {
+        heir->twigs[0] = old->twigs[0];
+        heir->twigs[1] = old->twigs[1];
+    }
+}
+
+/* Makes `b` follow `a` among the children. NULL stands for the beginning or the end. */
+static void join(struct node *parent, struct node *a, struct node *b)
+{
+    *(a == NULL ? &parent->first : &a->next) = b;
+    *(b == NULL ? &parent->last : &b->previous) = a;
+}
+
 void tree_append(struct node *list, struct node *child)
 {
     if (list == NULL || child == NULL) {
@@ -192,107 +248,91 @@ void tree_append(struct node *list, struct node *child)
     }
     ASSERT(list->kind == NODE_LIST || list->kind == NODE_MAP);
     child->parent = list;
-    child->next = NULL;
-    if (list->last == NULL) {
-        list->first = child;
-    } else {
-        list->last->next = child;
-    }
-    list->last = child;
+    join(list, list->last, child);
+    join(list, child, NULL);
     list->count++;
+    if (list->kind == NODE_MAP) {
+        child->twigs[0] = NULL;
+        child->twigs[1] = NULL;
+        *link_to(list, child->key, NULL) = child;
+    }
 }
 
-struct node *tree_child_mutable(struct node *map, const char *key)
+/* The key is the first `length` bytes of `key`. */
+static struct node *find(const struct node *map, const char *key, size_t length)
 {
-    if (map == NULL || map->kind != NODE_MAP) {
-        return NULL;
-    }
-    for (struct node *child = map->first; child != NULL; child = child->next) {
-        if (text_equal(child->key, key)) {
-            return child;
-        }
-    }
-    return NULL;
-}
+    const uint64_t way = way_of(key, length);
+    struct node *at = map->index;
 
-const struct node *tree_child_nocase(const struct node *map, const char *key)
-{
-    for (const struct node *at = map == NULL || map->kind != NODE_MAP ? NULL : map->first;
-         at != NULL; at = at->next) {
-        if (text_equal_nocase(at->key, key)) {
-            return at;
-        }
-    }
-    return NULL;
-}
-
-const struct node *tree_child(const struct node *map, const char *key)
-{
-    if (map == NULL || map->kind != NODE_MAP) {
-        return NULL;
-    }
-    for (const struct node *child = map->first; child != NULL; child = child->next) {
-        if (text_equal(child->key, key)) {
-            return child;
-        }
-    }
-    return NULL;
-}
-
-/* The child of `map` before `child`, NULL if it is the first. */
-static struct node *before(struct node *map, const struct node *child)
-{
-    struct node *at = NULL;
-
-    for (struct node *i = map->first; i != child; i = i->next) {
-        at = i;
+    for (uint32_t depth = 0;
+         at != NULL && (strncmp(at->key, key, length) != 0 || at->key[length] != '\0'); depth++) {
+        at = at->twigs[twig_at(way, depth)];
     }
     return at;
 }
 
-struct node *tree_detach_after(struct node *map, struct node *previous)
+struct node *tree_child_mutable(struct node *map, const char *key)
 {
-    struct node *child = previous == NULL ? map->first : previous->next;
+    return map == NULL || map->index == NULL ? NULL : find(map, key, strlen(key));
+}
 
-    if (previous == NULL) {
-        map->first = child->next;
-    } else {
-        previous->next = child->next;
+const struct node *tree_child(const struct node *map, const char *key)
+{
+    return map == NULL || map->index == NULL ? NULL : find(map, key, strlen(key));
+}
+
+const struct node *tree_child_nocase(const struct node *map, const char *key)
+{
+    const struct node *at = map == NULL ? NULL : map->index;
+    const uint64_t way = at == NULL ? 0 : way_of(key, strlen(key));
+
+    for (uint32_t depth = 0; at != NULL && !text_equal_nocase(at->key, key); depth++) {
+        /* If another key fills the whole common way, the search goes through all children. */
+        if (depth < NOCASE_BITS) {
+            at = at->twigs[twig_at(way, depth)];
+        } else {
+            at = depth == NOCASE_BITS ? map->first : at->next;
+        }
     }
-    if (map->last == child) {
-        map->last = previous;
+    return at;
+}
+
+void tree_detach(struct node *child)
+{
+    struct node *map = child->parent;
+    struct node **link = link_to(map, child->key, child);
+    struct node **end = link;
+    struct node *leaf;
+
+    /* Each node below the child has come the same way, so any of them may take its place. */
+    while ((*end)->twigs[0] != NULL || (*end)->twigs[1] != NULL) {
+        end = &(*end)->twigs[(*end)->twigs[0] == NULL];
     }
+    leaf = *end;
+    *end = NULL;
+    inherit(link, child, leaf == child ? NULL : leaf);
+    join(map, child->previous, child->next);
     map->count--;
-    return child;
 }
 
 bool tree_remove(struct node *map, const char *key)
 {
     struct node *child = tree_child_mutable(map, key);
 
-    if (child == NULL) {
-        return false;
+    if (child != NULL) {
+        tree_detach(child);
     }
-    (void)tree_detach_after(map, before(map, child));
-    return true;
+    return child != NULL;
 }
 
 /* Links `child` where `old` was, so that a changed setting keeps its place in a file. */
 static void replace_child(struct node *map, struct node *old, struct node *child)
 {
-    struct node *previous = before(map, old);
-
     child->parent = map;
     child->key = old->key;
-    child->next = old->next;
-    if (previous == NULL) {
-        map->first = child;
-    } else {
-        previous->next = child;
-    }
-    if (map->last == old) {
-        map->last = child;
-    }
+    inherit(link_to(map, old->key, old), old, child);
+    join(map, old->previous, child);
+    join(map, child, old->next);
 }
 
 void tree_put(struct tree *tree, struct node *map, const char *key, struct node *child)
@@ -306,7 +346,7 @@ void tree_put(struct tree *tree, struct node *map, const char *key, struct node 
     if (child == NULL) {
         /* A child that did not fit must not turn into a deletion. */
         if (old != NULL && !tree->full) {
-            (void)tree_detach_after(map, before(map, old));
+            tree_detach(old);
         }
         return;
     }
@@ -320,6 +360,43 @@ void tree_put(struct tree *tree, struct node *map, const char *key, struct node 
     }
 }
 
+/* Merges the sorted run of `width` children at `a` with the one after it. Returns what follows. */
+static struct node *merge_runs(struct node *map, struct node *a, uint64_t width)
+{
+    struct node *b = a;
+    uint64_t a_left = 0;
+
+    for (; a_left < width && b != NULL; a_left++) {
+        b = b->next;
+    }
+    for (uint64_t b_left = width; b_left > 0 && b != NULL;) {
+        struct node *moved = b;
+
+        if (a_left > 0 && strcmp(a->key, b->key) <= 0) {
+            a = a->next;
+            a_left--;
+            continue;
+        }
+        b = b->next;
+        b_left--;
+        if (a_left > 0) {
+            join(map, moved->previous, b);
+            join(map, a->previous, moved);
+            join(map, moved, a);
+        }
+    }
+    return b;
+}
+
+void tree_sort_map(struct node *map)
+{
+    for (uint64_t width = 1; width < map->count; width *= 2) {
+        for (struct node *at = map->first; at != NULL;) {
+            at = merge_runs(map, at, width);
+        }
+    }
+}
+
 const struct node *tree_get(const struct node *root, const char *path)
 {
     const struct node *node = root;
@@ -327,13 +404,8 @@ const struct node *tree_get(const struct node *root, const char *path)
 
     while (node != NULL && *part != '\0') {
         const size_t length = strcspn(part, ".");
-        const struct node *child = node->kind == NODE_MAP ? node->first : NULL;
 
-        while (child != NULL &&
-               (strncmp(child->key, part, length) != 0 || child->key[length] != '\0')) {
-            child = child->next;
-        }
-        node = child;
+        node = find(node, part, length);
         part += length;
         part += *part == '.';
     }

@@ -8,6 +8,9 @@
  * A scalar keeps its text as it was written, and a kind that says what the text looks like. The
  * words are those of YAML 1.1: on, off, yes, no. Scalars are compared as texts, so 20 and "20" are
  * the same setting. Nodes know their file and line, so that messages can name them.
+ *
+ * Each map has an index, so finding, putting or removing a key takes time of the order of the
+ * logarithm of its size. That is why only the functions here may link nodes or change a key.
  */
 #ifndef PGBATON_CONF_TREE_H
 #define PGBATON_CONF_TREE_H
@@ -45,6 +48,9 @@ struct node {
     struct node *first; /* Children of a map or list, in the order of the text. */
     struct node *last;
     uint32_t count; /* Children. */
+    struct node *previous;
+    struct node *index;    /* The child of a map at which the search for a key begins ... */
+    struct node *twigs[2]; /* ... and the siblings at which it goes on. */
 };
 
 struct tree {
@@ -84,8 +90,11 @@ void tree_put(struct tree *tree, struct node *map, const char *key, struct node 
 /* Removes `key`; false if there is no such key. */
 bool tree_remove(struct node *map, const char *key);
 
-/* Takes the child after `previous` (NULL: the first one) out of the map. There must be one. */
-struct node *tree_detach_after(struct node *map, struct node *previous);
+/* Takes a child out of its map. */
+void tree_detach(struct node *child);
+
+/* Sorts the children of a map by their keys. */
+void tree_sort_map(struct node *map);
 
 /*
  * The node at a path such as "postgresql.parameters.work_mem". NULL if there is none, or if its

@@ -182,16 +182,16 @@ static bool merge_all(struct reader *reader, struct node *map, const struct node
 /* At the end of a map: its merge keys go, and what they stand for comes. */
 static enum status resolve_merges(struct reader *reader, struct node *map, struct err *err)
 {
-    const struct node *at = map->first;
+    struct node *at = map->first;
 
     while (at != NULL) {
-        const struct node *sources = at;
+        struct node *sources = at;
 
         at = at->next;
         if (sources->key != merge_key) {
             continue;
         }
-        (void)tree_remove(map, merge_key);
+        tree_detach(sources);
         if (!merge_all(reader, map, sources)) {
             return ERR(
                 err, INVALID, "%s:%u: \"<<\" wants a map, or a list of maps",

@@ -21,10 +21,12 @@ enum edit {
     EDIT_ADD,
 };
 
-/* A place between lines on both sides, as numbers of the lines before it. */
+/* A place between lines on both sides: how many lines are before it, and the text after it. */
 struct place {
     uint32_t old_line;
     uint32_t new_line;
+    const char *old_rest;
+    const char *new_rest;
 };
 
 struct sides {
@@ -66,26 +68,38 @@ static bool same_line(const char *a, const char *b)
     return length == line_length(b) && memcmp(a, b, length) == 0;
 }
 
-static bool same_at(const struct sides *sides, uint32_t old_line, uint32_t new_line)
+/* The line that ends at `at`, which is not the beginning of `text`. */
+static const char *line_before(const char *text, const char *at)
 {
-    return same_line(
-        line_at(sides->old_side.text, old_line), line_at(sides->new_side.text, new_line));
+    do {
+        at--;
+    } while (at > text && at[-1] != '\n');
+    return at;
 }
 
 static void trim(struct sides *sides)
 {
-    const uint32_t old_count = count_lines(sides->old_side.text);
-    const uint32_t new_count = count_lines(sides->new_side.text);
-    uint32_t least = old_count < new_count ? old_count : new_count;
+    const char *old_text = sides->old_side.text;
+    const char *new_text = sides->new_side.text;
+    const uint32_t old_count = count_lines(old_text);
+    const uint32_t new_count = count_lines(new_text);
+    const uint32_t least = old_count < new_count ? old_count : new_count;
+    const char *old_line = old_text;
+    const char *new_line = new_text;
     uint32_t head = 0;
 
-    while (head < least && same_at(sides, head, head)) {
-        head++;
+    for (; head < least && same_line(old_line, new_line); head++) {
+        old_line += line_length(old_line);
+        new_line += line_length(new_line);
     }
-    least -= head;
-    while (sides->tail < least &&
-           same_at(sides, old_count - 1 - sides->tail, new_count - 1 - sides->tail)) {
-        sides->tail++;
+    old_line += strlen(old_line);
+    new_line += strlen(new_line);
+    for (; sides->tail < least - head; sides->tail++) {
+        old_line = line_before(old_text, old_line);
+        new_line = line_before(new_text, new_line);
+        if (!same_line(old_line, new_line)) {
+            break;
+        }
     }
     sides->old_side.head = head;
     sides->new_side.head = head;
@@ -154,7 +168,7 @@ static enum edit edit_at(const struct sides *sides, struct place place)
     if (j == new_side->middle || too_long(sides)) {
         return EDIT_REMOVE;
     }
-    if (same_at(sides, place.old_line, place.new_line)) {
+    if (same_line(place.old_rest, place.new_rest)) {
         return EDIT_KEEP;
     }
     return sides->diff->common[i + 1][j] >= sides->diff->common[i][j + 1] ? EDIT_REMOVE : EDIT_ADD;
@@ -162,8 +176,14 @@ static enum edit edit_at(const struct sides *sides, struct place place)
 
 static struct place after(struct place place, enum edit edit)
 {
-    place.old_line += edit != EDIT_ADD;
-    place.new_line += edit != EDIT_REMOVE;
+    if (edit != EDIT_ADD) {
+        place.old_line++;
+        place.old_rest += line_length(place.old_rest);
+    }
+    if (edit != EDIT_REMOVE) {
+        place.new_line++;
+        place.new_rest += line_length(place.new_rest);
+    }
     return place;
 }
 
@@ -227,10 +247,9 @@ static void add_hunk(
         const enum edit edit = edit_at(sides, place);
 
         if (edit == EDIT_ADD) {
-            add_line('+', line_at(sides->new_side.text, place.new_line), out);
+            add_line('+', place.new_rest, out);
         } else {
-            add_line(
-                edit == EDIT_KEEP ? ' ' : '-', line_at(sides->old_side.text, place.old_line), out);
+            add_line(edit == EDIT_KEEP ? ' ' : '-', place.old_rest, out);
         }
         place = after(place, edit);
     }
@@ -243,7 +262,7 @@ void diff_unified(struct diff *diff, const char *old_text, const char *new_text,
         .old_side = {.text = old_text},
         .new_side = {.text = new_text},
     };
-    struct place place = {0, 0};
+    struct place place = {.old_rest = old_text, .new_rest = new_text};
 
     trim(&sides);
     if (sides.old_side.middle == 0 && sides.new_side.middle == 0) {
@@ -255,12 +274,16 @@ void diff_unified(struct diff *diff, const char *old_text, const char *new_text,
 
     text_add(out, "--- before\n+++ after\n");
     while (find_change(&sides, &place)) {
-        const uint32_t back = place.old_line < DIFF_CONTEXT ? place.old_line : DIFF_CONTEXT;
         const struct place end = find_end(&sides, place);
 
         /* Kept lines stand before every change; a hunk never reaches back into the one before. */
-        place.old_line -= back;
-        place.new_line -= back;
+        for (uint32_t back = 0; back < DIFF_CONTEXT && place.old_line > 0 && place.new_line > 0;
+             back++) {
+            place.old_line--;
+            place.new_line--;
+            place.old_rest = line_before(old_text, place.old_rest);
+            place.new_rest = line_before(new_text, place.new_rest);
+        }
         add_hunk(&sides, place, end, out);
         place = end;
     }

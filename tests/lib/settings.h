@@ -14,7 +14,7 @@
 struct settings {
     struct tree tree;
     struct problems problems;
-    _Alignas(8) char memory[256 << 10];
+    _Alignas(8) char memory[384 << 10];
 };
 
 /* Returns empty settings without problems. Every call returns the same memory. */

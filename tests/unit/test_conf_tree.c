@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/prng.h"
 #include "base/text.h"
 #include "tests/lib/settings.h"
 
@@ -352,6 +353,67 @@ static void test_a_child_that_did_not_fit_deletes_nothing(void **state)
     assert_non_null(tree_child(root, "a"));
 }
 
+#define KEYS 512
+
+/* There are 4 words, each in 128 mixtures of upper and lower case. */
+static void make_key(uint64_t number, char key[9])
+{
+    for (unsigned bit = 0; bit < 7; bit++) {
+        key[bit] = (number >> bit & 1) != 0 ? 'k' : 'K';
+    }
+    key[7] = (char)('0' + number / 128);
+    key[8] = '\0';
+}
+
+static void assert_sorted(const struct node *map)
+{
+    const struct node *previous = NULL;
+    uint32_t count = 0;
+
+    for (const struct node *at = map->first; at != NULL; previous = at, at = at->next) {
+        assert_ptr_equal(at->previous, previous);
+        assert_true(previous == NULL || strcmp(previous->key, at->key) < 0);
+        count++;
+    }
+    assert_ptr_equal(map->last, previous);
+    assert_int_equal(map->count, count);
+}
+
+static void test_a_map_finds_its_keys_whatever_was_put_removed_or_sorted(void **state)
+{
+    static char memory[1 << 20];
+    const struct node *model[KEYS] = {NULL};
+    struct prng prng;
+    struct tree tree;
+    struct node *map;
+    char key[9];
+
+    (void)state;
+    prng_init(&prng, 1);
+    tree_init(&tree, memory, sizeof memory);
+    map = tree_map(&tree);
+    for (unsigned round = 0; round < 4000; round++) {
+        const uint64_t number = prng_between(&prng, 0, KEYS - 1);
+        struct node *child = prng_between(&prng, 0, 2) == 0 ? NULL : tree_list(&tree);
+
+        make_key(number, key);
+        tree_put(&tree, map, key, child);
+        model[number] = child;
+        for (uint64_t i = 0; i < KEYS && round % 50 == 0; i++) {
+            make_key(i, key);
+            assert_ptr_equal(tree_child(map, key), model[i]);
+            assert_true(
+                model[i] == NULL || text_equal_nocase(tree_child_nocase(map, key)->key, key));
+        }
+        if (round % 170 == 0) {
+            tree_sort_map(map);
+            assert_sorted(map);
+        }
+    }
+    assert_false(tree_full(&tree));
+    assert_null(tree_child_nocase(map, "kkkkkkk9"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -367,6 +429,7 @@ int main(void)
         cmocka_unit_test(test_equal),
         cmocka_unit_test(test_a_walk_enters_and_leaves_in_order),
         cmocka_unit_test(test_a_skipped_map_is_left_out),
+        cmocka_unit_test(test_a_map_finds_its_keys_whatever_was_put_removed_or_sorted),
         cmocka_unit_test(test_truth_values),
         cmocka_unit_test(test_every_size_of_memory_is_safe),
         cmocka_unit_test(test_a_child_that_did_not_fit_deletes_nothing),
