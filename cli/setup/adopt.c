@@ -210,7 +210,7 @@ enum status adopt_settings(
     tree_put_path(tree, root, "raft.self_addr", own);
     plan_bind(tree, root);
     tree_put_path(tree, root, "raft.partner_addrs", others);
-    tree_put_path(tree, root, "raft.data_dir", tree_string(tree, "/var/lib/" PRODUCT_NAME));
+    tree_put_path(tree, root, "raft.data_dir", tree_string(tree, ADOPT_STORE_DIR));
     tree_put_path(tree, root, "raft.password", tree_copy(tree, tree_get(shared, "raft.password")));
     tree_put_path(tree, root, "bootstrap.dcs", tree_copy(tree, tree_get(shared, "bootstrap.dcs")));
     return tree_full(tree) ? ERR(err, FULL, "the settings are too large") : STATUS_OK;

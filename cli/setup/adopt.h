@@ -4,8 +4,11 @@
 #ifndef PGBATON_CLI_ADOPT_H
 #define PGBATON_CLI_ADOPT_H
 
+#include "base/name.h"
 #include "base/status.h"
 #include "conf/tree.h"
+
+#define ADOPT_STORE_DIR "/var/lib/" PRODUCT_NAME
 
 /* What the machine of the leader knows. */
 struct adopt_source {

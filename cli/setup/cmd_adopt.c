@@ -52,6 +52,8 @@ struct adoption {
     struct node *cluster; /* As Patroni tells it. */
     struct node *config;
     struct plan_node witness; /* Without a name there is none. */
+    struct finish finish;
+    char code[64]; /* "": it was not asked for yet. */
 };
 
 static const char *own_name(const struct adoption *job)
@@ -93,10 +95,9 @@ static enum status read_old(struct adoption *job, struct err *err)
 }
 
 /* From now on requests go to Patroni, with its login. The daemon will have the same one. */
-static enum status ask_patroni(struct adoption *job, struct err *err)
+static enum status take_login(struct ctl *ctl, const struct node *root, struct err *err)
 {
-    struct ctl *ctl = job->ctl;
-    struct node *own = tree_copy(&ctl->tree, job->old);
+    struct node *own = tree_copy(&ctl->tree, root);
     enum status status;
 
     if (own == NULL) {
@@ -107,8 +108,18 @@ static enum status ask_patroni(struct adoption *job, struct err *err)
     if (status == STATUS_OK) {
         const struct client_settings client = settings_of_client(&ctl->settings);
 
+        client_destroy(ctl->client);
+        ctl->client = NULL;
         status = client_create(&client, &ctl->client, err);
     }
+    return status;
+}
+
+static enum status ask_patroni(struct adoption *job, struct err *err)
+{
+    struct ctl *ctl = job->ctl;
+    enum status status = take_login(ctl, job->old, err);
+
     if (status == STATUS_OK) {
         status = ctl_get(ctl, "/cluster", &job->cluster, NULL, err);
     }
@@ -224,6 +235,9 @@ static enum status write_new(struct adoption *job, const struct node *shared, st
         status = tree_yaml_print(job->made, &ctl->text, err);
     }
     if (status == STATUS_OK) {
+        status = finish_forget(&job->finish, err); /* An earlier try may still wait. */
+    }
+    if (status == STATUS_OK) {
         status = put_earlier_aside(ctl, ctl->text.data, err);
     }
     if (status == STATUS_OK) {
@@ -291,15 +305,19 @@ static void say_variables(const struct adoption *job)
     }
 }
 
-static struct take_over step_of(const struct adoption *job)
+static int take_over(const struct adoption *job, bool is_first)
 {
-    return (struct take_over){
+    struct take_over step = {
         .ctl = job->ctl,
         .patroni = &job->patroni,
         .name = own_name(job),
         .cluster = job->cluster,
         .config = job->config,
+        .finish = &job->finish,
+        .is_first = is_first,
     };
+
+    return take_over_begin(&step, job->code);
 }
 
 /* --- On the machine of the leader --- */
@@ -542,7 +560,6 @@ static enum status check_first(struct adoption *job, const char *witness, struct
 static int begin(struct adoption *job, const char *witness)
 {
     struct ctl *ctl = job->ctl;
-    const struct take_over step = step_of(job);
     struct adopt_source source = {
         .cluster = job->cluster, .config = job->config, .raft_port = job->raft_port};
     struct node *shared;
@@ -571,7 +588,7 @@ static int begin(struct adoption *job, const char *witness)
         return ctl_fail(&err);
     }
     if (job->takes_over) {
-        return take_over_first(&step);
+        return take_over(job, true);
     }
     say_how_to_go_on(job);
     return CTL_OK;
@@ -598,19 +615,67 @@ static enum status keep(void *owner, char *text, struct err *err)
 
 static int follow(struct adoption *job, const char *from)
 {
-    const struct take_over step = step_of(job);
-    char code[64];
     struct err err;
 
-    if (!prompt_secret("Code", code, sizeof code)) {
+    if (job->code[0] == '\0' && !prompt_secret("Code", job->code, sizeof job->code)) {
         return CTL_FAILED;
     }
-    if (handout_fetch(from, HANDOUT_PORT, code, keep, job, &err) != STATUS_OK) {
+    if (handout_fetch(from, HANDOUT_PORT, job->code, keep, job, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     say_differences(job->ctl);
     say_variables(job);
-    return job->takes_over ? take_over_other(&step) : CTL_OK;
+    return job->takes_over ? take_over(job, false) : CTL_OK;
+}
+
+/* --- A second run --- */
+
+#define BEGIN_ANEW (-1) /* Beside the exit statuses. */
+
+static int go_on(struct adoption *job, const char *from)
+{
+    struct ctl *ctl = job->ctl;
+    struct take_over step = {.ctl = ctl, .finish = &job->finish};
+    struct node *note = NULL;
+    struct node *root = NULL;
+    struct err err;
+
+    if (finish_read(&job->finish, &ctl->tree, &note, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (note == NULL && file_exists(job->finish.log) && here_runs(ADOPT_STORE_DIR)) {
+        (void)printf(
+            PRODUCT_NAME " has taken over on this machine already. The output of that is in %s\n",
+            job->finish.log);
+        return CTL_OK;
+    }
+    if (note == NULL || !file_exists(invite_path(ctl))) {
+        return BEGIN_ANEW;
+    }
+    if (invite_read_own(ctl, &root, &err) != STATUS_OK ||
+        take_login(ctl, root, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    switch (take_over_recall(&step, note, &job->user, &job->patroni)) {
+    case TAKE_OVER_NONE:
+        return BEGIN_ANEW;
+    case TAKE_OVER_WAITING: /* The first machine may have begun anew, with another code. */
+        if (from == NULL) {
+            return BEGIN_ANEW;
+        }
+        if (!prompt_secret("Code", job->code, sizeof job->code)) {
+            return CTL_FAILED;
+        }
+        return take_over_has_code(note, job->code) ? take_over_go_on(&step) : BEGIN_ANEW;
+    case TAKE_OVER_BEGUN:
+        break;
+    }
+    if (job->patroni.pid != 0 && here_was_member(ADOPT_STORE_DIR)) {
+        return BEGIN_ANEW; /* The cluster has moved back to Patroni since. */
+    }
+    return job->takes_over || from != NULL
+               ? take_over_go_on(&step)
+               : ctl_error("a take-over has begun on this machine. To go on, add --take-over");
 }
 
 int cmd_adopt(struct ctl *ctl, int argc, char **argv)
@@ -636,6 +701,7 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
     int64_t port = 1;
     struct err err;
     int first;
+    int status;
     const enum options_result result =
         options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
 
@@ -653,8 +719,12 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
     job.ctl = ctl;
     job.file = argv[first];
     job.raft_port = raft_port == NULL ? NODES_RAFT_PORT : raft_port;
-    if (place_find_user(&job.user, &err) != STATUS_OK || read_old(&job, &err) != STATUS_OK ||
-        ask_patroni(&job, &err) != STATUS_OK) {
+    finish_init(&job.finish, ADOPT_STORE_DIR, "adopt");
+    status = place_find_user(&job.user, &err) == STATUS_OK ? go_on(&job, from) : ctl_fail(&err);
+    if (status != BEGIN_ANEW) {
+        return status;
+    }
+    if (read_old(&job, &err) != STATUS_OK || ask_patroni(&job, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     return from == NULL ? begin(&job, witness) : follow(&job, from);

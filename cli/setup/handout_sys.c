@@ -385,9 +385,19 @@ static void serve(struct giver *giver, uint64_t end_ms)
     }
 }
 
+static void name_late(const struct handout *handout)
+{
+    for (uint32_t i = 0; i < handout->item_count && handout->late != NULL; i++) {
+        if (!handout->items[i].is_taken) {
+            handout->late(handout, &handout->items[i]);
+        }
+    }
+}
+
 enum status handout_give(struct handout *handout, struct err *err)
 {
     const uint64_t end_ms = clock_boot_ms() + handout->timeout_ms;
+    uint64_t late_ms = clock_boot_ms() + HANDOUT_LATE_MS;
     struct giver *giver = calloc(1, sizeof *giver);
     enum status status;
 
@@ -403,7 +413,11 @@ enum status handout_give(struct handout *handout, struct err *err)
             handout->ready(handout);
         }
         while (status == STATUS_OK && !is_finished(handout)) {
-            serve(giver, end_ms);
+            serve(giver, u64_min(end_ms, late_ms));
+            if (clock_boot_ms() >= late_ms) {
+                late_ms = clock_boot_ms() + HANDOUT_AGAIN_MS;
+                name_late(handout);
+            }
             if (clock_boot_ms() >= end_ms && !is_finished(handout)) {
                 status = ERR(err, TIMEOUT, "the code has expired");
             }

@@ -23,6 +23,8 @@
 #define HANDOUT_PORT          2223
 #define HANDOUT_CODE_SIZE     20 /* "abcd-efgh-ijkl-mnop" */
 #define HANDOUT_PASSWORD_SIZE 33 /* 160 random bits */
+#define HANDOUT_LATE_MS       10000
+#define HANDOUT_AGAIN_MS      60000
 #define HANDOUT_BYTES_MAX     ((size_t)2 << 20)
 
 /* A new code. If the kernel has no random bytes, the process ends. */
@@ -48,6 +50,8 @@ struct handout {
     void (*ready)(const struct handout *handout); /* Machines can come from now on. */
     /* Somebody came. `item` is the node that has its settings now, or NULL if he was refused. */
     void (*told)(const struct handout_item *item, const char *address, const char *why);
+    /* This node has not come after HANDOUT_LATE_MS, and after each HANDOUT_AGAIN_MS. Or NULL. */
+    void (*late)(const struct handout *handout, const struct handout_item *item);
 };
 
 /* Waits until each item is taken. TIMEOUT if this takes too long. */

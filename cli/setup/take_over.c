@@ -13,6 +13,8 @@
 #define POLL_SECONDS 0.1
 #define PAUSE_MS     60000 /* Patroni looks at its store every loop_wait. */
 #define START_MS     120000
+#define LATE_MS      10000 /* A machine that takes longer to follow the first one is named. */
+#define CODE_LETTERS 4     /* They tell two codes apart, and open nothing. */
 
 #define SECONDS_LENGTH (sizeof "2026-12-24 02:30:00" - 1)
 
@@ -123,14 +125,13 @@ static int go_back(const struct take_over *step, const struct err *why)
     struct err err;
 
     (void)ctl_fail(why);
-    if (member_flag(step->config, "pause")) {
-        return CTL_FAILED;
+    if (!member_flag(step->config, "pause")) {
+        if (set_pause(step->ctl, false, &err) != STATUS_OK) {
+            return ctl_error("%s. Patroni may still be paused; run: patronictl resume", err.text);
+        }
+        (void)printf("Patroni goes on as before.\n");
     }
-    if (set_pause(step->ctl, false, &err) != STATUS_OK) {
-        return ctl_error("%s. Patroni may still be paused; run: patronictl resume", err.text);
-    }
-    (void)printf("Patroni goes on as before.\n");
-    return CTL_FAILED;
+    return finish_forget(step->finish, &err) == STATUS_OK ? CTL_FAILED : ctl_fail(&err);
 }
 
 /* Any member may become the leader of a standby cluster. NULL: none serves yet. */
@@ -167,62 +168,229 @@ static int tell_no_leader(struct ctl *ctl)
         why);
 }
 
+/* Waits until `end_ms` for the daemons of all members, and names each one that is missing then. */
+static void name_late(const struct take_over *step, uint64_t end_ms)
+{
+    for (const struct node *at = tree_child(step->cluster, "members")->first; at != NULL;
+         at = at->next) {
+        struct err err;
+
+        if (await(step->ctl, at, HEARD_DAEMON, end_ms, &err) != STATUS_OK) {
+            (void)printf(
+                PRODUCT_NAME
+                " does not run on %s yet. If the command has ended there, run it there "
+                "again: it goes on.\n",
+                member_field(at, "name"));
+        }
+    }
+}
+
 /* Says how long nobody was told which node is the leader, and whether PostgreSQL ran on. */
 static int await_leader(const struct take_over *step, uint64_t since_ms, const char *before)
 {
+    const uint64_t late_ms = clock_boot_ms() + LATE_MS;
     const char *leader;
+    bool has_named = false;
     bool is_same;
 
     while ((leader = find_leader(step)) == NULL) {
         if (clock_boot_ms() - since_ms >= START_MS || !prompt_pause(POLL_SECONDS)) {
             return tell_no_leader(step->ctl);
         }
+        if (!has_named && clock_boot_ms() >= late_ms) {
+            has_named = true;
+            name_late(step, late_ms);
+        }
     }
     /* To the second: the two write the rest in different ways. */
     is_same =
         strlen(before) >= SECONDS_LENGTH && strncmp(before, started_at(step), SECONDS_LENGTH) == 0;
-    (void)printf(
-        PRODUCT_NAME " has taken over, and %s leads. Health checks had no leader for %.1f s%s.\n"
-                     "Run %s list. When all members stream, you can switch off Patroni's store.\n",
-        leader, (double)(clock_boot_ms() - since_ms) / 1000,
-        is_same ? ", and PostgreSQL was not restarted" : "", CTL_NAME);
+    (void)printf(PRODUCT_NAME " has taken over, and %s leads.", leader);
+    if (before[0] != '\0') {
+        (void)printf(
+            " Health checks had no leader for %.1f s%s.",
+            (double)(clock_boot_ms() - since_ms) / 1000,
+            is_same ? ", and PostgreSQL was not restarted" : "");
+    }
+    (void)printf("\n");
+    name_late(step, clock_boot_ms() + LATE_MS);
+    (void)printf("Run " CTL_NAME
+                 " list. When all members stream, you can switch off Patroni's store.\n");
     return CTL_OK;
 }
 
-int take_over_first(const struct take_over *step)
+static enum heard listen_here(const struct take_over *step)
 {
-    const char *before = started_at(step);
+    return listen_to(step->ctl, member_find(step->cluster, step->name));
+}
+
+static bool is_patroni(enum heard heard)
+{
+    return heard == HEARD_PATRONI || heard == HEARD_PAUSE;
+}
+
+/* Somebody may have ended the pause since the first run, or made another node the primary. */
+static enum status check_still_paused(const struct take_over *step, struct err *err)
+{
+    for (const struct node *at = tree_child(step->cluster, "members")->first; at != NULL;
+         at = at->next) {
+        const enum heard heard = listen_to(step->ctl, at);
+        char base[NODES_URL_SIZE];
+
+        if (heard == HEARD_PATRONI ||
+            (heard == HEARD_PAUSE &&
+             nodes_base(member_field(at, "api_url"), "http", "8008", base) &&
+             ctl_health(step->ctl, base, "/primary") == 200)) {
+            return ERR(
+                err, REFUSED,
+                "Patroni has gone on at %s, so nothing was started here. Let this machine follow "
+                "it, and begin again: sudo systemctl enable --now %s",
+                member_field(at, "name"), step->patroni->service);
+        }
+    }
+    return STATUS_OK;
+}
+
+static int work_first(const struct take_over *step)
+{
+    const enum heard heard = listen_here(step);
+    const char *before = is_patroni(heard) ? started_at(step) : "";
     struct err err;
     uint64_t since_ms;
 
-    if (pause_all(step, &err) != STATUS_OK) {
+    if (is_patroni(heard) && pause_all(step, &err) != STATUS_OK) {
         return go_back(step, &err);
+    }
+    if (heard == HEARD_NOTHING && check_still_paused(step, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
     since_ms = clock_boot_ms();
     if (patroni_stop(step->patroni, &err) != STATUS_OK) {
-        return go_back(step, &err);
+        return is_patroni(heard) ? go_back(step, &err) : ctl_fail(&err);
     }
     return invite_start(step->ctl) == CTL_OK ? await_leader(step, since_ms, before) : CTL_FAILED;
 }
 
-/* Only the daemon on the first machine proves that the change has begun. A Patroni that is silent
- * or not paused there may go on. */
-int take_over_other(const struct take_over *step)
+/*
+ * Only the daemon on the first machine proves that the change has begun. A Patroni that is silent
+ * or not paused there may go on. In the pause of that machine this one does not give up, because a
+ * second run there counts on it.
+ */
+static enum status await_first(
+    const struct take_over *step, const struct node *first, struct err *err)
 {
-    const uint64_t end_ms = clock_boot_ms() + INVITE_MS + PAUSE_MS + START_MS;
+    enum status status = await(
+        step->ctl, first, HEARD_DAEMON, clock_boot_ms() + INVITE_MS + PAUSE_MS + START_MS, err);
+
+    while (status != STATUS_OK && !member_flag(step->config, "pause") &&
+           listen_here(step) == HEARD_PAUSE) {
+        status = await(step->ctl, first, HEARD_DAEMON, clock_boot_ms() + START_MS, err);
+    }
+    return status;
+}
+
+static int work_other(const struct take_over *step)
+{
     const struct node *first = member_find_leader(step->cluster);
     struct err err;
 
-    (void)printf("Patroni runs on until each machine has its settings.\n");
-    (void)fflush(stdout);
     if (first == NULL) {
         return ctl_error("Patroni has no leader, so nothing was stopped here");
     }
-    if (await(step->ctl, first, HEARD_DAEMON, end_ms, &err) != STATUS_OK) {
+    (void)printf(
+        "This machine waits until " PRODUCT_NAME " runs on %s, which is when each machine has its "
+        "settings. If the command has ended there, run it there again.\n",
+        member_field(first, "name"));
+    if (await_first(step, first, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     if (patroni_stop(step->patroni, &err) != STATUS_OK) {
-        return ctl_error("%s. Stop Patroni, and then start " PRODUCT_NAME, err.text);
+        return ctl_error("%s. Stop Patroni, and then run this command again", err.text);
     }
     return invite_start(step->ctl);
+}
+
+/* --- The worker and its note --- */
+
+static int work(void *argument)
+{
+    const struct take_over *step = argument;
+
+    return step->is_first ? work_first(step) : work_other(step);
+}
+
+int take_over_go_on(struct take_over *step)
+{
+    return finish_run(step->finish, work, step);
+}
+
+int take_over_begin(struct take_over *step, const char *code)
+{
+    struct ctl *ctl = step->ctl;
+    struct node *note = tree_map(&ctl->tree);
+    char letters[CODE_LETTERS + 1];
+    struct err err;
+
+    if (note != NULL) {
+        text_copy_cut(letters, sizeof letters, code);
+        ctl_put_text(ctl, note, "code", letters);
+        ctl_put_text(ctl, note, "name", step->name);
+        ctl_put_text(ctl, note, "file", step->patroni->file);
+        ctl_put_text(ctl, note, "service", step->patroni->service);
+        tree_put(&ctl->tree, note, "cluster", tree_copy(&ctl->tree, step->cluster));
+        tree_put(&ctl->tree, note, "config", tree_copy(&ctl->tree, step->config));
+    }
+    if (note != NULL && step->is_first) {
+        ctl_put_true(ctl, note, "first");
+    }
+    if (tree_full(&ctl->tree)) {
+        return ctl_error("out of memory");
+    }
+    return finish_write(step->finish, note, &err) == STATUS_OK ? take_over_go_on(step)
+                                                               : ctl_fail(&err);
+}
+
+bool take_over_has_code(const struct node *note, const char *code)
+{
+    char letters[CODE_LETTERS + 1];
+
+    text_copy_cut(letters, sizeof letters, code);
+    return text_equal_nocase(letters, member_field(note, "code"));
+}
+
+enum take_over_stage take_over_recall(
+    struct take_over *step, const struct node *note, const struct place_user *user,
+    struct patroni *patroni)
+{
+    const char *file = member_field(note, "file");
+    struct node *config = NULL;
+    struct err none;
+
+    step->name = member_field(note, "name");
+    step->cluster = tree_child(note, "cluster");
+    step->config = tree_child(note, "config");
+    step->is_first = member_flag(note, "first");
+    step->patroni = patroni;
+    if (patroni_find(file[0] == '\0' ? NULL : file, user, patroni, &none) != STATUS_OK ||
+        patroni->pid == 0) {
+        patroni->pid = 0;
+        text_copy_cut(patroni->service, sizeof patroni->service, member_field(note, "service"));
+    }
+    if (member_find(step->cluster, step->name) == NULL) {
+        return TAKE_OVER_NONE;
+    }
+    if (!is_patroni(listen_here(step))) {
+        return TAKE_OVER_BEGUN;
+    }
+    if (!step->is_first) {
+        return listen_to(step->ctl, member_find_leader(step->cluster)) == HEARD_DAEMON
+                   ? TAKE_OVER_BEGUN
+                   : TAKE_OVER_WAITING;
+    }
+    /* The store knows of a pause before the members do. */
+    return finish_is_running(step->finish) ||
+                   ctl_get(step->ctl, "/config", &config, NULL, &none) != STATUS_OK ||
+                   member_flag(config, "pause")
+               ? TAKE_OVER_BEGUN
+               : TAKE_OVER_NONE;
 }
