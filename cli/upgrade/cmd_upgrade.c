@@ -6,14 +6,20 @@
  * nodes meet three times (meet.h): when each of them is ready, when pg_upgrade is done, and when
  * all have left the old cluster. Users can write until the first of these, and again after the
  * last.
+ *
+ * From the user's yes on, a worker does the rest (finish_sys.h). It notes each step, so that a
+ * second run goes on there. A node comes to each meeting until the first one runs again, so the
+ * first one can repeat a meeting.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/cmd.h"
+#include "cli/finish_sys.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/progress_sys.h"
@@ -26,8 +32,10 @@
 #include "cli/upgrade/upgrade_node.h"
 
 #define POLL_SECONDS 0.2
+#define ASK_SECONDS  0.5
 #define DISMISS_MS   5000
 #define PRESENT_MS   60000 /* Each node asks twice a second whether it is time. */
+#define GIVE_UP_MS   (2 * (uint64_t)PRESENT_MS) /* By then the first node has paused the cluster. */
 #define START_MS     600000
 #define STATUS_MS    5000 /* A daemon asks its PostgreSQL once a second. */
 #define WHAT_SIZE    96
@@ -39,6 +47,17 @@
 #define KEEP  "keep" /* It copies, and its old data are the way back. */
 #define COPY  "copy"
 #define REUSE "reuse"
+
+/* How far a node has come. The note has these numbers. */
+enum step {
+    STEP_READY, /* The first node may have begun with pg_upgrade. */
+    STEP_TOLD,  /* pg_upgrade is done, and the node knows how it goes on. */
+    STEP_LEFT,  /* It has left the old cluster. */
+    STEP_MET,   /* It starts when the first node runs. That one starts when all have left. */
+};
+
+/* Beside the exit statuses. */
+#define BEGIN_ANEW (-1)
 
 struct request {
     const char *settings; /* The file, if it is not the usual one. */
@@ -77,28 +96,6 @@ static int resume_cluster(struct ctl *ctl)
     return run_command(ctl, cmd_resume, words, 1);
 }
 
-/* Waits until the daemon of a member answers. With `serves`: until its PostgreSQL is the primary or
- * a replica of it. */
-static int await_daemon(struct ctl *ctl, const struct node *member, bool serves)
-{
-    const uint64_t end_ms = clock_boot_ms() + START_MS;
-    char base[NODES_URL_SIZE];
-
-    if (!nodes_base(member_field(member, "api_url"), "http", "8008", base)) {
-        return ctl_error("%s has no address", member_field(member, "name"));
-    }
-    for (long code = 0; serves ? code != 200 : code == 0;) {
-        if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
-            return CTL_FAILED;
-        }
-        code = ctl_health(ctl, base, serves ? "/primary" : "/health");
-        if (serves && code != 200 && rolling_streams(ctl, member)) {
-            return CTL_OK; /* Another node had whole old data too. */
-        }
-    }
-    return CTL_OK;
-}
-
 /* What the nodes do together. */
 struct job {
     struct ctl *ctl;
@@ -109,8 +106,14 @@ struct job {
     struct meet meet;
     char command[COMMAND_SIZE]; /* For the other nodes. */
     char what[WHAT_SIZE];       /* Which upgrade, and which node leads. The others compare it. */
-    const char *keeper; /* The replica whose old data are the way back; "" if there is none. */
-    bool is_again;      /* The node has gone back already, when the command was interrupted. */
+    const char *keeper;  /* The replica whose old data are the way back; "" if there is none. */
+    bool is_again;       /* The node has gone back already, when the command was interrupted. */
+    bool can_reuse;      /* Replicas can keep their tables. */
+    char code[64];       /* On another node: as it was typed. */
+    char how[WHAT_SIZE]; /* There: what it was told last. */
+    const char *first;   /* The name of the node that leads. */
+    enum step step;
+    struct finish finish;
 };
 
 /* Followed by the name of the node that leads. */
@@ -156,7 +159,133 @@ static const char *command_with(const struct request *request, const char *last)
     return command;
 }
 
+/* --- The note for a second run --- */
+
+static enum status write_note(struct job *job, enum step step, struct err *err)
+{
+    const struct request *request = job->request;
+    struct ctl *ctl = job->ctl;
+    struct node *note = tree_map(&ctl->tree);
+    const char number[] = {(char)('0' + step), '\0'};
+    const struct {
+        const char *key;
+        const char *text;
+        const struct node *node;
+    } fields[] = {
+        {"step",      number,                                             NULL                                                },
+        {"direction", direction(request),                                 NULL                                                },
+        {"to",        request->to,                                        NULL                                                },
+        {"bin_dir",   request->bin_dir,                                   NULL                                                },
+        {"data_dir",  request->data_dir,                                  NULL                                                },
+        {"from",      request->from,                                      NULL                                                },
+        {"first",     job->first,                                         NULL                                                },
+        {"code",      request->from == NULL ? job->meet.code : job->code, NULL                                                },
+        {"how",       job->how,                                           NULL                                                },
+        {"keeper",    job->keeper,                                        NULL                                                },
+        {"can_reuse", job->can_reuse ? "true" : NULL,                     NULL                                                },
+        {"history",   job->node.history,                                  NULL                                                },
+        {"cluster",   NULL,                                               job->cluster                                        },
+        {"config",    NULL,                                               job->config != NULL ? job->config : job->node.config},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(fields) && note != NULL; i++) {
+        if (fields[i].text != NULL) {
+            ctl_put_text(ctl, note, fields[i].key, fields[i].text);
+        } else if (fields[i].node != NULL) {
+            tree_put(&ctl->tree, note, fields[i].key, tree_copy(&ctl->tree, fields[i].node));
+        }
+    }
+    if (tree_full(&ctl->tree)) {
+        return ERR(err, FULL, "out of memory");
+    }
+    if (finish_write(&job->finish, note, err) != STATUS_OK) {
+        return err->status;
+    }
+    job->step = step;
+    return STATUS_OK;
+}
+
+static int reach(struct job *job, enum step step)
+{
+    struct err err;
+
+    return write_note(job, step, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+}
+
+static int forget(const struct job *job)
+{
+    struct err err;
+
+    return finish_forget(&job->finish, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+}
+
+/* What to do about another node that does not go on. */
+static const char *help_there(const struct request *request)
+{
+    static char help[COMMAND_SIZE + 256];
+
+    (void)snprintf(
+        help, sizeof help, "If its command has ended, %s run on every node: sudo " CTL_NAME " %s",
+        request->back ? "kill the process of this one, and"
+                      : "run it there again. If that node is lost,",
+        command_with(request, "--back"));
+    return help;
+}
+
 /* --- The node that leads: it has the data that all others follow --- */
+
+static long ask_health(struct ctl *ctl, const struct node *member, const char *path)
+{
+    char base[NODES_URL_SIZE];
+
+    return nodes_base(member_field(member, "api_url"), "http", "8008", base)
+               ? ctl_health(ctl, base, path)
+               : 0;
+}
+
+/* True when it is time to say again for whom this node waits. */
+static bool is_late(uint64_t *late_ms)
+{
+    if (clock_boot_ms() < *late_ms) {
+        return false;
+    }
+    *late_ms = clock_boot_ms() + HANDOUT_AGAIN_MS;
+    return true;
+}
+
+static void name_silent(const struct job *job)
+{
+    for (uint32_t i = 0; i < job->meet.count; i++) {
+        const char *name = job->meet.items[i].name;
+
+        if (ask_health(job->ctl, member_find(job->cluster, name), "/health") == 0) {
+            (void)printf("Waiting for %s. %s\n", name, help_there(job->request));
+        }
+    }
+}
+
+/* Waits until the daemon of this node answers. With `serves`: until its PostgreSQL is the primary
+ * or a replica of it. */
+static int await_daemon(const struct job *job, bool serves)
+{
+    const struct node *member = member_find(job->cluster, job->first);
+    const uint64_t end_ms = clock_boot_ms() + START_MS;
+    uint64_t late_ms = clock_boot_ms() + HANDOUT_LATE_MS;
+
+    for (long code = 0; serves ? code != 200 : code == 0;) {
+        if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
+            return CTL_FAILED;
+        }
+        code = ask_health(job->ctl, member, serves ? "/primary" : "/health");
+        if (serves && code != 200 && rolling_streams(job->ctl, member)) {
+            return CTL_OK; /* Another node had whole old data too. */
+        }
+        if (serves && code != 200 && is_late(&late_ms)) {
+            name_silent(job);
+        }
+    }
+    return CTL_OK;
+}
 
 static void tell_all(struct meet *meet, const char *text)
 {
@@ -215,12 +344,12 @@ static bool choose_keeper(struct job *job)
     return job->keeper[0] != '\0';
 }
 
-static void tell_how(struct job *job, bool can_reuse)
+static void tell_how(struct job *job)
 {
     for (uint32_t i = 0; i < job->meet.count; i++) {
         struct handout_item *item = &job->meet.items[i];
 
-        item->text = text_equal(item->name, job->keeper) ? KEEP : can_reuse ? REUSE : COPY;
+        item->text = text_equal(item->name, job->keeper) ? KEEP : job->can_reuse ? REUSE : COPY;
     }
 }
 
@@ -229,7 +358,8 @@ static int call_off(struct job *job)
 {
     tell_all(&job->meet, STAY);
     job->meet.patience_ms = DISMISS_MS;
-    (void)meet_lead(&job->meet, false); /* A node that does not hear it waits until Ctrl-C. */
+    (void)forget(job);                  /* It says whether it could. */
+    (void)meet_lead(&job->meet, false); /* A node that does not hear it gives up by itself. */
     return CTL_FAILED;
 }
 
@@ -238,6 +368,7 @@ static int are_all_present(struct job *job)
 {
     tell_all(&job->meet, WAIT);
     job->meet.patience_ms = PRESENT_MS;
+    job->meet.help = "If its command has ended, run it there again. Nothing has stopped yet";
     return meet_lead(&job->meet, false);
 }
 
@@ -280,6 +411,7 @@ static int gather(struct job *job)
     if (meet_prepare(job->cluster, job->node.file.conf.name, &job->meet, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
+    job->first = job->node.file.conf.name;
     tell_all(&job->meet, job->what);
     return meet_lead(&job->meet, true);
 }
@@ -306,35 +438,47 @@ static int leave(struct job *job, bool is_first, bool reuses)
                               : upgrade_node_leave(&job->node, config, reuses);
 }
 
-/* Ctrl-C, a lost connection or a power cut ends this process, so it says it before. */
+/* A power cut ends this process, so it says it before. */
 static void say_what_helps(const struct request *request)
 {
     (void)printf(
-        "If this breaks off, run on every node: sudo " CTL_NAME " %s\n",
+        "If this breaks off, %s on every node: sudo " CTL_NAME " %s\n",
+        request->back ? "run" : "run the same command again. To go back instead, run",
         command_with(request, "--back"));
-    (void)fflush(stdout);
 }
 
-static int change_over(struct job *job, bool can_reuse)
+static int leave_once(struct job *job, bool is_first, bool reuses)
+{
+    return job->step >= STEP_LEFT                   ? CTL_OK
+           : leave(job, is_first, reuses) == CTL_OK ? reach(job, STEP_LEFT)
+                                                    : CTL_FAILED;
+}
+
+static int stop_half_way(const struct request *request)
+{
+    return ctl_error(
+        "this has stopped half way, and no row is lost. %s on every node: sudo " CTL_NAME " %s",
+        request->back ? "Run" : "Run the same command again. To go back instead, run",
+        command_with(request, "--back"));
+}
+
+/* This node leaves before it tells the others. So when they hear its daemon, it is the new one. */
+static int change_over(struct job *job)
 {
     const struct request *request = job->request;
-    int status;
 
-    tell_how(job, can_reuse);
-    status = meet_lead(&job->meet, false);
+    tell_how(job);
     job->meet.patience_ms = INVITE_MS; /* They stop their servers. */
-    if (status != CTL_OK || leave(job, true, false) != CTL_OK ||
-        meet_lead(&job->meet, false) != CTL_OK) {
-        return ctl_error(
-            "this has stopped half way, and no row is lost. Run on every node: sudo " CTL_NAME
-            " %s",
-            command_with(request, "--back"));
+    job->meet.help = help_there(request);
+    if (job->step < STEP_MET &&
+        (leave_once(job, true, false) != CTL_OK || meet_lead(&job->meet, false) != CTL_OK ||
+         meet_lead(&job->meet, false) != CTL_OK || reach(job, STEP_MET) != CTL_OK)) {
+        return stop_half_way(request);
     }
     if (upgrade_node_start(&job->node) != CTL_OK) {
         return CTL_FAILED;
     }
-    return await_daemon(job->ctl, member_find(job->cluster, job->node.file.conf.name), true) ==
-                   CTL_OK
+    return await_daemon(job, true) == CTL_OK
                ? CTL_OK
                : ctl_error(
                      "PostgreSQL does not serve yet; `" CTL_NAME " list` says why. The upgrade was "
@@ -359,32 +503,29 @@ static bool still_leads(const struct job *job)
     return true;
 }
 
-static int upgrade(struct job *job)
+static void say_what_is_next(const struct request *request)
 {
+    (void)printf(
+        "Now run on this node: vacuumdb --all --analyze-in-stages\n"
+        "When you are sure that you stay with the new version, run on every node:\n"
+        "sudo " CTL_NAME " %s\n",
+        command_with(request, "--done"));
+}
+
+static int work_upgrade(void *argument)
+{
+    struct job *job = argument;
     const struct request *request = job->request;
-    bool can_reuse = false;
     uint64_t since_ms;
 
-    if (check_members(job) != CTL_OK || upgrade_node_check(&job->node, true) != CTL_OK ||
-        upgrade_node_prepare(&job->node) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    if (request->only_check) {
-        return upgrade_node_remove(&job->node);
-    }
-    if (gather(job) != CTL_OK) {
-        (void)upgrade_node_remove(&job->node);
-        return ctl_error("nothing was changed");
-    }
-    if ((!request->force && !prompt_confirm("Nobody can write for a short time. Go on?")) ||
-        are_all_present(job) != CTL_OK || !still_leads(job) || hold_still(job) != CTL_OK) {
+    if (are_all_present(job) != CTL_OK || !still_leads(job) || hold_still(job) != CTL_OK) {
         (void)upgrade_node_remove(&job->node);
         return call_off(job);
     }
     since_ms = clock_boot_ms();
     say_what_helps(request);
     (void)printf("Stopping PostgreSQL and running pg_upgrade --link\n");
-    if (upgrade_node_run(&job->node, &can_reuse) != CTL_OK) {
+    if (upgrade_node_run(&job->node, &job->can_reuse) != CTL_OK) {
         (void)resume_cluster(job->ctl);
         return call_off(job);
     }
@@ -398,30 +539,66 @@ static int upgrade(struct job *job)
         (void)resume_cluster(job->ctl);
         return call_off(job);
     }
-    if (change_over(job, can_reuse) != CTL_OK) {
+    if (reach(job, STEP_TOLD) != CTL_OK) {
+        return stop_half_way(request);
+    }
+    if (change_over(job) != CTL_OK) {
         return CTL_FAILED;
     }
     (void)printf(
         "PostgreSQL %s serves. Nobody could write for %.0f s\n", request->to,
         (double)(clock_boot_ms() - since_ms) / 1000);
     (void)upgrade_node_compare(&job->node); /* It says what fails, and the upgrade is done. */
-    (void)printf(
-        "Now run on this node: vacuumdb --all --analyze-in-stages\n"
-        "When you are sure that you stay with the new version, run on every node:\n"
-        "sudo " CTL_NAME " %s\n",
-        command_with(request, "--done"));
+    say_what_is_next(request);
     return CTL_OK;
+}
+
+/* An earlier run may have left a worker that waits. */
+static int note_anew(struct job *job)
+{
+    return forget(job) == CTL_OK ? reach(job, STEP_READY) : CTL_FAILED;
+}
+
+static int upgrade(struct job *job)
+{
+    const struct request *request = job->request;
+
+    if (check_members(job) != CTL_OK || upgrade_node_check(&job->node, true) != CTL_OK ||
+        upgrade_node_prepare(&job->node) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (request->only_check) {
+        return upgrade_node_remove(&job->node);
+    }
+    if (gather(job) != CTL_OK) {
+        (void)upgrade_node_remove(&job->node);
+        return ctl_error("nothing was changed");
+    }
+    if ((!request->force && !prompt_confirm("Nobody can write for a short time. Go on?")) ||
+        note_anew(job) != CTL_OK) {
+        (void)upgrade_node_remove(&job->node);
+        return call_off(job);
+    }
+    return finish_run(&job->finish, work_upgrade, job);
 }
 
 /* --- The other nodes --- */
 
+/* The step is on the disk before the first node hears that this one has come. */
 static enum status keep(void *owner, char *text, struct err *err)
 {
     struct job *job = owner;
 
-    (void)err;
-    text_copy_cut(job->what, sizeof job->what, text);
-    return STATUS_OK;
+    if (job->step != STEP_READY) {
+        return job->step == STEP_LEFT ? write_note(job, STEP_MET, err) : STATUS_OK;
+    }
+    text_copy_cut(job->how, sizeof job->how, text);
+    if (text_equal(text, WAIT) || text_equal(text, STAY) ||
+        write_note(job, STEP_TOLD, err) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    (void)ctl_fail(err); /* It comes again, and the disk may have room then. */
+    return err->status;
 }
 
 static enum status keep_first(void *owner, char *text, struct err *err)
@@ -429,7 +606,7 @@ static enum status keep_first(void *owner, char *text, struct err *err)
     struct job *job = owner;
     const char *name = strchr(text, ' ');
 
-    (void)keep(owner, text, err);
+    text_copy_cut(job->what, sizeof job->what, text);
     if (name == NULL) {
         return ERR(
             err, INVALID,
@@ -442,59 +619,137 @@ static enum status keep_first(void *owner, char *text, struct err *err)
                : ERR(err, INVALID, "the other node goes in the other direction: see --back");
 }
 
-static int follow(struct job *job)
+static bool has_come(struct job *job)
 {
-    const char *from = job->request->from;
-    const struct node *first;
-    bool reuses;
-    bool keeps;
-    char code[64];
-    struct err err;
+    struct err away; /* Between two meetings nobody listens there. */
 
-    if (!prompt_secret("Code", code, sizeof code)) {
-        return CTL_FAILED;
-    }
-    if (meet_follow(from, code, true, keep_first, job, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    first = member_find(job->cluster, strchr(job->what, ' ') + 1);
-    if (first == NULL) {
-        return ctl_error(
-            "nobody here knows %s as a member of the cluster", strchr(job->what, ' ') + 1);
-    }
-    (void)printf("This node is ready, and waits for the other one\n");
-    (void)fflush(stdout);
-    do {
-        if (meet_follow(from, code, false, keep, job, &err) != STATUS_OK) {
-            return ctl_fail(&err);
+    return handout_fetch(job->request->from, HANDOUT_PORT, job->code, keep, job, &away) ==
+           STATUS_OK;
+}
+
+/* False if the daemon does not say. */
+static bool is_managed(struct ctl *ctl)
+{
+    const struct tree before = ctl->tree;
+    struct node *config = NULL;
+    struct err err;
+    const bool is_so =
+        ctl_get(ctl, "/config", &config, NULL, &err) == STATUS_OK && !member_flag(config, "pause");
+
+    ctl->tree = before;
+    return is_so;
+}
+
+/* Comes to the next meeting. With `gives_up` it takes a cluster that is not paused for a long time
+ * as the word to stay, which it may have missed. */
+static void come(struct job *job, bool gives_up)
+{
+    uint64_t late_ms = clock_boot_ms() + HANDOUT_LATE_MS;
+    uint64_t paused_ms = clock_boot_ms();
+
+    while (!has_come(job)) {
+        if (is_late(&late_ms)) {
+            (void)printf(
+                "Waiting for %s, whose output says what it does. %s\n", job->first,
+                job->step == STEP_READY && !gives_up ? "Ctrl-C ends this"
+                                                     : help_there(job->request));
         }
-    } while (text_equal(job->what, WAIT));
-    if (text_equal(job->what, STAY)) {
+        if (!gives_up || !is_managed(job->ctl)) {
+            paused_ms = clock_boot_ms();
+        } else if (clock_boot_ms() - paused_ms >= GIVE_UP_MS) {
+            text_copy_cut(job->how, sizeof job->how, STAY);
+            return;
+        }
+        (void)!prompt_pause(ASK_SECONDS); /* No handler of a signal could cut it short. */
+    }
+}
+
+/* The first node starts when all have left. A second run there holds the meetings again. */
+static int await_first(struct job *job)
+{
+    const uint64_t end_ms = clock_boot_ms() + START_MS;
+    uint64_t late_ms = clock_boot_ms() + HANDOUT_LATE_MS;
+
+    while (ask_health(job->ctl, member_find(job->cluster, job->first), "/health") == 0) {
+        if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
+            return ctl_error(
+                "%s does not start. %s", job->first,
+                job->request->back
+                    ? "When it runs, start this node: sudo systemctl enable --now " PRODUCT_NAME
+                    : "When it goes on, run the same command here again");
+        }
+        (void)has_come(job);
+        if (is_late(&late_ms)) {
+            (void)printf(
+                "Waiting for %s, whose output says what it does. %s\n", job->first,
+                help_there(job->request));
+        }
+    }
+    return CTL_OK;
+}
+
+static int work_follow(void *argument)
+{
+    struct job *job = argument;
+    bool reuses;
+
+    while (job->step == STEP_READY && !text_equal(job->how, STAY)) {
+        come(job, true);
+    }
+    if (job->step == STEP_READY) {
+        (void)forget(job); /* It says whether it could. */
         return ctl_error("this was called off, and nothing was changed");
     }
-    reuses = text_equal(job->what, REUSE) && !job->node.witness;
-    keeps = text_equal(job->what, KEEP);
+    reuses = text_equal(job->how, REUSE) && !job->node.witness;
     say_what_helps(job->request);
-    if (leave(job, false, reuses) != CTL_OK) {
-        return CTL_FAILED;
+    if (leave_once(job, false, reuses) != CTL_OK) {
+        return stop_half_way(job->request);
     }
-    if (meet_follow(from, code, false, keep, job, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    while (job->step < STEP_MET) {
+        come(job, false);
     }
-    /* It starts when all have left. */
-    if (await_daemon(job->ctl, first, false) != CTL_OK) {
-        return ctl_error("the other node does not start. When it runs, start this one: sudo "
-                         "systemctl enable --now " PRODUCT_NAME);
-    }
-    if (upgrade_node_start(&job->node) != CTL_OK) {
+    if (await_first(job) != CTL_OK || upgrade_node_start(&job->node) != CTL_OK) {
         return CTL_FAILED;
     }
     (void)printf(
         "This node follows%s\n", reuses ? ", and keeps its tables"
-                                 : keeps
+                                 : text_equal(job->how, KEEP)
                                      ? ". It copies everything, so its old data are the way back"
                                      : "");
-    return !reuses && !job->node.witness && progress_is_seen() ? arrival_watch(job->ctl) : CTL_OK;
+    return CTL_OK;
+}
+
+/* The worker has no terminal, so the command shows the copy. */
+static int watch_copy(const struct job *job)
+{
+    return progress_is_seen() && upgrade_node_clones(&job->node) ? arrival_watch(job->ctl) : CTL_OK;
+}
+
+/* Until the first node has had its answer, Ctrl-C here calls everything off. */
+static int follow_when_told(struct job *job)
+{
+    (void)printf("This node is ready, and waits for %s\n", job->first);
+    (void)fflush(stdout);
+    come(job, false);
+    return finish_run(&job->finish, work_follow, job) == CTL_OK ? watch_copy(job) : CTL_FAILED;
+}
+
+static int follow(struct job *job)
+{
+    struct err err;
+
+    if (job->code[0] == '\0' && !prompt_secret("Code", job->code, sizeof job->code)) {
+        return CTL_FAILED;
+    }
+    if (handout_fetch(job->request->from, HANDOUT_PORT, job->code, keep_first, job, &err) !=
+        STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    job->first = strchr(job->what, ' ') + 1;
+    if (member_find(job->cluster, job->first) == NULL) {
+        return ctl_error("nobody here knows %s as a member of the cluster", job->first);
+    }
+    return note_anew(job) == CTL_OK ? follow_when_told(job) : CTL_FAILED;
 }
 
 /* --- Which of them --- */
@@ -516,10 +771,12 @@ static int begin(struct job *job, const char *name)
     const struct node *leader;
 
     if (upgrade_node_has_left(job->ctl->settings.path)) {
-        return ctl_error("this node has left its old version already: use --back or --done");
+        return ctl_error(
+            "this node has left its old version already: use --back or --done%s%s",
+            file_exists(job->finish.log) ? ". The output of the upgrade is in " : "",
+            file_exists(job->finish.log) ? job->finish.log : "");
     }
-    if (find_cluster(job, name) != CTL_OK || upgrade_node_read(job->ctl, &job->node) != CTL_OK ||
-        upgrade_node_ask(&job->node) != CTL_OK ||
+    if (find_cluster(job, name) != CTL_OK || upgrade_node_ask(&job->node) != CTL_OK ||
         upgrade_node_find(
             job->request->to, job->request->bin_dir, job->request->data_dir, &job->node) !=
             CTL_OK) {
@@ -614,6 +871,20 @@ static int return_alone(struct job *job, const char *primary)
     return CTL_OK;
 }
 
+static int work_back(void *argument)
+{
+    struct job *job = argument;
+
+    if (are_all_present(job) != CTL_OK || hold_still(job) != CTL_OK) {
+        return call_off(job);
+    }
+    if (change_over(job) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf("The old version serves again\n");
+    return CTL_OK;
+}
+
 static int go_back(struct job *job)
 {
     const struct request *request = job->request;
@@ -621,9 +892,6 @@ static int go_back(struct job *job)
     unsigned long serving;
     const bool has_left = upgrade_node_has_left(job->ctl->settings.path);
 
-    if (upgrade_node_read(job->ctl, &job->node) != CTL_OK) {
-        return CTL_FAILED;
-    }
     if (!has_left && !job->node.witness &&
         upgrade_read_version(job->node.upgrade.old_data) >= strtoul(request->to, NULL, 10)) {
         return ctl_error(
@@ -666,14 +934,10 @@ static int go_back(struct job *job)
     }
     if ((!job->request->force &&
          !prompt_confirm("What was written since the upgrade will be lost. Go back?")) ||
-        are_all_present(job) != CTL_OK || hold_still(job) != CTL_OK) {
+        note_anew(job) != CTL_OK) {
         return call_off(job);
     }
-    if (change_over(job, false) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    (void)printf("The old version serves again\n");
-    return CTL_OK;
+    return finish_run(&job->finish, work_back, job);
 }
 
 static int stay(struct job *job)
@@ -681,10 +945,180 @@ static int stay(struct job *job)
     if (!upgrade_node_has_left(job->ctl->settings.path)) {
         return ctl_error("there is nothing left of an old version");
     }
-    return upgrade_node_read(job->ctl, &job->node) == CTL_OK &&
-                   upgrade_node_find(job->request->to, NULL, NULL, &job->node) == CTL_OK
-               ? upgrade_node_forget(&job->node, job->request->force)
+    return upgrade_node_find(job->request->to, NULL, NULL, &job->node) == CTL_OK &&
+                   upgrade_node_forget(&job->node, job->request->force) == CTL_OK
+               ? forget(job)
                : CTL_FAILED;
+}
+
+/* --- A second run --- */
+
+/* A member that has been the primary with the old version since; NULL if there is none. It may have
+ * commits that the new version lacks. */
+static const char *find_gone_on(const struct job *job)
+{
+    const uint64_t timeline = member_number(member_find(job->cluster, job->first), "timeline");
+
+    for (const struct node *at = tree_child(job->cluster, "members")->first; at != NULL;
+         at = at->next) {
+        struct node *status = NULL;
+        struct err silent;
+
+        if (ctl_get_from(job->ctl, at, "/patroni", &status, &silent) == STATUS_OK &&
+            member_number(status, "server_version") != 0 &&
+            member_number(status, "server_version") / 10000 < strtoul(job->request->to, NULL, 10) &&
+            (text_equal(member_field(status, "role"), "primary") ||
+             (timeline != 0 && member_number(status, "timeline") > timeline))) {
+            return member_field(at, "name");
+        }
+    }
+    return NULL;
+}
+
+/* pg_upgrade cannot go on where it was killed, and the old version serves soonest. */
+static int work_take_back(void *argument)
+{
+    struct job *job = argument;
+
+    job->node.upgrade.is_ours = true;
+    if (upgrade_node_undo(&job->node) != CTL_OK || upgrade_node_start(&job->node) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (await_daemon(job, false) != CTL_OK ||
+        (!is_managed(job->ctl) && resume_cluster(job->ctl) != CTL_OK)) {
+        return ctl_error(
+            "the cluster is still paused. Start its nodes, and run this command again");
+    }
+    (void)call_off(job);
+    return ctl_error(
+        "the upgrade broke off before pg_upgrade was done, so the cluster goes on with "
+        "the old version, and no row is lost. Run the command again to begin anew");
+}
+
+static int work_again(void *argument)
+{
+    struct job *job = argument;
+    const bool is_first = job->request->from == NULL;
+
+    if (job->step == STEP_TOLD && upgrade_node_unleave(&job->node, !is_first) != CTL_OK) {
+        return stop_half_way(job->request);
+    }
+    if (!is_first) {
+        return work_follow(job);
+    }
+    if (job->step == STEP_READY) {
+        return work_take_back(job);
+    }
+    if (change_over(job) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf("PostgreSQL %s serves\n", job->request->to);
+    say_what_is_next(job->request);
+    return CTL_OK;
+}
+
+static int recall(struct job *job, struct request *request, struct node *note)
+{
+    struct err err;
+
+    request->to = member_field(note, "to");
+    request->bin_dir = node_text(tree_child(note, "bin_dir"));
+    request->data_dir = node_text(tree_child(note, "data_dir"));
+    request->from = node_text(tree_child(note, "from"));
+    job->step = (enum step)strtoul(member_field(note, "step"), NULL, 10);
+    job->first = member_field(note, "first");
+    job->keeper = member_field(note, "keeper");
+    job->can_reuse = tree_child(note, "can_reuse") != NULL;
+    job->cluster = tree_child(note, "cluster");
+    job->node.config = job->config = tree_child_mutable(note, "config");
+    job->node.history = node_text(tree_child(note, "history"));
+    text_copy_cut(job->how, sizeof job->how, member_field(note, "how"));
+    text_copy_cut(job->code, sizeof job->code, member_field(note, "code"));
+    if (job->step > STEP_MET || job->config == NULL ||
+        member_find(job->cluster, job->first) == NULL) {
+        return ctl_error("\"%s\" is damaged, so go back with --back", job->finish.note);
+    }
+    if (request->from == NULL &&
+        meet_prepare(job->cluster, job->first, &job->meet, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    text_copy_cut(job->meet.code, sizeof job->meet.code, job->code);
+    return CTL_OK;
+}
+
+/* `fresh` stays as it is if this begins anew, but for the code. */
+static int go_on(struct job *fresh, struct node *note)
+{
+    static struct job job;
+    static struct request request;
+    const char *gone_on;
+
+    request = *fresh->request;
+    job = *fresh;
+    job.request = &request;
+    if (recall(&job, &request, note) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    gone_on = find_gone_on(&job);
+    if (gone_on != NULL && job.step != STEP_READY) {
+        return ctl_error(
+            "%s has gone on with the old version, so this upgrade cannot. Run on every node: "
+            "sudo " CTL_NAME " %s",
+            gone_on, command_with(&request, "--back"));
+    }
+    if (gone_on != NULL && request.from != NULL) { /* The first node may have begun anew. */
+        if (fresh->request->from != NULL &&
+            !prompt_secret("Code", fresh->code, sizeof fresh->code)) {
+            return CTL_FAILED;
+        }
+        if (!text_equal(fresh->code, job.code)) {
+            return BEGIN_ANEW;
+        }
+    }
+    if (!text_equal(request.to, fresh->request->to)) {
+        return ctl_error(
+            "an upgrade to %s has begun on this node. Go on with it, or go back with --back",
+            request.to);
+    }
+    if (upgrade_node_find(request.to, request.bin_dir, request.data_dir, &job.node) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (gone_on != NULL && request.from != NULL && !finish_is_running(&job.finish)) {
+        return follow_when_told(&job);
+    }
+    if (finish_run(&job.finish, work_again, &job) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return request.from != NULL ? watch_copy(&job) : CTL_OK;
+}
+
+/* A worker that is at work is never started again. */
+static int work_ended(void *argument)
+{
+    (void)argument;
+    return ctl_error("the earlier run has just ended. Run this command again");
+}
+
+/* The way back needs no note to be repeated, and it ends whatever else runs here. */
+static int look_for_earlier_run(struct job *job)
+{
+    const struct request *request = job->request;
+    struct node *note = NULL;
+    struct err err;
+    bool is_same;
+
+    if (finish_read(&job->finish, &job->ctl->tree, &note, &err) != STATUS_OK && !request->back) {
+        return ctl_fail(&err);
+    }
+    is_same = text_equal(member_field(note, "direction"), direction(request));
+    if (request->back) {
+        if (is_same && (request->from != NULL) == (tree_child(note, "from") != NULL) &&
+            finish_is_running(&job->finish)) {
+            return finish_run(&job->finish, work_ended, NULL);
+        }
+        return forget(job) == CTL_OK ? BEGIN_ANEW : CTL_FAILED;
+    }
+    return is_same ? go_on(job, note) : BEGIN_ANEW;
 }
 
 /* --- The daemon of a replica runs this --- */
@@ -728,6 +1162,7 @@ int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
             "the daemon of a replica runs this, to keep the tables of its old data"),
     };
     int first;
+    int status;
     const enum options_result result =
         options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
 
@@ -741,8 +1176,16 @@ int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
         !text_equal(ctl->settings.path, "/etc/pgbaton/pgbaton.yaml")) {
         request.settings = ctl->settings.path;
     }
-    if (request.back) {
-        return go_back(&job);
+    if (upgrade_node_read(ctl, &job.node) != CTL_OK) {
+        return CTL_FAILED;
     }
-    return request.done ? stay(&job) : begin(&job, argv[first]);
+    finish_init(&job.finish, job.node.file.conf.raft.data_dir, "upgrade");
+    if (request.done && !request.back) {
+        return stay(&job);
+    }
+    status = request.only_check && !request.back ? BEGIN_ANEW : look_for_earlier_run(&job);
+    if (status != BEGIN_ANEW) {
+        return status;
+    }
+    return request.back ? go_back(&job) : begin(&job, argv[first]);
 }

@@ -7,10 +7,7 @@
 #include "cli/member.h"
 #include "cli/nodes.h"
 #include "cli/place_sys.h"
-#include "cli/prompt_sys.h"
 #include "cli/setup/invite.h"
-
-#define POLL_SECONDS 0.5
 
 static enum status find_address(
     const struct node *member, char address[PLAN_ADDRESS_SIZE], struct err *err)
@@ -33,6 +30,7 @@ enum status meet_prepare(
 
     handout_make_code(meet->code);
     meet->count = 0;
+    meet->help = "";
     for (const struct node *member = members == NULL ? NULL : members->first;
          member != NULL && status == STATUS_OK && meet->count < PLAN_NODES_MAX;
          member = member->next) {
@@ -50,13 +48,20 @@ enum status meet_prepare(
     return status;
 }
 
-static const char *command; /* A handout has no place for it. */
+static const struct meet *current; /* A handout has no place for it. */
 
 static void say_what_to_do(const struct handout *handout)
 {
     (void)printf(
         "Run this on each other node:\n\n    sudo %s %s %s\n\nIt asks for this code: %s\n",
-        CTL_NAME, command, handout->address, handout->code);
+        CTL_NAME, current->command, handout->address, handout->code);
+    (void)fflush(stdout);
+}
+
+static void say_late(const struct handout *handout, const struct handout_item *item)
+{
+    (void)handout;
+    (void)printf("Waiting for %s. %s\n", item->name, current->help);
     (void)fflush(stdout);
 }
 
@@ -94,11 +99,12 @@ int meet_lead(struct meet *meet, bool is_first)
         .timeout_ms = meet->patience_ms,
         .ready = is_first ? say_what_to_do : say_nothing,
         .told = is_first ? tell : tell_nothing,
+        .late = is_first ? NULL : say_late,
     };
     struct err err;
     enum status status;
 
-    command = meet->command;
+    current = meet;
     for (uint32_t i = 0; i < meet->count; i++) {
         meet->items[i].is_taken = false;
     }
@@ -112,19 +118,4 @@ int meet_lead(struct meet *meet, bool is_first)
         return ctl_fail(&err);
     }
     return status == STATUS_OK ? CTL_OK : CTL_FAILED;
-}
-
-enum status meet_follow(
-    const char *address, const char *code, bool is_first, handout_keep *keep, void *owner,
-    struct err *err)
-{
-    enum status status = handout_fetch(address, HANDOUT_PORT, code, keep, owner, err);
-
-    while (status != STATUS_OK && !is_first) {
-        if (!prompt_pause(POLL_SECONDS)) {
-            return ERR(err, TIMEOUT, "this node no longer waits for the one at %s", address);
-        }
-        status = handout_fetch(address, HANDOUT_PORT, code, keep, owner, err);
-    }
-    return status;
 }

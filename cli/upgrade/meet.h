@@ -13,6 +13,7 @@
 
 struct meet {
     const char *command; /* What to run on the other nodes, before the address. */
+    const char *help;    /* What to do about a node that is late at a later meeting. */
     char address[PLAN_ADDRESS_SIZE];
     char code[HANDOUT_CODE_SIZE];
     struct handout_item
@@ -28,13 +29,5 @@ MUST_CHECK enum status meet_prepare(
 /* Waits until each of them has come and was told its text. The first time it shows what to do
  * there. Returns an exit status. */
 int meet_lead(struct meet *meet, bool is_first);
-
-/*
- * Comes from another node. `keep` gets the text, and decides whether this node is ready. The first
- * time a failure counts. Later the node waits for the leader, until somebody presses Ctrl-C.
- */
-MUST_CHECK enum status meet_follow(
-    const char *address, const char *code, bool is_first, handout_keep *keep, void *owner,
-    struct err *err);
 
 #endif

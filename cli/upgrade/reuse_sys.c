@@ -5,6 +5,7 @@
 #include "cli/upgrade/reuse_sys.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <fts.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -261,6 +262,22 @@ static enum status write_lists(
     return status;
 }
 
+/* An upgrade goes on after a power cut, and a list that is cut short would cost a replica tables.
+ */
+static enum status sync_file(const char *path, struct err *err)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const enum status status =
+        fd != -1 && fsync(fd) == 0
+            ? file_sync_parent(path, err)
+            : ERR(err, IO, "could not sync \"%s\": %s", path, strerror(errno));
+
+    if (fd != -1) {
+        (void)close(fd);
+    }
+    return status;
+}
+
 enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
 {
     char links[PATH_SIZE];
@@ -282,7 +299,8 @@ enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
             output, sizeof output) != 0) {
         status = ERR(err, IO, "tar failed: %.200s", output);
     }
-    return status;
+    status = status != STATUS_OK ? status : sync_file(links, err);
+    return status != STATUS_OK ? status : sync_file(archive, err);
 }
 
 void reuse_command(const char *settings, const char *old_data, char *command, size_t size)

@@ -4,7 +4,7 @@
 
 #include "cli/edit.h"
 
-#define METHOD  "reuse" /* Our method among create_replica_methods. */
+#define METHOD  UPGRADE_SETTINGS_METHOD
 #define METHODS "create_replica_methods"
 
 static void put_text(const struct upgrade_settings *settings, const char *path, const char *text)

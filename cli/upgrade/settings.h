@@ -11,6 +11,8 @@
 #include "cli/upgrade/moves.h"
 #include "cli/upgrade/upgrade.h"
 
+#define UPGRADE_SETTINGS_METHOD "reuse" /* Our method among create_replica_methods. */
+
 struct upgrade_settings {
     struct tree *tree;
     struct node *root;

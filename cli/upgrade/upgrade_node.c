@@ -676,6 +676,17 @@ static int work_swap_back(void *argument)
                : ctl_fail(&err);
 }
 
+int upgrade_node_unleave(struct upgrade_node *node, bool is_replica)
+{
+    if (upgrade_node_is_in_use(node)) {
+        return ctl_error("\"%s\" is in use, so this node cannot go on", node->upgrade.new_data);
+    }
+    if (swap_is_done(node->settings) && as_owner_of_settings(node, work_swap_back) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return is_replica && !node->witness ? upgrade_node_remove(node) : CTL_OK;
+}
+
 /* The new version has changed the files that both have. They are of no use to the old one. */
 static bool is_spoilt(const struct upgrade *upgrade)
 {
@@ -734,6 +745,14 @@ int upgrade_node_back(struct upgrade_node *node)
 bool upgrade_node_is_in_use(const struct upgrade_node *node)
 {
     return !node->witness && is_in_use(&node->upgrade);
+}
+
+bool upgrade_node_clones(const struct upgrade_node *node)
+{
+    struct node *root = NULL;
+
+    return !node->witness && parse(node, node->settings, &root) == CTL_OK &&
+           tree_get(root, "postgresql." UPGRADE_SETTINGS_METHOD) == NULL;
 }
 
 bool upgrade_node_is_whole(const struct upgrade_node *node)

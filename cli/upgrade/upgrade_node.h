@@ -65,6 +65,9 @@ int upgrade_node_end_servers(const struct upgrade_node *node);
  */
 int upgrade_node_leave(struct upgrade_node *node, const struct node *config, bool reuses);
 
+/* Takes back what upgrade_node_leave() had done when it was killed, so that it can be repeated. */
+int upgrade_node_unleave(struct upgrade_node *node, bool is_replica);
+
 /* Starts the daemon, if it does not run. */
 int upgrade_node_start(const struct upgrade_node *node);
 
@@ -73,6 +76,9 @@ bool upgrade_node_has_left(const char *settings);
 
 /* The new version runs, or has run, with the new data. */
 bool upgrade_node_is_in_use(const struct upgrade_node *node);
+
+/* The node has left, and its daemon is going to copy all data. */
+bool upgrade_node_clones(const struct upgrade_node *node);
 
 /* The old data are still what they were. */
 bool upgrade_node_is_whole(const struct upgrade_node *node);

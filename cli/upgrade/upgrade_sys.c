@@ -16,6 +16,7 @@
 #include "cli/upgrade/server_sys.h"
 #include "conf/environment_sys.h"
 #include "pgctl/format/settings.h"
+#include "pgctl/os/proc_sys.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
 
@@ -393,15 +394,33 @@ enum status upgrade_begin(
     return status != STATUS_OK ? status : server_smooth(&server, err);
 }
 
+/* After a power cut the file names no process, or another one, which pg_ctl would stop. */
+static bool may_run(const char *dir)
+{
+    char path[OPTION_SIZE];
+    char text[4096];
+    struct stat data;
+    struct stat cwd;
+    struct err err;
+    pid_t pid;
+
+    (void)snprintf(path, sizeof path, "%s/postmaster.pid", dir);
+    if (file_read(path, text, sizeof text, NULL, &err) != STATUS_OK) {
+        return file_exists(path);
+    }
+    pid = (pid_t)labs(strtol(text, NULL, 10));
+    return pid != 0 && kill(pid, 0) == 0 &&
+           (!proc_stat_link(pid, "cwd", &cwd) || stat(dir, &data) != 0 ||
+            (cwd.st_dev == data.st_dev && cwd.st_ino == data.st_ino));
+}
+
 static enum status stop(const char *programs, const char *dir, struct err *err)
 {
     char output[OUTPUT_SIZE];
     char data[OPTION_SIZE];
-    char pid[OPTION_SIZE];
 
-    (void)snprintf(pid, sizeof pid, "%s/postmaster.pid", dir);
     (void)snprintf(data, sizeof data, "--pgdata=%s", dir);
-    return !file_exists(pid)
+    return !may_run(dir)
                ? STATUS_OK
                : run(programs,
                      (const char *const[]){"pg_ctl", "stop", "--mode=fast", "--silent", data, NULL},

@@ -73,6 +73,16 @@ class Command:
         options = [*self.options, "--from", self.lab.net.addresses[self.name]]
         return [Command(self.lab, name, *options, code=self.code, **more) for name in others]
 
+    def worker(self):
+        """The process that does the work from the point of no return on."""
+        pattern = r"process (\d+) goes on"
+        found = re.search(pattern, self.said)
+        return int(found[1] if found else self.read_until(pattern))
+
+    def again(self):
+        """The same command in a new session. Nobody types the code."""
+        return Command(self.lab, self.name, *self.options)
+
     def finish(self):
         """Its exit status and what it said."""
         self.read_until("(?!)")
@@ -162,8 +172,9 @@ def test_a_replica_finds_out_beforehand_that_it_lacks_an_extension(lab, programs
 
 
 @pytest.mark.long
-def test_an_upgrade_that_is_interrupted_costs_no_row(lab, programs):
-    """By Ctrl-C, while pg_upgrade runs the old server, which would stay."""
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL, "power"])
+def test_an_upgrade_that_is_ended_in_pg_upgrade_costs_no_row(lab, programs, how):
+    """pg_upgrade runs the old server then, which would stay. SIGKILL needs a second run."""
     primary = lab.primary()
     node = lab.nodes[primary]
 
@@ -175,7 +186,15 @@ def test_an_upgrade_that_is_interrupted_costs_no_row(lab, programs):
         commands = begin(lab, primary, lab.replicas(), "--bin-dir", programs)
         commands[0].read_until("(running pg_upgrade)")
         lab.wait_for(is_server_of_upgrade, "the server of pg_upgrade")
-        os.killpg(commands[0].process.pid, signal.SIGINT)
+        if how == "power":
+            lab.kill_node(primary)
+            commands[0] = commands[0].again()
+        else:
+            os.killpg(commands[0].worker(), how)
+        if how == signal.SIGKILL:
+            status, said = commands[0].finish()
+            assert status == 1 and "Run this command again" in said, said
+            commands[0] = commands[0].again()
         [first, *others] = finish(commands)
         assert first[0] == 1 and f'"{node.data}" is as it was' in first[1], first[1]
         for status, said in others:
@@ -183,7 +202,9 @@ def test_an_upgrade_that_is_interrupted_costs_no_row(lab, programs):
         done = now()
         lab.wait_for(lambda: probe.wrote_since(done), "writes after the failure")
     lab.assert_nothing_lost(probe)
-    shutil.rmtree(new_data(node))  # It has the logs of pg_upgrade.
+    if how == signal.SIGTERM:
+        shutil.rmtree(new_data(node))  # It has the logs of pg_upgrade.
+    assert not new_data(node).exists()
 
 
 @pytest.mark.long
