@@ -430,6 +430,7 @@ static void test_the_first_ttl_of_a_cluster_takes_no_steps(void **state)
     lab->dynamic.ttl_ms = 60000;
     lab_until(lab, lab_all_is_well, 10000);
     assert_true(ttl_is_as_wanted(lab));
+    assert_int_equal(lab_count(lab, COMMAND_TTL_BESIDE), 1);
 }
 
 static void test_what_may_not_be_asked_for_is_refused(void **state)
