@@ -2,8 +2,8 @@
 
 #include "pgctl/version.h"
 
-/* PostgreSQL takes no writes any more at about 2100 million. Autovacuum begins at 200 million, so
- * at half of the way something keeps it from its work. */
+/* PostgreSQL takes no writes any more at about 2100 million transactions or multixacts. Autovacuum
+ * begins at 200 or 400 million, so at half of the way something keeps it from its work. */
 #define OLD_TRANSACTIONS "1000000000"
 
 #define MUCH_WAL_BYTES "10737418240"
@@ -21,14 +21,16 @@ static const struct {
 } findings[] = {
     {"checksum",  CHECK_WRONG,   "database", "has damaged pages",
      "see PostgreSQL's log for them, run `pgbatonctl switchover`, and then `pgbatonctl reinit` for "
-     "this node; look at its disk",                                                                                                                                                               "SELECT 'checksum', d.datname::text FROM pg_catalog.pg_stat_database d"
+     "this node; look at its disk",                                                                                                                                                             "SELECT 'checksum', d.datname::text FROM pg_catalog.pg_stat_database d"
      " WHERE d.checksum_failures > 0 AND d.datname IS NOT NULL"                         },
     {"age",       CHECK_WRONG,   "database",
-     "has very old rows that are not frozen, and PostgreSQL will stop taking writes",                      "end old transactions, prepared ones and unused slots, and run VACUUM (FREEZE) there",
+     "has very old rows that are not frozen, so PostgreSQL refuses writes to avoid wraparound, or "
+     "will do so",                                                                                         "end old transactions, prepared ones and unused slots, and run VACUUM there",
      "SELECT 'age', d.datname::text FROM pg_catalog.pg_database d"
-     " WHERE pg_catalog.age(d.datfrozenxid) > " OLD_TRANSACTIONS                                                           },
+     " WHERE greatest(pg_catalog.age(d.datfrozenxid), pg_catalog.mxid_age(d.datminmxid)) "
+     "> " OLD_TRANSACTIONS                                                                                                 },
     {"slot",      CHECK_WARNING, "slot",     "has no reader, and more than 10 GiB of WAL are kept for it",
-     "start its reader, or run SELECT pg_drop_replication_slot()",                                                                                                                                "SELECT 'slot', s.slot_name::text FROM pg_catalog.pg_replication_slots s"
+     "start its reader, or run SELECT pg_drop_replication_slot()",                                                                                                                              "SELECT 'slot', s.slot_name::text FROM pg_catalog.pg_replication_slots s"
      " WHERE NOT s.active AND " KEPT " > " MUCH_WAL_BYTES},
     {"collation", CHECK_WRONG,   "database",
      "was made with another version of the C library or of ICU, so its indexes on text may miss "

@@ -159,17 +159,40 @@ static void on_marked(struct local *local, const struct sql_result *result)
         LOCAL_QUERY_MS, on_position);
 }
 
-static void ask_marker(struct local *local)
+/*
+ * The marker must be on the disk, and only then do standbys get it. A commit sees to that, but it
+ * needs a transaction ID. The end of a segment does the same without one. That is not the usual
+ * way, because the first commits would wait until the whole segment is written and sent.
+ * No standby is waited for, see session.c: they follow only when this has been written.
+ */
+static void emit_marker(struct local *local, bool commits, sql_next *next)
 {
     char query[200];
 
-    /* No standby is waited for, see session.c: they follow only when this has been written. */
     (void)snprintf(
         query, sizeof query,
-        "SELECT pg_catalog.pg_logical_emit_message(true, 'pgbaton'::pg_catalog.text,"
-        " 'epoch=%" PRIu64 "'::pg_catalog.text)",
-        local->action.epoch);
-    step_sql(local, local->watch, query, LOCAL_QUERY_MS, on_marked);
+        "SELECT pg_catalog.pg_logical_emit_message(%s, 'pgbaton'::pg_catalog.text,"
+        " 'epoch=%" PRIu64 "'::pg_catalog.text)%s",
+        commits ? "true" : "false", local->action.epoch,
+        commits ? "" : "; SELECT pg_catalog.pg_switch_wal()");
+    step_sql(local, local->watch, query, LOCAL_QUERY_MS, next);
+}
+
+/* What makes this server refuse a commit is in the data, so every other node would refuse it too.
+ * And the cure needs a primary, as VACUUM does at the stop before wraparound. */
+static void on_committed(struct local *local, const struct sql_result *result)
+{
+    if (result->failure == SQL_FAILURE_STATEMENT) {
+        log_warning("PostgreSQL refuses commits, and serves all the same: %s", result->text);
+        emit_marker(local, false, on_marked);
+    } else {
+        on_marked(local, result);
+    }
+}
+
+static void ask_marker(struct local *local)
+{
+    emit_marker(local, true, on_committed);
 }
 
 static void send_marker(struct local *local, struct job *job)
