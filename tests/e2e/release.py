@@ -56,6 +56,8 @@ class Release:
 
 RELEASES = [Release(revision) for revision in (FOLDER / "list.txt").read_text().split()]
 NEWEST = RELEASES[-1]
+# The last one without suspensions, events, large configurations, and votes that are taken.
+LEVEL_5 = Release("be2ee98")
 
 
 def run(

@@ -4,7 +4,7 @@ import pytest
 
 import net
 from lab import RAFT_PORT, Lab
-from release import NEWEST, upgrade
+from release import LEVEL_5, upgrade
 
 LINES = [f"host db_{i:04} user_{i:04} 10.{i // 256}.{i % 256}.0/24 scram-sha-256"
          for i in range(2000)]
@@ -61,7 +61,7 @@ def test_large_settings_arrive_whole():
 @pytest.mark.long
 def test_a_large_configuration_waits_for_the_upgrade_of_the_last_member():
     change = {"postgresql": {"pg_hba": LINES}}
-    with NEWEST.lab() as lab:
+    with LEVEL_5.lab() as lab:
         lab.start()
         lab.wait_until_healthy()
         first, second = lab.replicas()

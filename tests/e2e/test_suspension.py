@@ -9,7 +9,7 @@ import pytest
 
 import net
 from lab import ROOT, Lab, now
-from release import NEWEST, primary_last, switch, upgrade
+from release import LEVEL_5, primary_last, switch, upgrade
 
 sys.path.append(str(ROOT / "tests/jepsen"))
 from hardware import Hardware  # noqa: E402
@@ -173,7 +173,7 @@ def assert_stopped_at_the_fence(lab):
 
 @pytest.mark.long
 def test_beside_an_older_guard_or_daemon_the_fence_stops_it_as_before():
-    with NEWEST.lab(PATIENT) as lab:
+    with LEVEL_5.lab(PATIENT) as lab:
         lab.start()
         lab.wait_until_healthy()
         for name in primary_last(lab):
@@ -190,7 +190,7 @@ def test_beside_an_older_guard_or_daemon_the_fence_stops_it_as_before():
         cut_all_links(lab)
         wait_for_state(lab, primary, "suspended")
         lab.kill_daemon(primary)
-        lab.nodes[primary].command = (str(NEWEST.programs() / "pgbaton"),)
+        lab.nodes[primary].command = (str(LEVEL_5.programs() / "pgbaton"),)
         lab.start(primary)
         lab.wait_for(lambda: lab.nodes[primary].postmaster() is None, "the end of PostgreSQL")
         lab.wait_for(lambda: lab.state(primary)["guard"]["ok"], "the old daemon to read the guard")

@@ -1,15 +1,15 @@
-"""Events and the forecast while nodes of the newest release are members too."""
+"""Events and the forecast while nodes of a release that has neither are members too."""
 
 import json
 
 import pytest
 
-from release import NEWEST, upgrade
+from release import LEVEL_5, upgrade
 
 
 @pytest.mark.long
 def test_one_new_node_explains_a_failover_among_old_ones():
-    with NEWEST.lab() as lab:
+    with LEVEL_5.lab() as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.primary()
