@@ -332,7 +332,9 @@ static uint64_t find_unguarded(const struct ha *ha, uint64_t except)
 static bool serves_still(const struct ha *ha, const struct ha_status *old)
 {
     const struct cluster_grant *last = &ha->cluster.last;
+    /* The revocation that begins an era is no fault of the primary. */
     const bool lately = ha->leader.regranted_ms != 0 &&
+                        ha->cluster.epoch != ha->cluster.era_epoch &&
                         time_since(ha->now_ms, ha->leader.regranted_ms) < OLD_PRIMARY_AGAIN_MS;
 
     return old->writable && old->writable_epoch == last->epoch && last->served &&

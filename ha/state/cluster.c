@@ -391,8 +391,9 @@ bool cluster_older_is_over(const struct cluster *cluster)
 bool cluster_goes_on(const struct cluster *cluster)
 {
     const struct cluster_grant *last = &cluster->last;
+    /* The epoch before the first one of an era has a much lower number. */
     const struct cluster_grant *before =
-        last->epoch > 1 ? cluster_grant_of(cluster, last->epoch - 1) : NULL;
+        cluster->history_count > 1 ? &cluster->history[cluster->history_count - 2] : NULL;
 
     return before != NULL && before->node == last->node && is_over_before(cluster, before);
 }

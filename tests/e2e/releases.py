@@ -11,7 +11,9 @@ import yaml
 
 import release_settings
 from lab import BUILD, Lab, now
-from release import DCS, RELEASES, install, primary_last, replace_daemon, switch, upgrade
+from release import (
+    DCS, LEVEL_5, RELEASES, install, primary_last, replace_daemon, switch, upgrade
+)
 from release_usage import User, differences
 from test_upgrade import upgrade_under_writes
 
@@ -140,6 +142,41 @@ def test_wal_on_another_disk_is_found_when_the_data_directory_is_lost(release):
         lab.start(name)
         lab.wait_until_healthy()
         assert not (node.home / "wal/old").exists()
+
+
+def wait_for_pause(lab, name, wanted):
+    lab.patch_config({"pause": wanted})
+    lab.wait_for(lambda: (lab.state(name)["guard"]["epoch"] == 0) == wanted, "the guard to follow")
+
+
+@pytest.mark.parametrize("is_paused", [False, True], ids=["resumed", "still paused"])
+def test_a_primary_that_went_on_alone_in_a_pause_serves_through_the_upgrade(is_paused):
+    """The release has left it in its old epoch, and this build begins the era."""
+    with LEVEL_5.lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        primary, lost = lab.primary(), lab.replicas()
+        node = lab.nodes[primary]
+        postmaster = node.postmaster()
+        wait_for_pause(lab, primary, True)
+        for name in lost:
+            lab.kill_node(name)
+            lab.dismiss(name)
+        lab.wait_for(lambda: lab.rest(primary, "/recover", "POST", {})[0] == 200, "the recovery")
+        if not is_paused:
+            wait_for_pause(lab, primary, False)
+        epoch = lab.epoch()
+        with lab.probe() as probe:
+            install(lab, primary)
+            lab.kill_daemon(primary)
+            lab.start(primary)
+            wait_for_pause(lab, primary, False)
+            lab.wait_for(lambda: lab.epoch() > epoch, "the new era")
+            begun = now()
+            lab.wait_for(lambda: probe.wrote_since(begun), "writes in the new era")
+        assert node.postmaster() == postmaster
+        probe.assert_unbroken()
+        lab.assert_nothing_lost(probe)
 
 
 GUARANTEES = {

@@ -218,6 +218,61 @@ static void test_a_primary_that_goes_on_alone_serves_on_in_the_new_era(void **st
     assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.record.marker_epoch, epoch);
 }
 
+static bool has_a_leader(const struct lab *any)
+{
+    return any->leader != 0;
+}
+
+/* Returns the first epoch of the era. */
+static uint64_t go_on_alone(uint64_t id)
+{
+    const uint64_t epoch = cluster_next_era(lab_cluster(lab)->epoch, 0);
+
+    lab_ask(
+        lab, PRIMARY,
+        &(struct command){.kind = COMMAND_RECOVERED, .epoch = epoch, .node = PRIMARY, .id = id});
+    return epoch;
+}
+
+/* An era may begin with an upgrade, and then every voter has just been started. */
+static void test_no_new_daemon_waits_for_the_primary_that_begins_an_era(void **state)
+{
+    (void)state;
+    start(HA_SYNC_OFF, TTL_MS);
+    const uint64_t start_id = server_start_id();
+
+    lab->dynamic.pause = true;
+    publish_settings();
+    lab_run(lab, TTL_MS);
+    const uint64_t epoch = go_on_alone(77);
+
+    lab_run(lab, TTL_MS);
+    assert_int_equal(lab_cluster(lab)->epoch, 1);
+    for (uint64_t id = 1; id <= lab->node_count; id++) {
+        lab_daemon_dies(lab, id);
+        lab_daemon_starts(lab, id);
+    }
+    lab_until(lab, has_a_leader, TTL_MS);
+    lab->dynamic.pause = false;
+    publish_settings();
+    assert_same_server_serves(start_id);
+    assert_int_equal(lab_cluster(lab)->epoch, epoch);
+}
+
+static void test_a_primary_that_was_just_granted_again_serves_on_in_a_new_era(void **state)
+{
+    (void)state;
+    start(HA_SYNC_OFF, TTL_MS);
+    const uint64_t start_id = server_start_id();
+
+    for (uint64_t id = 77; id <= 78; id++) {
+        const uint64_t epoch = go_on_alone(id);
+
+        assert_same_server_serves(start_id);
+        assert_int_equal(lab_cluster(lab)->epoch, epoch);
+    }
+}
+
 static bool is_revoked_by_suspicion(bool is_from_pause)
 {
     start(HA_SYNC_OFF, TTL_MS);
@@ -262,6 +317,8 @@ int main(void)
         cmocka_unit_test(test_a_server_without_a_guard_is_ended_at_once_if_its_files_have_followed),
         cmocka_unit_test(test_a_suspicion_from_the_time_of_a_pause_revokes_nothing),
         cmocka_unit_test(test_a_primary_that_goes_on_alone_serves_on_in_the_new_era),
+        cmocka_unit_test(test_no_new_daemon_waits_for_the_primary_that_begins_an_era),
+        cmocka_unit_test(test_a_primary_that_was_just_granted_again_serves_on_in_a_new_era),
         cmocka_unit_test(test_the_leader_waits_for_a_suspended_primary_that_it_hears),
         cmocka_unit_test(test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing),
         cmocka_unit_test(test_a_daemon_that_is_back_after_the_revocation_keeps_its_server),
