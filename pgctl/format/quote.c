@@ -28,19 +28,37 @@ void quote_conninfo(struct text *text, const char *key, const char *value)
     text_add(text, "'");
 }
 
+static void add_to_setting(struct text *text, char byte)
+{
+    /* A line break would end the setting and begin another one. */
+    if (byte == '\n' || byte == '\r') {
+        text_add(text, byte == '\n' ? "\\n" : "\\r");
+        return;
+    }
+    if (byte == '\'' || byte == '\\') {
+        text_add_bytes(text, &byte, 1);
+    }
+    text_add_bytes(text, &byte, 1);
+}
+
 void quote_setting(struct text *text, const char *value)
 {
     text_add(text, "'");
     for (; *value != '\0'; value++) {
-        /* A line break would end the setting and begin another one. */
-        if (*value == '\n' || *value == '\r') {
-            text_add(text, *value == '\n' ? "\\n" : "\\r");
-            continue;
+        add_to_setting(text, *value);
+    }
+    text_add(text, "'");
+}
+
+void quote_end_command(struct text *text, const char *command)
+{
+    text_add(text, "'trap ''exit $(($? != 0))'' EXIT; ");
+    for (; *command != '\0'; command++) {
+        if (*command == '%' && command[1] != 'r') {
+            text_add(text, "%");
+            command += command[1] == '%' ? 1 : 0;
         }
-        if (*value == '\'' || *value == '\\') {
-            text_add_bytes(text, value, 1);
-        }
-        text_add_bytes(text, value, 1);
+        add_to_setting(text, *command);
     }
     text_add(text, "'");
 }

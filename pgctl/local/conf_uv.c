@@ -593,8 +593,8 @@ static void add_sync(const struct local *local, const struct pgparams *pgparams,
     }
 }
 
-/* A standby whose restore_command is not found ends, and so does each one that is cloned. Without
- * the program of recovery_end_command, each promotion ends it. */
+/* A standby whose restore_command is not found ends, and so does each one that is cloned. Of a
+ * recovery_end_command that is not found, people learn before a promotion needs it. */
 static bool lacks_program(const struct pgparam *param, char program[PROGRAM_SIZE])
 {
     const char *path = getenv("PATH");
@@ -685,6 +685,11 @@ static bool add_recovery(
         restores = restores || (is_restore && param->value[0] != '\0');
         if (is_restore) {
             archive_add_restore(local, param->value, out);
+        } else if (
+            text_equal_nocase(param->name, "recovery_end_command") && param->value[0] != '\0') {
+            text_add(out, "recovery_end_command = ");
+            quote_end_command(out, param->value);
+            text_add(out, "\n");
         } else {
             settings_add(out, param->name, param->value);
         }

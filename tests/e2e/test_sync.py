@@ -363,7 +363,7 @@ def hold_next_promotion(lab, name):
                " for _ in $(seq 3000); do [ -e held ] && sleep 0.02; done; true")
     node.change_settings({"postgresql": {"recovery_conf": {"recovery_end_command": command}}})
     lab.signal_daemon(name, signal.SIGHUP)
-    lab.wait_for(lambda: lab.sql(name, "SHOW recovery_end_command") == [(command,)], command)
+    lab.wait_for(lambda: command in lab.sql(name, "SHOW recovery_end_command")[0][0], command)
 
 
 def is_watched(_lab, _name):
