@@ -1,29 +1,35 @@
-"""Usage: record_release.py REVISION [stored] [usage] [keys] [settings]
+"""Usage: record_release.py REVISION [stored] [alone] [upgraded] [usage] [keys] [settings]
 
 Builds a release, lets it run, and records in tests/releases/REVISION what it stores, answers and
 takes. A revision that is new is added to tests/releases/list.txt. It needs root, like every lab.
 """
 
+import contextlib
 import json
 import pathlib
 import re
+import shutil
 import signal
+import subprocess
 import sys
 import tarfile
-from typing import Any
+from typing import Any, Iterator
 
 import yaml
 
 import release_settings
-from lab import Lab
+from lab import PATIENCE, ROOT, Lab, clean_environment
+from name_server import DOMAIN, NameServer
 from release import FOLDER, RELEASES, Release, run, switch
 from release_usage import User
 
 SNAPSHOT_ENTRIES = 256  # A daemon takes a snapshot after so many entries.
+NEWER_POSTGRESQL = "18"
 
 # Below the folder of a node. Tables and WAL are left out.
 STORED = (
     *(f"raft/{name}" for name in ("data.mdb", "mark", "high-water", "unarchived", "volume")),
+    *(f"raft/{name}" for name in ("hosts", "copy", "events", "history.json")),
     *(f"postgres/data/{name}" for name in ("pgbaton.record", "pgbaton.store", "standby.signal")),
     "postgres/data/pgbaton.history",
     "postgres/data/pg_wal/*.history",
@@ -31,13 +37,28 @@ STORED = (
 )
 
 
+def refuse_own_paths(name: str, content: bytes) -> None:
+    """A recording may name the temporary folder of its lab, but not the folders of this clone."""
+    for path in (ROOT, (ROOT / "build/old").resolve()):
+        assert bytes(path) not in content, f"{name} names {path}, which only this machine has"
+
+
 def write(release: Release, name: str, content: Any) -> None:
     text = json.dumps(content, indent=1, ensure_ascii=False)
+    refuse_own_paths(name, text.encode())
     (release.folder / f"{name}.json").write_text(text + "\n")
 
 
+def pack(release: Release, name: str, lab: Lab, names: tuple[str, ...] = STORED) -> None:
+    with tarfile.open(release.folder / f"{name}.tar.gz", "w:gz") as tar:
+        for path in sorted(path for name in names for path in lab.dir.glob(f"*/{name}")):
+            refuse_own_paths(str(path), path.read_bytes())
+            tar.add(path, path.relative_to(lab.dir))
+
+
 def cluster_level(release: Release) -> int:
-    header = (release.source() / "ha/cluster.h").read_text()
+    [path] = (release.source() / "ha").rglob("cluster.h")
+    header = path.read_text()
     found = re.search(r"#define CLUSTER_LEVEL +(\d+)", header)
     return int(found[1]) if found else 0
 
@@ -54,6 +75,36 @@ def lose_a_transaction(lab: Lab) -> None:
     lab.wait_until_healthy()
 
 
+def start_a_copy(lab: Lab) -> str:
+    """The outsider gets the store of a replica, and finds it alive. Returns that replica."""
+    original, twin = lab.nodes[lab.replicas()[0]], lab.node("twin")
+    lab.kill_node(original.name)
+    shutil.copy(original.raft / "data.mdb", twin.raft)
+    twin.change_settings({"name": original.name})
+    lab.recover()
+    lab.start("twin")
+    lab.wait_for((twin.raft / "copy").exists, "the verdict")
+    lab.kill_node("twin")
+    return original.name
+
+
+@contextlib.contextmanager
+def host_names(lab: Lab) -> Iterator[dict[str, dict[str, str]]]:
+    """Each node looks up a name that only it knows. The result has the name and its address."""
+    hosts = {}
+    with contextlib.closing(NameServer(lab)):
+        for name, node in lab.nodes.items():
+            hosts[name] = {"name": f"{name}.{DOMAIN}", "address": node.address}
+            allowed = [hosts[name]["name"], lab.net.addresses["client"]]
+            node.change_settings({"restapi": {"allowlist": allowed}})
+        yield hosts
+
+
+def fill_a_snapshot(lab: Lab) -> None:
+    for number in range(SNAPSHOT_ENTRIES):
+        lab.patch_config({"maximum_lag_on_failover": 2_000_000 + number})
+
+
 def make_history(lab: Lab, level: int) -> None:
     """Afterwards a store has a snapshot, and entries of most kinds behind it.
 
@@ -64,8 +115,7 @@ def make_history(lab: Lab, level: int) -> None:
     if level >= 2:
         lab.patch_config({"synchronous_mode": "quorum"})
         lab.wait_until_synchronous()
-    for number in range(SNAPSHOT_ENTRIES):
-        lab.patch_config({"maximum_lag_on_failover": 2_000_000 + number})
+    fill_a_snapshot(lab)
     switch(lab, lab.replicas()[0])
     if level >= 2:
         lab.wait_until_synchronous()
@@ -86,19 +136,26 @@ def settled_states(lab: Lab) -> dict[str, Any] | None:
     return states if len(ends) == 1 else None
 
 
+def ask_the_primary(lab: Lab, level: int) -> dict[str, Any]:
+    primary = lab.wait_for_primary()
+    said = {name: lab.rest(primary, f"/{name}")[1] for name in ("config", "cluster", "patroni")}
+    return said | {"level": level, "folder": str(lab.dir)}
+
+
 def record_stored(release: Release) -> None:
     level = cluster_level(release)
     archive = {"archive_mode": "on", "archive_command": "false"}
     dcs = {"postgresql": {"parameters": archive}}
-    with release.lab(dcs, volumes={"raft": 64, "postgres": 512}) as lab:
+    options = {"volumes": {"raft": 64, "postgres": 512}, "outsiders": ("twin",)}
+    with release.lab(dcs, **options) as lab, host_names(lab) as hosts:
         lab.start()
         lab.wait_until_healthy()
+        copied = start_a_copy(lab) if level >= 6 else None
         make_history(lab, level)
         # A pause and a new ttl take several entries.
         lab.wait_while(lab.is_healthy, 10, "the cluster stays whole")
         primary = lab.primary()
-        said = {name: lab.rest(primary, f"/{name}")[1] for name in ("config", "cluster", "patroni")}
-        said |= {"level": level, "folder": str(lab.dir)}
+        said = ask_the_primary(lab, level)
         said["states"] = lab.wait_for(lambda: settled_states(lab), "the same log everywhere")
         if level > 0:
             said["lost"] = {name: lab.rest(name, "/lost")[1] for name in lab.nodes}
@@ -106,14 +163,79 @@ def record_stored(release: Release) -> None:
             dump = run(lab, *ctl, "state", "dump")
             assert dump.returncode == 0, dump.stderr
             (release.folder / "state-dump.yaml").write_text(dump.stdout)
+        if level >= 6:
+            said["events"] = {name: lab.rest(name, "/events")[1] for name in lab.nodes}
+            said |= {"hosts": hosts, "copied": copied}
         for name in lab.nodes:  # Else the last ones would notice the end of the first.
             lab.signal_daemon(name, signal.SIGSTOP)
         for name in lab.nodes:
             lab.kill_node(name)
-        with tarfile.open(release.folder / "stored.tar.gz", "w:gz") as tar:
-            for path in sorted(path for name in STORED for path in lab.dir.glob(f"n?/{name}")):
-                tar.add(path, path.relative_to(lab.dir))
+        pack(release, "stored", lab)
         write(release, "stored", said)
+
+
+def record_alone(release: Release) -> None:
+    """The daemons are stopped one by one, the primary last. Since level 6 it takes their votes."""
+    level = cluster_level(release)
+    if level < 6:
+        return
+    with release.lab({"synchronous_mode": "quorum"}) as lab:
+        lab.start()
+        lab.wait_until_synchronous()
+        switch(lab, lab.replicas()[0])
+        fill_a_snapshot(lab)
+        lab.wait_until_synchronous()
+        lab.wait_for(lambda: settled_states(lab), "the same log everywhere")
+        said = ask_the_primary(lab, level)
+        said["order"], said["states"] = [*lab.replicas(), lab.primary()], {}
+        for name in said["order"]:
+            said["states"][name] = lab.state(name)
+            lab.stop_daemon(name)
+        pack(release, "alone", lab)
+        write(release, "alone", said)
+
+
+def upgrade_postgresql(release: Release, lab: Lab, name: str) -> None:
+    """The node has no systemd, so the command tells when to stop the daemon, and to start it."""
+    found = subprocess.check_output([ROOT / "tests/get-postgres.sh", NEWER_POSTGRESQL], text=True)
+    assert found, f"there is no PostgreSQL {NEWER_POSTGRESQL}"
+    systemctl = lab.dir / "systemctl"
+    systemctl.write_text("#!/bin/sh\nexit 127\n")
+    systemctl.chmod(0o755)
+    environment = clean_environment()
+    environment["PATH"] = f"{lab.dir}:{environment['PATH']}"
+    command = [release.programs() / "pgbatonctl", "-c", lab.nodes[name].settings_file, "upgrade"]
+    command += ["--to", NEWER_POSTGRESQL, "--bin-dir", f"{found.strip()}/bin", "--force"]
+    with lab.net.popen(
+        name, command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True
+    ) as process:
+        for line in process.stdout:
+            if "Stop the daemon of this node" in line:
+                lab.stop_daemon(name)
+            elif "Start the daemon of this node" in line:
+                lab.start(name)
+        assert process.wait(PATIENCE) == 0
+
+
+def record_upgraded(release: Release) -> None:
+    """A major upgrade begins a new store. Since level 6 it leaves the history beside it."""
+    if cluster_level(release) < 6:
+        return
+    with release.lab(names=("n1", "n2")) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        for _ in range(2 if lab.primary() == "n1" else 3):
+            switch(lab, lab.replicas()[0])
+        # One node needs only one command.
+        lab.wait_for(lambda: lab.rest("n1", "/members/n2", "DELETE")[0] == 200, "the removal")
+        lab.kill_node("n2")
+        lab.dismiss("n2")
+        lab.nodes["n1"].change_settings({"raft": {"partner_addrs": None}})
+        lab.wait_until_healthy()
+        history = lab.rest("n1", "/history")[1]
+        upgrade_postgresql(release, lab, "n1")
+        pack(release, "upgraded", lab, ("raft/history.json",))
+        write(release, "upgraded", {"history": history, "states": {"n1": lab.state("n1")}})
 
 
 def record_usage(release: Release) -> None:
@@ -122,6 +244,8 @@ def record_usage(release: Release) -> None:
         lab.start()
         user = User(lab, release.programs())
         for step in yaml.safe_load((FOLDER / "usage.yaml").read_text()):
+            if step.get("level", 0) > cluster_level(release):
+                continue
             if step.get("changes"):
                 answer = user.take(step)
             else:
@@ -178,6 +302,8 @@ def record_settings(release: Release) -> None:
 def main(arguments: list[str]) -> None:
     parts = {
         "stored": record_stored,
+        "alone": record_alone,
+        "upgraded": record_upgraded,
         "usage": record_usage,
         "keys": record_keys,
         "settings": record_settings,

@@ -109,7 +109,7 @@ class User:
             is_good = status == 0
         else:
             body = fill(json.dumps(step["body"])) if "body" in step else None
-            status, text, found = request(lab, names[step["to"]], step["request"], body)
+            status, text, found = request(lab, names[step["to"]], fill(step["request"]), body)
             self.text, is_good = text, status < 300
         if is_good:
             found |= facts(step, text)

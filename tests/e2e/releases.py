@@ -15,7 +15,9 @@ from release import (
     DCS, LEVEL_5, RELEASES, install, primary_last, replace_daemon, switch, upgrade
 )
 from release_usage import User, differences
-from test_upgrade import upgrade_under_writes
+from test_upgrade import (
+    ALONE, since_level_6, upgrade_a_lone_primary, upgrade_after_a_shutdown, upgrade_under_writes
+)
 
 # What differs on purpose. Each entry needs a reason that the promises allow.
 LOST_FACTS = {
@@ -67,6 +69,13 @@ def test_a_synchronous_cluster_of_two_versions_loses_no_commit(release):
         lab.assert_nothing_lost(probe)
 
 
+@since_level_6
+@pytest.mark.parametrize("steps", [upgrade_after_a_shutdown, upgrade_a_lone_primary])
+def test_a_cluster_whose_votes_are_taken_is_upgraded(release, steps):
+    with release.lab(ALONE) as lab:
+        steps(lab)
+
+
 def kept(lab):
     """What neither a start nor an upgrade changes."""
     primary = lab.primary()
@@ -99,6 +108,7 @@ def test_a_cluster_that_was_down_comes_back_with_this_build(release, end):
             install(lab, name)
         lab.start()
         lab.wait_until_healthy()
+        lab.wait_for(lambda: lab.voters() == before["voters"], "a vote for every node")
         assert kept(lab) == before
         assert lab.epoch() >= epoch
         lab.assert_nothing_lost(probe)

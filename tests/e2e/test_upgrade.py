@@ -1,12 +1,20 @@
 """The newest release and this build in one cluster. releases.py does the same for all releases."""
 
+import contextlib
 import shutil
+import tarfile
 
 import pytest
 import yaml
 
-from lab import Lab, now
-from release import NEWEST, RELEASES, install, switch, upgrade
+from lab import REST_PORT, Lab, now
+from name_server import NameServer
+from release import DCS, NEWEST, RELEASES, install, primary_last, switch, upgrade
+
+ALONE = DCS | {"synchronous_mode": "quorum"}
+
+# The first two releases take no votes, and write neither `copy` nor `hosts`.
+since_level_6 = pytest.mark.parametrize("release", RELEASES[2:], ids=str)
 
 
 def upgrade_under_writes(lab):
@@ -48,6 +56,89 @@ def upgrade_under_writes(lab):
 def test_a_cluster_of_the_newest_release_is_upgraded_node_by_node_under_writes():
     with NEWEST.lab() as lab:
         upgrade_under_writes(lab)
+
+
+def leave_the_primary_alone(lab):
+    """Its replicas are stopped one by one, so it takes their votes. Returns it, and them."""
+    lab.start()
+    lab.wait_until_synchronous()
+    *replicas, primary = primary_last(lab)
+    for name in replicas:
+        lab.stop_daemon(name)
+    assert lab.voters() == {primary}
+    return primary, replicas
+
+
+def start_this_build(lab, names):
+    for name in names:
+        install(lab, name)
+    lab.start(*names)
+    lab.wait_until_synchronous()
+    lab.wait_for(lambda: lab.voters() == set(lab.nodes), "a vote for every node")
+
+
+def upgrade_after_a_shutdown(lab):
+    primary, replicas = leave_the_primary_alone(lab)
+    lab.sql(primary, "CREATE UNLOGGED TABLE unlogged AS SELECT 1")
+    with lab.probe() as probe:
+        lab.stop_daemon(primary)
+    start_this_build(lab, [*replicas, primary])
+    assert lab.primary() == primary
+    assert lab.sql(primary, "TABLE unlogged") == [(1,)]
+    lab.assert_nothing_lost(probe)
+
+    # The votes count, and the replicas have the rows that the primary wrote alone.
+    lab.kill_node(primary)
+    lab.wait_for_another_primary(primary)
+    lab.assert_nothing_lost(probe)
+
+
+def upgrade_a_lone_primary(lab):
+    primary, replicas = leave_the_primary_alone(lab)
+    with lab.undisturbed():
+        install(lab, primary)
+        lab.kill_daemon(primary)
+        lab.start(primary)
+        lab.patch_config({"maximum_lag_on_failover": 7654321})  # It needs a lease and a majority.
+        assert lab.voters() == {primary}
+        start_this_build(lab, replicas)
+
+
+def test_a_cluster_of_the_newest_release_is_shut_down_and_starts_with_all_rows_and_votes():
+    with NEWEST.lab(ALONE) as lab:
+        upgrade_after_a_shutdown(lab)
+
+
+def test_a_lone_primary_of_the_newest_release_serves_through_its_upgrade():
+    with NEWEST.lab(ALONE) as lab:
+        upgrade_a_lone_primary(lab)
+
+
+def unpack(release, lab, *paths):
+    with tarfile.open(release.folder / "stored.tar.gz") as tar:
+        for path in paths:
+            tar.extract(path, lab.dir)
+
+
+@since_level_6
+def test_a_machine_that_a_release_found_to_be_a_copy_takes_no_part(release):
+    with Lab(outsiders=("twin",)) as lab:
+        unpack(release, lab, "twin/raft/data.mdb", "twin/raft/copy")
+        twin = lab.node("twin")
+        twin.change_settings({"name": release.recorded("stored")["copied"]})
+        lab.start("twin")
+        lab.wait_for(lambda: "found that out before" in twin.log.read_text(), "the old verdict")
+
+
+@since_level_6
+def test_a_name_that_a_release_has_looked_up_needs_no_name_server(release):
+    with Lab() as lab, contextlib.closing(NameServer(lab)) as server:
+        server.mode = "refuses"
+        unpack(release, lab, "n1/raft/hosts")
+        host = release.recorded("stored")["hosts"]["n1"]["name"]
+        lab.nodes["n1"].change_settings({"restapi": {"listen": f"{host}:{REST_PORT}"}})
+        lab.start("n1")
+        lab.wait_for(lambda: lab.state("n1"), "an answer at the address of the name")
 
 
 # The first release has no such command.

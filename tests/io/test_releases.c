@@ -3,7 +3,8 @@
  *
  * tests/releases/REVISION/stored.tar.gz has the files of three nodes after a power cut, and
  * stored.json has what these nodes said over HTTP just before. The tests read the files with the
- * code of today, and compare.
+ * code of today, and compare. alone.tar.gz and alone.json are the same after a shutdown in which
+ * the primary took the votes, and upgraded.tar.gz and upgraded.json after a major upgrade.
  */
 #include <jansson.h>
 #include <spawn.h>
@@ -13,9 +14,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "api/history_json.h"
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "base/when.h"
+#include "ha/events/event_msgpack.h"
+#include "ha/events/story.h"
 #include "ha/state/command_msgpack.h"
 #include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
@@ -29,9 +33,12 @@
 
 #define FOLDER "tests/releases"
 
+/* The first level that takes votes, and that stores events and an earlier history. */
+#define LEVEL_ALONE 6
+
 /* One node of a release. */
 struct stored {
-    const json_t *said;  /* All of stored.json. */
+    const json_t *said;  /* All of stored.json, or of alone.json. */
     const json_t *state; /* GET /state of this node. */
     const char *name;
     char store_dir[TEST_PATH_SIZE];
@@ -50,7 +57,7 @@ static json_t *get(const json_t *map, const char *path)
         found = json_object_get(found, &path[length + 1]);
     }
     if (found == NULL) {
-        fail_msg("stored.json has no \"%s\"", path);
+        fail_msg("the recording has no \"%s\"", path);
     }
     return found;
 }
@@ -95,7 +102,20 @@ static bool is_first_release(const struct stored *stored)
 
 /* --- Each node of each release. --- */
 
-static void unpack(const char *revision, char dir[TEST_PATH_SIZE])
+static json_t *load_said(const char *revision, const char *recording)
+{
+    char path[TEST_PATH_SIZE];
+    json_t *said;
+
+    (void)snprintf(path, sizeof path, FOLDER "/%s/%s.json", revision, recording);
+    said = json_load_file(path, 0, NULL);
+    if (said == NULL) {
+        fail_msg("\"%s\" cannot be read", path);
+    }
+    return said;
+}
+
+static void unpack(const char *revision, const char *recording, char dir[TEST_PATH_SIZE])
 {
     char archive[TEST_PATH_SIZE];
     char words[][16] = {"tar", "--no-same-owner", "-xzf", "-C"};
@@ -103,7 +123,7 @@ static void unpack(const char *revision, char dir[TEST_PATH_SIZE])
     pid_t pid = 0;
     int status = 0;
 
-    (void)snprintf(archive, sizeof archive, FOLDER "/%s/stored.tar.gz", revision);
+    (void)snprintf(archive, sizeof archive, FOLDER "/%s/%s.tar.gz", revision, recording);
     test_dir_make(dir);
     assert_int_equal(posix_spawnp(&pid, command[0], NULL, NULL, command, environ), 0);
     assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -125,23 +145,21 @@ static void find_files(struct stored *stored, const char *dir)
     test_path(files->spare_lost_dir, stored->store_dir, "lost");
 }
 
-static void check_release(const char *revision, void (*check)(const struct stored *))
+static void check_release(
+    const char *revision, const char *recording, void (*check)(const struct stored *))
 {
     char dir[TEST_PATH_SIZE];
-    char path[TEST_PATH_SIZE];
-    json_t *said;
+    json_t *said = load_said(revision, recording);
     json_t *state;
     const char *name;
 
-    (void)snprintf(path, sizeof path, FOLDER "/%s/stored.json", revision);
-    said = json_load_file(path, 0, NULL);
-    assert_int_equal(json_object_size(get(said, "states")), 3);
-    unpack(revision, dir);
+    assert_int_not_equal(json_object_size(get(said, "states")), 0);
+    unpack(revision, recording, dir);
     json_object_foreach(get(said, "states"), name, state)
     {
         struct stored stored = {.said = said, .state = state, .name = name};
 
-        print_message("%s of %s\n", name, revision);
+        print_message("%s of %s (%s)\n", name, revision, recording);
         find_files(&stored, dir);
         check(&stored);
     }
@@ -149,7 +167,8 @@ static void check_release(const char *revision, void (*check)(const struct store
     json_decref(said);
 }
 
-static void check_all(void (*check)(const struct stored *))
+/* Checks this recording of each release that has at least this cluster level. */
+static void check_since(uint64_t level, const char *recording, void (*check)(const struct stored *))
 {
     char list[1024];
     char *rest = list;
@@ -159,10 +178,20 @@ static void check_all(void (*check)(const struct stored *))
 
     test_ok(file_read(FOLDER "/list.txt", list, sizeof list, NULL, &err), &err);
     while ((revision = strtok_r(rest, "\n", &rest)) != NULL) {
-        check_release(revision, check);
-        count++;
+        json_t *said = load_said(revision, "stored");
+
+        if (get_number(said, "level") >= level) {
+            check_release(revision, recording, check);
+            count++;
+        }
+        json_decref(said);
     }
-    assert_true(count >= 2);
+    assert_int_not_equal(count, 0);
+}
+
+static void check_all(void (*check)(const struct stored *))
+{
+    check_since(0, "stored", check);
 }
 
 /* --- The store. --- */
@@ -197,6 +226,18 @@ static void replay(
     assert_int_equal(cluster->unknown_count, 0);
 }
 
+/*
+ * In a shutdown, the first replica leaves while the others are still a majority, and keeps its
+ * vote. So its store has only voters. The votes are taken before the second one may leave.
+ */
+static bool has_vote(const struct stored *stored, const char *name)
+{
+    const json_t *order = json_object_get(stored->said, "order");
+
+    return order == NULL || text_equal(stored->name, json_string_value(json_array_get(order, 0))) ||
+           text_equal(name, get_text(stored->state, "epoch.grantee"));
+}
+
 static void assert_members(
     const struct stored *stored, const struct cluster *cluster,
     const struct raft_config *membership)
@@ -220,7 +261,9 @@ static void assert_members(
         assert_string_equal(member->pg_host, get_text(said, "host"));
         assert_int_equal(member->pg_port, get_number(said, "port"));
         assert_true(place < membership->count);
-        assert_int_equal(membership->members[place].kind, RAFT_MEMBER_VOTER);
+        assert_int_equal(
+            membership->members[place].kind,
+            has_vote(stored, member->name) ? RAFT_MEMBER_VOTER : RAFT_MEMBER_LEARNER);
         assert_int_equal(raft_id(membership->members[place].address), member->id);
     }
 }
@@ -230,8 +273,7 @@ static void assert_grants(const json_t *state, const struct cluster *cluster)
     const json_t *said;
     size_t i;
 
-    assert_int_equal(cluster->epoch, get_number(state, "epoch.number"));
-    assert_int_equal(cluster->phase, CLUSTER_SERVING);
+    assert_int_equal(cluster->last.epoch, get_number(state, "epoch.number"));
     assert_non_null(cluster_last_served(cluster));
     assert_string_equal(cluster_last_served(cluster)->name, get_text(state, "epoch.grantee"));
     assert_int_equal(cluster->history_count, json_array_size(get(state, "grants")));
@@ -255,12 +297,10 @@ static void assert_grants(const json_t *state, const struct cluster *cluster)
     }
 }
 
-static void assert_decisions(const struct stored *stored, const struct cluster *cluster)
+static void assert_config(const struct stored *stored, const struct cluster *cluster)
 {
-    const json_t *states = get(stored->said, "states");
     const json_t *state = stored->state;
     const json_t *said = get(stored->said, "config");
-    const struct cluster_sync *sync = cluster_newest_sync(cluster);
     const char *identifier = get_text(stored->said, "patroni.database_system_identifier");
     json_t *config = json_loads(cluster->config, 0, NULL);
 
@@ -270,7 +310,17 @@ static void assert_decisions(const struct stored *stored, const struct cluster *
     assert_int_equal(cluster->ttl_ms, get_number(state, "lease.ttl_ms"));
     assert_int_equal(cluster->pause_index != 0, json_is_true(json_object_get(said, "pause")));
     assert_int_equal(cluster->system_identifier, strtoull(identifier, NULL, 10));
+}
 
+static void assert_decisions(const struct stored *stored, const struct cluster *cluster)
+{
+    const json_t *states = get(stored->said, "states");
+    const json_t *state = stored->state;
+    const json_t *said = get(stored->said, "config");
+    const struct cluster_sync *sync = cluster_newest_sync(cluster);
+
+    assert_int_equal(cluster->epoch, get_number(state, "epoch.number"));
+    assert_int_equal(cluster->phase, CLUSTER_SERVING);
     assert_int_equal(cluster->request.kind, CLUSTER_REQUEST_SWITCHOVER);
     assert_int_equal(cluster->request.id, get_id(state, "request.id"));
     assert_int_equal(
@@ -285,9 +335,9 @@ static void assert_decisions(const struct stored *stored, const struct cluster *
     }
 }
 
-static void check_store(const struct stored *stored)
+/* Checks what holds for every store. Returns the index of its last entry. */
+static uint64_t open_store(const struct stored *stored, struct cluster *cluster)
 {
-    static struct cluster cluster;
     const struct store_lmdb_settings settings = {.dir = stored->store_dir};
     const struct raft_loaded *loaded;
     struct store_lmdb *store = NULL;
@@ -300,13 +350,10 @@ static void check_store(const struct stored *stored)
     test_ok(store_lmdb_load(store, &image, &err), &err);
     loaded = &image->loaded;
     assert_int_equal(loaded->hard.term, get_number(stored->state, "raft.term"));
-    replay(loaded, &cluster, &membership);
-    assert_int_equal(
-        loaded->entries[loaded->entry_count - 1].index,
-        get_number(stored->state, "raft.last_index"));
-    assert_members(stored, &cluster, &membership);
-    assert_grants(stored->state, &cluster);
-    assert_decisions(stored, &cluster);
+    replay(loaded, cluster, &membership);
+    assert_members(stored, cluster, &membership);
+    assert_grants(stored->state, cluster);
+    assert_config(stored, cluster);
     if (!is_first_release(stored)) {
         assert_int_equal(loaded->hard.cluster_id, get_id(stored->state, "raft.cluster_id"));
     }
@@ -314,15 +361,148 @@ static void check_store(const struct stored *stored)
     test_ok(mark_read(stored->store_dir, &mark, &err), &err);
     assert_int_equal(mark.incarnation, loaded->hard.incarnation);
     assert_int_equal(mark.term, loaded->hard.term);
-    assert_int_equal(mark.index, get_number(stored->state, "raft.last_index"));
+    assert_int_equal(mark.index, loaded->entries[loaded->entry_count - 1].index);
     store_image_destroy(image);
     store_lmdb_close(store);
+    return mark.index;
+}
+
+static void check_store(const struct stored *stored)
+{
+    static struct cluster cluster;
+
+    assert_int_equal(open_store(stored, &cluster), get_number(stored->state, "raft.last_index"));
+    assert_decisions(stored, &cluster);
 }
 
 static void a_store_has_all_that_the_release_had_decided(void **unused)
 {
     (void)unused;
     check_all(check_store);
+}
+
+/* A node has told its state just before its stop, and the stop adds entries. */
+static void check_store_after_shutdown(const struct stored *stored)
+{
+    static struct cluster cluster;
+    struct files_look look;
+
+    assert_true(open_store(stored, &cluster) >= get_number(stored->state, "raft.last_index"));
+    assert_non_null(cluster_newest_sync(&cluster));
+    assert_int_equal(cluster_newest_sync(&cluster)->owner, cluster.last.node);
+    files_look_at(&stored->files, &look);
+    assert_true(look.has_record);
+    assert_int_equal(look.record.data_dir_id, get_id(stored->state, "postgresql.data_dir"));
+    assert_int_equal(look.record.marker_epoch, cluster.last.epoch);
+    assert_true(look.high_water.lsn >= get_lsn(stored->state, "postgresql.wal_end"));
+}
+
+static void a_store_whose_votes_are_taken_opens_whole(void **unused)
+{
+    (void)unused;
+    check_since(LEVEL_ALONE, "alone", check_store_after_shutdown);
+}
+
+/* --- The files beside the store. --- */
+
+static void assert_change(const struct event_store *store, const json_t *said)
+{
+    const struct event_change *change = event_find_change(store, get_number(said, "epoch"));
+    const json_t *candidate;
+    size_t i;
+
+    assert_non_null(change);
+    assert_string_equal(change->from, get_text(said, "from"));
+    assert_string_equal(change->to, get_text(said, "to"));
+    assert_string_equal(change->reason, get_text(said, "reason"));
+    assert_string_equal(story_cause_word(story_cause(change)), get_text(said, "cause"));
+    assert_int_equal(story_since_wall_ms(change), get_number(said, "time_ms"));
+    assert_int_equal(story_duration_ms(change), get_number(said, "duration_ms"));
+    assert_int_equal(event_loss_of(store, change).bytes, get_number(said, "loss.bytes"));
+    assert_int_equal(change->choice.count, json_array_size(get(said, "candidates")));
+    json_array_foreach(get(said, "candidates"), i, candidate)
+    {
+        assert_string_equal(change->choice.candidates[i].name, get_text(candidate, "name"));
+        assert_int_equal(change->choice.candidates[i].lsn, get_lsn(candidate, "lsn"));
+    }
+}
+
+static bool has_note(const struct event_store *store, const json_t *said)
+{
+    for (uint32_t i = 0; i < store->note_count; i++) {
+        const struct event_note *note = &store->notes[i];
+
+        if (note->head.wall_ms == get_number(said, "time_ms") &&
+            text_equal(note->kind, get_text(said, "kind")) &&
+            text_equal(note->name, get_text(said, "node")) &&
+            strstr(get_text(said, "text"), note->text) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void check_events(const struct stored *stored)
+{
+    static struct event_store store;
+    const json_t *answer = get(get(stored->said, "events"), stored->name);
+    const json_t *said;
+    char path[TEST_PATH_SIZE];
+    char *bytes = NULL;
+    size_t size = 0;
+    size_t i;
+    struct err err;
+
+    memset(&store, 0, sizeof store);
+    test_path(path, stored->store_dir, "events");
+    test_ok(file_read_alloc(path, EVENT_BYTES_MAX, &bytes, &size, &err), &err);
+    test_ok(event_decode((const uint8_t *)bytes, size, true, &store, &err), &err);
+    free(bytes);
+
+    /* The answer takes the first epoch from the log, and not from the file. */
+    assert_int_equal(
+        store.change_count + store.note_count + store.report_count + 1,
+        json_array_size(get(answer, "events")));
+    json_array_foreach(get(answer, "events"), i, said)
+    {
+        if (!text_equal(get_text(said, "kind"), "change")) {
+            assert_true(text_equal(get_text(said, "kind"), "loss") || has_note(&store, said));
+        } else if (get_number(said, "epoch") > 1) {
+            assert_change(&store, said);
+        }
+    }
+    assert_int_equal(store.report_count, 1);
+    said = json_array_get(get(answer, "reports"), 0);
+    assert_string_equal(store.reports[0].name, get_text(said, "member"));
+    assert_string_equal(store.reports[0].directory, get_text(said, "directory"));
+    assert_int_equal(store.reports[0].wal.to_lsn, get_lsn(said, "to_lsn"));
+    assert_int_equal(event_sum_losses(&store).certain, json_array_size(get(answer, "losses")));
+    assert_int_equal(event_sum_losses(&store).transactions, get_number(said, "transactions"));
+}
+
+static void events_and_losses_are_still_known(void **unused)
+{
+    (void)unused;
+    check_since(LEVEL_ALONE, "stored", check_events);
+}
+
+static void check_earlier_history(const struct stored *stored)
+{
+    char *text = history_read_earlier(stored->store_dir);
+    json_t *entries;
+
+    assert_non_null(text);
+    entries = json_loads(text, 0, NULL);
+    assert_int_not_equal(json_array_size(entries), 0);
+    assert_true(json_equal(entries, get(stored->said, "history")));
+    json_decref(entries);
+    free(text);
+}
+
+static void the_history_from_before_a_major_upgrade_is_still_known(void **unused)
+{
+    (void)unused;
+    check_since(LEVEL_ALONE, "upgraded", check_earlier_history);
 }
 
 /* --- The files about a data directory. --- */
@@ -478,6 +658,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_store_has_all_that_the_release_had_decided),
+        cmocka_unit_test(a_store_whose_votes_are_taken_opens_whole),
+        cmocka_unit_test(events_and_losses_are_still_known),
+        cmocka_unit_test(the_history_from_before_a_major_upgrade_is_still_known),
         cmocka_unit_test(a_data_directory_keeps_its_record_and_its_high_water_mark),
         cmocka_unit_test(unarchived_wal_and_lost_transactions_are_still_known),
         cmocka_unit_test(an_emptied_history_file_is_restored_from_the_copy_of_the_release),

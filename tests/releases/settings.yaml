@@ -65,3 +65,8 @@ tags and sections that Patroni has:
     namespace: /db/
     tags: {nofailover: false, clonefrom: true, rack: 7}
     log: {level: DEBUG, traceback_level: ERROR}
+a suspension and the reactions to a crash:
+  dcs: {retry_timeout: 0, keep_primary_after_crash: true, end_blocking_sessions: false}
+variables for PostgreSQL:
+  file: {postgresql: {environment: {PGCLIENTENCODING: LATIN1}}}
+  show: [client_encoding]

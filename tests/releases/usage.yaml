@@ -1,12 +1,13 @@
 # What record_release.py tries with a release, in this order, in a cluster of three nodes.
 #
 #   command   arguments of pgbatonctl; $primary and $replica stand for the names of such nodes
-#   request   method and path; `to` is the node, and `body` is sent as JSON
+#   request   method and path, with the same names; `to` is the node, and `body` is sent as JSON
 #   read      how programs read the answer: json, yaml, metrics, columns, or words of a `pattern`
 #   values    all values count, and not only their types
 #   statuses  with which the step is kept, if not 0, 200 and 202
 #   changes   the step changes the cluster, so it is taken only once
 #   then      what must follow
+#   level     a release with a lower cluster level takes this path for a health check
 
 # Health checks.
 - {request: "GET /", to: primary, statuses: [200, 503]}
@@ -43,6 +44,13 @@
 - {request: "GET /replica?lag=1GB", to: replica, statuses: [200, 503]}
 - {request: "GET /replica?tag_rack=7", to: primary, statuses: [200, 503]}
 - {request: "GET /replica?tag_rack=7", to: replica, statuses: [200, 503]}
+- {request: "GET /standby_leader", to: primary, statuses: [200, 503]}
+- {request: "GET /synchronous", to: replica, statuses: [200, 503]}
+- {request: "GET /asynchronous", to: replica, statuses: [200, 503]}
+- {request: "GET /read-only-synchronous", to: primary, statuses: [200, 503]}
+- {request: "GET /read-only-quorum", to: primary, statuses: [200, 503]}
+- {request: "GET /replica?replication_state=streaming", to: replica, statuses: [200, 503]}
+- {request: "GET /readiness?lag=1GB&mode=write", to: replica, statuses: [200, 503]}
 - {request: HEAD /primary, to: primary}
 - {request: OPTIONS /primary, to: primary}
 - {request: OPTIONS /replica, to: primary, statuses: [503]}
@@ -86,6 +94,13 @@
 - {request: GET /lost, to: replica, read: json}
 - {request: GET /metrics, to: primary, read: metrics}
 - {request: GET /metrics, to: replica, read: metrics}
+- {request: GET /forecast, to: primary, read: json, level: 6}
+- {request: GET /forecast, to: replica, read: json, level: 6}
+- {request: GET /events, to: primary, read: json, level: 6}
+- {request: GET /events, to: replica, read: json, level: 6}
+- {request: GET /lag, to: primary, read: json, level: 6}
+- {request: GET /ui, to: replica, read: words, pattern: '(?i)<!doctype html>', level: 6}
+- {request: GET /failsafe, to: primary, statuses: [502]}
 - {command: list, read: columns}
 - {command: list demo -e, read: columns}
 - {command: list -f tsv, read: columns}
@@ -98,6 +113,14 @@
 - {command: history -f json, read: json}
 - {command: member list, read: columns}
 - {command: lost}
+- {command: lost -f json, read: words, pattern: '^\[\]$'}
+- {command: lost --acknowledge, changes: true}
+- {request: POST /acknowledge, to: replica, changes: true, read: words, pattern: '^\[\]$'}
+- {command: why}
+- {command: why --all}
+- {command: why -f json, read: json}
+- {command: why demo 2 -f yaml, read: yaml}
+- {command: why --all -f json, read: json}
 - {command: state dump, read: yaml}
 - {command: dsn, read: words, pattern: 'host=|port=5432'}
 - {command: dsn -r replica, read: words, pattern: 'host=|port=5432'}
@@ -111,6 +134,8 @@
 - {command: edit-config -s loop_wait=5 -p work_mem=8MB --force, changes: true}
 - {command: edit-config -s owner=team-db --force, changes: true}
 - {command: edit-config -s postgresql.use_slots=true -s loop_wait=null --force -q, changes: true}
+- {command: edit-config -s keep_primary_after_crash=true -s end_blocking_sessions=false --force,
+   changes: true}
 - {command: show-config, read: yaml, values: true}
 - request: PATCH /config
   to: replica
@@ -133,6 +158,12 @@
 # Work on one member.
 - {command: reload demo --force, changes: true}
 - {request: POST /reload, to: replica, changes: true}
+- {command: reload --force, changes: true}
+- {request: POST /members/$replica/reload, to: primary, changes: true}
+- request: POST /members/$replica/restart
+  to: primary
+  changes: true
+  then: the replica has restarted
 - {command: restart demo $replica --force, changes: true, then: the replica has restarted}
 - {request: POST /restart, to: replica, changes: true, then: the replica has restarted}
 - {command: reinit demo $replica --force --wait, changes: true, then: the replica has restarted}
@@ -171,3 +202,5 @@
 - {request: POST /switchover, to: primary, body: {}, statuses: [400]}
 - {request: POST /switchover, to: primary, body: {leader: $replica}, statuses: [412]}
 - {request: DELETE /restart, to: primary, statuses: [404]}
+- {command: why demo 999, statuses: [1]}
+- {command: remove demo --force, statuses: [1]}
