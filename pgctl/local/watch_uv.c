@@ -132,6 +132,24 @@ static void note_waits(struct local *local)
     set_progress(&local->facts, why[0] != '\0' ? why : missing_explain(local));
 }
 
+/* A file that PostgreSQL may not open has the same SQLSTATE. */
+static bool lacks_rights(const char *sqlstate, const char *why)
+{
+    return text_equal(sqlstate, SQL_NOT_PERMITTED) && strstr(why, strerror(EACCES)) == NULL;
+}
+
+/* A log-in of ours sets parameters that only a superuser may set; see session.c. */
+static bool refuses_options(const char *why)
+{
+    return strstr(why, "  " SQL_NOT_PERMITTED ":") != NULL && strstr(why, strerror(EACCES)) == NULL;
+}
+
+static void tell_no_superuser(struct local *local)
+{
+    libraries_tell_no_superuser(local);
+    set_progress(&local->facts, local->facts.problems[PG_PROBLEM_LOGIN]);
+}
+
 static void note_refusal(struct local *local, enum sql_failure failure, const char *why)
 {
     struct pg_facts *facts = &local->facts;
@@ -143,8 +161,12 @@ static void note_refusal(struct local *local, enum sql_failure failure, const ch
         local->socket_trouble[0] != '\0' ? "; before that, on its socket: " : "",
         local->socket_trouble);
     note_trouble(local, "could not connect to PostgreSQL", text);
-    /* A start waits for nothing else then. */
-    if (!local->busy || local->comes_up) {
+    if (local->busy && !local->comes_up) {
+        return; /* Only a start waits for nothing else. */
+    }
+    if (refuses_options(first)) {
+        tell_no_superuser(local);
+    } else {
         (void)snprintf(
             text, sizeof text, "the daemon cannot log in: %.90s%s", watch_words_of_server(first),
             local->start.locked_out           ? "; see authentication.superuser"
@@ -206,7 +228,8 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     local->facts.sql_ok = false;
     local->facts.in_production = files_is_in_production(&local->files);
     /* Log-ins that wait for a lock may have all connections. Other answers have passed the lock. */
-    if (is_up_without_us(failure) && !(local->up.is_locked && failure == SQL_FAILURE_TOO_MANY)) {
+    if ((is_up_without_us(failure) || refuses_options(err->text)) &&
+        !(local->up.is_locked && failure == SQL_FAILURE_TOO_MANY)) {
         local->up.was_up = true;
         local->up.is_locked = false;
     }
@@ -235,6 +258,7 @@ static void open_connection(struct local *local)
 {
     struct err err;
 
+    text_copy_cut(local->watcher->role, sizeof local->watcher->role, local_superuser(local));
     if (connect_here(
             local,
             (struct connect_limits){
@@ -366,11 +390,6 @@ static void on_status_row(void *owner, const struct sql_result *result)
             held_make_room(local);
         }
         watch_note_failure(local, result->failure);
-        /* A file that PostgreSQL may not open has the same SQLSTATE. */
-        if (text_equal(result->sqlstate, SQL_NOT_PERMITTED) &&
-            strstr(result->text, strerror(EACCES)) == NULL) {
-            libraries_tell_no_superuser(local);
-        }
         /* After a VACUUM FULL on the primary, a session may look for the old files of the catalogue
          * for ever. A new one finds them. */
         local->watcher->switches =
@@ -378,7 +397,11 @@ static void on_status_row(void *owner, const struct sql_result *result)
             (result->failure == SQL_FAILURE_DAMAGE && facts->in_recovery && !local->busy &&
              time_since(clock_boot_ms(), local->watcher->tried_ms) >= LOCAL_TICK_MS);
         facts->sql_ok = time_since(clock_boot_ms(), local->query_ms) < SQL_STALE_MS;
-        if (!facts->sql_ok && facts->in_recovery) { /* For a primary see probe_uv.c. */
+        if (lacks_rights(result->sqlstate, result->text)) {
+            tell_no_superuser(local);
+            /* The cure may be another role in the settings. */
+            local->watcher->switches = !text_equal(local->watcher->role, local_superuser(local));
+        } else if (!facts->sql_ok && facts->in_recovery) { /* For a primary see probe_uv.c. */
             set_progress(facts, "its PostgreSQL does not answer; if this lasts: look at its log");
         }
         local_flush(local);

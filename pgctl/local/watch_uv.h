@@ -8,6 +8,7 @@
 
 /* The session of the watch, and the search for a server. */
 struct watcher {
+    char role[PG_NAME_SIZE]; /* As which the session has logged in. */
     bool find_running;
     uint64_t adopt_ms; /* When the guard was last asked to take one over. */
     uint64_t eager_ms; /* See watch_eagerly(). */

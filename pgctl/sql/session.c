@@ -32,6 +32,7 @@ static const struct option unhindered[] = {
     {"idle_in_transaction_session_timeout", "0",                NEED_NOTHING             },
     {"idle_session_timeout",                "0",                NEED_IDLE_SESSION_TIMEOUT},
     {"transaction_timeout",                 "0",                NEED_TRANSACTION_TIMEOUT },
+    {"post_auth_delay",                     "0",                NEED_NOTHING             },
     {"exit_on_error",                       "off",              NEED_NOTHING             },
 };
 

@@ -1,6 +1,10 @@
 """A mistake in the settings of PostgreSQL is on all nodes. It must not fail each promotion."""
 
-from lab import Lab
+import signal
+
+import pytest
+
+from lab import PASSWORD, Lab
 
 
 def test_a_recovery_end_command_that_fails_runs_and_does_not_prevent_the_promotion():
@@ -15,3 +19,36 @@ def test_a_recovery_end_command_that_fails_runs_and_does_not_prevent_the_promoti
         segment, *rest = (new.data / "ended").read_text().split()
         assert (len(segment), rest) == (24, ["100%", "%s"])
         assert "no_such_program: " in new.log.read_text()
+
+
+def test_a_delay_of_all_logins_does_not_keep_the_daemon_out():
+    with Lab(names=("n1",)) as lab:
+        lab.start()
+        lab.patch_config({"postgresql": {"parameters": {"post_auth_delay": 600}}})
+        lab.ctl("restart", "demo", "n1", "--force")
+        assert "post_auth_delay = '600'" in (lab.nodes["n1"].data / "postgresql.conf").read_text()
+        lab.wait_for_primary()
+
+
+def test_a_role_that_is_no_superuser_any_more_is_named_and_another_one_takes_its_place():
+    with Lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        if int(lab.sql(None, "SHOW server_version_num")[0][0]) >= 160000:
+            pytest.skip("the first superuser stays one")
+        old = lab.wait_for_primary()
+        lab.sql(old, f"CREATE ROLE dba SUPERUSER LOGIN PASSWORD '{PASSWORD}'")
+        lab.sql(old, "ALTER ROLE postgres NOSUPERUSER")
+        for name in lab.replicas():
+            lab.wait_for(lambda name=name: lab.sql(name, "SELECT usesuper FROM pg_user WHERE"
+                                                   " usename = user") == [(False,)], "the replay")
+        lab.kill_node(old)
+        lab.start(old)
+        lab.wait_for(lambda: lab.primary() is None and all(
+            f' {name}: "postgres" is no superuser' in lab.ctl("list", check=False).stdout
+            for name in lab.nodes), "the cause in `list`")
+        for name, node in lab.nodes.items():
+            node.change_settings(
+                {"postgresql": {"authentication": {"superuser": {"username": "dba"}}}})
+            lab.signal_daemon(name, signal.SIGHUP)
+        lab.wait_until_healthy()
