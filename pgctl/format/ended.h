@@ -15,6 +15,8 @@
 
 /* The first words of a standby that ends because of its restore_command. */
 #define ENDED_BY_RESTORE "could not restore file "
+/* The same from version 16 on, if that command has a % that is no placeholder. */
+#define ENDED_BY_PLACEHOLDER "invalid value for parameter \"restore_command\""
 
 /* Arguments of PostgreSQL. They have to be the last ones. */
 #define ENDED_LOG_ARGS                                                                 \

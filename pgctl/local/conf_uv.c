@@ -628,8 +628,8 @@ static void find_program_fault(struct local *local, const struct pgparams *pgpar
     if (local->restore_ends) {
         text_copy_cut(
             fault, sizeof fault,
-            "restore_command: it ends PostgreSQL, because it cannot run a program that it needs; "
-            "install this program, then run reload");
+            "restore_command: it ends PostgreSQL, because it cannot run a program or has a % "
+            "that is no placeholder; correct that, then run reload");
     }
     if (local->conf_files->keeps_bin_dir) {
         text_copy_cut(

@@ -832,8 +832,9 @@ static void after_read_observed(struct local *local, struct job *job)
     }
     facts->files_at_fault = ended_parse(job->text, facts->why_ended);
     /* The shell says "command not found" or "command not executable". */
-    if (text_starts_with(facts->why_ended, ENDED_BY_RESTORE) &&
-        strstr(facts->why_ended, "command not ") != NULL) {
+    if ((text_starts_with(facts->why_ended, ENDED_BY_RESTORE) &&
+         strstr(facts->why_ended, "command not ") != NULL) ||
+        text_starts_with(facts->why_ended, ENDED_BY_PLACEHOLDER)) {
         local->restore_ends = true;
     }
     trial_explain_listen(job->text, local->pg.listen.port, why);

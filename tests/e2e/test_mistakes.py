@@ -5,6 +5,7 @@ import signal
 import pytest
 
 from lab import PASSWORD, Lab
+from test_access import MAJOR
 
 
 def test_a_recovery_end_command_that_fails_runs_and_does_not_prevent_the_promotion():
@@ -31,11 +32,11 @@ def test_a_delay_of_all_logins_does_not_keep_the_daemon_out():
 
 
 def test_a_role_that_is_no_superuser_any_more_is_named_and_another_one_takes_its_place():
+    if MAJOR >= 16:
+        pytest.skip("the first superuser stays one")
     with Lab() as lab:
         lab.start()
         lab.wait_until_healthy()
-        if int(lab.sql(None, "SHOW server_version_num")[0][0]) >= 160000:
-            pytest.skip("the first superuser stays one")
         old = lab.wait_for_primary()
         lab.sql(old, f"CREATE ROLE dba SUPERUSER LOGIN PASSWORD '{PASSWORD}'")
         lab.sql(old, "ALTER ROLE postgres NOSUPERUSER")
@@ -52,3 +53,14 @@ def test_a_role_that_is_no_superuser_any_more_is_named_and_another_one_takes_its
                 {"postgresql": {"authentication": {"superuser": {"username": "dba"}}}})
             lab.signal_daemon(name, signal.SIGHUP)
         lab.wait_until_healthy()
+
+
+def test_a_restore_command_with_a_wrong_placeholder_does_not_keep_the_replicas_down():
+    if MAJOR < 16:
+        pytest.skip("PostgreSQL passes it on to the shell")
+    dcs = {"postgresql": {"recovery_conf": {"restore_command": "cp /wal/$(date +%Y)/%f %p"}}}
+    with Lab(names=("n1", "n2"), dcs=dcs) as lab:
+        lab.start()
+        lab.wait_for(lambda: "it ends PostgreSQL" in lab.ctl("list", check=False).stdout, "a word")
+        lab.wait_until_healthy()
+        lab.ctl("switchover", "--force")
