@@ -35,6 +35,7 @@ for segment in (data / "pg_wal").glob("0*"):
 """
 
 BOOTSTRAP = """
+pwd >{home}/began_in
 mkdir {data}
 echo making the cluster >/dev/stderr
 {programs}/initdb -N -U {user} -A trust --allow-group-access -D {data} >/dev/stdout
@@ -107,6 +108,11 @@ def test_the_data_directory_has_a_copy_of_the_configuration(odd):
     for name in ("n1", "n2"):
         path = odd.node(name).data / "patroni.dynamic.json"
         odd.wait_for(lambda: path.exists() and json.loads(path.read_text()) == config, "the copy")
+
+
+def test_a_bootstrap_method_begins_in_a_directory_of_its_own(odd):
+    node = odd.node("n1")
+    assert (node.home / "began_in").read_text() == f"{node.data}.pgbaton-work\n"
 
 
 def test_a_witness_is_running(odd):

@@ -327,7 +327,7 @@ static void run_custom(struct local *local)
         return;
     }
     local_script_spec(local, &spec);
-    run_spec_shell(&spec, node_text(command));
+    method_shell(local, node_text(command), &spec);
     if (!says(custom, "no_params")) {
         run_spec_arg(&spec, "--scope=%s", local->conf->scope);
         run_spec_arg(&spec, "--datadir=%s", local->files.data_dir);
