@@ -370,7 +370,7 @@ static void test_a_node_that_was_removed_sends_people_to_another_one(void **stat
     expect_code(503);
 }
 
-static void test_a_recovery_names_those_that_were_lost(void **state)
+static void test_a_recovery_is_for_the_node_that_is_asked(void **state)
 {
     (void)state;
     call("POST", "/recover", NULL);
@@ -378,10 +378,7 @@ static void test_a_recovery_names_those_that_were_lost(void **state)
     assert_int_equal(action.command.kind, COMMAND_RECOVERED);
     assert_true(action.command.node == API_NODE_N1);
     assert_true(action.command.id != 0 && action.command.id == answer.wait_id);
-    assert_non_null(strstr(action.command.reason, "went on without n2, n3"));
-    node.view.member_count = 0;
-    call("POST", "/recover", NULL);
-    assert_non_null(strstr(action.command.reason, "went on without the others"));
+    assert_int_equal(action.command.request.kind, CLUSTER_REQUEST_NONE);
 }
 
 /* The configuration. */
@@ -601,13 +598,57 @@ static void test_a_standby_is_reinitialized(void **state)
     expect_code(400);
 }
 
+static void test_a_failover_without_a_quorum_begins_an_era_on_the_candidate(void **state)
+{
+    (void)state;
+    call("POST", "/failover", "{\"candidate\": \"n1\", \"without_quorum\": true}");
+    expect_asks(COMMAND_RECOVERED);
+    assert_true(action.command.node == API_NODE_N1);
+    assert_int_equal(action.command.request.kind, CLUSTER_REQUEST_FAILOVER);
+    call("POST", "/failover", "{\"candidate\": \"n2\", \"without_quorum\": false}");
+    expect_asks(COMMAND_REQUEST_SET);
+}
+
+static void test_no_other_change_goes_on_without_a_quorum(void **state)
+{
+    static const struct {
+        const char *path;
+        const char *body;
+    } cases[] = {
+        {"/failover",   "{\"without_quorum\": true, \"candidate\": \"n2\"}"                    },
+        {"/failover",   "{\"without_quorum\": true}"                                           },
+        {"/failover",   "{\"without_quorum\": true, \"candidate\": \"n1\", \"leader\": \"n2\"}"},
+        {"/failover",   "{\"without_quorum\": true, \"candidate\": \"n1\", "
+                      "\"scheduled_at\": \"2099-01-01T00:00:00+00:00\"}"  },
+        {"/failover",   "{\"without_quorum\": \"perhaps\", \"candidate\": \"n1\"}"             },
+        {"/switchover", "{\"without_quorum\": true, \"candidate\": \"n1\"}"                    },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        call("POST", cases[i].path, cases[i].body);
+        expect_code(400);
+        assert_non_null(strstr(answer.body, "without_quorum"));
+    }
+}
+
+static void test_the_cluster_says_when_a_failover_has_to_do_without_a_quorum(void **state)
+{
+    (void)state;
+    call("GET", "/cluster", NULL);
+    assert_null(strstr(answer.body, "without_quorum"));
+    node.view.needs_failover = true;
+    call("GET", "/cluster", NULL);
+    assert_non_null(strstr(answer.body, "\"without_quorum\": true"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_views_are_json),
-        TEST(test_a_recovery_names_those_that_were_lost),
+        TEST(test_a_recovery_is_for_the_node_that_is_asked),
         TEST(test_a_node_that_was_removed_sends_people_to_another_one),
         TEST(test_the_configuration_is_shown_with_its_version),
         TEST(test_failsafe_lists_members_while_the_mode_is_on),
@@ -640,6 +681,9 @@ int main(void)
         TEST(test_a_reload_is_promised_at_once),
         TEST(test_the_primary_is_not_reinitialized),
         TEST(test_a_standby_is_reinitialized),
+        TEST(test_a_failover_without_a_quorum_begins_an_era_on_the_candidate),
+        TEST(test_no_other_change_goes_on_without_a_quorum),
+        TEST(test_the_cluster_says_when_a_failover_has_to_do_without_a_quorum),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -570,6 +570,7 @@ static struct ha_raft raft_of(const struct lab *lab, uint64_t node)
         .position_checked = true,
         .member = !lab->nodes[node - 1].unnamed && !lab->nodes[node - 1].retired,
         .retired = lab->nodes[node - 1].retired,
+        .kept = lab->nodes[node - 1].kept,
         .left_out = lab->nodes[node - 1].left_out,
         .member_count = lab->node_count,
         .decided_count = lab->node_count,
@@ -578,7 +579,12 @@ static struct ha_raft raft_of(const struct lab *lab, uint64_t node)
 
     for (uint32_t i = 0; i < lab->node_count; i++) {
         raft.members[i] = (struct ha_raft_member){
-            .id = i + 1, .voter = !lab->nodes[i].is_learner, .caught_up = true};
+            .id = i + 1,
+            .voter = !lab->nodes[i].is_learner && !raft.retired,
+            .answers = reaches(lab, node, i + 1) && !lab->nodes[i].lost_its_store &&
+                       !lab->nodes[i].retired,
+            .caught_up = true,
+        };
         (void)snprintf(
             raft.members[i].address, sizeof raft.members[i].address, "10.0.0.%u:2222", i + 1);
         raft.decided_ids[i] = i + 1;
@@ -738,6 +744,7 @@ static void take_update(struct lab *lab, struct lab_node *node)
     }
     pg->facts.record.forked |= update->mark_forked;
     node->left |= update->left;
+    node->starts_over |= update->start_over;
     node->fatal |= update->fatal;
 }
 
@@ -1198,6 +1205,65 @@ void lab_local(struct lab *lab, uint64_t at, enum ha_local_kind kind, uint64_t i
 void lab_local_with(struct lab *lab, uint64_t at, const struct ha_local *local)
 {
     feed(lab, lab_node(lab, at), (struct ha_event){.kind = HA_EVENT_LOCAL, .local = local});
+}
+
+static void end_those_that_have_left(struct lab *lab)
+{
+    for (uint32_t i = 0; i < lab->node_count; i++) {
+        if (lab->nodes[i].up && lab->nodes[i].left) {
+            lab_daemon_dies(lab, lab->nodes[i].id);
+            lab->nodes[i].left = false;
+        }
+    }
+}
+
+uint64_t lab_stop(struct lab *lab, const char *nodes)
+{
+    const uint64_t begin_ms = lab->now_ms;
+
+    for (const char *at = nodes; *at != '\0'; at++) {
+        lab_local(lab, (uint64_t)(*at - '0'), HA_LOCAL_LEAVE, 0);
+    }
+    for (const char *at = nodes; *at != '\0'; at++) {
+        while (lab_node(lab, (uint64_t)(*at - '0'))->up) {
+            assert_true(lab->now_ms < begin_ms + 60000);
+            lab_step(lab);
+            end_those_that_have_left(lab);
+        }
+    }
+    return lab->now_ms - begin_ms;
+}
+
+const char *lab_fail_over_without_quorum(struct lab *lab, uint64_t candidate)
+{
+    struct ha *ha = lab_node(lab, candidate)->ha;
+    struct command command = {
+        .kind = COMMAND_RECOVERED,
+        .id = lab->now_ms,
+        .node = candidate,
+        .epoch = cluster_next_era(ha_log_epoch(ha), 0),
+    };
+    struct ha_era era;
+    const char *why_not = ha_plan_era(ha, true, &era);
+
+    if (why_not != NULL) {
+        return why_not;
+    }
+    for (uint32_t i = 0; i < lab->node_count; i++) {
+        struct lab_node *node = &lab->nodes[i];
+
+        node->is_learner = node->retired = node->kept = node->gets_no_log = node->id != candidate;
+    }
+    lab->leader = candidate;
+    lab->term++;
+    ha_describe_era(ha, &era, &command);
+    decide(lab, &command);
+    ha_era_began(ha, &era);
+    feed(
+        lab, lab_node(lab, candidate),
+        (struct ha_event){
+            .kind = HA_EVENT_RAFT, .raft = (struct ha_raft[]){raft_of(lab, candidate)}});
+    return NULL;
 }
 
 struct lab *lab_new(uint32_t count)

@@ -119,6 +119,8 @@ struct lab_node {
     bool started_apart;  /* Its daemon was started while it was cut off. */
     bool unnamed;        /* No membership in its log names its store. */
     bool retired;        /* The cluster went on without it. */
+    bool kept;           /* That cluster has kept it as a member ... */
+    bool starts_over;    /* ... and it has asked for an empty store. */
     bool left_out;       /* The others say that it was removed. */
     bool old_version;    /* Its statuses have level 0. */
     bool gets_no_log;    /* It gets messages, but no entries. */
@@ -228,6 +230,13 @@ void lab_ask(struct lab *lab, uint64_t at, const struct command *command);
 void lab_switchover(struct lab *lab, uint64_t at, uint64_t from, uint64_t to, uint64_t id);
 void lab_local(struct lab *lab, uint64_t at, enum ha_local_kind kind, uint64_t id);
 void lab_local_with(struct lab *lab, uint64_t at, const struct ha_local *local);
+
+/* Stops the daemons with these digits in order, and at the same time. Each ends as soon as it may.
+ * Returns how long that took. */
+uint64_t lab_stop(struct lab *lab, const char *nodes);
+/* Begins an era that keeps all members, and the others retire at once. Returns why the candidate
+ * refuses; NULL: it does not. */
+const char *lab_fail_over_without_quorum(struct lab *lab, uint64_t candidate);
 
 /* The reply with this id on this node; NULL: there is none yet. */
 const struct ha_reply *lab_reply(const struct lab *lab, uint64_t at, uint64_t id);

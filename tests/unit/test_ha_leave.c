@@ -7,8 +7,9 @@
 #include "ha/ha_impl.h"
 #include "tests/lib/ha_lab.h"
 
-#define PRIMARY 1
-#define SOON_MS 1500
+#define PRIMARY   1
+#define SOON_MS   1500
+#define LINGER_MS 3000
 
 static struct lab *lab;
 
@@ -29,33 +30,15 @@ static void start(uint32_t count)
     start_with(count, HA_SYNC_OFF, 2000);
 }
 
-/* Each daemon ends as soon as it may. */
-static void step(void)
-{
-    lab_step(lab);
-    for (uint64_t id = 1; id <= lab->node_count; id++) {
-        if (lab_node(lab, id)->up && lab_node(lab, id)->left) {
-            lab_daemon_dies(lab, id);
-            lab_node(lab, id)->left = false;
-        }
-    }
-}
-
-/* Stops the nodes with these digits at the same time. Returns how long that took. */
 static uint64_t stop(const char *nodes)
 {
-    const uint64_t begin_ms = lab->now_ms;
+    return lab_stop(lab, nodes);
+}
 
-    for (const char *at = nodes; *at != '\0'; at++) {
-        lab_local(lab, (uint64_t)(*at - '0'), HA_LOCAL_LEAVE, 0);
-    }
-    for (const char *at = nodes; *at != '\0'; at++) {
-        while (lab_node(lab, (uint64_t)(*at - '0'))->up) {
-            assert_true(lab->now_ms < begin_ms + 60000);
-            step();
-        }
-    }
-    return lab->now_ms - begin_ms;
+/* A stop that costs the majority first waits for a shutdown of the others. */
+static void stop_after_lingering(const char *nodes)
+{
+    assert_in_range(stop(nodes), LINGER_MS, LINGER_MS + SOON_MS);
 }
 
 static void assert_voters(const char *expected)
@@ -112,7 +95,7 @@ static void test_the_primary_serves_alone_and_returns_the_votes(void **state)
     for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
         start_with(3, mode, 2000);
         stop("3");
-        assert_in_range(stop("2"), 0, SOON_MS);
+        stop_after_lingering("2");
         assert_voters("1");
         assert_serves_on(PRIMARY);
         assert_non_null(strstr(view_of(PRIMARY)->members[0].problem, "it is alone"));
@@ -131,7 +114,7 @@ static void test_two_that_stop_together_are_not_both_the_first(void **state)
 {
     (void)state;
     start(3);
-    assert_in_range(stop("23"), 0, SOON_MS);
+    stop_after_lingering("23");
     assert_voters("1");
     assert_serves_on(PRIMARY);
 }
@@ -142,21 +125,22 @@ static void test_it_does_not_matter_why_a_voter_is_absent(void **state)
     start_with(3, HA_SYNC_OFF, 30000);
     lab_node(lab, 3)->cut = true;
     lab_run(lab, 3000);
-    assert_in_range(stop("2"), 0, SOON_MS);
+    stop_after_lingering("2");
     assert_voters("1");
     assert_serves_on(PRIMARY);
 }
 
-static void test_no_more_votes_are_taken_than_the_majority_needs(void **state)
+static void test_all_votes_are_taken_when_a_stop_costs_the_majority(void **state)
 {
     (void)state;
     start(5);
     stop("45");
     assert_voters("12345");
-    stop("3");
-    assert_voters("123");
+    stop_after_lingering("3");
+    assert_voters("1");
     assert_serves_on(PRIMARY);
-    stop("2");
+    assert_non_null(strstr(view_of(PRIMARY)->members[0].problem, "until 3 of the 5 members run"));
+    assert_in_range(stop("2"), 0, SOON_MS);
     assert_voters("1");
     assert_serves_on(PRIMARY);
 }
@@ -171,7 +155,7 @@ static void test_a_witness_waits_for_its_release(void **state)
     lab_until(lab, lab_somebody_serves, 10000);
     lab_run(lab, 4000);
     stop("2");
-    assert_in_range(stop("3"), 0, SOON_MS);
+    stop_after_lingering("3");
     assert_voters("1");
     assert_serves_on(PRIMARY);
 }
@@ -195,8 +179,8 @@ static void test_a_voter_that_has_just_come_back_need_not_wait_for_a_long_round(
     lab_run_long(lab, 10500); /* It misses a round. */
     lab_daemon_starts(lab, 2);
     lab_run(lab, 500);
-    assert_voters("12");
-    assert_in_range(stop("2"), 0, SOON_MS);
+    assert_voters("123");
+    stop_after_lingering("2");
     assert_voters("1");
 }
 
@@ -217,6 +201,7 @@ static void test_no_vote_is_taken_before_a_new_voter_has_answered(void **state)
     lab_until(lab, second_has_a_vote, 1000);
     lab_node(lab, 2)->deaf = true;
     lab_node(lab, 2)->unnamed = false;
+    lab_step(lab);
     lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
     lab_run(lab, 1000);
     assert_true(ha_known_status(lab_node(lab, PRIMARY)->ha, 2)->awaits_release);
@@ -229,17 +214,18 @@ static void test_a_learner_that_leaves_gets_no_vote(void **state)
     start(3);
     stop("3");
     lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
-    lab_run(lab, 2000); /* Its daemon is slow to end. */
+    lab_run(lab, LINGER_MS + 2000); /* Its daemon is slow to end. */
     assert_true(lab_node(lab, 2)->left);
     assert_voters("1");
 }
 
-static void test_a_node_that_is_not_released_ends_after_five_seconds(void **state)
+static void test_a_node_that_is_not_released_ends_after_eight_seconds(void **state)
 {
     (void)state;
     start(3);
     lab->log_stalled = true;
-    assert_in_range(stop("3"), 5000, 5000 + SOON_MS);
+    lab_step(lab);
+    assert_in_range(stop("3"), LINGER_MS + 4900, LINGER_MS + 5000 + SOON_MS);
     assert_voters("123");
 }
 
@@ -287,7 +273,7 @@ static void test_a_slow_primary_keeps_its_lease_while_all_nodes_stop(void **stat
         lab->leader = leader;
         lab->term++;
         assert_in_range(stop("123"), 10000, 10000 + SOON_MS);
-        assert_voters("1");
+        assert_voters("123");
         assert_true(lab_node(lab, PRIMARY)->pg.facts.shut_down_cleanly);
     }
 }
@@ -299,11 +285,15 @@ static void test_the_replicas_wait_for_the_last_primary(void **state)
     stop("23");
     assert_in_range(stop("1"), 0, SOON_MS);
     lab_daemon_starts(lab, 2);
+    lab_run(lab, 10000);
+    assert_non_null(strstr(view_of(2)->problem, "recover"));
+    assert_false(view_of(2)->needs_failover);
     lab_daemon_starts(lab, 3);
     lab_run(lab, 10000);
     assert_int_equal(lab_primary(lab), 0);
     assert_non_null(strstr(view_of(2)->problem, "waits for the last primary \"n1\""));
-    assert_non_null(strstr(view_of(2)->problem, "recover"));
+    assert_non_null(strstr(view_of(2)->problem, "failover"));
+    assert_true(view_of(2)->needs_failover);
     lab_daemon_starts(lab, PRIMARY);
     lab_until(lab, lab_all_is_well, 5000);
     assert_serves_on(PRIMARY);
@@ -312,14 +302,15 @@ static void test_the_replicas_wait_for_the_last_primary(void **state)
 }
 
 /* A start as a standby would empty its unlogged tables. */
-static void test_the_last_primary_starts_alone_and_without_a_recovery(void **state)
+static void test_the_last_primary_starts_without_a_recovery(void **state)
 {
     (void)state;
     start_with(3, HA_SYNC_QUORUM, 2000);
     stop("23");
     stop("1");
     lab_daemon_starts(lab, PRIMARY);
-    lab_until(lab, lab_somebody_serves, SOON_MS);
+    lab_daemon_starts(lab, 2);
+    lab_until(lab, lab_somebody_serves, 5000);
     assert_int_equal(lab_node(lab, PRIMARY)->pg.timeline, 1);
     assert_false(lab_cluster(lab)->last.promotes);
 }
@@ -351,8 +342,17 @@ static void test_an_old_copy_of_the_last_primary_begins_a_new_timeline(void **st
     pg = &lab_node(lab, PRIMARY)->pg;
     pg->lsn -= 100000;
     pg->facts.wal_end.lsn = pg->facts.control_end.lsn = pg->lsn;
+    lab_node(lab, PRIMARY)->settings.was_alone = true;
     lab_daemon_starts(lab, PRIMARY);
-    lab_until(lab, lab_somebody_serves, 5000);
+    lab_run(lab, 5000);
+    assert_int_equal(lab_primary(lab), 0); /* Rule 41: only an operator chooses it. */
+    lab_ask(
+        lab, PRIMARY,
+        &(struct command){
+            .kind = COMMAND_REQUEST_SET,
+            .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = PRIMARY},
+    });
+    lab_until(lab, lab_somebody_serves, 10000);
     assert_int_not_equal(pg->timeline, 1);
 }
 
@@ -373,6 +373,141 @@ static void test_a_primary_that_leaves_gets_the_leadership_if_its_leader_leaves_
     assert_int_equal(lab->leader, PRIMARY);
 }
 
+/* A word is what happens to the nodes with its digits: - a stop in order, ! no power, + a start. */
+static void play(const char *script)
+{
+    for (const char *word = script; *word != '\0'; word += strspn(word, " ")) {
+        const size_t count = strcspn(word, " ") - 1;
+        char nodes[LAB_NODES_MAX + 1] = "";
+
+        memcpy(nodes, word + 1, count);
+        if (*word == '-') {
+            stop(nodes);
+        }
+        for (size_t i = 0; i < count && *word != '-'; i++) {
+            (*word == '+' ? lab_power_on : lab_power_off)(lab, (uint64_t)(nodes[i] - '0'));
+        }
+        lab_run_long(lab, 15000);
+        word += count + 1;
+    }
+}
+
+/* Rules 40 to 42. */
+static void test_who_serves_and_who_votes_after_stops_and_starts(void **state)
+{
+    static const struct {
+        uint32_t count;
+        const char *script;
+        const char *serves; /* One of these; 0: nobody. */
+        const char *voters;
+    } cases[] = {
+        {3, "-3 -1",          "2",   "2"    },
+        {3, "-123 +1",        "0",   "123"  },
+        {3, "-123 +12",       "1",   "123"  },
+        {3, "-123 +23",       "23",  "123"  },
+        {3, "-3 -12 +23",     "2",   "123"  },
+        {3, "-3 -2 -1 +1",    "0",   "1"    },
+        {3, "-3 -2 -1 +13",   "1",   "123"  },
+        {3, "-3 -2 -1 +23",   "0",   "1"    },
+        {3, "-3 -2 +2 !2 +3", "13",  "123"  },
+        {3, "-123 +12 !2 +3", "13",  "123"  },
+        {3, "-123 +12 !1 +3", "2",   "123"  },
+        {5, "-3 -4 -5 -1",    "2",   "2"    },
+        {5, "-2345 +2",       "1",   "1"    },
+        {5, "-2345 +2 +3",    "1",   "12345"},
+        {5, "-2345 -1 +12",   "0",   "1"    },
+        {5, "-12345 +345",    "345", "12345"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
+            start_with(cases[i].count, mode, 2000);
+            play(cases[i].script);
+            if (strchr(cases[i].serves, (int)('0' + lab_primary(lab))) == NULL) {
+                fail_msg("%s, mode %d: n%d serves", cases[i].script, mode, (int)lab_primary(lab));
+            }
+            assert_voters(cases[i].voters);
+        }
+    }
+}
+
+static void test_those_that_are_heard_get_their_votes_before_the_absent_ones(void **state)
+{
+    (void)state;
+    start(5);
+    stop("2345");
+    lab_daemon_starts(lab, 2);
+    lab_daemon_starts(lab, 3);
+    for (uint32_t i = 0; i < 300; i++) {
+        lab_step(lab);
+        assert_int_equal(lab->leader, PRIMARY);
+        assert_true(
+            (lab_node(lab, 4)->is_learner && lab_node(lab, 5)->is_learner) ||
+            (!lab_node(lab, 2)->is_learner && !lab_node(lab, 3)->is_learner));
+    }
+    assert_voters("12345");
+}
+
+static void test_a_node_that_wants_no_vote_gets_none_when_the_votes_return(void **state)
+{
+    (void)state;
+    lab = lab_new(4);
+    lab_daemon_dies(lab, 4);
+    lab_node(lab, 4)->settings.novote = lab_node(lab, 4)->is_learner = true;
+    lab_daemon_starts(lab, 4);
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run(lab, 4000);
+    play("-4 -3 -2 +2");
+    assert_voters("123");
+}
+
+/* Rule 41. */
+static void test_a_shutdown_takes_no_votes_and_leaves_all_wal_on_the_replicas(void **state)
+{
+    (void)state;
+    for (uint64_t late_ms = 0; late_ms <= 2500; late_ms += 1250) {
+        start(3);
+        lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
+        lab_local(lab, 3, HA_LOCAL_LEAVE, 0);
+        lab_run(lab, late_ms);
+        stop("123");
+        assert_voters("123");
+        assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+        assert_true(lab_newest(lab, COMMAND_REVOKE)->command.fenced);
+        assert_int_equal(
+            lab_newest(lab, COMMAND_REVOKE)->command.position.lsn, lab_node(lab, PRIMARY)->pg.lsn);
+        assert_true(
+            lab_node(lab, 2)->pg.lsn == lab_node(lab, PRIMARY)->pg.lsn ||
+            lab_node(lab, 3)->pg.lsn == lab_node(lab, PRIMARY)->pg.lsn);
+    }
+}
+
+static void test_a_primary_whose_successor_would_be_alone_waits_for_a_shutdown(void **state)
+{
+    (void)state;
+    start(3);
+    stop("3");
+    lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
+    lab_run(lab, LINGER_MS - 500);
+    assert_true(lab_node(lab, PRIMARY)->pg.facts.writable);
+    stop("12");
+    assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
+    assert_voters("123");
+}
+
+static void test_after_a_shutdown_no_node_is_chosen_that_lacks_some_wal(void **state)
+{
+    (void)state;
+    start(3);
+    lab->write_bytes = 1; /* So the lag alone would allow it. */
+    lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
+    play("-123 +23");
+    assert_int_equal(lab_primary(lab), 0);
+    play("+1");
+    assert_int_equal(lab_primary(lab), PRIMARY);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -382,21 +517,27 @@ int main(void)
         cmocka_unit_test(test_the_forecast_does_not_count_on_a_voter_that_has_just_left),
         cmocka_unit_test(test_two_that_stop_together_are_not_both_the_first),
         cmocka_unit_test(test_it_does_not_matter_why_a_voter_is_absent),
-        cmocka_unit_test(test_no_more_votes_are_taken_than_the_majority_needs),
+        cmocka_unit_test(test_all_votes_are_taken_when_a_stop_costs_the_majority),
         cmocka_unit_test(test_a_witness_waits_for_its_release),
         cmocka_unit_test(test_a_primary_that_hands_over_stays_until_its_successor_has_a_majority),
         cmocka_unit_test(test_a_voter_that_has_just_come_back_need_not_wait_for_a_long_round),
         cmocka_unit_test(test_no_vote_is_taken_before_a_new_voter_has_answered),
         cmocka_unit_test(test_a_learner_that_leaves_gets_no_vote),
-        cmocka_unit_test(test_a_node_that_is_not_released_ends_after_five_seconds),
+        cmocka_unit_test(test_a_node_that_is_not_released_ends_after_eight_seconds),
         cmocka_unit_test(test_a_node_without_a_majority_does_not_wait),
         cmocka_unit_test(test_no_vote_is_taken_in_a_pause),
         cmocka_unit_test(test_no_vote_is_taken_beside_an_older_version),
         cmocka_unit_test(test_a_slow_primary_keeps_its_lease_while_all_nodes_stop),
         cmocka_unit_test(test_the_replicas_wait_for_the_last_primary),
-        cmocka_unit_test(test_the_last_primary_starts_alone_and_without_a_recovery),
+        cmocka_unit_test(test_the_last_primary_starts_without_a_recovery),
         cmocka_unit_test(test_the_last_primary_goes_before_a_replica_that_has_all_its_wal),
         cmocka_unit_test(test_an_old_copy_of_the_last_primary_begins_a_new_timeline),
+        cmocka_unit_test(test_who_serves_and_who_votes_after_stops_and_starts),
+        cmocka_unit_test(test_those_that_are_heard_get_their_votes_before_the_absent_ones),
+        cmocka_unit_test(test_a_node_that_wants_no_vote_gets_none_when_the_votes_return),
+        cmocka_unit_test(test_a_shutdown_takes_no_votes_and_leaves_all_wal_on_the_replicas),
+        cmocka_unit_test(test_a_primary_whose_successor_would_be_alone_waits_for_a_shutdown),
+        cmocka_unit_test(test_after_a_shutdown_no_node_is_chosen_that_lacks_some_wal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -592,8 +592,12 @@ static void test_a_daemon_that_leaves_kills_what_has_no_postmaster(void **state)
     const struct pg_action *action = &standby->ha->action;
 
     (void)state;
+    standby->pg.facts.run = PG_RUN_DYING;
     standby->ha->facts.run = PG_RUN_DYING;
     lab_local(lab, STANDBY, HA_LOCAL_LEAVE, 0);
+    for (uint32_t i = 0; i < 20 && action->kind == PG_ACTION_NONE; i++) {
+        lab_step(lab); /* It asks for its release first. */
+    }
     assert_int_equal(action->kind, PG_ACTION_STOP);
     assert_int_equal(action->stop, PG_STOP_KILL);
 }

@@ -41,10 +41,11 @@ static void show_facts(uint64_t id, const struct pg_facts *facts)
 static const char *why_not_alone(enum pg_data data)
 {
     struct pg_facts facts = lab_node(lab, 2)->pg.facts;
+    struct ha_era era;
 
     facts.data = data;
     show_facts(2, &facts);
-    return ha_why_not_alone(lab_node(lab, 2)->ha);
+    return ha_plan_era(lab_node(lab, 2)->ha, false, &era);
 }
 
 /* The nodes that have data would give way to it when they come back. */
@@ -63,11 +64,12 @@ static void test_a_cluster_can_only_go_on_with_a_node_that_has_data(void **state
 static void test_a_cluster_does_not_go_on_with_foreign_wal(void **state)
 {
     struct pg_facts facts = lab_node(lab, 2)->pg.facts;
+    struct ha_era era;
 
     (void)state;
     facts.record.forked = true;
     show_facts(2, &facts);
-    assert_non_null(strstr(ha_why_not_alone(lab_node(lab, 2)->ha), "pgbaton.record"));
+    assert_non_null(strstr(ha_plan_era(lab_node(lab, 2)->ha, false, &era), "pgbaton.record"));
 }
 
 /* --- Health. --- */

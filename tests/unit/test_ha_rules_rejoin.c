@@ -555,6 +555,40 @@ static void test_a_long_line_holds_everywhere(void **state)
     }
 }
 
+/* A was the primary, and B began an era at 500. These files have more of the WAL of A. */
+static void test_only_a_replica_that_an_era_has_kept_is_rewound(void **state)
+{
+    static const struct {
+        uint64_t node;
+        uint64_t follow_epoch;
+        uint32_t timeline;
+        bool has_kept;
+        enum rejoin rejoin;
+    } cases[] = {
+        {C, 1, 1, true,  REJOIN_REWIND},
+        {C, 1, 1, false, REJOIN_CLONE },
+        {A, 1, 1, true,  REJOIN_CLONE }, /* The old primary has commits of its own. */
+        {C, 0, 1, true,  REJOIN_CLONE }, /* It has never been told to follow. */
+        {C, 1, 2, true,  REJOIN_CLONE }, /* No grant tells of this timeline. */
+    };
+
+    (void)state;
+    grant(1, A, 0, 100, 1);
+    grant(cluster_next_era(1, 0), B, 1, 500, 10);
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct pg_record record = {
+            .data_dir_id = cases[i].node * 10,
+            .marker_epoch = 1,
+            .follow_epoch = cases[i].follow_epoch,
+            .follow_timeline = 1,
+        };
+        const struct pg_position end = {.timeline = cases[i].timeline, .lsn = 600};
+
+        cluster.era_has_kept = cases[i].has_kept;
+        assert_int_equal(rejoin_decide(&cluster, 10, &record, end), cases[i].rejoin);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 /* The cluster before had an epoch 1 too, on timeline 1. */
@@ -655,6 +689,7 @@ int main(void)
         cmocka_unit_test_setup(test_a_replica_follows_a_cluster_that_was_begun_anew, set_up),
         TEST(test_a_failed_promotion_is_not_taken_for_wal_from_outside),
         TEST(test_the_forks_of_a_line_are_told_from_the_timeline_of_a_node_on),
+        TEST(test_only_a_replica_that_an_era_has_kept_is_rewound),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

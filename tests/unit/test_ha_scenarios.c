@@ -270,10 +270,10 @@ static void test_in_peace_nothing_is_written_to_the_log(void **state)
     assert_int_equal(lab->log_count, entries);
 }
 
-/* Settings that are given anew with the same values, and other bytes between them. */
+/* Settings that are given anew with the same values, and other bytes behind the end of a text. */
 static uint32_t count_statuses(struct ha_settings *settings, uint32_t steps, bool new_tags)
 {
-    uint8_t *padding = (uint8_t *)&settings->member + offsetof(struct cluster_member, witness) + 1;
+    uint8_t *padding = (uint8_t *)&settings->member.name[sizeof settings->member.name - 2];
     struct lab_node *node = lab_node(lab, 2);
     uint32_t count = 0;
 

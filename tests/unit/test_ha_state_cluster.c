@@ -1132,6 +1132,52 @@ static void test_no_two_members_have_the_same_slot(void **state)
     }
 }
 
+static struct command shut_down(uint64_t epoch, uint64_t lsn)
+{
+    return (struct command){
+        .kind = COMMAND_REVOKE, .epoch = epoch, .fenced = true, .position = {.lsn = lsn}};
+}
+
+/* Rule 41. */
+static void test_the_record_of_a_shutdown_stands_until_another_epoch_serves(void **state)
+{
+    (void)state;
+    APPLY(shut_down(2, 0x5000000));
+    assert_true(cluster_was_shut_down(&cluster));
+    VOID(position(1, 0x6000000));
+    APPLY(grant(2, B, true));
+    APPLY(shut_down(3, 0x4000000)); /* This epoch has never served, so it has no end to tell. */
+    assert_true(cluster_was_shut_down(&cluster));
+    assert_int_equal(cluster.flushed_lsn, 0x5000000);
+    APPLY(grant(3, B, true));
+    APPLY(serving(3));
+    assert_false(cluster_was_shut_down(&cluster));
+    APPLY(revoke(4));
+    assert_false(cluster_was_shut_down(&cluster));
+}
+
+static void test_an_era_drops_the_record_of_a_shutdown_and_names_its_primary(void **state)
+{
+    const uint64_t epoch = cluster_next_era(2, 0);
+    struct command recovered = request(CLUSTER_REQUEST_FAILOVER, 78, 0, B);
+
+    (void)state;
+    recovered.kind = COMMAND_RECOVERED;
+    recovered.epoch = epoch;
+    recovered.node = B;
+    recovered.id = 77;
+    APPLY(request(CLUSTER_REQUEST_SWITCHOVER, 5, A, C));
+    APPLY(shut_down(2, 0x5000000));
+    apply_ok(&recovered);
+    assert_false(cluster_was_shut_down(&cluster));
+    assert_true(cluster.era_has_kept);
+    assert_int_equal(cluster.request.to, B);
+    APPLY(grant(epoch, B, false));
+    assert_true(cluster_begins_era(&cluster));
+    APPLY(serving(epoch));
+    assert_false(cluster_begins_era(&cluster));
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 /* Seed 3023529: B and C had the history of timeline 5 from outside, and both began timeline 6. */
@@ -1225,6 +1271,8 @@ int main(void)
         TEST(test_no_command_is_void_always),
         TEST(test_what_commands_are_about),
         TEST(test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further),
+        TEST(test_the_record_of_a_shutdown_stands_until_another_epoch_serves),
+        TEST(test_an_era_drops_the_record_of_a_shutdown_and_names_its_primary),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -76,6 +76,7 @@ static void some_member(struct cluster_member *member)
     member->id = some_u64();
     member->data_dir_id = some_u64();
     member->witness = some_bool();
+    member->has_voted = some_bool();
     member->pg_port = (uint16_t)some_u64();
     member->level = some_u32();
     member->absent_wall_ms = some_u64();
@@ -231,6 +232,8 @@ static void some_cluster(struct cluster *cluster)
     }
     cluster->over_epoch = some_u64();
     cluster->flushed_lsn = some_u64();
+    cluster->shutdown_epoch = some_u64();
+    cluster->era_has_kept = some_bool();
     cluster->has_removed_member = true;
     cluster->ttl_ms = 1 + (some_u64() >> 1);
     cluster->ttl_other_ms = some_u64();
@@ -324,6 +327,10 @@ static void some_status(struct ha_status *status)
     status->role = (enum ha_member_role)below(HA_ROLE_STANDBY_LEADER + 1);
     status->pending_restart = some_bool();
     status->leaving = some_bool();
+    status->lingers = some_bool();
+    status->log_index = some_u64();
+    status->heard_primary_ms = some_u64();
+    status->era_age_ms = some_u64();
     status->restart = (struct ha_restart){
         .at_wall_ms = some_u64(),
         .pending_only = some_bool(),
@@ -373,9 +380,9 @@ static void some_message(struct ha_message *message)
  * byte only the padding comes back as zero. Its sum stands in the tests; where another one is
  * found, either it has changed or a field is lost.
  */
-#define COMMAND_PADDING 23
-#define CLUSTER_PADDING 775
-#define MESSAGE_PADDING 141
+#define COMMAND_PADDING 22
+#define CLUSTER_PADDING 758
+#define MESSAGE_PADDING 138
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

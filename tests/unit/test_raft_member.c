@@ -490,6 +490,91 @@ static void test_those_that_lost_their_votes_elect_nobody(void **state)
     raft_cluster_destroy(cluster);
 }
 
+static void test_an_absent_node_gets_a_vote_only_if_a_majority_remains(void **state)
+{
+    static const struct {
+        uint32_t voters;
+        uint32_t heard; /* With the leader. */
+        bool is_taken;
+    } cases[] = {
+        {1, 1, false},
+        {2, 2, true },
+        {3, 2, false},
+        {3, 3, true },
+        {4, 3, true },
+        {5, 3, false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct raft_solo *solo = fresh_leader(cases[i].voters, 1);
+
+        for (uint32_t voter = 1; voter < cases[i].heard; voter++) {
+            raft_solo_acknowledge(solo, voter, raft_last_index(solo->raft));
+        }
+        assert_int_equal(request(solo, RAFT_EVENT_PROMOTE, cases[i].voters), RAFT_PROPOSAL_INVALID);
+        assert_int_equal(
+            request(solo, RAFT_EVENT_PROMOTE_ABSENT, cases[i].voters),
+            cases[i].is_taken ? RAFT_PROPOSAL_TAKEN : RAFT_PROPOSAL_INVALID);
+        raft_solo_destroy(solo);
+    }
+}
+
+static struct raft_cluster_node *after(struct raft_cluster_node *node, uint32_t places)
+{
+    return &node->cluster->nodes[(node->number + places) % node->cluster->node_count];
+}
+
+static void change(
+    struct raft_cluster_node *leader_node, enum raft_event_kind kind, uint32_t places)
+{
+    assert_int_equal(
+        raft_cluster_request(leader_node, kind, after(leader_node, places)->id).proposal,
+        RAFT_PROPOSAL_TAKEN);
+    raft_cluster_run(leader_node->cluster, 500);
+}
+
+/* Rule 40. */
+static void test_a_node_votes_before_it_knows_that_its_vote_is_back(void **state)
+{
+    struct raft_cluster *cluster = raft_cluster_create(3, 5);
+    struct raft_cluster_node *last = lead_three(cluster, 1000);
+
+    (void)state;
+    change(last, RAFT_EVENT_DEMOTE, 2);
+    assert_false(raft_is_voter(after(last, 2)->raft));
+    raft_cluster_crash(after(last, 2));
+    change(last, RAFT_EVENT_PROMOTE_ABSENT, 2);
+    raft_cluster_crash(last);
+    raft_cluster_start(after(last, 2));
+    raft_cluster_run(cluster, 20000);
+    assert_ptr_equal(raft_cluster_leader(cluster), after(last, 1));
+    raft_cluster_destroy(cluster);
+}
+
+/* A node gets the entry that takes its vote only when that is decided. So it can apply its log up
+ * to there without a leader, and knows the members. */
+static void test_a_node_learns_of_its_lost_vote_although_more_changes_follow(void **state)
+{
+    struct raft_cluster *cluster = raft_cluster_create(3, 5);
+    struct raft_cluster_node *last = lead_three(cluster, 1000);
+    struct raft_cluster_node *first = after(last, 1);
+    uint64_t taken_index;
+
+    (void)state;
+    change(last, RAFT_EVENT_DEMOTE, 1);
+    taken_index = raft_last_index(last->raft);
+    change(last, RAFT_EVENT_DEMOTE, 2);
+    assert_true(raft_last_index(first->raft) > taken_index);
+    for (uint32_t i = 0; i < 3; i++) {
+        raft_cluster_crash(&cluster->nodes[i]);
+    }
+    raft_cluster_start(first);
+    raft_cluster_run(cluster, 1000);
+    assert_int_equal(raft_commit_index(first->raft), taken_index);
+    raft_cluster_destroy(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -511,6 +596,9 @@ int main(void)
         cmocka_unit_test(test_a_vote_is_taken_only_from_another_voter),
         cmocka_unit_test(test_a_vote_that_was_half_taken_stops_no_election),
         cmocka_unit_test(test_those_that_lost_their_votes_elect_nobody),
+        cmocka_unit_test(test_an_absent_node_gets_a_vote_only_if_a_majority_remains),
+        cmocka_unit_test(test_a_node_votes_before_it_knows_that_its_vote_is_back),
+        cmocka_unit_test(test_a_node_learns_of_its_lost_vote_although_more_changes_follow),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -76,7 +76,7 @@ static void test_it_is_refused_while_another_voter_answers(void **state)
     raft_cluster_start(&cluster->nodes[3]);
     raft_cluster_run(cluster, 2000);
     assert_int_equal(recover(survivor), RAFT_PROPOSAL_BUSY);
-    assert_string_equal(raft_answering_voter(survivor->raft), cluster->nodes[3].address);
+    assert_string_equal(raft_answering_voter(survivor->raft, NULL, 0), cluster->nodes[3].address);
     assert_int_equal(raft_config(survivor->raft)->count, 5);
     raft_cluster_destroy(cluster);
 }
@@ -229,6 +229,78 @@ static void test_who_joins_does_not_turn_back_to_the_old_cluster(void **state)
     }
 }
 
+static enum raft_proposal_result recover_with(struct raft_cluster *cluster, uint32_t kept)
+{
+    const struct raft_event event = {
+        .kind = RAFT_EVENT_RECOVER, .kept = &cluster->nodes[kept].id, .kept_count = 1};
+
+    return raft_cluster_feed(&cluster->nodes[SURVIVOR], event).proposal;
+}
+
+static void test_a_member_that_is_kept_retires_and_learns_that_it_may_join(void **state)
+{
+    struct raft_cluster *cluster = lose_majority(5, 2);
+    struct raft_cluster_node *kept = &cluster->nodes[3];
+    const struct raft *survivor = cluster->nodes[SURVIVOR].raft;
+    const struct raft_member *member;
+
+    (void)state;
+    raft_cluster_start(kept);
+    raft_cluster_run(cluster, 2000);
+    assert_int_equal(recover_with(cluster, 2), RAFT_PROPOSAL_BUSY);
+    assert_int_equal(recover_with(cluster, 3), RAFT_PROPOSAL_TAKEN);
+    member = raft_config_find(raft_config(survivor), kept->id);
+    assert_int_equal(raft_config(survivor)->count, 2);
+    assert_int_equal(member->kind, RAFT_MEMBER_LEARNER);
+    assert_false(raft_member_answers(survivor, member)); /* That was in the old cluster. */
+
+    raft_cluster_start(&cluster->nodes[2]);
+    raft_cluster_run(cluster, 3000);
+    assert_true(raft_is_kept(kept->raft));
+    assert_false(raft_member_answers(survivor, member));
+    assert_true(raft_is_retired(cluster->nodes[2].raft));
+    assert_false(raft_is_kept(cluster->nodes[2].raft));
+
+    raft_cluster_crash(&cluster->nodes[SURVIVOR]);
+    raft_cluster_run(cluster, 5000);
+    assert_false(raft_is_kept(kept->raft)); /* Its store is all that is left of the cluster. */
+    raft_cluster_destroy(cluster);
+}
+
+/* Rule 42. */
+static void test_a_member_answers_only_with_its_store_and_in_this_cluster(void **state)
+{
+    static const struct {
+        uint64_t cluster_id;
+        uint64_t other_store;
+        uint64_t ago_ms;
+        bool answers;
+    } cases[] = {
+        {SOLO_CLUSTER,              0, 2000, true },
+        {SOLO_CLUSTER,              0, 3000, false},
+        {SOLO_CLUSTER,              1, 0,    false},
+        {0,                         0, 0,    false},
+        {SOLO_CLUSTER - 0x01000000, 0, 0,    false},
+    };
+    const struct raft_member self = raft_solo_member(0, RAFT_MEMBER_VOTER);
+    const struct raft_member member = raft_solo_member(1, RAFT_MEMBER_LEARNER);
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct raft_solo *solo = raft_solo_create(1, 2, 1, NULL, 0);
+        struct raft_message hello = raft_solo_message(solo, 1, RAFT_HELLO, 1);
+
+        assert_true(raft_member_answers(solo->raft, &self));
+        assert_false(raft_member_answers(solo->raft, &member));
+        hello.cluster_id = cases[i].cluster_id;
+        hello.from_incarnation += cases[i].other_store;
+        raft_solo_receive(solo, &hello);
+        raft_solo_tick(solo, cases[i].ago_ms);
+        assert_int_equal(raft_member_answers(solo->raft, &member), cases[i].answers);
+        raft_solo_destroy(solo);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +312,8 @@ int main(void)
         cmocka_unit_test(test_an_emptied_member_joins_the_new_cluster),
         cmocka_unit_test(test_a_node_retires_for_a_later_cluster_of_its_own_origin),
         cmocka_unit_test(test_who_joins_does_not_turn_back_to_the_old_cluster),
+        cmocka_unit_test(test_a_member_that_is_kept_retires_and_learns_that_it_may_join),
+        cmocka_unit_test(test_a_member_answers_only_with_its_store_and_in_this_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,348 @@
+/*
+ * A cluster without a quorum: who asks the members, who may begin an era, and who joins it (rules
+ * 42 to 44).
+ */
+#include <string.h>
+
+#include "ha/ha_impl.h"
+#include "tests/lib/ha_lab.h"
+
+#define OLD       1
+#define CANDIDATE 2
+#define KEPT      3
+
+static struct lab *lab;
+
+static void start(uint32_t count, enum ha_sync_mode mode)
+{
+    lab = lab_new(count);
+    lab->dynamic.sync_mode = mode;
+    lab->dynamic.sync_node_count = 1;
+    lab->dynamic.maximum_sync_lag_bytes = UINT64_MAX;
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run_long(lab, 4000);
+    assert_int_equal(lab_primary(lab), OLD);
+}
+
+/* The primary served alone, and now all are off. */
+static void stop_one_by_one(uint32_t count)
+{
+    start(count, HA_SYNC_OFF);
+    lab_stop(lab, count == 3 ? "23" : "2345");
+    lab_stop(lab, "1");
+}
+
+static void start_replicas(uint32_t count, uint64_t span_ms)
+{
+    stop_one_by_one(count);
+    for (uint64_t id = CANDIDATE; id <= count; id++) {
+        lab_daemon_starts(lab, id);
+    }
+    lab_run(lab, span_ms);
+}
+
+static struct ha *ha_of(uint64_t id)
+{
+    return lab_node(lab, id)->ha;
+}
+
+static void empty_store(uint64_t id)
+{
+    lab_daemon_dies(lab, id);
+    lab_node(lab, id)->lost_its_store = true;
+}
+
+static void assert_refuses(bool is_failover, const char *words)
+{
+    struct ha_era era;
+    const char *why_not = ha_plan_era(ha_of(CANDIDATE), is_failover, &era);
+
+    assert_non_null(why_not);
+    assert_non_null(strstr(why_not, words));
+}
+
+/* --- Rule 42. --- */
+
+static void test_the_only_voter_decides_nothing_until_a_member_answers(void **state)
+{
+    static struct ha_view view;
+    uint32_t entries;
+
+    (void)state;
+    stop_one_by_one(3);
+    entries = lab->log_count;
+    lab_daemon_starts(lab, OLD);
+    lab_run_long(lab, 30000);
+    assert_int_equal(lab->leader, OLD);
+    assert_int_equal(lab->log_count, entries);
+    assert_false(ha_is_alone(ha_of(OLD)));
+    ha_view(ha_of(OLD), lab->now_ms, &view);
+    assert_non_null(strstr(view.problem, "recover"));
+    assert_non_null(strstr(view.problem, "\"n2\", \"n3\""));
+    lab_switchover(lab, OLD, OLD, CANDIDATE, 7);
+    lab_run(lab, 1000);
+    assert_non_null(strstr(lab_reply(lab, OLD, 7)->text, "too few members are heard"));
+
+    lab_daemon_starts(lab, KEPT);
+    lab_until(lab, lab_somebody_serves, 5000);
+}
+
+static bool is_granted(const struct lab *any)
+{
+    return lab_cluster(any)->phase == CLUSTER_GRANTED;
+}
+
+/* It needs no new entry, so only its own vote in the round holds it back. */
+static void test_the_only_voter_takes_no_lease_for_a_grant_from_before_its_boot(void **state)
+{
+    (void)state;
+    start(3, HA_SYNC_OFF);
+    lab_stop(lab, "23");
+    lab_postgres_dies(lab, OLD);
+    lab_until(lab, is_granted, 10000);
+    lab_power_off(lab, OLD);
+    lab_power_on(lab, OLD);
+    for (uint32_t i = 0; i < 1000; i++) {
+        lab_step(lab);
+        assert_int_equal(lab_node(lab, OLD)->lease_from_ms, 0);
+    }
+}
+
+static void test_an_emptied_store_and_a_member_that_hears_no_leader_do_not_answer(void **state)
+{
+    (void)state;
+    for (uint32_t is_deaf = 0; is_deaf < 2; is_deaf++) {
+        start_replicas(3, 1000);
+        lab_daemon_dies(lab, CANDIDATE);
+        lab_node(lab, KEPT)->lost_its_store = !is_deaf;
+        lab_node(lab, KEPT)->deaf = is_deaf;
+        lab->log_stalled = is_deaf;
+        lab_daemon_starts(lab, OLD);
+        lab_run(lab, 5000);
+        assert_true(ha_must_ask_members(ha_of(OLD)));
+    }
+}
+
+static void test_a_new_daemon_need_not_ask_if_the_last_one_has_just_served(void **state)
+{
+    (void)state;
+    start(3, HA_SYNC_OFF);
+    lab_stop(lab, "23");
+    lab_daemon_dies(lab, OLD); /* PostgreSQL stays writable. */
+    lab_daemon_starts(lab, OLD);
+    lab_run(lab, 10000);
+    assert_int_equal(lab_primary(lab), OLD);
+
+    lab_stop(lab, "1");
+    lab_node(lab, OLD)->settings.was_alone = true;
+    lab_daemon_starts(lab, OLD);
+    lab_until(lab, lab_somebody_serves, 1500);
+}
+
+/* Two voters of five, who both have run all the time, and neither of which can be the primary. */
+static void test_a_few_voters_take_in_no_emptied_store(void **state)
+{
+    (void)state;
+    start(5, HA_SYNC_OFF);
+    for (uint64_t id = 1; id <= 5; id++) {
+        lab_node(lab, id)->pg.facts.data = PG_DATA_EMPTY;
+        lab_postgres_dies(lab, id);
+    }
+    lab_run_long(lab, 20000);
+    for (uint64_t id = 3; id <= 5; id++) {
+        lab_daemon_dies(lab, id);
+        lab_node(lab, id)->is_learner = true;
+    }
+    lab_run_long(lab, 5000);
+    lab->visitor = (struct ha_stranger){.id = 9, .empty = true};
+    lab_run_long(lab, 20000);
+    assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
+    assert_false(lab->visitor_joined);
+    lab_power_on(lab, 3);
+    lab_run_long(lab, 20000);
+    assert_true(lab->visitor_joined);
+}
+
+/* --- Who may begin an era. --- */
+
+static void test_a_failover_needs_a_majority_that_is_stuck_and_quiet(void **state)
+{
+    struct ha_era era;
+
+    (void)state;
+    start(3, HA_SYNC_OFF);
+    assert_refuses(true, "may still elect a leader");
+    start_replicas(3, 2500);
+    assert_refuses(true, "has just started");
+    assert_refuses(false, "has just started");
+    lab_run(lab, 1000);
+    assert_null(ha_plan_era(ha_of(CANDIDATE), true, &era));
+    assert_int_equal(era.kept_count, 2);
+
+    ha_of(CANDIDATE)->settings.novote = true;
+    assert_refuses(true, "novote");
+    lab_daemon_dies(lab, KEPT);
+    lab_step(lab);
+    assert_refuses(true, "hears no majority");
+}
+
+static void test_the_candidate_refuses_if_only_another_member_hears_the_primary(void **state)
+{
+    (void)state;
+    start(5, HA_SYNC_OFF);
+    lab_stop(lab, "345");
+    lab_node(lab, OLD)->parted = 1U << CANDIDATE | 1U << 4;
+    lab_run(lab, 3000);
+    lab_daemon_starts(lab, KEPT);
+    lab_daemon_starts(lab, 4);
+    lab_run(lab, 15000);
+    assert_int_equal(lab_primary(lab), OLD);
+    assert_refuses(false, "hears a leader or a primary");
+    assert_refuses(true, "hears a leader or a primary");
+}
+
+static void test_an_election_gets_ten_seconds(void **state)
+{
+    (void)state;
+    start(3, HA_SYNC_OFF);
+    lab_power_off(lab, OLD);
+    lab->log_stalled = true;
+    lab_run(lab, 9000);
+    assert_false(era_needs_failover(ha_of(CANDIDATE)));
+    lab_run(lab, 2000);
+    assert_true(era_needs_failover(ha_of(CANDIDATE)));
+}
+
+static void describe_recovery(struct command *command)
+{
+    struct ha_era era;
+
+    *command = (struct command){.kind = COMMAND_RECOVERED, .id = 7};
+    assert_null(ha_plan_era(ha_of(CANDIDATE), false, &era));
+    ha_describe_era(ha_of(CANDIDATE), &era, command);
+}
+
+static void test_a_recovery_keeps_those_that_it_hears_and_names_the_lost_ones(void **state)
+{
+    struct command command;
+
+    (void)state;
+    start_replicas(5, 4000);
+    lab_daemon_dies(lab, 4);
+    lab_daemon_dies(lab, 5);
+    describe_recovery(&command);
+    assert_non_null(strstr(command.reason, "went on without n1, n4, n5"));
+    assert_int_equal(command.request.to, CANDIDATE);
+
+    lab_daemon_dies(lab, KEPT);
+    describe_recovery(&command);
+    assert_non_null(strstr(command.reason, "went on without n1, n3, n4, n5"));
+    assert_int_equal(command.request.kind, CLUSTER_REQUEST_NONE);
+
+    memset(ha_of(CANDIDATE)->cluster.members, 0, sizeof ha_of(CANDIDATE)->cluster.members);
+    describe_recovery(&command);
+    assert_non_null(strstr(command.reason, "went on without the others"));
+}
+
+/* --- Rules 43 and 44. --- */
+
+static void test_an_era_decides_nothing_until_a_majority_has_empty_stores(void **state)
+{
+    uint32_t entries;
+    uint64_t emptied_ms;
+
+    (void)state;
+    start_replicas(5, 4000);
+    assert_null(lab_fail_over_without_quorum(lab, CANDIDATE));
+    entries = lab->log_count;
+    lab_run(lab, 5000);
+    assert_true(lab_node(lab, KEPT)->starts_over && lab_node(lab, 4)->starts_over);
+    empty_store(KEPT);
+    lab_run_long(lab, 20000);
+    assert_int_equal(lab->log_count, entries);
+
+    empty_store(4);
+    emptied_ms = lab->now_ms;
+    lab_until(lab, lab_somebody_serves, 30000);
+    assert_int_equal(lab_primary(lab), CANDIDATE);
+    assert_true(lab_node(lab, CANDIDATE)->lease_from_ms >= emptied_ms + lab->dynamic.ttl_ms);
+}
+
+/* It may have answered the old primary, and its last daemon has left no word of that. */
+static void test_a_member_that_has_started_since_keeps_its_store_until_the_era_serves(void **state)
+{
+    (void)state;
+    start_replicas(3, 4000);
+    lab_node(lab, OLD)->cut = true;
+    assert_null(lab_fail_over_without_quorum(lab, CANDIDATE));
+    lab_daemon_dies(lab, KEPT);
+    lab_daemon_starts(lab, KEPT);
+    lab_run_long(lab, 30000);
+    assert_false(lab_node(lab, KEPT)->starts_over);
+
+    lab_node(lab, OLD)->lost_its_store = true;
+    lab_until(lab, lab_somebody_serves, 30000);
+    lab_run(lab, 2000);
+    assert_true(lab_node(lab, KEPT)->starts_over);
+}
+
+/* The old primary boots, and reaches this member before the news of the era does. */
+static void test_a_member_that_has_heard_the_old_primary_since_keeps_its_store(void **state)
+{
+    struct ha *kept;
+
+    (void)state;
+    start_replicas(3, 4000);
+    kept = ha_of(KEPT);
+    assert_null(lab_fail_over_without_quorum(lab, CANDIDATE));
+    kept->raft.leader_id = OLD;
+    ha_step(
+        kept, &(struct ha_event){.kind = HA_EVENT_TICK, .now_ms = lab->now_ms},
+        &lab_node(lab, KEPT)->update);
+    lab_run_long(lab, 30000);
+    assert_false(lab_node(lab, KEPT)->starts_over);
+}
+
+/* By the rules in its log the candidate has every commit. The old primary may have had newer rules.
+ */
+static void test_the_first_grant_of_an_era_is_never_proven(void **state)
+{
+    const struct cluster_grant *grant;
+
+    (void)state;
+    start(3, HA_SYNC_QUORUM);
+    lab_power_off(lab, OLD);
+    lab->log_stalled = true;
+    lab_run(lab, 11000);
+    assert_true(sync_may_be_proven(ha_of(CANDIDATE), cluster_newest_sync(lab_cluster(lab))));
+    lab->log_stalled = false;
+    assert_null(lab_fail_over_without_quorum(lab, CANDIDATE));
+    lab_run(lab, 100);
+    assert_false(sync_may_be_proven(ha_of(CANDIDATE), cluster_newest_sync(lab_cluster(lab))));
+    empty_store(KEPT);
+    lab_until(lab, lab_somebody_serves, 30000);
+    grant = &lab_cluster(lab)->last;
+    assert_false(grant->proven || grant->fenced);
+    assert_non_null(strstr(grant->proof, "what \"n1\" wrote alone is lost"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_only_voter_decides_nothing_until_a_member_answers),
+        cmocka_unit_test(test_the_only_voter_takes_no_lease_for_a_grant_from_before_its_boot),
+        cmocka_unit_test(test_an_emptied_store_and_a_member_that_hears_no_leader_do_not_answer),
+        cmocka_unit_test(test_a_new_daemon_need_not_ask_if_the_last_one_has_just_served),
+        cmocka_unit_test(test_a_few_voters_take_in_no_emptied_store),
+        cmocka_unit_test(test_a_failover_needs_a_majority_that_is_stuck_and_quiet),
+        cmocka_unit_test(test_the_candidate_refuses_if_only_another_member_hears_the_primary),
+        cmocka_unit_test(test_an_election_gets_ten_seconds),
+        cmocka_unit_test(test_a_recovery_keeps_those_that_it_hears_and_names_the_lost_ones),
+        cmocka_unit_test(test_an_era_decides_nothing_until_a_majority_has_empty_stores),
+        cmocka_unit_test(test_a_member_that_has_started_since_keeps_its_store_until_the_era_serves),
+        cmocka_unit_test(test_a_member_that_has_heard_the_old_primary_since_keeps_its_store),
+        cmocka_unit_test(test_the_first_grant_of_an_era_is_never_proven),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
