@@ -4,24 +4,6 @@
 
 #include "tests/model/votes/step.h"
 
-static inline void end_question_if_answered(era &x)
-{
-    if (!x.asking || is_majority(x.answers, x.members)) {
-        x.asking = x.answers = 0;
-    }
-}
-
-static inline void make_leader(state &s, int e, int i)
-{
-    era &x = s.eras[e];
-    const bool must_ask = opt.asks == 2 ? x.voters != x.members : opt.asks == 1 && is_alone(x);
-
-    x.leader = static_cast<u8>(i);
-    x.asking = must_ask && s.writable[i] != e + 1 && !(x.trusted && x.grantee == i);
-    x.answers = bit(i);
-    end_question_if_answered(x);
-}
-
 static inline void emit_elections(const state &s, int e, const step_sink &emit)
 {
     const era &x = s.eras[e];
@@ -30,29 +12,33 @@ static inline void emit_elections(const state &s, int e, const step_sink &emit)
         if (has(willing(s, e) & x.voters, i) && x.leader != i) {
             state next = s;
 
-            make_leader(next, e, i);
+            next.eras[e].leader = static_cast<u8>(i);
             emit(next, make_step(STEP_ELECT, i), nullptr);
         }
     }
 }
 
+/* An answer counts for a while, so that of a backer may be older than its end or its retirement.
+ * Until an operator acts, all nodes ask in one step. */
 static inline void emit_answers(const state &s, int e, const step_sink &emit)
 {
     const era &x = s.eras[e];
-    const unsigned others = (opt.empty_silent ? 0 : with_store(s, EMPTY)) |
-                            (opt.retired_silent ? 0 : with_store(s, e) & s.retired);
+    const unsigned wrong = (opt.empty_silent ? 0 : with_store(s, EMPTY)) |
+                           (opt.retired_silent ? 0 : with_store(s, e) & s.retired);
+    const unsigned from =
+        present(s, e) | (wrong & s.up) | (opt.live ? 0 : with_store(s, e) & s.backers);
 
-    for (int i = 0; i < opt.nodes && x.asking; i++) {
-        if (has((present(s, e) | (others & s.up)) & x.members & ~x.answers, i)) {
-            state next = s;
-            era &y = next.eras[e];
-
-            y.answers |= bit(i);
-            add_backers(next, opt.answer_counts ? bit(i) & present(s, e) : 0);
-            end_question_if_answered(y);
-            y.trusted |= !y.asking && is_alone(y);
-            emit(next, make_step(STEP_ANSWER, x.leader, bit(i)), nullptr);
+    for (int i = 0; i < opt.nodes && x.leader != NOBODY && x.birth != COUNTS; i++) {
+        if (!has(asking(s, e) & present(s, e), i)) {
+            continue;
         }
+        for_each_quorum(s, from, i, x.members, x.members, [&](unsigned quorum) {
+            state next = s;
+
+            next.asked |= is_watched(s) ? bit(i) : present(s, e);
+            add_backers(next, opt.answer_counts ? quorum & present(s, e) : 0);
+            emit(next, make_step(STEP_ANSWER, i, quorum, e), nullptr);
+        });
     }
 }
 
@@ -78,7 +64,6 @@ static inline void emit_grants(const state &s, int e, const step_sink &emit)
             state next = s;
             era &x = next.eras[e];
 
-            x.trusted = x.trusted && x.grantee == i;
             x.grantee = static_cast<u8>(i);
             x.phase = GRANTED;
             x.record = x.record && !opt.record_ages;
@@ -103,24 +88,23 @@ static inline const char *make_writable(state &s, int e, int i)
     s.has_all = has(s.has_all, i) ? s.has_all : bit(i);
     x.phase = STARTED;
     x.primary = static_cast<u8>(i);
-    x.trusted = 1;
+    s.asked |= bit(i);
     return loses ? "a commit is lost without an operator" : nullptr;
 }
 
 static inline void emit_start(const state &s, int e, const step_sink &emit)
 {
     const era &x = s.eras[e];
-    const bool is_mute = x.leader == NOBODY ? is_alone(x) : x.asking && opt.no_round;
-    const unsigned also_of = opt.first_round && !x.trusted ? x.members : x.voters;
+    const unsigned answering = present(s, e) & ~(opt.no_round ? asking(s, e) : 0);
 
-    if (x.phase != GRANTED || x.birth != BORN || is_mute) {
+    if (x.phase != GRANTED || x.birth != BORN) {
         return;
     }
-    for_each_quorum(s, present(s, e), x.grantee, x.voters, also_of, [&](unsigned quorum) {
+    for_each_quorum(s, answering, x.grantee, x.voters, x.voters, [&](unsigned quorum) {
         state next = s;
         const char *fault = make_writable(next, e, x.grantee);
 
-        add_backers(next, opt.answer_counts ? quorum : 0);
+        add_backers(next, quorum);
         emit(next, make_step(STEP_START, x.grantee, quorum), fault);
     });
 }
@@ -150,7 +134,7 @@ static inline void emit_revoke(const state &s, int e, const step_sink &emit)
     }
 }
 
-/* A primary that is alone gives its successor a vote first. */
+/* A primary that is alone gives its successor a vote first. That one need not ask the members. */
 static inline void emit_handovers(const state &s, int e, const step_sink &emit)
 {
     const era &x = s.eras[e];
@@ -163,6 +147,7 @@ static inline void emit_handovers(const state &s, int e, const step_sink &emit)
             spend(next.handovers);
             next.writable[x.grantee] = next.heirs = 0;
             next.has_all |= bit(i);
+            next.asked |= is_alone(x) ? bit(i) : 0;
             next.eras[e].voters |= bit(i);
             next.eras[e].grantee = static_cast<u8>(i);
             next.eras[e].phase = GRANTED;

@@ -4,7 +4,9 @@
 
 #include "tests/model/votes/member_steps.h"
 
-/* The operator is right at this moment. Each node may start at the next one. */
+/* The operator is right at this moment: the nodes that run are heard, and the others have been off
+ * for a minute. A single voter that has asked would lead, so the candidate would refuse. Each node
+ * may start at the next moment, and each link may break or heal. */
 static inline bool are_primaries_off(const state &s)
 {
     for (int i = 0; i < opt.nodes; i++) {
@@ -16,7 +18,8 @@ static inline bool are_primaries_off(const state &s)
         const era &x = s.eras[e];
         const unsigned on = (s.up | (opt.grace_ends ? s.grace : 0)) & with_store(s, e) & ~s.retired;
 
-        if (has(on, x.grantee) && (opt.one_candidate || x.birth == BORN)) {
+        if ((on & (s.grace | (is_alone(x) ? x.voters & s.asked : 0))) != 0 ||
+            (opt.one_candidate && x.birth != BORN && has(on, x.grantee))) {
             return false;
         }
     }
@@ -51,7 +54,7 @@ static inline void begin_era(state &s, int i, unsigned members, int id)
     drop_out(s, i);
     x.id = static_cast<u8>(id);
     x.members = static_cast<u8>(members);
-    x.voters = x.answers = bit(i);
+    x.voters = x.counted = bit(i);
     x.grantee = x.primary = x.leader = static_cast<u8>(i);
     x.birth = COUNTS;
     x.needed = static_cast<u8>(counts ? std::min(majority, count(members)) : 1);
@@ -63,13 +66,11 @@ static inline void begin_era(state &s, int i, unsigned members, int id)
 /* What `recover` has to assume of the nodes that it does not hear. */
 static inline bool do_few_return(const state &s, int i, unsigned kept)
 {
-    const unsigned gone = s.lost | (opt.few_return == 2 ? bit(i) : kept);
-
-    return opt.few_return == 0 || !is_majority(~gone, s.eras[s.store[i]].members);
+    return !opt.few_return || !is_majority(~(s.lost | kept), s.eras[s.store[i]].members);
 }
 
-/* Statuses may be of any age, so the checks of the candidate stop nothing here. Two eras that come
- * from the same one have their ids in either order. */
+/* Statuses may be of any age, so only what the candidate has heard itself counts. Two eras that
+ * come from the same one have their ids in either order. */
 static inline void emit_beginnings(const state &s, int i, const step_sink &emit)
 {
     if (!s.confirmed || s.store[i] == EMPTY || !has(present(s, s.store[i]) & opt.candidates, i) ||
@@ -112,10 +113,11 @@ static inline void emit_birth(const state &s, int e, const step_sink &emit)
 {
     const era &x = s.eras[e];
 
-    if (x.birth == BORN || x.leader == NOBODY || x.asking) {
+    if (x.birth == BORN || x.leader == NOBODY ||
+        (x.birth == WAITS && has(asking(s, e), x.leader))) {
         return;
     }
-    if (count(x.answers) >= x.needed) {
+    if (count(x.counted) >= x.needed) {
         state next = s;
         era &y = next.eras[e];
 
@@ -123,16 +125,16 @@ static inline void emit_birth(const state &s, int e, const step_sink &emit)
             end_leases(next);
         }
         y.birth = BORN;
-        y.answers = y.needed = y.shortcut = 0;
-        y.trusted = 1;
+        y.counted = y.needed = y.shortcut = 0;
+        next.asked |= bit(x.leader);
         emit(next, make_step(STEP_WAIT, x.leader), nullptr);
         return;
     }
     for (int i = 0; i < opt.nodes; i++) {
-        if (has(with_store(s, EMPTY) & s.up & x.members & ~x.answers, i)) {
+        if (has(with_store(s, EMPTY) & s.up & x.members & ~x.counted, i)) {
             state next = s;
 
-            next.eras[e].answers |= bit(i);
+            next.eras[e].counted |= bit(i);
             emit(next, make_step(STEP_COUNT, x.leader, bit(i)), nullptr);
         }
     }
@@ -172,7 +174,7 @@ static inline void emit_steps(const state &s, const step_sink &emit)
     for (int i = 0; i < opt.nodes; i++) {
         emit_node_steps(s, i, emit);
         emit_beginnings(s, i, emit);
-        if (!opt.never_expires && has(s.backers, i)) {
+        if (!(s.confirmed ? opt.is_prompt : opt.never_expires) && has(s.backers, i)) {
             state next = s;
 
             next.backers &= ~bit(i);

@@ -99,13 +99,13 @@ static inline void end_daemon(state &s, int i)
     if (s.store[i] != EMPTY) {
         const era &x = s.eras[s.store[i]];
 
-        s.grace |= is_alone(x) && x.grantee == i && x.trusted ? bit(i) : 0;
+        s.grace |= x.voters == bit(i) ? s.asked & bit(i) : 0;
     }
     drop_out(s, i);
     s.up &= ~bit(i);
     s.leaving &= ~bit(i);
     s.heirs &= s.owed ? everybody() : ~bit(i);
-    s.backers &= opt.remembers ? everybody() : ~bit(i);
+    s.backers &= opt.start_counts ? everybody() : ~bit(i);
     s.retired &= opt.retire_lasts ? everybody() : ~bit(i);
 }
 
@@ -196,13 +196,14 @@ static inline void start_daemon(state &s, int i)
     const int e = s.store[i];
 
     s.up |= bit(i);
-    if (e != EMPTY && !has(s.retired, i) && s.eras[e].grantee == i) {
+    add_backers(s, opt.start_counts && e != EMPTY ? bit(i) : 0);
+    if (e != EMPTY && !has(s.retired, i)) {
         era &x = s.eras[e];
 
-        x.trusted = has(s.grace, i) || s.writable[i] == e + 1 || (x.birth != BORN && !opt.era_asks);
-        if (x.voters == bit(i)) {
-            make_leader(s, e, i);
+        if (has(s.grace, i) || s.writable[i] == e + 1 || (x.birth != BORN && !opt.era_asks)) {
+            s.asked |= bit(i);
         }
+        x.leader = x.voters == bit(i) ? static_cast<u8>(i) : x.leader;
     }
     s.grace &= ~bit(i);
 }

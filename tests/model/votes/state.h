@@ -5,8 +5,8 @@
  * node may miss any step, so all partitions are covered. Within one era a lease ends before the
  * next one begins, which lease.cpp checks.
  *
- * A backer is a node that has answered a leader or a primary since an operator confirmed that the
- * old primary is off.
+ * A backer is a node that has heard a leader or a primary, or has been started, since an operator
+ * confirmed that the other side is off.
  */
 #ifndef PGBATON_TESTS_MODEL_VOTES_STATE_H
 #define PGBATON_TESTS_MODEL_VOTES_STATE_H
@@ -43,40 +43,40 @@ enum {
     X(recover, 0, "the command is `recover`, and not `failover`")                   \
     X(live, 0, "also check in each state that service can come back without another fault")
 
-#define VOTES_RULES(X)                                                                         \
-    X(two_states, 1, "40: all votes are taken, and all are returned")                          \
-    X(absent_first, 1, "40: absent nodes lose their votes first, and get them last")           \
-    X(learner_votes, 1, "40: a node votes even if its own log calls it a learner")             \
-    X(finishes, 1, "40: a primary that is stopped first completes a half-done state")          \
-    X(keeps_votes, 1, "41: a primary that is stopped begins to take no votes")                 \
-    X(streams, 1, "41: the replicas that wait take the last WAL")                              \
-    X(record_proves, 1, "41: the record counts as the report of the primary")                  \
-    X(record_ages, 1, "41: it does so only while it is the newest entry about epochs")         \
-    X(record_holds, 1, "41: no node is chosen that lacks the recorded WAL")                    \
-    X(hold_lasts, 1, "41: that lasts until the next SERVING, not only until the next grant")   \
-    X(era_drops, 1, "41: a new era drops the record")                                          \
-    X(asks, 1, "42: a single voter asks the members. 2: so does each leader that lacks votes") \
-    X(no_proposal, 1, "42: until then it proposes nothing")                                    \
-    X(no_round, 1, "42: until then it answers no round")                                       \
-    X(empty_silent, 1, "42: an emptied store does not answer")                                 \
-    X(retired_silent, 1, "42: a retired store does not answer")                                \
-    X(grace_ends, 1, "42: a daemon inherits the answers for only a minute, in the same boot")  \
-    X(first_round, 1, "42: a majority of the members answers the first round of a primary")    \
-    X(join_asks, 1, "42: and the entry that takes in a new store while no primary serves")     \
-    X(era_majority, 1, "43: the candidate waits for a majority with empty stores")             \
-    X(era_asks, 1, "43: a candidate that restarts before that asks as any single voter does")  \
-    X(era_waits, 1, "43: and then for one ttl")                                                \
-    X(delays, 1, "43: a backer of the old cluster keeps its store until the new era serves")   \
-    X(answer_counts, 1, "43: each answer makes such a backer, even without a leader")          \
-    X(remembers, 1, "43: a backer remains one after a restart of its daemon")                  \
-    X(never_expires, 1, "43: and however much time passes")                                    \
-    X(refuses, 1, "43: a backer does not begin an era")                                        \
-    X(retire_lasts, 1, "43: a retired node remains so after a restart")                        \
-    X(recover_waits, 1, "43: `recover` waits for that majority, or for all that it keeps")     \
-    X(unproven, 1, "44: the first grant of an era is never proven")                            \
-    X(one_candidate, 1, "assumed: the candidate of an earlier era is off too")                 \
-    X(store_lasts, 1, "assumed: no backer but the old primary loses its store")                \
-    X(few_return, 1, "assumed: the dropped nodes that return are no majority. 2: with the kept")
+#define VOTES_RULES(X)                                                                           \
+    X(two_states, 1, "40: all votes are taken, and all are returned")                            \
+    X(absent_first, 1, "40: absent nodes lose their votes first, and get them last")             \
+    X(learner_votes, 1, "40: a node votes even if its own log calls it a learner")               \
+    X(finishes, 1, "40: a primary that is stopped first completes a half-done state")            \
+    X(keeps_votes, 1, "41: a primary that is stopped begins to take no votes")                   \
+    X(streams, 1, "41: the replicas that wait take the last WAL")                                \
+    X(record_proves, 1, "41: the record counts as the report of the primary")                    \
+    X(record_ages, 1, "41: it does so only while it is the newest entry about epochs")           \
+    X(record_holds, 1, "41: no node is chosen that lacks the recorded WAL")                      \
+    X(hold_lasts, 1, "41: that lasts until the next SERVING, not only until the next grant")     \
+    X(era_drops, 1, "41: a new era drops the record")                                            \
+    X(asks, 1, "42: after a start a voter asks the members, if some of them lack their votes")   \
+    X(no_proposal, 1, "42: until then it proposes nothing")                                      \
+    X(no_round, 1, "42: until then it answers no round")                                         \
+    X(empty_silent, 1, "42: an emptied store does not answer")                                   \
+    X(retired_silent, 1, "42: a retired store does not answer")                                  \
+    X(grace_ends, 1, "42: a daemon inherits the answers for only a minute, in the same boot")    \
+    X(join_asks, 1, "42: a few voters ask again before they take in a store without a primary")  \
+    X(era_majority, 1, "43: the candidate waits for a majority with empty stores")               \
+    X(era_asks, 1, "43: a candidate that restarts before that asks as any single voter does")    \
+    X(era_waits, 1, "43: and then for one ttl")                                                  \
+    X(delays, 1, "43: a backer of the old cluster keeps its store until the new era serves")     \
+    X(answer_counts, 1, "42: only a member that hears a leader answers, so it is a backer")      \
+    X(start_counts, 1, "43: a start makes a backer, because what the last daemon heard is lost") \
+    X(never_expires, 1, "43: a backer remains one, however long the era waits")                  \
+    X(refuses, 1, "43: a backer does not begin an era")                                          \
+    X(retire_lasts, 1, "43: a retired node remains so after a restart")                          \
+    X(recover_waits, 1, "43: `recover` waits for that majority, or for all that it keeps")       \
+    X(unproven, 1, "44: the first grant of an era is never proven")                              \
+    X(is_prompt, 1, "assumed: the era begins within a second of the confirmation")               \
+    X(one_candidate, 1, "assumed: the candidate of an earlier era is off too")                   \
+    X(store_lasts, 1, "assumed: no backer but the old primary loses its store")                  \
+    X(few_return, 1, "assumed: the dropped nodes that return are no majority")
 
 struct settings {
 #define VOTES_FIELD(name, value, text) int name = value;
@@ -110,9 +110,7 @@ struct era {
     u8 grantee; /* The newest one, or the candidate that began the era. */
     u8 primary; /* The last node that was writable. */
     u8 leader;
-    u8 answers; /* The members that count for the leader, while it asks. */
-    u8 asking;
-    u8 trusted; /* The daemon of the grantee need not ask the members for its first round. */
+    u8 counted; /* The candidate, and the members that it has heard with empty stores. */
     u8 birth;
     u8 needed;   /* How many nodes the candidate has to count. */
     u8 shortcut; /* The candidate takes its first grant for proven or fenced. */
@@ -132,6 +130,7 @@ struct state {
     u8 lost; /* For good. */
     u8 retired;
     u8 grace; /* Its daemon ended less than a minute ago, and did not have to ask. */
+    u8 asked; /* Their daemons need not ask the members any more. */
     u8 backers;
     u8 learners; /* By their own logs. Kept only without learner_votes. */
     u8 recorded; /* Their logs may end with a record. Kept only without era_drops. */
@@ -208,6 +207,12 @@ static inline bool is_alone(const era &e)
 static inline bool is_half_done(const era &e)
 {
     return e.voters != e.members && !is_alone(e);
+}
+
+/* The voters that still have to ask the members. */
+static inline u8 asking(const state &s, int e)
+{
+    return opt.asks && s.eras[e].voters != s.eras[e].members ? s.eras[e].voters & ~s.asked : 0;
 }
 
 static inline bool serves(const state &s, int e)

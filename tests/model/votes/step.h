@@ -12,7 +12,7 @@
     X(SERVE, "@ leads and decides SERVING with #")                               \
     X(START, "@ gets a lease from # and becomes writable")                       \
     X(GRANT, "the leader decides a GRANT to @ with #")                           \
-    X(ANSWER, "# answers the question of @")                                     \
+    X(ANSWER, "@ asks the members, and # answer")                                \
     X(COUNT, "the candidate @ hears # with an empty store")                      \
     X(WAIT, "the candidate @ ends its wait")                                     \
     X(RETIRE, "@ hears of a later era and retires")                              \
@@ -96,9 +96,11 @@ static inline void decide(
     const state &s, const state &next, int e, step_kind kind, int node, const step_sink &emit)
 {
     const era &x = next.eras[e];
-    const bool needs_members = kind == STEP_JOIN && opt.join_asks && !serves(s, e) && !x.trusted;
+    const bool needs_members =
+        kind == STEP_JOIN && opt.join_asks && !serves(s, e) && is_half_done(s.eras[e]);
 
-    if (x.leader == NOBODY || x.birth == COUNTS || (x.asking && opt.no_proposal)) {
+    if (x.leader == NOBODY || x.birth == COUNTS ||
+        (has(asking(s, e), x.leader) && opt.no_proposal)) {
         return;
     }
     for_each_quorum(
@@ -107,6 +109,7 @@ static inline void decide(
             state decided = next;
 
             add_backers(decided, quorum);
+            decided.asked |= is_majority(quorum, x.members) ? present(s, e) : 0;
             if (!opt.learner_votes) {
                 decided.learners = (s.learners & ~present(s, e)) | (present(s, e) & ~x.voters);
             }
@@ -117,21 +120,16 @@ static inline void decide(
 /* The daemon is gone, or takes no part any more. */
 static inline void drop_out(state &s, int i)
 {
+    s.asked &= ~bit(i);
     if (s.store[i] == EMPTY) {
         return;
     }
     era &x = s.eras[s.store[i]];
 
-    if (x.leader == i) {
-        x.leader = NOBODY;
-        x.answers = x.asking = 0;
-    }
-    if (x.grantee == i) {
-        x.trusted = 0;
-        if (x.birth == COUNTS) {
-            x.birth = WAITS;
-            x.needed = 0;
-        }
+    x.leader = x.leader == i ? u8{NOBODY} : x.leader;
+    if (x.grantee == i && x.birth == COUNTS) {
+        x.birth = WAITS;
+        x.needed = x.counted = 0;
     }
 }
 

@@ -24,16 +24,16 @@ static int latest_era(const state &s)
 }
 
 /* A majority of the members runs, with the last primary or a replica that outlasted it. A new era
- * promises nothing if the old cluster has acted since the confirmation. */
+ * cannot count on the backers that have not joined it. */
 static bool must_serve(const state &s)
 {
     const int e = latest_era(s);
     const era &x = s.eras[e];
-    const unsigned running = (e > 0 && is_alone(x) ? s.up : present(s, e)) & ~s.leaving;
+    const unsigned may_join = e > 0 && is_alone(x) ? s.up & ~s.backers : 0;
+    const unsigned running = (present(s, e) | may_join) & ~s.leaving;
     const unsigned able = bit(x.primary) | (s.owed ? s.heirs : 0);
 
-    return !s.excused && is_majority(running, x.members) && (running & able & present(s, e)) != 0 &&
-           (s.backers & ~with_store(s, e)) == 0;
+    return !s.excused && is_majority(running, x.members) && (running & able & present(s, e)) != 0;
 }
 
 /* Whether steps without a fault or a person lead to a primary that serves. */
@@ -72,8 +72,8 @@ struct votes_model {
     static void init(state &s)
     {
         memset(&s, 0, sizeof s);
-        s.era_count = s.writable[0] = s.eras[0].trusted = 1;
-        s.up = s.has_all = s.eras[0].members = everybody();
+        s.era_count = s.writable[0] = 1;
+        s.up = s.asked = s.has_all = s.eras[0].members = everybody();
         s.eras[0].voters = opt.voters != 0 ? static_cast<u8>(opt.voters) : everybody();
         s.eras[0].phase = SERVING;
         s.stops = static_cast<u8>(opt.stops);
