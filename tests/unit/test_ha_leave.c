@@ -508,6 +508,19 @@ static void test_after_a_shutdown_no_node_is_chosen_that_lacks_some_wal(void **s
     assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
+/* Nobody waits for a release any more. */
+static void test_a_primary_that_has_taken_some_votes_takes_the_rest(void **state)
+{
+    (void)state;
+    start(5);
+    for (uint64_t id = 3; id <= 5; id++) {
+        lab_daemon_dies(lab, id);
+        lab_node(lab, id)->is_learner = true;
+    }
+    assert_serves_on(PRIMARY);
+    assert_voters("1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -538,6 +551,7 @@ int main(void)
         cmocka_unit_test(test_a_shutdown_takes_no_votes_and_leaves_all_wal_on_the_replicas),
         cmocka_unit_test(test_a_primary_whose_successor_would_be_alone_waits_for_a_shutdown),
         cmocka_unit_test(test_after_a_shutdown_no_node_is_chosen_that_lacks_some_wal),
+        cmocka_unit_test(test_a_primary_that_has_taken_some_votes_takes_the_rest),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
