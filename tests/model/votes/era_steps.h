@@ -39,6 +39,8 @@ static inline void emit_confirmations(const state &s, const step_sink &emit)
 
             next.confirmed = 1;
             next.backers = 0;
+            /* The candidate refuses unless all that it hears have been without a leader. */
+            next.asked = opt.asks_again ? 0 : s.asked;
             next.lost |= lost;
             emit(next, make_step(STEP_CONFIRM, 0, lost), nullptr);
         }

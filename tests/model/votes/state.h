@@ -56,6 +56,7 @@ enum {
     X(hold_lasts, 1, "41: that lasts until the next SERVING, not only until the next grant")     \
     X(era_drops, 1, "41: a new era drops the record")                                            \
     X(asks, 1, "42: after a start a voter asks the members, if some of them lack their votes")   \
+    X(asks_again, 1, "42: and after it has heard no leader for a while, unless it is alone")     \
     X(no_proposal, 1, "42: until then it proposes nothing")                                      \
     X(no_round, 1, "42: until then it answers no round")                                         \
     X(empty_silent, 1, "42: an emptied store does not answer")                                   \
