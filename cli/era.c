@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock_sys.h"
 #include "base/name.h"
 #include "base/url.h"
 #include "base/words.h"
@@ -12,16 +13,20 @@
 #define LINE_SIZE    512
 #define LOOK_SECONDS 0.25
 #define LOOKS_MAX    240
-#define TRIES_MAX    16 /* A node that has just started needs three seconds. */
+
+/* A node that has just started refuses for three seconds, and so does one that has heard the old
+ * primary. So a try within less than this cannot succeed if that primary came back meanwhile. */
+#define TRIES_MS 2500
 
 int era_ask(struct ctl *ctl, const char *path, const struct node *body)
 {
     const struct ctl_request request = {
         .method = "POST", .path = path, .body = body, .timeout_ms = CTL_ACTION_MS};
+    const uint64_t end_ms = clock_boot_ms() + TRIES_MS;
     bool is_early = true;
     int status = CTL_OK;
 
-    for (int i = 1; is_early; i++) {
+    while (is_early) {
         struct client_answer answer;
         struct err err;
 
@@ -29,7 +34,8 @@ int era_ask(struct ctl *ctl, const char *path, const struct node *body)
         if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
             status = ctl_fail(&err);
         } else if (answer.code != 200) {
-            is_early = i < TRIES_MAX && strstr(ctl_answer_text(&answer), WORDS_TRY_AGAIN) != NULL &&
+            is_early = clock_boot_ms() < end_ms &&
+                       strstr(ctl_answer_text(&answer), WORDS_TRY_AGAIN) != NULL &&
                        prompt_pause(LOOK_SECONDS);
             if (!is_early) {
                 (void)printf("Failed: %ld, %s\n", answer.code, ctl_answer_text(&answer));

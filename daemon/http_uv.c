@@ -212,7 +212,7 @@ static bool go_on_alone(struct daemon *daemon, const struct command *command)
             text, sizeof text,
             "the node at %s still answers, and has a vote; nothing was changed. If the majority is "
             "lost all the same, stop the daemon there, and try it again",
-            raft_answering_voter(raft, NULL, 0));
+            raft_answering_voter(raft, era.kept, era.kept_count));
         break;
     case RAFT_PROPOSAL_INVALID:
         /* Somebody types it again, because the first time was broken off. */

@@ -324,10 +324,10 @@ static bool may_be_decided(const struct ha *ha)
 
 static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
 {
-    if (may_be_decided(ha)) {
+    if (may_be_decided(ha) || (era_needs_failover(ha) && ask->was_sent)) {
         return "status unknown";
     }
-    if (era_needs_failover(ha) && !ask->was_sent) {
+    if (era_needs_failover(ha)) {
         return "nothing was changed: the members that run can elect no leader; `" CTL_NAME
                " list` says what helps";
     }

@@ -408,6 +408,10 @@ void era_tick(struct ha *ha)
         alone->primary = primary;
         alone->primary_ms = ha->now_ms;
     }
+    /* Rule 42: from now on an era may begin, and this node may never hear of it. */
+    if (era_heard_primary_ms(ha) == 0 && !ha_is_alone(ha)) {
+        alone->has_asked = false;
+    }
     ask_members(ha);
     if (has_leader(ha) || !ha->raft.member || !holds_for_majority(ha, runs)) {
         alone->stuck_ms = 0;

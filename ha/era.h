@@ -15,7 +15,7 @@
 struct ha;
 
 struct ha_alone {
-    bool has_asked;  /* Since this start it is known that nobody went on without this node. */
+    bool has_asked;  /* It is known that nobody has gone on without this node. */
     uint64_t era_ms; /* When it began an era that does not serve yet; 0: it did not. */
     uint32_t
         era_needs; /* So many other members must start over before that era decides anything. */

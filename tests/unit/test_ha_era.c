@@ -163,6 +163,22 @@ static void test_a_few_voters_take_in_no_emptied_store(void **state)
     assert_true(lab->visitor_joined);
 }
 
+/* While they had no leader, an operator may have begun an era on one of the other three. */
+static void test_a_few_voters_ask_again_after_a_time_without_a_leader(void **state)
+{
+    (void)state;
+    start(5, HA_SYNC_OFF);
+    for (uint64_t id = 3; id <= 5; id++) {
+        lab_daemon_dies(lab, id);
+        lab_node(lab, id)->is_learner = true;
+    }
+    lab_power_off(lab, OLD);
+    lab_run(lab, 100);
+    assert_false(ha_must_ask_members(ha_of(CANDIDATE)));
+    lab_run_long(lab, 10000);
+    assert_true(ha_must_ask_members(ha_of(CANDIDATE)));
+}
+
 /* --- Who may begin an era. --- */
 
 static void test_a_failover_needs_a_majority_that_is_stuck_and_quiet(void **state)
@@ -334,6 +350,7 @@ int main(void)
         cmocka_unit_test(test_an_emptied_store_and_a_member_that_hears_no_leader_do_not_answer),
         cmocka_unit_test(test_a_new_daemon_need_not_ask_if_the_last_one_has_just_served),
         cmocka_unit_test(test_a_few_voters_take_in_no_emptied_store),
+        cmocka_unit_test(test_a_few_voters_ask_again_after_a_time_without_a_leader),
         cmocka_unit_test(test_a_failover_needs_a_majority_that_is_stuck_and_quiet),
         cmocka_unit_test(test_the_candidate_refuses_if_only_another_member_hears_the_primary),
         cmocka_unit_test(test_an_election_gets_ten_seconds),
