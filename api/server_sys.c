@@ -646,6 +646,7 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
             .route = route_find(passed.method, passed.path),
             .path = passed.path,
             .body = passed.text,
+            .has_body = true,
             .body_bytes = strlen(passed.text),
         };
         if (route_is_for_one_node(call.route)) {

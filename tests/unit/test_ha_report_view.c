@@ -311,7 +311,7 @@ static void test_every_node_tells_why_nobody_is_primary_and_what_helps(void **st
     lab_run(lab, 2 * TTL_MS);
     expect_reason(
         3, "no majority of the voters is connected: start the nodes that are down, or repair the "
-           "network");
+           "network; if they are lost for good, see `pgbatonctl recover --help`");
     lab_power_on(lab, 1);
     lab_until(lab, lab_somebody_serves, 20000);
     lab_run(lab, TTL_MS);
@@ -342,7 +342,7 @@ static void test_a_majority_that_has_lost_its_stores_is_told(void **state)
     lab_run(lab, 2 * TTL_MS);
     expect_reason(
         3, "no majority of the voters is connected: start the nodes that are down, or repair the "
-           "network");
+           "network; if they are lost for good, see `pgbatonctl recover --help`");
     lab_node(lab, 2)->lost_its_store = true;
     lab_run(lab, TTL_MS);
     expect_reason(
