@@ -14,6 +14,10 @@
 #include "ha/leader/leader.h"
 #include "ha/member/member.h"
 
+#define REGAIN_MAJORITY                                                                     \
+    "start the nodes that are down, or repair the network; if they are lost for good, see " \
+    "`" CTL_NAME " recover --help`"
+
 #define STREAM_MS 5000
 #define STEP_MS   10000
 #define HELLO_MS  2000 /* The first status of a daemon that has just started. */
@@ -66,11 +70,10 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
                " recover\" on the node with the newest data";
     }
     if (ha->cluster.epoch == 0 && ha_some_epoch_served(ha)) {
-        return "no majority of the voters is connected, so this node cannot list the members yet: "
-               "start the nodes that are down, or repair the network";
+        return "no majority of the voters is connected, so this node cannot list the members "
+               "yet: " REGAIN_MAJORITY;
     }
-    return "no majority of the voters is connected: start the nodes that are down, or repair the "
-           "network";
+    return "no majority of the voters is connected: " REGAIN_MAJORITY;
 }
 
 /* What is under way while there is no reason to tell. */
