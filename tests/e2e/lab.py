@@ -30,6 +30,7 @@ import subprocess
 import sys
 import time
 import urllib.request
+import uuid
 
 import psycopg2
 import yaml
@@ -157,6 +158,7 @@ class Node:
         self.data = self.home / "data"
         self.command = None  # The next start runs it with the settings file.
         self.daemon = None
+        self.was_off = False  # The next start is the first one after a boot.
         self.home.mkdir(parents=True)
         self.raft = self.dir / "raft"
         self.raft.mkdir()
@@ -171,6 +173,14 @@ class Node:
     def guard(self):
         """The pid, None if there is none."""
         return living(self.raft / "guard.sock.lock")
+
+    def change_boot(self):
+        """All hosts share the kernel's boot. So the note of a lone primary gets another boot's id."""
+        note = self.raft / "alone"
+        if note.is_symlink():
+            _, moment = os.readlink(note).split()
+            note.unlink()
+            note.symlink_to(f"{uuid.uuid4()} {moment}")
 
     def change_settings(self, change):
         """Merges into the settings file; the next start or reload reads it."""
@@ -386,6 +396,9 @@ class Lab:
         for name in names or self.nodes:
             node = self.node(name)
             if not node.is_running():
+                if node.was_off:
+                    node.change_boot()
+                node.was_off = False
                 node.daemon = self.net.popen(
                     name,
                     [*node.command, str(node.settings_file)],
@@ -395,6 +408,13 @@ class Lab:
                     stdout=open(node.log, "a"),
                     stderr=subprocess.STDOUT,
                 )
+
+    def boot(self, *names):
+        """Starts daemons that were stopped, as after a boot of their machines."""
+        for name in names:
+            assert not self.node(name).is_running()
+            self.node(name).was_off = True
+        self.start(*names)
 
     def admit(self, name):
         """From now on the outsider is one of the nodes."""
@@ -422,9 +442,10 @@ class Lab:
         os.kill(self.nodes[name].postmaster(), signal.SIGKILL)
 
     def kill_node(self, name):
-        """SIGKILL to daemon, guard and every process of PostgreSQL; probes live on."""
+        """A power cut: SIGKILL to daemon, guard and every process of PostgreSQL; probes live on."""
         self.net.kill_all(name, spare=[probe.process.pid for probe in self.probes])
         self.node(name).daemon.wait()
+        self.node(name).was_off = True
 
     def recover(self):
         """Ends every fault, and waits until the cluster is whole again.
@@ -605,19 +626,22 @@ class Lab:
             assert condition(), f"{what}; members: {self.members()}"
             time.sleep(POLL_SECONDS)
 
-    def ctl(self, *arguments, check=True):
-        """pgbatonctl on the client, with the settings of a node. `check`: it must succeed."""
-        settings = next(iter(self.nodes.values())).settings_file
+    def ctl(self, *arguments, check=True, on=None, typed=None):
+        """pgbatonctl on the client with the settings of some node, or `on` a node with its own.
+
+        `check`: it must succeed. `typed` are the answers to its questions.
+        """
+        settings = self.node(on or next(iter(self.nodes))).settings_file
         process = self.net.popen(
-            "client",
+            on or "client",
             [str(BUILD / "pgbatonctl"), "-c", str(settings), *arguments],
             env=clean_environment(),
-            stdin=subprocess.DEVNULL,
+            stdin=subprocess.DEVNULL if typed is None else subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
         )
-        out, err = process.communicate(timeout=PATIENCE)
+        out, err = process.communicate(typed, timeout=PATIENCE)
         assert not check or process.returncode == 0, f"ctl {arguments}: {out}{err}"
         return subprocess.CompletedProcess(arguments, process.returncode, out, err)
 

@@ -1,0 +1,99 @@
+"""The last primary was alone and does not come back. One command lets the others go on."""
+
+import shutil
+
+from orderly import (QUORUM, assert_all_have, assert_nobody_serves, booted_with_a_late_link, flat,
+                     leave_alone_and_stop, wait_for_followers, wait_for_words, whole)
+
+DCS = QUORUM
+
+QUESTION = ("are off, or their services have been stopped for over a minute",
+            "frozen or cut off is not down", "Nobody has gone on there")
+
+
+def wait_for_advice(lab, old, names):
+    for name in names:
+        for command in ("list", "member list"):
+            wait_for_words(lab, name, command, f'waits for the last primary "{old}"',
+                           "pgbatonctl failover")
+
+
+def refusal(lab, name, candidate):
+    """What this node says to a plain failover. It has to know that nothing was changed."""
+    status, answer = lab.rest(name, "/failover", "POST", {"candidate": candidate})
+    assert status >= 400 and "status unknown" not in answer
+    return answer
+
+
+def assert_asks_first(lab, name, *command):
+    """Returns what it has said before it got a no."""
+    refused = lab.ctl(*command, on=name, typed="n\n", check=False)
+    assert refused.returncode == 1 and all(words in flat(refused) for words in QUESTION), refused
+    return flat(refused)
+
+
+def test_one_failover_replaces_the_last_primary_which_then_acknowledges_nothing(lab):
+    old, first, second = whole(lab)
+    leave_alone_and_stop(lab, old, [first, second])
+
+    lab.boot(first)
+    wait_for_words(lab, first, "list", "cannot list the members yet")
+    assert "system_identifier" in lab.rest(first, "/cluster")[1]  # Else it is "uninitialized".
+    assert "start the nodes that are down" in refusal(lab, first, first)
+
+    lab.boot(second)
+    wait_for_advice(lab, old, [first, second])
+    for name in (first, second):
+        lab.wait_for(lambda name=name: "nothing was changed" in refusal(lab, name, second), "a no")
+    failover = ("failover", "--candidate", second)
+    assert "wrote alone. That is lost, in every mode" in assert_asks_first(lab, first, *failover)
+    assert_nobody_serves(lab)
+
+    assert "Successfully failed over" in lab.ctl(*failover, on=first, typed="y\n").stdout
+    wait_for_followers(lab, [first])
+    assert_all_have(lab, second, [first], [first, second])
+    wait_for_words(lab, second, "history", "wrote alone is lost")
+
+    with lab.undisturbed(), booted_with_a_late_link(lab, old):
+        wait_for_words(lab, second, "list", "reinit")
+    lab.ctl("reinit", "demo", old, "--force", on=second)
+    assert whole(lab)[0] == second
+    assert lab.sql(old, "SELECT name FROM steps WHERE name = %s", old) == []
+
+
+def test_the_replica_with_more_wal_and_a_new_disk_follow_the_candidate(lab):
+    old, first, second = whole(lab, "off")
+    leave_alone_and_stop(lab, old, [first, second])
+    shutil.rmtree(lab.nodes[old].data)
+    shutil.rmtree(lab.nodes[old].raft)
+    lab.nodes[old].raft.mkdir()
+    lab.boot(*lab.nodes)
+    wait_for_words(lab, second, "list", "pgbatonctl failover", "(?:running.*){2}")
+    assert_nobody_serves(lab)
+
+    done = lab.ctl("failover", "--candidate", first, "--force", on=second)
+    assert f'"{second}" has more WAL than "{first}"' in done.stdout
+    assert "wrote alone. That is lost, in every mode" in done.stdout
+    assert whole(lab, "off")[0] == first
+    assert_all_have(lab, first, [second, old], [first])
+    assert "pg_rewind" in lab.nodes[second].log.read_text()
+    wait_for_words(lab, first, "history", "wrote alone is lost")
+
+
+def test_recover_keeps_the_replica_that_it_hears_and_the_old_primary_acknowledges_nothing(lab):
+    """It comes last, because the old primary is no member afterwards."""
+    old, first, second = whole(lab)
+    leave_alone_and_stop(lab, old, [first, second])
+    lab.boot(first, second)
+    wait_for_advice(lab, old, [second])
+    assert_asks_first(lab, second, "recover")
+    assert f"{second} is the primary" in lab.ctl("recover", on=second, typed="y\n").stdout
+    wait_for_followers(lab, [first])
+    assert_all_have(lab, second, [first], [first, second])
+    lab.wait_for(lambda: lab.voters() == {first, second}, "two voters")
+
+    known = len(lab.nodes[old].log.read_text())
+    with lab.undisturbed(), booted_with_a_late_link(lab, old):
+        words = "went on without this node"
+        lab.wait_for(lambda: words in lab.nodes[old].log.read_text()[known:], f"{old} to retire")
+    assert lab.voters() == {first, second}
