@@ -18,6 +18,7 @@ import re
 import shutil
 import signal
 import sys
+import threading
 import time
 
 import pytest
@@ -31,8 +32,9 @@ import judge  # noqa: E402
 import net  # noqa: E402
 import page  # noqa: E402
 from disk import Disk  # noqa: E402
+from for_good import LabWithGaps  # noqa: E402
 from hardware import Hardware  # noqa: E402
-from lab import PATIENCE, ROOT, WRITE_PORT, Lab, dsn  # noqa: E402
+from lab import PATIENCE, ROOT, WRITE_PORT, dsn  # noqa: E402
 
 HOURS = float(os.environ.get("HOURS", "0.1"))
 SEED = int(os.environ.get("SEED", "1"))
@@ -54,7 +56,11 @@ SYNCHRONOUS = {
     "synchronous_node_count": 1,
     "synchronous_mode_strict": False,
 }
-KINDS = [fault for fault in faults.FAULTS if MODE != "async" or "synchronous" not in fault.name]
+# With nodes that stay off, other faults could take the majority for good. So only FAULTS has them.
+KINDS = [
+    fault for fault in faults.FAULTS
+    if (MODE != "async" or "synchronous" not in fault.name) and fault.name != "leave-nodes-off"
+]
 # Each change of primary begins a file of WAL, so there are many.
 DCS = {
     **SYNCHRONOUS,
@@ -188,6 +194,18 @@ def note_reports(lab, notes):
             notes.add("lost", "daemon", value=xids, on=report["member"], **facts)
 
 
+def wait_for_a_commit(lab):
+    """A primary whose commits wait for a node that is off does not serve."""
+    with contextlib.closing(lab.connect(None)) as connection:
+        limit = threading.Timer(PATIENCE, connection.cancel)
+        limit.start()
+        try:
+            connection.cursor().execute("CREATE TABLE served (); DROP TABLE served")
+        finally:
+            limit.cancel()
+        assert not connection.notices, f"no commit without {lab.off}: {connection.notices}"
+
+
 def episode(lab, rng, notes, kinds):
     """Faults, in a third of all cases more before all is well again, and the way back."""
     primary = lab.wait_for_primary()
@@ -202,9 +220,12 @@ def episode(lab, rng, notes, kinds):
         lab.start()
         chosen, _ = hit(lab, rng, notes, more)
     lab.recover()
-    lab.wait_for(lambda: lab.voters() == set(lab.nodes), "a vote for every node")
+    lab.wait_for(lab.all_vote, "a vote for every node")
+    if lab.off:
+        wait_for_a_commit(lab)
     notes.add("whole")
-    note_reports(lab, notes)
+    if not lab.off:  # An old primary reports what it has lost when it is back.
+        note_reports(lab, notes)
     if is_alone:
         after = lab.epoch(), lab.nodes[primary].postmaster()
         assert after == before, f"{chosen[0].name} (drawn: {victim}) changed the primary"
@@ -292,7 +313,7 @@ def run(lab, path, number):
     rng = random.Random(SEED * 1000 + number)
     workload = WORKLOADS[number % len(WORKLOADS)]
     table = f"drill{number}"
-    notes = Notes()
+    notes = lab.notes = Notes()
     may_lose = False
     first_key = client.some_key(rng) - client.KEYS
     prepare(lab, notes, workload, table)
@@ -305,6 +326,10 @@ def run(lab, path, number):
             assert_all_run(running)
         keys = range(first_key, client.some_key(rng) + client.KEYS)
         read_all(lab, notes, workload, table, keys)
+        if lab.off:
+            lab.bring_back()
+            lab.recover()
+            note_reports(lab, notes)
     finally:
         write_history(path, notes, sorted(lab.dir.glob(f"{table}-*.edn")))
         page.write(path)  # For a run that ends here; else the verdict is added.
@@ -316,7 +341,7 @@ def run(lab, path, number):
 def keep_logs(lab, path):
     folder = path.with_suffix("")
     folder.mkdir(exist_ok=True)
-    for node in lab.nodes.values():
+    for node in lab.all_nodes():
         shutil.copy(node.log, folder / f"{node.name}.log")
 
 
@@ -331,7 +356,7 @@ def make_disks(node):
 @contextlib.contextmanager
 def new_lab():
     names = [f"n{i}" for i in range(1, NODES + 1)]
-    with Lab(names, dcs=DCS) as lab:
+    with LabWithGaps(names, dcs=DCS) as lab:
         for number, node in enumerate(lab.nodes.values()):
             node.disks = make_disks(node)
             fast_ppm = FAST_PPM[(SEED + number) % len(FAST_PPM)]
@@ -360,6 +385,7 @@ class Labs:
         if self.lab is None or self.lab.is_broken or is_filling_up(self.lab):
             self.open.close()
             self.lab = self.open.enter_context(new_lab())
+        self.lab.bring_back()
         self.lab.recover()
         self.lab.patch_config(SYNCHRONOUS)  # The run before may have changed them.
         return self.lab

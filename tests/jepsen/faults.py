@@ -15,6 +15,7 @@ import signal
 import subprocess
 import time
 
+from for_good import leave_a_minority_off
 from hardware import OTHER_BUILD
 from lab import ANSWER_LATEST, BUILD, PATIENCE, POSTGRES_PORT, REST_PORT, full
 
@@ -277,6 +278,12 @@ def cut_all_power(lab, name, rng, undo):
     """All nodes come back in any order, and the last one late."""
     switch_off(lab, *lab.nodes)
     lab.start(*rng.sample(list(lab.nodes), len(lab.nodes) - 1))
+
+
+@fault(hits_one=False, stops=True)
+def leave_nodes_off(lab, name, rng, undo):
+    """Stops, deaths and boots in any order. Then a minority stays off until the end of the run."""
+    leave_a_minority_off(lab, rng, switch_off)
 
 
 @fault()
