@@ -38,7 +38,7 @@ def test_the_last_primary_waits_for_one_replica_and_then_either_will_do(lab, mod
     old, first, second = whole(lab, mode)
     with lab.probe() as probe:
         with no_crash(lab):
-            stop_together(lab, [old, first, second], PAUSE_SECONDS)
+            stop_together(lab, [first, second, old])
             lab.boot(old)
             assert_waits_for_others(lab, old)
             lab.boot(first)
@@ -55,7 +55,7 @@ def test_a_replica_takes_over_with_the_vote_of_one_that_was_off_since_the_shutdo
     old, first, second = whole(lab, mode)
     with lab.probe() as probe:
         with no_crash(lab):
-            stop_together(lab, lab.nodes)
+            stop_together(lab, [old, first, second], PAUSE_SECONDS)
             lab.boot(old, first)
             primary, replica = wait_for_pair(lab, probe, [old, first], mode)
         safe = lab.wait_until_replicated(standbys=1)

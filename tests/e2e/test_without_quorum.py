@@ -71,12 +71,14 @@ def test_the_replica_with_more_wal_and_a_new_disk_follow_the_candidate(lab):
     wait_for_words(lab, second, "list", "pgbatonctl failover", "(?:running.*){2}")
     assert_nobody_serves(lab)
 
+    known = len(lab.nodes[second].log.read_text())
     done = lab.ctl("failover", "--candidate", first, "--force", on=second)
     assert f'"{second}" has more WAL than "{first}"' in done.stdout
     assert "wrote alone. That is lost, in every mode" in done.stdout
     assert whole(lab, "off")[0] == first
     assert_all_have(lab, first, [second, old], [first])
-    assert "pg_rewind" in lab.nodes[second].log.read_text()
+    news = lab.nodes[second].log.read_text()[known:]
+    assert 'action="rewind" done' in news and "action: clone" not in news
     wait_for_words(lab, first, "history", "wrote alone is lost")
 
 
