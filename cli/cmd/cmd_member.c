@@ -53,7 +53,8 @@ static void add_majority(const struct node *members, struct text *out)
         return;
     }
     text_addf(
-        out, " %u of %u voters are heard, and %u are needed\n", heard, voters, voters / 2 + 1);
+        out, " %u of %u voters are heard, and %u %s needed\n", heard, voters, voters / 2 + 1,
+        voters == 1 ? "is" : "are");
 }
 
 static int list_votes(struct ctl *ctl)

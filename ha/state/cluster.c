@@ -958,7 +958,9 @@ static void begin_era(struct cluster *cluster, const struct command *command, ui
         cluster->phase = CLUSTER_REVOKED;
         cluster->pause_index = 0;
         text_copy_cut(
-            cluster->revoke_reason, sizeof cluster->revoke_reason, "a node went on alone");
+            cluster->revoke_reason, sizeof cluster->revoke_reason,
+            cluster->era_has_kept ? "the cluster went on without a quorum"
+                                  : "a node went on alone");
     }
 }
 
