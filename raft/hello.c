@@ -119,6 +119,13 @@ static struct peer *meet(struct raft *raft, const struct raft_message *message)
     return peer;
 }
 
+/* Only its answer shows which entries both have. An earlier one may have come from a later term. */
+static bool could_learn_from(const struct raft *raft, const struct raft_message *hello)
+{
+    return raft->leader == 0 && hello->cluster_id == raft->hard.cluster_id &&
+           raft->commit_index < u64_min(hello->commit_index, raft_last_index(raft));
+}
+
 void raft_hello_receive(struct raft *raft, const struct raft_message *message)
 {
     const struct raft_member *member = raft_config_find(&raft->config, message->from);
@@ -144,7 +151,8 @@ void raft_hello_receive(struct raft *raft, const struct raft_message *message)
         answer->hint_term = peer->memory.entry_term;
     }
     /* It has just come; no need to wait for the next round of greetings. */
-    if (is_waiting(raft) && peer->answered_incarnation != peer->incarnation &&
+    if (((is_waiting(raft) && peer->answered_incarnation != peer->incarnation) ||
+         could_learn_from(raft, message)) &&
         may_greet_again(raft, peer)) {
         greet(raft, peer);
     }

@@ -107,6 +107,25 @@ static void test_a_restarted_node_learns_from_an_answer_what_is_decided(void **s
     }
 }
 
+/* The first answer may come from a later term, and then tells nothing. The other node is not silent
+ * afterwards, because it says HELLO itself. */
+static void test_a_voter_without_a_leader_asks_until_it_knows_what_is_decided(void **state)
+{
+    const uint64_t terms[] = {1, 2, 2};
+    struct raft_solo *solo = raft_solo_create(3, 0, 3, terms, ARRAY_SIZE(terms));
+    struct raft_message hello = raft_solo_message(solo, 1, RAFT_HELLO, 3);
+
+    (void)state;
+    raft_solo_check_position(solo);
+    raft_solo_tick(solo, 200);
+    raft_solo_receive(solo, &hello);
+    assert_null(raft_solo_sent(solo, RAFT_HELLO, 1));
+    hello.commit_index = 4;
+    raft_solo_receive(solo, &hello);
+    assert_non_null(raft_solo_sent(solo, RAFT_HELLO, 1));
+    raft_solo_destroy(solo);
+}
+
 static void test_an_answer_names_the_newest_entry_that_both_can_have(void **state)
 {
     static const struct {
@@ -314,6 +333,7 @@ int main(void)
         cmocka_unit_test(test_the_position_is_checked_by_a_majority_and_all_that_it_reaches),
         cmocka_unit_test(test_a_wait_ends_when_the_connection_is_lost),
         cmocka_unit_test(test_a_restarted_node_learns_from_an_answer_what_is_decided),
+        cmocka_unit_test(test_a_voter_without_a_leader_asks_until_it_knows_what_is_decided),
         cmocka_unit_test(test_an_answer_names_the_newest_entry_that_both_can_have),
         cmocka_unit_test(test_the_position_is_checked_when_all_have_answered),
         cmocka_unit_test(test_who_lost_its_memory_is_no_witness),
