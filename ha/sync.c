@@ -840,6 +840,10 @@ static bool may_tell(const struct ha *ha)
     const bool writes = facts->run != PG_RUN_STOPPED &&
                         (facts->writable_start || !(facts->sql_ok && facts->in_recovery));
 
+    /* An empty store knows no rules yet, and no settings with which the files could be written. */
+    if (!ha->raft.member && facts->record.marker_epoch != 0) {
+        return false;
+    }
     return ha_settled(ha) && (ha->sync.id != 0 || !writes ||
                               (leader != NULL && leader->applied_index <= ha->log.applied_index &&
                                facts->start_epoch <= ha->cluster.epoch));
