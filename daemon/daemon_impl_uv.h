@@ -90,6 +90,7 @@ struct daemon {
     uint64_t mesh_cluster; /* The cluster id that the mesh was told last. */
     uint64_t peers_index;  /* The membership that the mesh was told last. */
     uint64_t peers_term;
+    uint64_t retired_ms; /* Since when this node has retired and is not kept; 0: it is not so. */
     uint32_t peers_strangers;
     bool rivals_told;   /* The log says which two nodes keep a cluster from being formed. */
     bool retired_told;  /* The log says that the cluster went on without this node. */

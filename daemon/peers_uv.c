@@ -1,9 +1,11 @@
 /*
  * The connections to the other nodes: which nodes get one, what comes in, and what goes out.
  */
+#include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
 
@@ -113,6 +115,9 @@ static void tell_peers(struct daemon *daemon, bool always)
     mesh_set_peers(daemon->mesh, addresses, count);
 }
 
+/* A new era that has kept this node has said so by then. */
+#define KEPT_MS 1000
+
 /* It stays so until somebody empties the store. */
 static void tell_retired(struct daemon *daemon)
 {
@@ -121,7 +126,10 @@ static void tell_retired(struct daemon *daemon)
     if (daemon->local != NULL) {
         local_set_left_behind(daemon->local, is_retired);
     }
-    if (is_retired && !daemon->retired_told && !raft_is_kept(engine_raft(daemon->engine))) {
+    time_watch(
+        &daemon->retired_ms, is_retired && !raft_is_kept(engine_raft(daemon->engine)),
+        clock_boot_ms());
+    if (time_has_lasted(daemon->retired_ms, KEPT_MS, clock_boot_ms()) && !daemon->retired_told) {
         daemon->retired_told = true;
         log_error(
             "cluster \"%s\" went on without this node, because its majority was lost (%s recover); "

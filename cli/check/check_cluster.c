@@ -130,7 +130,7 @@ static void check_votes(struct check *check, const struct check_member members[]
                        : "two nodes have a vote, and the cluster needs both of them");
         check_help(
             check, "%s",
-            count_lost(members, count, false) > 0
+            count_lost(members, count, false) > 0 || (lost > 0 && count > votes)
                 ? "start the daemons that are stopped, and they get their votes back"
                 : "add a node; one without PostgreSQL is enough: `witness: true`");
         return;

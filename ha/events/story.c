@@ -34,7 +34,9 @@ const char *story_cause_word(enum event_cause cause)
 
 bool story_is_planned(const struct event_change *change)
 {
-    return causes[story_cause(change)].is_planned;
+    /* Its old primary may have been stopped in order, but no new era is a planned change. */
+    return causes[story_cause(change)].is_planned &&
+           cluster_era(change->head.id) <= cluster_era(change->from_epoch);
 }
 
 uint64_t story_since_wall_ms(const struct event_change *change)
@@ -68,7 +70,7 @@ void story_add_title(const struct event_change *change, struct text *out)
     } else {
         text_addf(
             out, "%s from %s to %s",
-            causes[cause].is_planned && cause != EVENT_CAUSE_FAILOVER ? "Switchover" : "Failover",
+            story_is_planned(change) && cause != EVENT_CAUSE_FAILOVER ? "Switchover" : "Failover",
             change->from, change->to);
     }
 }
@@ -199,5 +201,5 @@ void story_add_loss(const struct event_change *change, struct event_loss loss, s
         amount_add_bytes(out, loss.bytes);
         text_add(out, " of WAL)");
     }
-    text_addf(out, "; %s counts them when it joins again", change->from);
+    text_addf(out, "; %s counts them when it is rewound or rebuilt", change->from);
 }

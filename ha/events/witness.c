@@ -217,6 +217,9 @@ void witness_look(struct recorder *recorder, const struct ha *ha)
     if (ha->cluster.served.epoch != open->from_epoch) {
         return;
     }
+    if (cluster_was_shut_down(&ha->cluster)) {
+        recorder->outage.end_lsn = ha->cluster.flushed_lsn;
+    }
     see_obstacle(recorder, ha);
     see_candidates(open, ha);
     /* What the same node writes under a new grant is not WAL of the old primary. */

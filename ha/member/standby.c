@@ -167,7 +167,7 @@ static void explain_diverged(struct ha *ha)
 
     if (reason == NULL) {
         reason = has_rewind_failed(ha)       ? ha->done.why_no_rewind
-                 : ha->dynamic.use_pg_rewind ? "pg_rewind cannot tell where"
+                 : ha->dynamic.use_pg_rewind ? "pg_rewind could not tell where it diverged"
                                              : "use_pg_rewind is off";
     }
     (void)snprintf(why, sizeof why, "its WAL diverged; %s: %.75s", help, reason);

@@ -3,7 +3,7 @@
 import pytest
 
 from orderly import (QUORUM, assert_waits_for_others, no_crash, stop_together, wait_for_followers,
-                     wait_for_writes, whole)
+                     wait_for_words, wait_for_writes, whole)
 
 DCS = QUORUM
 
@@ -27,7 +27,8 @@ def test_the_replicas_serve_without_the_last_primary_and_have_all_its_commits(la
     with no_crash(lab), lab.probe() as probe:
         stop_together(lab, [*replicas, primary], PAUSE_SECONDS)
         lab.boot(*replicas)
-        wait_for_pair(lab, probe, replicas, mode)
+        successor = wait_for_pair(lab, probe, replicas, mode)[0]
+        wait_for_words(lab, successor, "why", f"nothing: {successor} had all WAL of {primary}")
         lab.boot(primary)
         lab.wait_until_healthy()
     lab.assert_nothing_lost(probe)

@@ -43,6 +43,7 @@ def test_one_failover_replaces_the_last_primary_which_then_acknowledges_nothing(
 
     lab.boot(second)
     wait_for_advice(lab, old, [first, second])
+    wait_for_words(lab, second, "check", "start the daemons that are stopped")
     for name in (first, second):
         lab.wait_for(lambda name=name: "nothing was changed" in refusal(lab, name, second), "a no")
     failover = ("failover", "--candidate", second)
@@ -53,9 +54,12 @@ def test_one_failover_replaces_the_last_primary_which_then_acknowledges_nothing(
     wait_for_followers(lab, [first])
     assert_all_have(lab, second, [first], [first, second])
     wait_for_words(lab, second, "history", "wrote alone is lost")
+    wait_for_words(lab, second, "why", f"Failover from {old} to {second}")
 
     with lab.undisturbed(), booted_with_a_late_link(lab, old):
         wait_for_words(lab, second, "list", "reinit")
+    assert "somebody has set" not in lab.nodes[first].log.read_text()
+    assert "takes no part any more. Its data" not in lab.nodes[old].log.read_text()
     lab.ctl("reinit", "demo", old, "--force", on=second)
     assert whole(lab)[0] == second
     assert lab.sql(old, "SELECT name FROM steps WHERE name = %s", old) == []
