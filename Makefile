@@ -135,7 +135,7 @@ install_packages = tests/install-packages.sh $(1:%=packages/%.txt)
 .SECONDARY:
 .DELETE_ON_ERROR:
 .PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-io build-tests \
-	compile-tests docs io keys lint purity sim tidy unit
+	compile-tests docs io keys layers lint purity sim tidy unit
 
 # The programs: pgbaton, pgbaton-guard, pgbatonctl.
 all: $(LIBS) $(PROGRAMS)
@@ -324,6 +324,10 @@ includes:
 # Fail if an object of a pure file calls out of the pure files.
 purity: $(PURE:%.c=$(OUT)/%.o)
 	@tests/lint/purity.sh $^
+
+# Fail for a circle of calls that crosses folders, and for a call that goes up in pgctl/local/.
+layers: $(SRC:%.c=$(OUT)/%.o)
+	@$(PYTHON) tests/lint/layers.py $(OUT) $(SRC)
 
 # Fail for a setting that should have an effect and that no code reads.
 keys: $(SRC:%.c=$(OUT)/%.o)

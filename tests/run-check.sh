@@ -64,6 +64,7 @@ unit() {
 
 rest() {
     step purity 300 $(make_ CC=gcc OUT=build/check/gcc purity)
+    step layers 300 $(make_ CC=gcc OUT=build/check/gcc layers)
     step keys 600 $(make_ CC=gcc OUT=build/check/gcc keys)
     counted parsers 300 tests/fuzz/run.sh 0 build/check/clang
     step build-asan-rest 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-all)
