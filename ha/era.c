@@ -323,12 +323,6 @@ void ha_era_began(struct ha *ha, const struct ha_era *era)
 
 /* --- In each step. --- */
 
-bool ha_is_alone(const struct ha *ha)
-{
-    return ha->alone.has_asked && ha->raft.member_count > 1 && ha_count_voters(ha) == 1 &&
-           ha_is_voter(ha, ha->self);
-}
-
 static uint32_t count_emptied(const struct ha *ha)
 {
     uint32_t count = 0;

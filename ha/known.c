@@ -196,6 +196,12 @@ uint32_t ha_count_voters(const struct ha *ha)
     return count;
 }
 
+bool ha_is_alone(const struct ha *ha)
+{
+    return ha->alone.has_asked && ha->raft.member_count > 1 && ha_count_voters(ha) == 1 &&
+           ha_is_voter(ha, ha->self);
+}
+
 bool ha_votes_when_whole(const struct ha *ha, const struct ha_raft_member *member)
 {
     const struct cluster_member *known = cluster_find(&ha->cluster, member->id);

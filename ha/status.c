@@ -84,9 +84,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    status->data = datadir_has(ha, FLAW_REWIND_ONLY) ? PG_DATA_PARTIAL : facts->data;
     status->run = facts->run;
-    status->system_identifier = facts->system_identifier;
     /* Rule 38: a frozen server answers no query, and it may write again. */
     status->writable = facts->freeze.is_frozen || unguarded_runs(ha) ||
                        (facts->run == PG_RUN_UP && !facts->in_recovery && facts->sql_ok);
@@ -112,7 +110,6 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->old_copy_wall_ms = facts->old_copy_wall_ms;
     status->was_primary =
         ha->was_primary && ha->cluster.last.epoch == 0 && !datadir_has(ha, FLAW_RESET);
-    status->marker_epoch = postgres_marker(ha);
     status->follows_epoch = facts->conninfo_set ? facts->record.follow_epoch : 0;
     status->upstream =
         facts->conninfo_set && ha->done.followed_epoch != 0 ? ha->done.followed.node : 0;
@@ -127,7 +124,6 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->progressed_ago_ms = time_since(ha->now_ms, facts->progress_ms);
     status->shut_out = facts->run == PG_RUN_UP && !facts->sql_ok && !facts->freeze.is_frozen;
     status->restored = facts->record.restored;
-    status->watchdog_failed = facts->watchdog_failed;
     status->guard_rings = facts->guard_rings;
     status->server_version = facts->server_version;
     status->pending_restart = facts->pending_restart;
@@ -177,7 +173,6 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .position_checked = ha->raft.position_checked,
         .suspects_epoch = rounds_suspect(ha) ? ha->cluster.epoch : 0,
         .wait_left_ms = rounds_wait_left(ha),
-        .pledged_epoch = ha->pledged.epoch,
         .pledged_position = ha->pledged.position,
         .lost_wal = (flaws & FLAWS_NO_END) != 0,
         .was_reset = (flaws & FLAW_RESET) != 0,
@@ -201,7 +196,6 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .stores_lost = ha_majority_has_lost_its_stores(ha),
         .can_bootstrap = settings->can_bootstrap,
         .has_first_config = settings->initial_config != NULL,
-        .leaving = ha->leaving,
         .awaits_release = ha->leave.asked_ms != 0 && !ha->leave.may_go,
         .lingers = leave_lingers(ha),
         .log_index = u64_max(ha->log.appended_index, ha->log.applied_index),
@@ -219,15 +213,14 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .has_pooler = settings->has_pooler,
         .held = ha->hold.is_done && ha->hold.since_ms != 0 ? ha->hold.id : 0,
         .failed_epoch = ha->grant.failed_epoch,
-        .rest_ms = postgres_rest_left(ha),
         .may_fetch = tail_may_fetch(ha),
         .wants_clone = supply_wishes(ha),
         .state = member_state(ha),
         .role = member_role_now(ha),
     };
     text_copy_cut(status->replicatefrom, sizeof status->replicatefrom, settings->replicatefrom);
+    postgres_fill_standing(ha, status);
     status->member.id = ha->self;
-    status->member.witness = settings->witness;
     status->member.data_dir_id = ha->facts.record.data_dir_id;
     status->member.pg_port = port_in_effect(ha);
     status->member.level = CLUSTER_LEVEL;

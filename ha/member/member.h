@@ -36,6 +36,9 @@ void postgres_give_up_grant(struct ha *ha, uint64_t epoch, const char *why);
 void postgres_refuse_grant(struct ha *ha, uint64_t epoch, const char *why);
 /* How long this node must not be granted again after its failures. */
 uint64_t postgres_rest_left(const struct ha *ha);
+/* Fills the fields of this node's status on which the verdict of candidates_judge_again() depends.
+ */
+void postgres_fill_standing(const struct ha *ha, struct ha_status *status);
 
 /* True if an initdb failed here. Then the other nodes may try theirs before this node tries it
  * again. */

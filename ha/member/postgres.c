@@ -145,6 +145,20 @@ uint64_t postgres_rest_left(const struct ha *ha)
                : time_since(time_add(ha->grant.failed_ms, rest_ms), ha->now_ms);
 }
 
+void postgres_fill_standing(const struct ha *ha, struct ha_status *status)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    status->member.witness = ha->settings.witness;
+    status->data = datadir_has(ha, FLAW_REWIND_ONLY) ? PG_DATA_PARTIAL : facts->data;
+    status->system_identifier = facts->system_identifier;
+    status->marker_epoch = postgres_marker(ha);
+    status->pledged_epoch = ha->pledged.epoch;
+    status->leaving = ha->leaving;
+    status->watchdog_failed = facts->watchdog_failed;
+    status->rest_ms = postgres_rest_left(ha);
+}
+
 bool postgres_initdb_failed(const struct ha *ha)
 {
     return ha->now_ms < ha->done.initdb_again_ms;

@@ -30,7 +30,7 @@ bool unguarded_may_go_on(const struct ha *ha)
     /* Where it is granted already, it continues what it wrote in the epoch before. */
     const uint64_t newest = ha->cluster.phase == CLUSTER_GRANTED ? last->parent : last->epoch;
     const uint64_t named = request_named(ha);
-    struct ha_status status;
+    struct ha_status status = {0};
     enum choose_why_not why_not;
 
     if (!ha_some_epoch_served(ha)) {
@@ -39,7 +39,7 @@ bool unguarded_may_go_on(const struct ha *ha)
     if (last->node != ha->self || last->standby) {
         return false;
     }
-    status_fill(ha, &status);
+    postgres_fill_standing(ha, &status);
     why_not = candidates_judge_again(ha, &status);
     /* A daemon that leaves stops the server itself, and more gently. */
     return (why_not == CHOOSE_ELIGIBLE || why_not == CHOOSE_LEAVING) &&

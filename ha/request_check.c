@@ -1,0 +1,147 @@
+/*
+ * Which requests for a switchover or failover are refused at once, and with which words.
+ */
+#include "base/assert.h"
+#include "base/text.h"
+#include "ha/ha_impl.h"
+#include "ha/request.h"
+
+static uint32_t refuse(char *text, size_t size, uint32_t code, const char *why)
+{
+    text_copy_cut(text, size, why);
+    return code;
+}
+
+/* What the words say by themselves, whatever the cluster is like. */
+static uint32_t check_words(
+    const struct ha *ha, const struct cluster_request *request, const char *from_name,
+    const char *to_name, uint64_t now_wall_ms, char *text, size_t size)
+{
+    const bool has_to = to_name[0] != '\0';
+    const bool scheduled = request->scheduled_wall_ms != 0;
+
+    if (request->kind == CLUSTER_REQUEST_FAILOVER && !has_to) {
+        return refuse(text, size, 400, "Failover could be performed only to a specific candidate");
+    }
+    if (request->kind == CLUSTER_REQUEST_SWITCHOVER && from_name[0] == '\0') {
+        return refuse(text, size, 400, "Switchover could be performed only from a specific leader");
+    }
+    if (request->kind == CLUSTER_REQUEST_FAILOVER && scheduled) {
+        return refuse(text, size, 400, "Failover can't be scheduled");
+    }
+    if (ha->dynamic.pause && scheduled) {
+        return refuse(text, size, 400, "Can't schedule switchover in the paused state");
+    }
+    if (ha->dynamic.pause && !has_to) {
+        return refuse(
+            text, size, 400,
+            "Switchover is possible only to a specific candidate in a paused state");
+    }
+    if (has_to && text_equal_nocase(from_name, to_name)) {
+        return refuse(text, size, 400, "Switchover target and source are the same");
+    }
+    if (scheduled && request->scheduled_wall_ms <= now_wall_ms) {
+        return refuse(text, size, 422, "Cannot schedule switchover in the past");
+    }
+    return 0;
+}
+
+/* The refusals begin with the words of Patroni, letter for letter, because scripts look for them.
+ */
+static uint32_t refuse_leader(const struct ha *ha, char *text, size_t size)
+{
+    const uint64_t leader = cluster_grantee(&ha->cluster);
+    struct text answer;
+
+    text_init(&answer, text, size);
+    text_add(&answer, "leader name does not match");
+    if (leader != 0) {
+        text_addf(&answer, ": the leader is \"%s\"", ha_name(ha, leader));
+    }
+    return 412;
+}
+
+static uint32_t refuse_candidate(const struct ha *ha, char *text, size_t size)
+{
+    const struct cluster *cluster = &ha->cluster;
+    const char *why_unknown = cluster->epoch == 0 ? explain_no_grant(ha, ha->now_ms) : "";
+    const char *comma = ": the members are ";
+    struct text answer;
+
+    text_init(&answer, text, size);
+    text_add(&answer, "candidate does not exists");
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        if (cluster->members[i].id != 0) {
+            text_addf(&answer, "%s%s", comma, cluster->members[i].name);
+            comma = ", ";
+        }
+    }
+    if (why_unknown[0] != '\0') {
+        text_addf(&answer, "; %s", why_unknown);
+    }
+    return 412;
+}
+
+static bool hears_replica(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct cluster_member *member = &ha->cluster.members[i];
+        const struct ha_status *status = member->id == 0 ? NULL : ha_fresh_status(ha, member->id);
+
+        if (status != NULL && !status->leaving && !member->witness &&
+            member->id != cluster_grantee(&ha->cluster)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What Patroni looks at first if the request names no candidate; "" if that is in order. */
+static const char *what_is_missing(const struct ha *ha)
+{
+    if (ha->dynamic.sync_mode == HA_SYNC_ON && (!hears_replica(ha) || sync_waits_for_nobody(ha))) {
+        return "can not find sync_standby; ";
+    }
+    return hears_replica(ha) ? "" : "cluster does not have members except leader; ";
+}
+
+uint32_t ha_check_request(
+    const struct ha *ha, enum cluster_request_kind kind, const char *from_name, const char *to_name,
+    uint64_t scheduled_wall_ms, uint64_t now_wall_ms, struct cluster_request *request, char *text,
+    size_t text_size)
+{
+    const struct cluster *cluster = &ha->cluster;
+    const char *from = from_name == NULL ? "" : from_name;
+    const char *to = to_name == NULL ? "" : to_name;
+    const struct cluster_member *old = cluster_find_name(cluster, from);
+    const struct cluster_member *new = cluster_find_name(cluster, to);
+    char why[CLUSTER_MEMBERS_MAX * CLUSTER_REASON_SIZE];
+    enum choose_lasts lasts;
+    struct text answer;
+    uint32_t code;
+
+    *request = (struct cluster_request){.kind = kind, .scheduled_wall_ms = scheduled_wall_ms};
+    code = check_words(ha, request, from, to, now_wall_ms, text, text_size);
+    if (code != 0) {
+        return code;
+    }
+    if (from[0] != '\0' && (old == NULL || old->id != cluster_grantee(cluster))) {
+        return refuse_leader(ha, text, text_size);
+    }
+    if (to[0] != '\0' && new == NULL) {
+        return refuse_candidate(ha, text, text_size);
+    }
+    request->from = old == NULL ? 0 : old->id;
+    request->to = new == NULL ? 0 : new->id;
+    lasts = choose_why_not_lasts(request_judge(ha, request, why, sizeof why));
+    ASSERT(lasts == CHOOSE_PASSES || why[0] != '\0');
+    if (lasts == CHOOSE_PASSES || (lasts == CHOOSE_FOR_NOW && scheduled_wall_ms != 0)) {
+        return 0;
+    }
+    text_init(&answer, text, text_size);
+    text_addf(
+        &answer, "%s is not possible: %sno good candidates have been found: %s",
+        kind == CLUSTER_REQUEST_FAILOVER ? "failover" : "switchover",
+        request->to == 0 ? what_is_missing(ha) : "", why);
+    return 412;
+}
