@@ -1,16 +1,18 @@
 #include "cli/run_sys.h"
 
 #include <errno.h>
+#include <grp.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/attr.h"
-#include "cli/check/here_sys.h"
 
 #define ARGUMENTS_MAX 15
 #define NOT_RUN       127
@@ -87,6 +89,23 @@ static void end_with_parent(void)
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* It fails only for a signal that does not exist. */
 }
 
+void run_become_owner(const char *path)
+{
+    const struct passwd *user;
+    struct stat info;
+
+    if (geteuid() != 0 || stat(path, &info) != 0 || info.st_uid == 0) {
+        return;
+    }
+    user = getpwuid(info.st_uid);
+    /* If any of these fails, we look as root, and are refused less. */
+    if (user != NULL && initgroups(user->pw_name, user->pw_gid) == 0 &&
+        setresgid(user->pw_gid, user->pw_gid, user->pw_gid) == 0) {
+        (void)!setresuid(user->pw_uid, user->pw_uid, user->pw_uid);
+        (void)setenv("HOME", user->pw_dir, 1); /* libpq looks for certificates there. */
+    }
+}
+
 int run_as_owner(const char *path, int (*work)(void *argument), void *argument)
 {
     struct sigaction before[ARRAY_SIZE(interrupts)];
@@ -99,7 +118,7 @@ int run_as_owner(const char *path, int (*work)(void *argument), void *argument)
     if (pid == 0) {
         int status;
 
-        here_become_owner(path);
+        run_become_owner(path);
         end_with_parent(); /* A change of the user would undo it. */
         status = work(argument);
         (void)fflush(NULL);

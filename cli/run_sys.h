@@ -12,6 +12,13 @@
 int run_program(const char *const arguments[], char *output, size_t size);
 
 /*
+ * Becomes the owner of this file or directory for the rest of the process, if this process is root.
+ * The daemon runs as the owner of its settings, and root may read and write what the daemon may
+ * not.
+ */
+void run_become_owner(const char *path);
+
+/*
  * Runs `work` in a process of its own, as the owner of this file or directory if this process is
  * root. Returns what `work` returns, or -1 if that process was killed. Nothing that it changes in
  * memory is seen here.

@@ -18,6 +18,7 @@
 #include "cli/options_sys.h"
 #include "cli/output/colour_sys.h"
 #include "cli/output/show.h"
+#include "cli/run_sys.h"
 #include "conf/hba.h"
 #include "conf/load_sys.h"
 #include "daemon/certificates.h"
@@ -386,7 +387,7 @@ static void look_at_all(struct look *look, const char *name)
     bool has_settings;
 
     if (path != NULL) {
-        here_become_owner(path);
+        run_become_owner(path);
     }
     has_settings = load(&look->check, &file, path);
     if (has_settings) {

@@ -2,13 +2,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <ifaddrs.h>
 #include <linux/magic.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,23 +35,6 @@
 const char *const *here_environment(void)
 {
     return (const char *const *)environ;
-}
-
-void here_become_owner(const char *path)
-{
-    const struct passwd *user;
-    struct stat info;
-
-    if (geteuid() != 0 || stat(path, &info) != 0 || info.st_uid == 0) {
-        return;
-    }
-    user = getpwuid(info.st_uid);
-    /* If any of these fails, we look as root, and are refused less. */
-    if (user != NULL && initgroups(user->pw_name, user->pw_gid) == 0 &&
-        setresgid(user->pw_gid, user->pw_gid, user->pw_gid) == 0) {
-        (void)!setresuid(user->pw_uid, user->pw_uid, user->pw_uid);
-        (void)setenv("HOME", user->pw_dir, 1); /* libpq looks for certificates there. */
-    }
 }
 
 /* --- Addresses. --- */

@@ -7,13 +7,6 @@
 #include "cli/check/check_here.h"
 
 /*
- * Becomes the owner of this file or directory for the rest of the process, if this process is root.
- * The daemon runs as the owner of its settings, and root may read and write what the daemon may
- * not.
- */
-void here_become_owner(const char *path);
-
-/*
  * Looks up names, listens for a moment at the ports, connects to the partners, and writes a small
  * file below raft.data_dir, which it removes. Call it only while no daemon runs here. The texts
  * are those of the settings, or in `here`. `postgresql` is the section that is in effect.
