@@ -368,11 +368,6 @@ enum status conf_gather(
     return status == STATUS_OK ? STATUS_OK : err_set(err, status, "the settings could not be read");
 }
 
-enum status conf_parse(struct tree *tree, const char *path, struct node **root, struct err *err)
-{
-    return conf_gather(tree, path, (const char *const[]){NULL}, root, err);
-}
-
 /*
  * Samples of Patroni have relative paths, which begin where the program was started. PostgreSQL,
  * the guard and commands of the user run in other directories: they need the whole of a path.

@@ -38,11 +38,8 @@ MUST_CHECK enum status conf_load(
     struct conf_file *file, const char *path, const char *const *environment, enum conf_check check,
     struct problems *problems);
 
-/* Only parses the files, and judges nothing. An error is the first one of them. */
-MUST_CHECK enum status conf_parse(
-    struct tree *tree, const char *path, struct node **root, struct err *err);
-
-/* The same with the variables, as conf_load() takes them. `path` may be NULL. */
+/* Only parses the files and the variables, as conf_load() takes them, and judges nothing. An error
+ * is the first one of them. `path` may be NULL. */
 MUST_CHECK enum status conf_gather(
     struct tree *tree, const char *path, const char *const *environment, struct node **root,
     struct err *err);
