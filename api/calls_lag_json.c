@@ -4,21 +4,14 @@
 #include <jansson.h>
 
 #include "api/calls.h"
+#include "api/values_json.h"
 #include "base/assert.h"
-#include "base/number.h"
 
 void api_note_lag(struct api *api)
 {
     const struct show show = calls_look(api);
 
     lag_note(&api->lag, &show);
-}
-
-static void append(json_t *list, json_t *value)
-{
-    const int rc = json_array_append_new(list, value);
-
-    ASSERT(rc == 0);
 }
 
 /* The list begins with the oldest step that is known, and ends with the step of this moment. */
@@ -31,7 +24,7 @@ static json_t *make_peaks(
         const uint64_t bytes = lag_peak(lag, member, kind, left - 1);
 
         if (bytes != LAG_UNKNOWN) {
-            append(peaks, json_integer((json_int_t)u64_min(bytes, INT64_MAX)));
+            append(peaks, integer(bytes));
         } else if (json_array_size(peaks) > 0) {
             append(peaks, json_null());
         }

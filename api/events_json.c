@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "api/values_json.h"
 #include "base/assert.h"
 #include "base/name.h"
-#include "base/number.h"
 #include "base/text.h"
 #include "base/when.h"
 #include "ha/events/story.h"
@@ -25,44 +25,15 @@ static struct text *begin(struct sentence *sentence)
     return &sentence->text;
 }
 
-static void put(json_t *object, const char *key, json_t *value)
-{
-    const int rc = json_object_set_new(object, key, value);
-
-    ASSERT(rc == 0);
-}
-
-static void append(json_t *list, json_t *value)
-{
-    const int rc = json_array_append_new(list, value);
-
-    ASSERT(rc == 0);
-}
-
-static json_t *number(uint64_t value)
-{
-    return json_integer((json_int_t)u64_min(value, INT64_MAX));
-}
-
 static json_t *number_if(bool is_known, uint64_t value)
 {
-    return is_known ? number(value) : json_null();
+    return is_known ? integer(value) : json_null();
 }
 
-/* An empty text is null. What is not UTF-8 is shown as question marks. */
+/* An empty text is null. */
 static json_t *string(const char *text)
 {
-    json_t *value = text[0] == '\0' ? json_null() : json_string(text);
-    char clean[STORY_TEXT_SIZE];
-
-    if (value != NULL) {
-        return value;
-    }
-    text_copy_cut(clean, sizeof clean, text);
-    for (char *c = clean; *c != '\0'; c++) {
-        *c = (*c & 0x80) != 0 ? '?' : *c;
-    }
-    return json_string(clean);
+    return text[0] == '\0' ? json_null() : clean_string(text);
 }
 
 static json_t *stamp(uint64_t wall_ms)
@@ -126,12 +97,12 @@ json_t *events_make_forecast(const struct show *show)
     put(root, "reason", string(forecast->reason));
     put(root, "help", string(forecast->help == NULL ? "" : forecast->help));
     put(root, "synchronous", json_boolean(forecast->synchronous));
-    put(root, "bytes_at_risk", number(forecast->bytes_at_risk));
+    put(root, "bytes_at_risk", integer(forecast->bytes_at_risk));
     put(root, "slots_at_risk", json_boolean(forecast->slots_at_risk));
     put(root, "slot", string(forecast->slot));
-    put(root, "unarchived_bytes", number(forecast->unarchived_bytes));
-    put(root, "voters", number(forecast->voters));
-    put(root, "nodes_may_fail", number(forecast->nodes_may_fail));
+    put(root, "unarchived_bytes", integer(forecast->unarchived_bytes));
+    put(root, "voters", integer(forecast->voters));
+    put(root, "nodes_may_fail", integer(forecast->nodes_may_fail));
     put(root, "candidates", candidates);
     return root;
 }
@@ -172,7 +143,7 @@ static void append_loss(json_t *list, const struct event_change *change, struct 
     }
     story_add_loss(change, loss, text);
     item = json_object();
-    put(item, "epoch", change != NULL ? number(change->head.id) : json_null());
+    put(item, "epoch", change != NULL ? integer(change->head.id) : json_null());
     put(item, "node", string(loss.report != NULL ? loss.report->name : change->from));
     put_amounts(item, loss);
     put(item, "time", stamp(change != NULL ? change->head.wall_ms : loss.report->head.wall_ms));
@@ -204,10 +175,10 @@ static json_t *make_reports(const struct event_store *store)
 
         put(item, "member", string(report->name));
         put(item, "time", stamp(report->head.wall_ms));
-        put(item, "timeline", number(report->wal.timeline));
+        put(item, "timeline", integer(report->wal.timeline));
         put(item, "from_lsn", position(report->wal.from_lsn));
         put(item, "to_lsn", position(report->wal.to_lsn));
-        put(item, "transactions", number(report->wal.transactions));
+        put(item, "transactions", integer(report->wal.transactions));
         put(item, "first_commit", string(report->wal.first_commit));
         put(item, "last_commit", string(report->wal.last_commit));
         put(item, "wal_kept", json_boolean(report->wal.wal_kept));
@@ -234,7 +205,7 @@ static json_t *make_event(struct heading heading)
 
     put(item, "kind", string(heading.kind));
     put(item, "time", stamp(heading.wall_ms));
-    put(item, "time_ms", number(heading.wall_ms));
+    put(item, "time_ms", integer(heading.wall_ms));
     put(item, "epoch", number_if(heading.epoch != 0, heading.epoch));
     put(item, "node", string(heading.node));
     put(item, "duration_ms", heading.duration);
@@ -323,12 +294,12 @@ static json_t *make_change(const struct show *show, const struct event_change *c
         .wall_ms = story_since_wall_ms(change),
         .epoch = is_open ? show->view->cluster->epoch : change->head.id,
         .node = is_open ? change->from : change->to,
-        .duration = number(story_duration_ms(change)),
+        .duration = integer(story_duration_ms(change)),
         .text = sentence.data,
     });
     put(event, "ongoing", json_boolean(is_open));
     put(event, "from", string(change->from));
-    put(event, "from_epoch", number(change->from_epoch));
+    put(event, "from_epoch", integer(change->from_epoch));
     put(event, "to", string(change->to));
     put(event, "duration_is_minimum", json_boolean(change->outage.is_minimum));
     put_cause(event, show->raft->events, change);
@@ -370,7 +341,7 @@ static json_t *make_unrecorded(const struct cluster_grant *from, const struct cl
     }
     put(event, "ongoing", json_false());
     put(event, "from", string(from == NULL ? "" : from->name));
-    put(event, "from_epoch", from == NULL ? json_null() : number(from->epoch));
+    put(event, "from_epoch", from == NULL ? json_null() : integer(from->epoch));
     put(event, "to", string(grant->name));
     put(event, "cause", string(story_cause_word(EVENT_CAUSE_UNKNOWN)));
     put(event, "cause_text", json_null());

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/events_json.h"
+#include "api/values_json.h"
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/name.h"
@@ -15,40 +16,7 @@
 #include "base/time.h"
 #include "base/when.h"
 
-#define TEXT_MAX 512
-
 /* Putting values. What cannot be had for want of memory ends the process. */
-
-static void put(json_t *object, const char *key, json_t *value)
-{
-    int rc;
-
-    ASSERT(value != NULL);
-    rc = json_object_set_new(object, key, value);
-    ASSERT(rc == 0);
-}
-
-static json_t *integer(uint64_t number)
-{
-    /* JSON has no larger ones that every program understands. */
-    return json_integer(number > INT64_MAX ? INT64_MAX : (json_int_t)number);
-}
-
-/* Texts come from other programs too: what is not UTF-8 is shown as question marks. */
-static json_t *string(const char *text)
-{
-    json_t *value = json_string(text);
-    char clean[TEXT_MAX];
-
-    if (value != NULL) {
-        return value;
-    }
-    text_copy_cut(clean, sizeof clean, text);
-    for (char *c = clean; *c != '\0'; c++) {
-        *c = (*c & 0x80) != 0 ? '?' : *c;
-    }
-    return json_string(clean);
-}
 
 static void put_number(json_t *object, const char *key, uint64_t number)
 {
@@ -57,7 +25,7 @@ static void put_number(json_t *object, const char *key, uint64_t number)
 
 static void put_text(json_t *object, const char *key, const char *text)
 {
-    put(object, key, string(text));
+    put(object, key, clean_string(text));
 }
 
 static void put_flag(json_t *object, const char *key, bool flag)
@@ -134,15 +102,6 @@ static json_t *new_array(void)
     return array;
 }
 
-static void append(json_t *array, json_t *value)
-{
-    int rc;
-
-    ASSERT(value != NULL);
-    rc = json_array_append_new(array, value);
-    ASSERT(rc == 0);
-}
-
 /* ", " and ": " between things, as users' scripts search for them. */
 static char *finish(json_t *root)
 {
@@ -193,7 +152,8 @@ static void put_replication(json_t *root, const struct pg_facts *facts)
         put_text(item, "application_name", replica->application_name);
         /* Through a socket there is none. */
         put(item, "client_addr",
-            replica->client_address[0] == '\0' ? json_null() : string(replica->client_address));
+            replica->client_address[0] == '\0' ? json_null()
+                                               : clean_string(replica->client_address));
         put_text(item, "state", replica->state);
         put_text(item, "sync_state", replica->sync_state);
         put(item, "sync_priority", json_integer(replica->sync_priority));
@@ -616,9 +576,9 @@ static void put_recoveries(json_t *root, const struct cluster *cluster)
         }
         append(entry, integer(grant == NULL ? 0 : grant->served_at.timeline));
         append(entry, integer(grant == NULL ? 0 : grant->served_at.lsn));
-        append(entry, string(recovery->reason));
-        append(entry, string(stamp));
-        append(entry, string(recovery->name));
+        append(entry, clean_string(recovery->reason));
+        append(entry, clean_string(stamp));
+        append(entry, clean_string(recovery->name));
         (void)json_array_insert_new(root, place, entry);
     }
 }
@@ -649,8 +609,8 @@ char *show_history(const struct show *show)
         append(entry, integer(before));
         append(entry, integer(grant->start.lsn));
         append(entry, events_make_reason(show, grant));
-        append(entry, string(stamp));
-        append(entry, string(grant->name));
+        append(entry, clean_string(stamp));
+        append(entry, clean_string(grant->name));
         append(root, entry);
     }
     /* The newest ones are the last. */
