@@ -510,3 +510,24 @@ int ctl_usage(const char *usage, const struct options_spec specs[], size_t spec_
     }
     return mistake ? CTL_USAGE : CTL_OK;
 }
+
+struct ctl_call ctl_parse(
+    int argc, char **argv, const struct options_spec specs[], size_t spec_count)
+{
+    int first = argc;
+    const enum options_result result = options_parse(argc, argv, specs, spec_count, false, &first);
+
+    return (struct ctl_call){
+        .ok = result == OPTIONS_OK,
+        .wants_help = result == OPTIONS_HELP,
+        .words = argv + first,
+        .count = argc - first,
+        .specs = specs,
+        .spec_count = spec_count,
+    };
+}
+
+int ctl_call_usage(const struct ctl_call *call, const char *usage)
+{
+    return ctl_usage(usage, call->specs, call->spec_count, !call->wants_help);
+}

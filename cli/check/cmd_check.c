@@ -445,13 +445,11 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
     };
     struct look *look;
-    int first;
     int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &form)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1 || !show_form(format, &form)) {
+        return ctl_call_usage(&call, usage);
     }
     look = calloc(1, sizeof *look);
     if (look == NULL) {
@@ -459,7 +457,7 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
     }
     look->ctl = ctl;
     check_init(&look->check, &ctl->tree);
-    look_at_all(look, argv[first]);
+    look_at_all(look, call.words[0]);
     status = print(look, form, is_short) == CTL_OK ? (int)check_worst(&look->check) : CHECK_WRONG;
     free(look);
     return status;

@@ -234,19 +234,15 @@ int cmd_demote_cluster(struct ctl *ctl, int argc, char **argv)
             "use this replication slot there"),
         OPTION_FLAG("force", 0, &change.force, "do not ask"),
     };
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || argc - first > 1) {
-        return ctl_usage(
-            "demote-cluster [OPTION]... [CLUSTER]", specs, ARRAY_SIZE(specs),
-            result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1) {
+        return ctl_call_usage(&call, "demote-cluster [OPTION]... [CLUSTER]");
     }
     if (change.host == NULL && change.port == NULL && change.restore_command == NULL) {
         return ctl_error("give --host, --port or --restore-command: what is it to follow?");
     }
-    return run(ctl, argv[first], &change);
+    return run(ctl, call.words[0], &change);
 }
 
 int cmd_promote_cluster(struct ctl *ctl, int argc, char **argv)
@@ -255,14 +251,10 @@ int cmd_promote_cluster(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_FLAG("force", 0, &change.force, "do not ask"),
     };
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || argc - first > 1) {
-        return ctl_usage(
-            "promote-cluster [OPTION]... [CLUSTER]", specs, ARRAY_SIZE(specs),
-            result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1) {
+        return ctl_call_usage(&call, "promote-cluster [OPTION]... [CLUSTER]");
     }
-    return run(ctl, argv[first], &change);
+    return run(ctl, call.words[0], &change);
 }

@@ -46,13 +46,12 @@ int cmd_show_config(struct ctl *ctl, int argc, char **argv)
     struct node *cluster = NULL;
     struct node *config = NULL;
     struct err err;
-    int first;
-    const enum options_result result = options_parse(argc, argv, NULL, 0, false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
 
-    if (result != OPTIONS_OK || argc - first > 1) {
-        return ctl_usage("show-config [CLUSTER]", NULL, 0, result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1) {
+        return ctl_call_usage(&call, "show-config [CLUSTER]");
     }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK ||
+    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK ||
         ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
@@ -595,18 +594,15 @@ int cmd_edit_config(struct ctl *ctl, int argc, char **argv)
     };
     struct node *cluster = NULL;
     struct err err;
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result == OPTIONS_OK && argc - first > 1) {
+    if (call.count > 1) {
         (void)ctl_error("write each setting as -s KEY=VALUE, without spaces or in quotes");
     }
-    if (result != OPTIONS_OK || argc - first > 1 ||
-        (change.apply != NULL && change.replace != NULL)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1 || (change.apply != NULL && change.replace != NULL)) {
+        return ctl_call_usage(&call, usage);
     }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     return edit(ctl, &change, cluster);

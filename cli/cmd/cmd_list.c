@@ -94,14 +94,12 @@ int cmd_list(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
         WATCH_OPTIONS(view.watch),
     };
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || !show_form(format, &view.form) || !show_watch(&view.watch)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || !show_form(format, &view.form) || !show_watch(&view.watch)) {
+        return ctl_call_usage(&call, usage);
     }
-    return show_or_watch(ctl, argv + first, argc - first, &view);
+    return show_or_watch(ctl, call.words, call.count, &view);
 }
 
 int cmd_topology(struct ctl *ctl, int argc, char **argv)
@@ -111,12 +109,10 @@ int cmd_topology(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         WATCH_OPTIONS(view.watch),
     };
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || !show_watch(&view.watch)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || !show_watch(&view.watch)) {
+        return ctl_call_usage(&call, usage);
     }
-    return show_or_watch(ctl, argv + first, argc - first, &view);
+    return show_or_watch(ctl, call.words, call.count, &view);
 }

@@ -193,14 +193,12 @@ int cmd_lost(struct ctl *ctl, int argc, char **argv)
     };
     struct node *cluster = NULL;
     struct err err;
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &form)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1 || !show_form(format, &form)) {
+        return ctl_call_usage(&call, usage);
     }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     return acknowledges ? acknowledge(ctl, form) : show_reports(ctl, cluster, form);

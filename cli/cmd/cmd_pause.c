@@ -124,17 +124,14 @@ static int change_pause(struct ctl *ctl, int argc, char **argv, bool pause)
     struct node *cluster = NULL;
     struct err err;
     bool paused = false;
-    int first;
     int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || argc - first > 1) {
-        return ctl_usage(
-            pause ? "pause [OPTION]... [CLUSTER]" : "resume [OPTION]... [CLUSTER]", specs,
-            ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1) {
+        return ctl_call_usage(
+            &call, pause ? "pause [OPTION]... [CLUSTER]" : "resume [OPTION]... [CLUSTER]");
     }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     paused = node_bool(tree_child(cluster, "pause"), &paused) && paused;
@@ -146,7 +143,7 @@ static int change_pause(struct ctl *ctl, int argc, char **argv, bool pause)
     }
     status = send_pause(ctl, pause);
     if (status == CTL_OK && !pause && !wait) {
-        tell_if_pause_stays(ctl, argv[first]);
+        tell_if_pause_stays(ctl, call.words[0]);
     }
     return status != CTL_OK || !wait ? status : wait_for_members(ctl, cluster, pause);
 }

@@ -293,16 +293,14 @@ int cmd_query(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG("password", 0, &ask_password, "ask for the password of the user"),
         WATCH_OPTIONS(watch),
     };
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result == OPTIONS_OK && argc - first > 1) {
+    if (call.count > 1) {
         (void)ctl_error("write the statement behind -c, in quotes");
     }
-    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &request.form) ||
-        !show_watch(&watch) || !select_role(request.role)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1 || !show_form(format, &request.form) || !show_watch(&watch) ||
+        !select_role(request.role)) {
+        return ctl_call_usage(&call, usage);
     }
     if ((request.command == NULL) == (request.file == NULL)) {
         return ctl_error("give either --command or --file");
@@ -316,7 +314,7 @@ int cmd_query(struct ctl *ctl, int argc, char **argv)
         }
         request.target.password = password;
     }
-    request.cluster = argv[first];
+    request.cluster = call.words[0];
     request.role = request.role == NULL ? "leader" : request.role;
     return read_and_run(ctl, &request, &watch);
 }

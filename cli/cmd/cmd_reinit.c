@@ -47,7 +47,7 @@ int cmd_reload(struct ctl *ctl, int argc, char **argv)
         {200, true, "No changes to apply on member",      NULL},
         {202, true, "Reload request received for member", NULL},
     };
-    const struct each_call call = {
+    const struct each_call reload = {
         .request = {.method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS},
         .action = "reload",
         .meanings = meanings,
@@ -61,22 +61,20 @@ int cmd_reload(struct ctl *ctl, int argc, char **argv)
     };
     struct node *cluster = NULL;
     struct selection selection;
-    int first;
     int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct select_arguments arguments;
 
-    if (result != OPTIONS_OK) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok) {
+        return ctl_call_usage(&call, usage);
     }
-    arguments = (struct select_arguments){argv + first, argc - first};
+    arguments = (struct select_arguments){call.words, call.count};
     status = get_and_show(ctl, &arguments, &cluster);
     if (status == CTL_OK) {
         status = select_members(cluster, arguments.words, arguments.count, role, &selection);
     }
     status = status != CTL_OK ? status : confirm("reload", &selection, force);
-    return status != CTL_OK ? status : each_send(ctl, &selection, &call);
+    return status != CTL_OK ? status : each_send(ctl, &selection, &reload);
 }
 
 struct reinit {
@@ -332,16 +330,14 @@ int cmd_reinit(struct ctl *ctl, int argc, char **argv)
     };
     struct node *cluster = NULL;
     struct selection selection = {.count = 0};
-    int first;
     int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct select_arguments arguments;
 
-    if (result != OPTIONS_OK) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok) {
+        return ctl_call_usage(&call, usage);
     }
-    arguments = (struct select_arguments){argv + first, argc - first};
+    arguments = (struct select_arguments){call.words, call.count};
     status = get_and_show(ctl, &arguments, &cluster);
     if (status == CTL_OK) {
         status =
@@ -422,17 +418,15 @@ int cmd_flush(struct ctl *ctl, int argc, char **argv)
     };
     struct node *cluster = NULL;
     struct select_arguments arguments;
-    int first;
     int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
-    const char *target = result == OPTIONS_OK && argc - first >= 1 ? argv[argc - 1] : "";
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    const char *target = call.count >= 1 ? call.words[call.count - 1] : "";
     const bool restart = text_equal(target, "restart");
 
     if (!restart && !text_equal(target, "switchover")) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+        return ctl_call_usage(&call, usage);
     }
-    arguments = (struct select_arguments){argv + first, argc - first - 1};
+    arguments = (struct select_arguments){call.words, call.count - 1};
     status = select_ask_cluster(ctl, &arguments, &cluster);
     if (status != CTL_OK) {
         return status;

@@ -88,13 +88,11 @@ int cmd_remove(struct ctl *ctl, int argc, char **argv)
     };
     struct conf_file file;
     struct problems problems;
-    int first;
     int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || first + 1 != argc) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count != 1) {
+        return ctl_call_usage(&call, usage);
     }
     problems_init(&problems);
     if (conf_load(&file, ctl->settings.path, here_environment(), CONF_CHECK_CTL, &problems) !=
@@ -103,7 +101,7 @@ int cmd_remove(struct ctl *ctl, int argc, char **argv)
             "this command needs the settings file of the node on which it runs; `" CTL_NAME
             " check` says what is wrong with it. To take out a node, use \"member remove NAME\"");
     }
-    status = forget(ctl, &file.conf, argv[first], force);
+    status = forget(ctl, &file.conf, call.words[0], force);
     conf_unload(&file);
     return status;
 }

@@ -286,12 +286,10 @@ int cmd_restart(struct ctl *ctl, int argc, char **argv)
             "switch over in place of restarting the leader as it is, so that writes go on sooner"),
         OPTION_FLAG("force", 0, &restart.force, "do not ask whether this is meant"),
     };
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok) {
+        return ctl_call_usage(&call, usage);
     }
-    return run(ctl, (struct select_arguments){argv + first, argc - first}, &restart);
+    return run(ctl, (struct select_arguments){call.words, call.count}, &restart);
 }

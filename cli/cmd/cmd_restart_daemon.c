@@ -87,11 +87,10 @@ static int replace(const char *before)
 int cmd_restart_daemon(struct ctl *ctl, int argc, char **argv)
 {
     char service[OUTPUT_SIZE];
-    int first;
-    const enum options_result result = options_parse(argc, argv, NULL, 0, false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
 
-    if (result != OPTIONS_OK || first != argc) {
-        return ctl_usage("restart-daemon", NULL, 0, result != OPTIONS_HELP);
+    if (!call.ok || call.count != 0) {
+        return ctl_call_usage(&call, "restart-daemon");
     }
     if (!show_service(service)) {
         return ctl_error("this command needs systemd; without it, kill the daemon alone with "

@@ -38,14 +38,12 @@ int cmd_history(struct ctl *ctl, int argc, char **argv)
     struct node *cluster = NULL;
     struct node *history = NULL;
     struct err err;
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || argc - first > 1 || !show_form(format, &form)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1 || !show_form(format, &form)) {
+        return ctl_call_usage(&call, usage);
     }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK ||
+    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK ||
         ctl_get(ctl, verbose ? "/state" : "/history", &history, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
@@ -81,17 +79,15 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
     struct node *cluster = NULL;
     const struct node *member;
     struct err err;
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || argc - first > 1 || !select_role(role)) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1 || !select_role(role)) {
+        return ctl_call_usage(&call, usage);
     }
     if (role != NULL && name != NULL) {
         return ctl_error("a role and a member exclude each other");
     }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     member = find_for_dsn(cluster, role == NULL ? "leader" : role, name);
@@ -152,21 +148,20 @@ int cmd_version(struct ctl *ctl, int argc, char **argv)
     struct node *cluster = NULL;
     struct err err;
     bool all = true;
-    int first;
     int status;
-    const enum options_result result = options_parse(argc, argv, NULL, 0, false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
 
-    if (result != OPTIONS_OK) {
-        return ctl_usage(usage, NULL, 0, result != OPTIONS_HELP);
+    if (!call.ok) {
+        return ctl_call_usage(&call, usage);
     }
     text_addf(&ctl->text, "%s version %s\n", CTL_NAME, PRODUCT_VERSION);
-    if (first == argc) {
+    if (call.count == 0) {
         return ctl_print(ctl);
     }
-    if (ctl_cluster(ctl, argv[first], &cluster, &err) != STATUS_OK) {
+    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    status = select_members(cluster, argv + first + 1, argc - first - 1, NULL, &selection);
+    status = select_members(cluster, call.words + 1, call.count - 1, NULL, &selection);
     if (status != CTL_OK) {
         return status;
     }

@@ -249,16 +249,13 @@ int cmd_state(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
     };
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
-    const int count = argc - first;
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result == OPTIONS_OK && count == 1 && text_equal(argv[first], "dump")) {
+    if (call.count == 1 && text_equal(call.words[0], "dump")) {
         return dump(ctl);
     }
-    if (result == OPTIONS_OK && count == 2 && text_equal(argv[first], "load")) {
-        return load(ctl, argv[first + 1], force);
+    if (call.count == 2 && text_equal(call.words[0], "load")) {
+        return load(ctl, call.words[1], force);
     }
-    return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    return ctl_call_usage(&call, usage);
 }

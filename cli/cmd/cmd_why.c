@@ -59,22 +59,20 @@ int cmd_why(struct ctl *ctl, int argc, char **argv)
     struct node *root = NULL;
     uint64_t epoch = 0;
     struct err err;
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
-    const bool has_epoch = result == OPTIONS_OK && argc > first && is_number(argv[argc - 1]);
-    const int names = argc - first - (has_epoch ? 1 : 0);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    const bool has_epoch = call.count > 0 && is_number(call.words[call.count - 1]);
+    const int names = call.count - (has_epoch ? 1 : 0);
 
-    if (result != OPTIONS_OK || names > 1 || (all && has_epoch) || !show_form(format, &form) ||
+    if (!call.ok || names > 1 || (all && has_epoch) || !show_form(format, &form) ||
         form == ROWS_TSV) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+        return ctl_call_usage(&call, usage);
     }
     errno = 0;
-    epoch = has_epoch ? strtoull(argv[argc - 1], NULL, 10) : 0;
+    epoch = has_epoch ? strtoull(call.words[call.count - 1], NULL, 10) : 0;
     if (has_epoch && (epoch == 0 || errno != 0)) {
-        return ctl_error("there is no epoch %s: they count from 1", argv[argc - 1]);
+        return ctl_error("there is no epoch %s: they count from 1", call.words[call.count - 1]);
     }
-    if (ctl_cluster(ctl, names == 1 ? argv[first] : NULL, &cluster, &err) != STATUS_OK ||
+    if (ctl_cluster(ctl, names == 1 ? call.words[0] : NULL, &cluster, &err) != STATUS_OK ||
         events_get(ctl, &root, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }

@@ -700,13 +700,11 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
     };
     int64_t port = 1;
     struct err err;
-    int first;
     int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || argc - first > 1) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1) {
+        return ctl_call_usage(&call, usage);
     }
     if (from != NULL && (witness != NULL || raft_port != NULL)) {
         return ctl_error("give --witness and --raft-port on the first machine, without --from");
@@ -717,7 +715,7 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
             "--raft-port %s: give a number from 1 to 65535, but not %d", raft_port, HANDOUT_PORT);
     }
     job.ctl = ctl;
-    job.file = argv[first];
+    job.file = call.words[0];
     job.raft_port = raft_port == NULL ? NODES_RAFT_PORT : raft_port;
     finish_init(&job.finish, ADOPT_STORE_DIR, "adopt");
     status = place_find_user(&job.user, &err) == STATUS_OK ? go_on(&job, from) : ctl_fail(&err);

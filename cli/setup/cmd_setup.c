@@ -440,23 +440,21 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
     struct plan_node others[PLAN_NODES_MAX];
     uint32_t count;
     struct err err;
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result == OPTIONS_OK && undoes && first == argc) {
+    if (call.ok && undoes && call.count == 0) {
         return undo_setup(ctl, force);
     }
-    if (result != OPTIONS_OK || undoes || force || (first == argc && !prompt_is_terminal())) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || undoes || force || (call.count == 0 && !prompt_is_terminal())) {
+        return ctl_call_usage(&call, usage);
     }
     plan.scope = choice.scope;
     plan.vip = choice.vip;
-    if (first == argc && !ask(ctl, &choice, &plan)) {
+    if (call.count == 0 && !ask(ctl, &choice, &plan)) {
         return CTL_FAILED;
     }
     choice.is_again = file_exists(invite_path(ctl));
-    if (make_plan(ctl, &choice, argc - first, argv + first, &plan, &err) != STATUS_OK ||
+    if (make_plan(ctl, &choice, call.count, call.words, &plan, &err) != STATUS_OK ||
         write_first(ctl, &plan, &err) != STATUS_OK ||
         write_proxies(ctl, &choice, &plan, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -500,11 +498,10 @@ int cmd_join(struct ctl *ctl, int argc, char **argv)
     struct place_user user;
     char code[64];
     struct err err;
-    int first;
-    const enum options_result result = options_parse(argc, argv, NULL, 0, false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
 
-    if (result != OPTIONS_OK || argc - first != 1) {
-        return ctl_usage(usage, NULL, 0, result != OPTIONS_HELP);
+    if (!call.ok || call.count != 1) {
+        return ctl_call_usage(&call, usage);
     }
     if (place_find_user(&user, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -512,7 +509,7 @@ int cmd_join(struct ctl *ctl, int argc, char **argv)
     if (!prompt_secret("Code", code, sizeof code)) {
         return CTL_FAILED;
     }
-    if (handout_fetch(argv[first], HANDOUT_PORT, code, keep, &joining, &err) != STATUS_OK) {
+    if (handout_fetch(call.words[0], HANDOUT_PORT, code, keep, &joining, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     (void)printf("This machine has its settings, in %s.\n", invite_path(ctl));

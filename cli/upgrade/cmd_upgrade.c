@@ -1161,16 +1161,14 @@ int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
             "reuse", 0, &request.reuse, "DIR",
             "the daemon of a replica runs this, to keep the tables of its old data"),
     };
-    int first;
     int status;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result == OPTIONS_OK && request.reuse != NULL && argc == first) {
+    if (call.ok && request.reuse != NULL && call.count == 0) {
         return reuse(ctl, request.reuse);
     }
-    if (result != OPTIONS_OK || request.to == NULL || argc - first > 1) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || request.to == NULL || call.count > 1) {
+        return ctl_call_usage(&call, usage);
     }
     if (ctl->settings.path != NULL &&
         !text_equal(ctl->settings.path, "/etc/pgbaton/pgbaton.yaml")) {
@@ -1187,5 +1185,5 @@ int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
     if (status != BEGIN_ANEW) {
         return status;
     }
-    return request.back ? go_back(&job) : begin(&job, argv[first]);
+    return request.back ? go_back(&job) : begin(&job, call.words[0]);
 }
