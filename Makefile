@@ -16,6 +16,7 @@ NODES   ?= 3
 MINUTES ?= 30
 ROUNDS  ?= 20
 SECONDS ?= 60
+CORES   := $(shell nproc)
 
 # For drills and soaks MODE is that of the replication.
 ifneq ($(filter drill soak,$(MAKECMDGOALS)),)
@@ -78,7 +79,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install model mutants \
-	picture rpm soak switchovers vm
+	picture quick rpm soak switchovers vm
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -173,7 +174,7 @@ LONGEST_IO := %/test_pgctl_local
 
 # Tests of the adapters, each against the real library. Mostly they wait.
 io: $(IO) $(PROGRAMS)
-	@PGBATON_BUILD=$(abspath $(OUT)) JOBS=2 tests/run-tests.sh 1200 \
+	@PGBATON_BUILD=$(abspath $(OUT)) JOBS=$(CORES) tests/run-tests.sh 1200 \
 		$(filter $(LONGEST_IO),$(IO)) $(filter-out $(LONGEST_IO),$(IO))
 
 # The simulator: make sim SEED=1 SEEDS=200, and what it never came to; SEEDS=1 replays one seed.
@@ -214,7 +215,7 @@ model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 e2e:
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all $(DRILL)
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 7200 $(PYTHON) -m pytest -q -n 2 --dist loadfile tests/e2e
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 7200 $(PYTHON) -m pytest -q -n $(CORES) --dist loadfile tests/e2e
 
 # A running cluster moves from Debian's Patroni and etcd to pgbaton.
 e2e-patroni: deps
@@ -282,10 +283,15 @@ check:
 	@$(MAKE) --no-print-directory deps
 	@tests/run-check.sh
 
+# What needs no servers: lint, unit tests and 200 seeds. It ends like check.
+quick:
+	@$(MAKE) --no-print-directory deps
+	@tests/run-check.sh quick
+
 # A cluster of three nodes on this machine, to try things out.
 demo:
 	@$(call install_packages,build server demo)
-	@$(MAKE) --no-print-directory -j$$(nproc) MODE=release OUT=build/release all
+	@$(MAKE) --no-print-directory -j$(CORES) MODE=release OUT=build/release all
 	@PGBATON_BUILD=$(abspath build/release) tests/demo.sh start
 
 # End what `make demo` began.
@@ -336,7 +342,7 @@ keys: $(SRC:%.c=$(OUT)/%.o)
 # clang-tidy over the sources, with .clang-tidy.
 tidy: $(FLAGS)
 	@command -v $(CLANG_TIDY) >/dev/null || { echo 'run "make deps"' >&2; exit 1; }
-	@printf '%s\n' $(SRC) | xargs -P 2 -n 4 sh -c '$(CLANG_TIDY) --quiet "$$@" -- \
+	@printf '%s\n' $(SRC) | xargs -P $(CORES) -n 4 sh -c '$(CLANG_TIDY) --quiet "$$@" -- \
 		-std=c11 -D_GNU_SOURCE -I. $(PKG_CFLAGS) 2>/dev/null' tidy
 
 # The linters, on the files that the revision be2ee98 does not have; or: make lint FILES="a.c b.py"

@@ -41,11 +41,11 @@ if [ ! -e "$old/built" ]; then
     if [ "$suffix" = -package ]; then
         "$old/debian/build.sh" '~old' >&2
     elif [ "$suffix" = -release ]; then
-        make -C "$old" -j2 MODE=release CFLAGS=-w all >&2
+        make -C "$old" -j"$(nproc)" MODE=release CFLAGS=-w all >&2
     else
         # Drills set the clock of a node, which a static guard would not notice.
         # Nobody can mend a release for the warnings of a newer compiler.
-        make -C "$old" -j2 CFLAGS='-O0 -g1 -w' GUARD_LDFLAGS_debug= all >&2
+        make -C "$old" -j"$(nproc)" CFLAGS='-O0 -g1 -w' GUARD_LDFLAGS_debug= all >&2
     fi
     touch "$old/built"
 fi

@@ -5,12 +5,16 @@
 #
 # Tests with real servers wait most of the time. Steps that only compute run behind them, and get
 # the time of the processors that is left.
+#
+# With the argument "quick" it runs only lint, the unit tests and a few seeds, in the usual debug
+# build. Then the logs are in build/quick.
 set -u
 cd "$(dirname "$0")/.."
 
 MAKE=${MAKE:-make}
 python=${PYTHON:-/usr/bin/python3}
-logs=build/check
+cores=$(nproc)
+logs=build/${1:-check}
 # The steps have their own modes and folders, whatever make was called with.
 unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS
 export LC_ALL=C.UTF-8 PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
@@ -18,7 +22,7 @@ export LC_ALL=C.UTF-8 PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
 # shellcheck source=tests/steps.sh
 . tests/steps.sh
 
-make_() { echo "$MAKE --no-print-directory -j2 $*"; }
+make_() { echo "$MAKE --no-print-directory -j$cores $*"; }
 
 versions() {
     for major in 13 18; do # The oldest and the newest version that is supported.
@@ -87,6 +91,19 @@ lint() {
     pytest_step checkers 300 "$python" -m pytest -q -ra tests/jepsen/test_checkers.py
 }
 
+if [ "${1:-}" = quick ]; then
+    lint
+    step build 1800 $(make_ build-clusters)
+    step purity 300 $(make_ purity)
+    step layers 300 $(make_ layers)
+    step keys 600 $(make_ keys)
+    counted unit 1800 $(make_ unit)
+    counted sim 2400 $(make_ sim SEED=1 SEEDS=200)
+    counted linters 1800 $(make_ lint)
+    sum_up
+    exit
+fi
+
 lint >"$logs/lint.report" &
 pid_lint=$!
 # Only what the first tests need. The unit tests are built while those wait.
@@ -106,8 +123,9 @@ pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
 restarts="tests/e2e/test_access.py tests/e2e/test_address.py tests/e2e/test_daemon.py"
 pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
 # These leave the least time to the simulator, so they come when it has done most of its work.
-pytest_step e2e 3000 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n 4 -m 'not long' \
-    --dist loadfile $(printf -- '--ignore=%s ' $restarts) -o 'python_files=test_*.py soak_chores.py' tests/e2e
+pytest_step e2e 3000 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n $((2 * cores)) \
+    -m 'not long' --dist loadfile $(printf -- '--ignore=%s ' $restarts) \
+    -o 'python_files=test_*.py soak_chores.py' tests/e2e
 finish rest
 
 # These leave no processor to others.

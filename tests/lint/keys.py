@@ -96,7 +96,8 @@ def main():
     code = pathlib.Path(BY_PATH).read_text()
     readers = [source for source in sources if source != TABLE and
                HEADER in pathlib.Path(out, source).with_suffix(".d").read_text()]
-    with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(2) as pool:
+    pool = concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0)))
+    with tempfile.TemporaryDirectory() as folder, pool:
         fields = deprecate(folder)
         used = set().union(*pool.map(lambda source: used_lines(compiler, folder, source), readers))
     unread = [field for line, field in fields.items()

@@ -5,6 +5,7 @@ line counts the linters that had files to read.
 """
 
 import argparse
+import os
 import pathlib
 import re
 import shlex
@@ -114,7 +115,7 @@ def lint(runs: list[Run]) -> bool:
         except (OSError, subprocess.CalledProcessError) as error:
             sys.exit(f'npm, which "make deps" installs, cannot install ESLint and tsc: {error}')
     complaints = {run.linter: "" for run in runs}
-    with futures.ThreadPoolExecutor(2) as pool:
+    with futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         for run, text in zip(runs, pool.map(complaint, runs)):
             complaints[run.linter] += text
     for linter, text in complaints.items():

@@ -6,6 +6,7 @@
  */
 #include <getopt.h>
 #include <inttypes.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -298,6 +299,13 @@ static bool run_campaign(const struct options *options)
     return tell_totals(campaign.ended, campaign.failed);
 }
 
+static uint32_t count_processors(void)
+{
+    cpu_set_t allowed;
+
+    return sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? (uint32_t)CPU_COUNT(&allowed) : 1;
+}
+
 static void read_options(int argc, char **argv, struct options *options)
 {
     static const struct option known[] = {
@@ -312,7 +320,7 @@ static void read_options(int argc, char **argv, struct options *options)
     };
     int option;
 
-    *options = (struct options){.seed = 1, .seeds = 1, .jobs = 2};
+    *options = (struct options){.seed = 1, .seeds = 1, .jobs = count_processors()};
     while ((option = getopt_long(argc, argv, "", known, NULL)) != -1) {
         switch (option) {
         case 's':
