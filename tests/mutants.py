@@ -177,7 +177,7 @@ MUTANTS = [
     ("volume-wal-below", "a segment below a mount point passes for the WAL",
      "pgctl/datadir/files_volume_sys.c", "files_check_volumes(files, path, &err) != STATUS_OK", "false"),
     ("skip-after-writes", "clients commit before the WAL that subscribers have passed is left out",
-     "pgctl/local/conf_uv.c", "if (local->awaits.holds_writes) {", "if (false) {"),
+     "pgctl/local/service/conf_uv.c", "if (local->awaits.holds_writes) {", "if (false) {"),
     ("volume-cloned-below", "a clone writes below the mount point of a volume that is gone",
      "pgctl/datadir/files_places_sys.c", "plan->gives_up_volumes ? STATUS_OK :", "true ? STATUS_OK :"),
     ("switchover-no-login", "the primary does not try whether it could follow the candidate",
@@ -1047,7 +1047,7 @@ MUTANTS = [
     ("first-epoch-standby", "an adopted standby cluster waits for the daemon of the other site",
      "ha/leader/first_epoch.c", "writable != 0 || ha->dynamic.standby_cluster, reason",
      "writable != 0, reason"),
-    ("rewind-login", "a refused login never counts as a failed rewind", "pgctl/local/step_uv.c",
+    ("rewind-login", "a refused login never counts as a failed rewind", "pgctl/local/core/step_uv.c",
      "local->action.kind == PG_ACTION_REWIND &&", "false &&"),
     # Voters that leave in order.
     ("leave-first-stop", "the first stop takes a vote", "ha/leader/votes.c",

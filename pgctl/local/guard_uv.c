@@ -13,9 +13,9 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/address_uv.h"
+#include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/freeze_uv.h"
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/service/address_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 #define RENEW_POLL_MS 20

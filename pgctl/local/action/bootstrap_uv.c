@@ -13,8 +13,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "conf/role.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 #define SQL_BYTES ((size_t)4 * 1024 * 1024)

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 #define FEW_SEGMENTS 2 /* So many may wait under load although the archiver keeps up. */

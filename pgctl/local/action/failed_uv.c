@@ -15,9 +15,9 @@
 #include "base/text.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_log_sys.h"
-#include "pgctl/local/check_uv.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/service/check_uv.h"
 
 /* What is done with postgresql.auto.conf after a start that failed, see failed_uv.c. */
 enum auto_step {

@@ -12,9 +12,9 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "pgctl/datadir/files_conf_sys.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/look_uv.h"
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/os/listen_sys.h"
 

@@ -18,9 +18,9 @@
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/lost.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 
 /* pg_waldump reads some 500 MB/s. */
 #define DUMP_LIMIT_MS 60000

@@ -15,7 +15,7 @@
 #include "pgctl/datadir/files_places_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/datadir/files_work_sys.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 
 #define WATCH_MS 250
 

@@ -5,7 +5,7 @@
 #ifndef PGBATON_PGCTL_LOCAL_ACTION_METHOD_UV_H
 #define PGBATON_PGCTL_LOCAL_ACTION_METHOD_UV_H
 
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/core/step_uv.h"
 
 /* Removes the emptied data directory, because such commands often begin with mkdir. It stays if
  * PostgreSQL's user could not make it again, as a mount point does. */

@@ -14,9 +14,9 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "pgctl/local/action/stop_uv.h"
-#include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
-#include "pgctl/local/step_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 

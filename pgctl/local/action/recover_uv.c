@@ -19,13 +19,13 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/check_uv.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/look_uv.h"
-#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/scan/measure_uv.h"
+#include "pgctl/local/service/check_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 
 /* Ends the server when it has recovered, and lets us hear how it ended. The shell runs it beside
  * itself, so a signal for the shell has to be passed on. */

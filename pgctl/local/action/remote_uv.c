@@ -23,8 +23,8 @@
 #include "base/time.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/step_uv.h"
 #include "pgctl/version.h"
 
 #define WAL_MS 3000 /* A standby on a busy disk has written some WAL by then. */

@@ -20,10 +20,10 @@
 #include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
-#include "pgctl/local/priority_uv.h"
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/service/priority_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 LOCAL_STATE(backlog);

@@ -17,9 +17,9 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
-#include "pgctl/local/step_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 LOCAL_STATE(checkpoint);

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "conf/tree_json.h"
 #include "pgctl/datadir/files_conf_sys.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 
 #define JSON_BYTES ((size_t)1024 * 1024) /* More than twice the largest configuration. */
 

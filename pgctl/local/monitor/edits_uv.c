@@ -24,10 +24,10 @@
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/local/action/start_uv.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/sql/hostaddr_sys.h"
 

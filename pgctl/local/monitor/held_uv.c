@@ -28,10 +28,10 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/action/promote_uv.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
-#include "pgctl/local/problem_uv.h"
-#include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 

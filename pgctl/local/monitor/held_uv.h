@@ -5,7 +5,7 @@
 #define PGBATON_PGCTL_LOCAL_MONITOR_HELD_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/service/sessions_uv.h"
 
 /* Sessions that keep others from logging in. */
 struct held {

@@ -10,7 +10,7 @@
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 #include "pgctl/record.h"
 
 #define EVERY_MS 1000

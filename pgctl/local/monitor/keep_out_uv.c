@@ -14,11 +14,11 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 
 /* If no node can be the primary, clients are to read here at last. */
 #define STANDSTILL_MS 30000

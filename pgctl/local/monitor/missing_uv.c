@@ -24,10 +24,10 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/action/remote_uv.h"
-#include "pgctl/local/connect_uv.h"
-#include "pgctl/local/look_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 

@@ -25,13 +25,13 @@
 #include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
-#include "pgctl/local/connect_uv.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/look_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
-#include "pgctl/local/problem_uv.h"
-#include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/service/connect_uv.h"
+#include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 LOCAL_STATE(probe);

@@ -14,7 +14,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/version.h"
 

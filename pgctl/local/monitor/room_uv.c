@@ -8,8 +8,8 @@
 #include "base/clock_sys.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_disk_sys.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 
 #define EVERY_MS 500
 

@@ -5,7 +5,7 @@
 #define PGBATON_PGCTL_LOCAL_MONITOR_SYNC_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/service/sessions_uv.h"
 
 /* The names of the standbys for which commits wait. */
 struct sync_names {

@@ -11,9 +11,9 @@
 #include "base/text.h"
 #include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/local/action/promote_uv.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
-#include "pgctl/local/step_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 #define POLL_MS 10

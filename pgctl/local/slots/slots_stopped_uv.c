@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_slots_sys.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/sql/slot_plan.h"

@@ -4,7 +4,7 @@
 #ifndef PGBATON_PGCTL_LOCAL_SLOTS_UV_H
 #define PGBATON_PGCTL_LOCAL_SLOTS_UV_H
 
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 
 void slots_tend(struct local *local);

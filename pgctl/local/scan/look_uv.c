@@ -1,7 +1,7 @@
 /*
  * Facts from the data directory: its state, and the daemon's own record in it.
  */
-#include "pgctl/local/look_uv.h"
+#include "pgctl/local/scan/look_uv.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -23,11 +23,11 @@
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/action/start_uv.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
+#include "pgctl/local/scan/measure_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/record.h"
 

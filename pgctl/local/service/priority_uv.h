@@ -1,8 +1,8 @@
 /*
- * pgctl/local/priority_uv.h - which processes go first while the primary changes.
+ * pgctl/local/service/priority_uv.h - which processes go first while the primary changes.
  */
-#ifndef PGBATON_PGCTL_LOCAL_PRIORITY_UV_H
-#define PGBATON_PGCTL_LOCAL_PRIORITY_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SERVICE_PRIORITY_UV_H
+#define PGBATON_PGCTL_LOCAL_SERVICE_PRIORITY_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

@@ -1,9 +1,10 @@
 /*
- * pgctl/local/sessions_uv.h - the one place that ends sessions of a server that runs. Callers say
- * which sessions are in the way, and of what. sessions_uv.c decides whether they may be ended.
+ * pgctl/local/service/sessions_uv.h - the one place that ends sessions of a server that runs.
+ * Callers say which sessions are in the way, and of what. sessions_uv.c decides whether they may be
+ * ended.
  */
-#ifndef PGBATON_PGCTL_LOCAL_SESSIONS_UV_H
-#define PGBATON_PGCTL_LOCAL_SESSIONS_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SERVICE_SESSIONS_UV_H
+#define PGBATON_PGCTL_LOCAL_SERVICE_SESSIONS_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/os/proc_sys.h"

@@ -1,5 +1,5 @@
 
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 
 #include <stdarg.h>
 

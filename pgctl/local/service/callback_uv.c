@@ -3,15 +3,15 @@
  * its own. Nobody waits for them, and what they return is nobody's business. But a daemon that
  * ends lets the last one finish: it may be the one that takes the primary's address away.
  */
-#include "pgctl/local/callback_uv.h"
+#include "pgctl/local/service/callback_uv.h"
 
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/check_uv.h"
-#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/service/check_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 
 #define LEAVE_MS 5000
 

@@ -20,7 +20,7 @@
  * client does not read. Only SIGKILL ends such a session, and PostgreSQL ends all others with it.
  */
 
-#include "pgctl/local/sessions_uv.h"
+#include "pgctl/local/service/sessions_uv.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -33,14 +33,14 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 #define DEAF_MS   3000 /* On a busy machine a session may take a while to end. */

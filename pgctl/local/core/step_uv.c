@@ -2,7 +2,7 @@
  * The kinds of steps an action is made of. Each remembers the action's generation: what comes
  * back to another generation is dropped, after it was counted.
  */
-#include "pgctl/local/step_uv.h"
+#include "pgctl/local/core/step_uv.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,8 +12,8 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
-#include "pgctl/local/connect_uv.h"
-#include "pgctl/local/look_uv.h"
+#include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 /* How long an action waits until PostgreSQL has read the line that lets the daemon in. */

@@ -10,7 +10,7 @@
  * the same time whatever was written since the last checkpoint. If that position lies in a record
  * that was never finished, all of WAL is read after all.
  */
-#include "pgctl/local/measure_uv.h"
+#include "pgctl/local/scan/measure_uv.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,13 +22,13 @@
 #include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_tail_sys.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/look_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/local/watch_uv.h"
 

@@ -1,10 +1,10 @@
 /*
- * pgctl/local/look_uv.h - facts from the data directory, and its record.
+ * pgctl/local/scan/look_uv.h - facts from the data directory, and its record.
  */
-#ifndef PGBATON_PGCTL_LOCAL_LOOK_UV_H
-#define PGBATON_PGCTL_LOCAL_LOOK_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SCAN_LOOK_UV_H
+#define PGBATON_PGCTL_LOCAL_SCAN_LOOK_UV_H
 
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 
 void watch_look(struct local *local);

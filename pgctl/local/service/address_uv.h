@@ -1,8 +1,8 @@
 /*
- * pgctl/local/address_uv.h - the addresses that only the primary has.
+ * pgctl/local/service/address_uv.h - the addresses that only the primary has.
  */
-#ifndef PGBATON_PGCTL_LOCAL_ADDRESS_UV_H
-#define PGBATON_PGCTL_LOCAL_ADDRESS_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SERVICE_ADDRESS_UV_H
+#define PGBATON_PGCTL_LOCAL_SERVICE_ADDRESS_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

@@ -12,7 +12,7 @@
  * A trial does not listen where the server does. So when a server has ended while it started, there
  * is another one that does, and tells if this was the reason.
  */
-#include "pgctl/local/check_uv.h"
+#include "pgctl/local/service/check_uv.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,9 +27,9 @@
 #include "pgctl/datadir/files_trial_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/job_uv.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 LOCAL_STATE(check); /* Of the settings in effect. */

@@ -1,12 +1,12 @@
 
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "pgctl/local/look_uv.h"
 #include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
+#include "pgctl/local/scan/look_uv.h"
 
 struct job *job_new(struct local *local, job_work *work, job_next *next)
 {

@@ -1,8 +1,8 @@
 /*
- * pgctl/local/check_uv.h - whether PostgreSQL would start with some settings.
+ * pgctl/local/service/check_uv.h - whether PostgreSQL would start with some settings.
  */
-#ifndef PGBATON_PGCTL_LOCAL_CHECK_UV_H
-#define PGBATON_PGCTL_LOCAL_CHECK_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SERVICE_CHECK_UV_H
+#define PGBATON_PGCTL_LOCAL_SERVICE_CHECK_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

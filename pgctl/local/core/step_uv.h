@@ -1,8 +1,8 @@
 /*
- * pgctl/local/step_uv.h - the kinds of steps of an action.
+ * pgctl/local/core/step_uv.h - the kinds of steps of an action.
  */
-#ifndef PGBATON_PGCTL_LOCAL_STEP_UV_H
-#define PGBATON_PGCTL_LOCAL_STEP_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_CORE_STEP_UV_H
+#define PGBATON_PGCTL_LOCAL_CORE_STEP_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

@@ -1,8 +1,8 @@
 /*
- * pgctl/local/problem_uv.h - the one way to say what is wrong with this node.
+ * pgctl/local/core/problem_uv.h - the one way to say what is wrong with this node.
  */
-#ifndef PGBATON_PGCTL_LOCAL_PROBLEM_UV_H
-#define PGBATON_PGCTL_LOCAL_PROBLEM_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_CORE_PROBLEM_UV_H
+#define PGBATON_PGCTL_LOCAL_CORE_PROBLEM_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

@@ -1,10 +1,10 @@
 /*
- * pgctl/local/conf_uv.h - the settings, and the configuration files of PostgreSQL.
+ * pgctl/local/service/conf_uv.h - the settings, and the configuration files of PostgreSQL.
  */
-#ifndef PGBATON_PGCTL_LOCAL_CONF_UV_H
-#define PGBATON_PGCTL_LOCAL_CONF_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SERVICE_CONF_UV_H
+#define PGBATON_PGCTL_LOCAL_SERVICE_CONF_UV_H
 
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 
 /* Takes new settings. The status is INVALID if a path in them cannot be used. */

@@ -1,8 +1,8 @@
 /*
- * pgctl/local/let_in_uv.h - a server that refuses the daemon.
+ * pgctl/local/service/let_in_uv.h - a server that refuses the daemon.
  */
-#ifndef PGBATON_PGCTL_LOCAL_LET_IN_UV_H
-#define PGBATON_PGCTL_LOCAL_LET_IN_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SERVICE_LET_IN_UV_H
+#define PGBATON_PGCTL_LOCAL_SERVICE_LET_IN_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

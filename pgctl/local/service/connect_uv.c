@@ -10,15 +10,15 @@
  * If the database of the settings was dropped or takes no session of ours, template1 takes its
  * place.
  */
-#include "pgctl/local/connect_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 
 #include <stdio.h>
 
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/let_in_uv.h"
+#include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/let_in_uv.h"
 #include "pgctl/sql/login.h"
 
 /* Settings of a connection, with the texts that some of them point to. */

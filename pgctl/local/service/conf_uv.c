@@ -1,7 +1,7 @@
 /*
  * Settings in effect, and the texts of the files that are made of them.
  */
-#include "pgctl/local/conf_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,12 +24,12 @@
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/action/remote_uv.h"
 #include "pgctl/local/action/rewind_uv.h"
-#include "pgctl/local/check_uv.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/service/check_uv.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/sql/hostaddr_sys.h"
 #include "pgctl/sql/login.h"

@@ -8,7 +8,7 @@
  * that the daemon uses, because it replaces the other lines for this superuser there. In a pause
  * nothing is written: people may have closed the server on purpose.
  */
-#include "pgctl/local/let_in_uv.h"
+#include "pgctl/local/service/let_in_uv.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,8 +23,8 @@
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/local/action/start_uv.h"
-#include "pgctl/local/conf_uv.h"
-#include "pgctl/local/job_uv.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 #define MAP_NAME     "pgbaton"

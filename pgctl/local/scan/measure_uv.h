@@ -1,8 +1,8 @@
 /*
- * pgctl/local/measure_uv.h - the end of the WAL of a stopped server.
+ * pgctl/local/scan/measure_uv.h - the end of the WAL of a stopped server.
  */
-#ifndef PGBATON_PGCTL_LOCAL_MEASURE_UV_H
-#define PGBATON_PGCTL_LOCAL_MEASURE_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SCAN_MEASURE_UV_H
+#define PGBATON_PGCTL_LOCAL_SCAN_MEASURE_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

@@ -3,7 +3,7 @@
  * from the few processes for which they wait. So these go first for a second (decision 0037): the
  * postmaster, replay, both ends of the stream, and the session of the daemon.
  */
-#include "pgctl/local/priority_uv.h"
+#include "pgctl/local/service/priority_uv.h"
 
 #include "base/assert.h"
 #include "base/clock_sys.h"

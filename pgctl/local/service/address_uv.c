@@ -2,7 +2,7 @@
  * The addresses that only the primary has (`vip`). The daemon says when this node may have them;
  * the guard sets them, and removes them even if the daemon is dead.
  */
-#include "pgctl/local/address_uv.h"
+#include "pgctl/local/service/address_uv.h"
 
 #include <string.h>
 #include <uv.h>
@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "conf/value.h"
-#include "pgctl/local/problem_uv.h"
+#include "pgctl/local/core/problem_uv.h"
 
 /* An interface may come up later, or lose its addresses when its link or its settings change. And a
  * neighbour that did not hear of the change still sends to the old primary. */

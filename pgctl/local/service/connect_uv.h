@@ -1,8 +1,8 @@
 /*
- * pgctl/local/connect_uv.h - connections to this server and to the one that it follows.
+ * pgctl/local/service/connect_uv.h - connections to this server and to the one that it follows.
  */
-#ifndef PGBATON_PGCTL_LOCAL_CONNECT_UV_H
-#define PGBATON_PGCTL_LOCAL_CONNECT_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_SERVICE_CONNECT_UV_H
+#define PGBATON_PGCTL_LOCAL_SERVICE_CONNECT_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

@@ -1,8 +1,8 @@
 /*
- * pgctl/local/job_uv.h - work on files, which a worker thread does.
+ * pgctl/local/core/job_uv.h - work on files, which a worker thread does.
  */
-#ifndef PGBATON_PGCTL_LOCAL_JOB_UV_H
-#define PGBATON_PGCTL_LOCAL_JOB_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_CORE_JOB_UV_H
+#define PGBATON_PGCTL_LOCAL_CORE_JOB_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 
