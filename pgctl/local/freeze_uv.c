@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"

@@ -3,23 +3,19 @@
  */
 #include "pgctl/local/guard_uv.h"
 
-#include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/clock_sys.h"
-#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/freeze_uv.h"
 #include "pgctl/local/service/address_uv.h"
 #include "pgctl/local/watch_uv.h"
-
-#define RENEW_POLL_MS 20
-#define RENEW_MS      5000
 
 /* A guard that does not come up is not started as fast as the daemon tries to connect. */
 #define SPAWNS_AT_ONCE 20
@@ -28,10 +24,8 @@
 /* The connection to the guard, and its starts. */
 struct guard_link {
     bool is_open;
-    uint32_t spawns;     /* How often one was started since the last one was up, ... */
-    uint64_t spawn_ms;   /* ... and when last. */
-    local_step *renewed; /* What the action does when the guard was replaced. */
-    uint64_t renew_ms;
+    uint32_t spawns;   /* How often one was started since the last one was up, ... */
+    uint64_t spawn_ms; /* ... and when last. */
 };
 LOCAL_STATE(guard_link);
 
@@ -51,26 +45,6 @@ static void spawn(struct local *local)
     }
 }
 
-static const char *watchdog_device(const struct local *local)
-{
-    return local->conf->watchdog.device != NULL ? local->conf->watchdog.device : "/dev/watchdog";
-}
-
-void local_guard_judge_watchdog(struct local *local)
-{
-    const struct guard_status *status = &local->status;
-    /* The guard opens it only for a primary, because that arms it. Then it would be too late. */
-    const bool has_failed = status->watchdog_mode == GUARD_WATCHDOG_REQUIRED &&
-                            (status->watchdog_state == GUARD_WATCHDOG_IS_OFF
-                                 ? !file_is_writable(watchdog_device(local))
-                                 : status->watchdog_state == GUARD_WATCHDOG_IS_FAILED);
-
-    if (has_failed != local->facts.watchdog_failed) {
-        local->facts.watchdog_failed = has_failed;
-        local_flush(local);
-    }
-}
-
 void local_guard_configure(struct local *local)
 {
     struct guard_watchdog watchdog = {
@@ -82,7 +56,7 @@ void local_guard_configure(struct local *local)
     watchdog.timeout_s = guard_watchdog_timeout_s(
         u64_max((uint64_t)local->dynamic.ttl_ms, local->lease_ms),
         local->conf->watchdog.safety_margin_ms);
-    text_copy_cut(watchdog.device, sizeof watchdog.device, watchdog_device(local));
+    text_copy_cut(watchdog.device, sizeof watchdog.device, local_watchdog_device(local));
     (void)guard_client_watchdog(&local->guard, &watchdog); /* Sent again when it comes up. */
     if (local->lease_ms != 0) {
         (void)guard_client_limit(&local->guard, local->lease_ms);
@@ -205,50 +179,4 @@ void local_guard_close(struct local *local)
         local->guard_link->is_open = false;
         guard_client_close(&local->guard);
     }
-}
-
-void local_dismiss_guard(struct local *local)
-{
-    if (guard_client_is_up(&local->guard) && guard_client_shutdown(&local->guard) == 0) {
-        log_warning("the guard could not be told to end");
-    }
-}
-
-/* True if an upgrade has replaced the program of this idle guard since it was started. */
-static bool is_outdated(const struct local *local)
-{
-    char path[32];
-    struct stat runs;
-    struct stat installed;
-
-    if (local->status.watchdog_state == GUARD_WATCHDOG_IS_ARMED) {
-        return false; /* It feeds a watchdog that cannot be stopped, so it must not end. */
-    }
-    (void)snprintf(path, sizeof path, "/proc/%u/exe", (unsigned)local->status.guard_pid);
-    return stat(path, &runs) == 0 && stat(local->guard_path, &installed) == 0 &&
-           (runs.st_ino != installed.st_ino || runs.st_dev != installed.st_dev);
-}
-
-static void await_guard(struct local *local)
-{
-    if ((watch_is_gone(local) && !is_outdated(local)) ||
-        time_since(clock_boot_ms(), local->guard_link->renew_ms) >= RENEW_MS) {
-        local->guard_link->renewed(local); /* It says what is wrong, if there is no guard. */
-    } else {
-        step_poll(local, RENEW_POLL_MS, await_guard);
-    }
-}
-
-bool local_renew_guard(struct local *local, local_step *next)
-{
-    if (!watch_is_gone(local) || !is_outdated(local)) {
-        return false;
-    }
-    log_info("the guard is replaced by that of the installed version");
-    local->guard_link->renewed = next;
-    local->guard_link->renew_ms = clock_boot_ms();
-    local_dismiss_guard(local);
-    local->facts.guard_ok = false; /* It is not lost. */
-    step_poll(local, RENEW_POLL_MS, await_guard);
-    return true;
 }

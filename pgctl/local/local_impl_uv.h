@@ -86,6 +86,10 @@ struct local_awaits {
     local_step *lost_next;    /* Called when lost transactions are kept. */
     uint32_t guard_request;   /* The request of the action; 0: none. */
     local_step *work_next;    /* Called when its own connection is open. */
+    local_step *work_else;    /* Called if there is no connection; NULL: the action fails. */
+    uint64_t work_ms;         /* Since when the connection is tried. */
+    local_step *renewed;      /* Called when the guard was replaced, ... */
+    uint64_t renew_ms;        /* ... which began then. */
     bool hurry;               /* The server is about to be promoted, so nothing may delay replay. */
     bool holds_writes;        /* Clients are read only for now, see promote_hold_writes(). */
 };
@@ -100,8 +104,9 @@ struct local_awaits {
     X(drain) X(dynamic_copy) X(edits) X(failed_start) X(follow) X(guard_link) X(held) \
     X(high_water) X(keep_out) X(last_primary) X(libraries) X(logical) X(look) X(lost) X(measure) \
     X(missing) X(monitors) X(mute) X(priority) X(probe) X(promotion) X(receiver) X(recovery) \
-    X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) X(sessions) X(slot_keeping) \
-    X(steps) X(stop) X(sync_names) X(tail) X(unconfirmed) X(watcher)
+    X(records) X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) X(sessions) \
+    X(sighting) X(signals) X(slot_keeping) X(steps) X(stop) X(sync_names) X(tail) X(unconfirmed) \
+    X(watcher)
 /* clang-format on */
 #define LOCAL_STATE(name) const size_t name##_state_bytes = sizeof(struct name)
 #define X(name)           extern const size_t name##_state_bytes;
@@ -113,6 +118,7 @@ struct local {
     const struct conf *conf;
     const struct local_events *events;
     void *owner;
+    const struct local_roof *roof;
     bool closing;
     uint32_t holds; /* Handles, jobs, runs and connections that must end before `closed`. */
     char guard_path[FILES_PATH_SIZE];
@@ -150,17 +156,19 @@ struct local {
 
     /* Watch. */
     uv_timer_t tick;
+    uint64_t eager_ms; /* See watch_eagerly(). */
     bool closely;
     struct files_socket socket; /* Of the server. */
     uint64_t opened_wall_ms;    /* When this daemon was started. */
     char socket_trouble[160];   /* Why the server refuses us at its socket. */
     struct sql *watch;
     bool watch_up;
-    bool watch_refused;     /* The server lives but refused us, so we wait before we try again. */
-    bool cut;               /* No receiver may run: after a CUT, or before the first FOLLOW. */
-    uint64_t query_ms;      /* When the last status query succeeded. */
-    struct clone *clone;    /* Private to clone_uv.c, on the heap; NULL before the first clone. */
-    bool was_mute;          /* It let nobody in when its promotion began. */
+    bool edits_running;  /* The question of edits_uv.c, or the work that follows from its answer. */
+    bool watch_refused;  /* The server lives but refused us, so we wait before we try again. */
+    bool cut;            /* No receiver may run: after a CUT, or before the first FOLLOW. */
+    uint64_t query_ms;   /* When the last status query succeeded. */
+    struct clone *clone; /* Private to clone_uv.c, on the heap; NULL before the first clone. */
+    bool was_mute;       /* It let nobody in when its promotion began. */
     uint64_t first_sync_id; /* The pg_sync with which the server was started. */
     uint64_t reloaded_ms;   /* When we last asked for a reload. */
 
@@ -236,20 +244,5 @@ struct local {
     LOCAL_STATES(X)
 #undef X
 };
-
-/* Facts have changed, or something is done: tell the owner in the next turn of the loop. */
-void local_flush(struct local *local);
-
-/* Ends the action. `position` may be zero. */
-PRINTF(4, 5)
-void local_finish(
-    struct local *local, enum pg_result result, struct pg_position position, const char *format,
-    ...);
-PRINTF(2, 3) void local_fail(struct local *local, const char *format, ...);
-void local_ok(struct local *local);
-
-/* These count the things that must end before this struct can be freed. */
-void local_hold(struct local *local);
-void local_unhold(struct local *local);
 
 #endif

@@ -1,7 +1,5 @@
 #include "pgctl/local/local_uv.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,39 +16,31 @@
 #include "pgctl/local/action/initdb_uv.h"
 #include "pgctl/local/action/lost_uv.h"
 #include "pgctl/local/action/promote_uv.h"
-#include "pgctl/local/action/remote_uv.h"
 #include "pgctl/local/action/rewind_uv.h"
 #include "pgctl/local/action/start_uv.h"
 #include "pgctl/local/action/stop_uv.h"
 #include "pgctl/local/action/tail_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/guard_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/callback_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/hosts_uv.h"
 #include "pgctl/local/service/priority_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/local/watch_uv.h"
 
 #define TREE_BYTES ((size_t)512 * 1024)
-
-#define LOCAL_DONES_MAX 4
-
-/* What waits to be told to the owner. */
-struct reports {
-    struct pg_facts pushed;
-    bool pushed_once;
-    uint32_t done_count;
-    struct pg_action_done dones[LOCAL_DONES_MAX];
-};
-LOCAL_STATE(reports);
 
 static void *new_zeroed(size_t bytes)
 {
@@ -80,8 +70,6 @@ static void destroy(struct local *local)
     free(local);
 }
 
-/* --- Counting what must come back. --- */
-
 static void finish_close(struct local *local)
 {
     const struct local_events *events = local->events;
@@ -97,30 +85,7 @@ static void finish_close(struct local *local)
     events->closed(owner);
 }
 
-void local_hold(struct local *local)
-{
-    local->holds++;
-}
-
-void local_unhold(struct local *local)
-{
-    ASSERT(local->holds > 0);
-    local->holds--;
-    if (local->closing && local->holds == 0) {
-        finish_close(local);
-    }
-}
-
 /* --- Pushing. --- */
-
-static void on_flush(uv_timer_t *timer);
-
-void local_flush(struct local *local)
-{
-    const int rc = local->closing ? 0 : uv_timer_start(&local->flush, on_flush, 0, 0);
-
-    ASSERT(rc == 0); /* It refuses only a timer that is being closed. */
-}
 
 static void begin_action(struct local *local, const struct pg_action *action);
 
@@ -170,74 +135,6 @@ static void on_flush(uv_timer_t *timer)
         local->events->done(local->owner, &dones[i]);
     }
     local_unhold(local);
-}
-
-/* --- Ends of actions. --- */
-
-static void add_done(
-    struct local *local, const struct pg_action *action, enum pg_result result,
-    struct pg_position position, const char *text)
-{
-    struct pg_action_done *done;
-
-    ASSERT(local->reports->done_count < LOCAL_DONES_MAX);
-    done = &local->reports->dones[local->reports->done_count++];
-    *done = (struct pg_action_done){
-        .id = action->id, .kind = action->kind, .result = result, .position = position};
-    text_copy_cut(done->text, sizeof done->text, text);
-    local_flush(local);
-}
-
-void local_finish(
-    struct local *local, enum pg_result result, struct pg_position position, const char *format,
-    ...)
-{
-    char text[PG_TEXT_SIZE];
-    va_list args;
-
-    ASSERT(local->busy);
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    if (result == PG_RESULT_OK) {
-        log_info("action=\"%s\" done", pg_action_name(local->action.kind));
-        if (local->action.kind == PG_ACTION_CLONE || local->action.kind == PG_ACTION_REWIND) {
-            local->is_own_backup = true;
-            local->facts.is_backup = false;
-        }
-        if (local->action.kind == PG_ACTION_PROMOTE || local->action.kind == PG_ACTION_FOLLOW) {
-            free(local->rest_command); /* Our own WAL goes on elsewhere now. */
-            local->rest_command = NULL;
-        }
-    } else {
-        log_warning(
-            "action=\"%s\" %s: %s", pg_action_name(local->action.kind), pg_result_name(result),
-            text);
-    }
-    local->remote_turn += result == PG_RESULT_FAILED ? 1 : 0;
-    step_cancel(local);
-    local->busy = false;
-    local->facts.progress[0] = '\0';
-    add_done(local, &local->action, result, position, text);
-    clone_note_end(local);
-    watch_look(local);
-    watch_soon(local);
-}
-
-void local_fail(struct local *local, const char *format, ...)
-{
-    char text[PG_TEXT_SIZE];
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    local_finish(local, PG_RESULT_FAILED, (struct pg_position){0}, "%s", text);
-}
-
-void local_ok(struct local *local)
-{
-    local_finish(local, PG_RESULT_OK, (struct pg_position){0}, "%s", "");
 }
 
 /* --- Begins of actions. --- */
@@ -343,11 +240,11 @@ void local_start(struct local *local, const struct pg_action *action)
         action->kind == PG_ACTION_STOP ||
         (local->action.kind == PG_ACTION_PREPARE_STOP && !local->next_waits));
     if (local->next_waits) {
-        add_done(
+        step_report(
             local, &local->next, PG_RESULT_CANCELLED, (struct pg_position){0},
             "replaced by another stop");
     } else {
-        add_done(
+        step_report(
             local, &local->action, PG_RESULT_CANCELLED, (struct pg_position){0},
             "cancelled by the next action");
         /* The next look would see the mark, but the owner may start a server before that. */
@@ -451,12 +348,18 @@ enum status local_open(
     const struct conf_effective *effective, const char *guard_path,
     const struct local_events *events, void *owner, struct err *err)
 {
+    static const struct local_roof roof = {
+        .flush = on_flush,
+        .tick = watch_on_tick,
+        .finish_close = finish_close,
+    };
     struct local *local = create();
     enum status status;
 
     local->loop = loop;
     local->events = events;
     local->owner = owner;
+    local->roof = &roof;
     local->generation = 1;
     local->opened_wall_ms = clock_wall_ms();
     local->files.daemon_id = clock_random_u64();

@@ -3,6 +3,7 @@
 
 #include "base/clock_sys.h"
 #include "base/time.h"
+#include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
@@ -18,9 +19,11 @@
 #include "pgctl/local/monitor/old_copy_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
+#include "pgctl/local/monitor/progress_uv.h"
 #include "pgctl/local/monitor/receiver_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
 #include "pgctl/local/monitor/rights_uv.h"
+#include "pgctl/local/monitor/signals_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/monitor/unconfirmed_uv.h"
 #include "pgctl/local/scan/look_uv.h"
@@ -28,7 +31,6 @@
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 #define LOCALES_MS 30000
 
@@ -49,6 +51,7 @@ struct monitor {
 
 /* clang-format off */
 static const struct monitor table[] = {
+    {.run = clone_watch},
     {.run = watch_keep_signals},
     {.run = high_water_watch},
     {.run = old_copy_watch},

@@ -15,6 +15,7 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -22,13 +23,14 @@
 #include "pgctl/datadir/files_left_sys.h"
 #include "pgctl/format/ended.h"
 #include "pgctl/format/trial.h"
+#include "pgctl/guard_proto.h"
 #include "pgctl/local/action/drain_uv.h"
 #include "pgctl/local/action/failed_uv.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
-#include "pgctl/local/guard_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
-#include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
@@ -44,55 +46,33 @@
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
 
-LOCAL_STATE(watcher);
+/* The search for a server, and what was last seen of it. */
+struct sighting {
+    bool find_running;
+    uint64_t adopt_ms;      /* When the guard was last asked to take one over. */
+    uint64_t seen_start_id; /* The facts below are about this start. */
+    bool adopts_foreign;    /* The server that the guard was asked to take over is a foreign one. */
+    int32_t streaming_pid;  /* The receiver that says that it streams; 0: none does. */
+    uint64_t streaming_ms;  /* Since when. */
+};
+LOCAL_STATE(sighting);
 
 #define STATEMENT_TIMEOUT_MS 2000
 #define SQL_STALE_MS         3000
-#define WARN_AGAIN_MS        60000
+#define TEMPLATE_MS          60000
 #define EAGER_MS             40
 #define EAGER_TICK_MS        4
 #define STREAMS_MS           5000
 #define AWAY_MS              5000 /* Enough for a pledge and a grant without a session. */
-#define FATAL_LENGTH         strlen("FATAL:  28000: ")
 
 #define LOCAL_TICK_CLOSE_MS 30 /* While the primary changes. */
 #define LOCAL_TICK_START_MS 20 /* While a server starts. */
 
-bool watch_is_up(const struct local *local)
-{
-    return local->facts.run == PG_RUN_UP && local->watch_up;
-}
-
-bool watch_is_recovered_by_hand(const struct local *local)
-{
-    return local->is_free && local->facts.in_recovery;
-}
-
-bool watch_is_gone(const struct local *local)
-{
-    return local->facts.guard_ok && local->adopt_tried && local->status.server_pid == 0 &&
-           local->status.tree_count == 0;
-}
-
 /* --- Trouble with the status. --- */
-
-/* The same words once a minute: what is wrong with an answer is wrong with the next, too. */
-static void note_trouble(struct local *local, const char *what, const char *why)
-{
-    char trouble[sizeof local->watcher->trouble];
-
-    (void)snprintf(trouble, sizeof trouble, "%s: %s", what, why);
-    if (text_equal(trouble, local->watcher->trouble) &&
-        time_since(clock_boot_ms(), local->watcher->trouble_ms) < WARN_AGAIN_MS) {
-        return;
-    }
-    text_copy_cut(local->watcher->trouble, sizeof local->watcher->trouble, trouble);
-    local->watcher->trouble_ms = clock_boot_ms();
-    log_warning("%s", trouble);
-}
 
 static void note_end_of_trouble(struct local *local)
 {
@@ -100,13 +80,6 @@ static void note_end_of_trouble(struct local *local)
         local->watcher->trouble[0] = '\0';
         log_info("the state of PostgreSQL is known again");
     }
-}
-
-const char *watch_words_of_server(const char *why)
-{
-    const char *fatal = strstr(why, "FATAL:  ");
-
-    return fatal == NULL || strlen(fatal) < FATAL_LENGTH ? why : &fatal[FATAL_LENGTH];
 }
 
 static void set_progress(struct pg_facts *facts, const char *text)
@@ -160,7 +133,7 @@ static void note_refusal(struct local *local, enum sql_failure failure, const ch
         text, sizeof text, "%.200s%s%s", why,
         local->socket_trouble[0] != '\0' ? "; before that, on its socket: " : "",
         local->socket_trouble);
-    note_trouble(local, "could not connect to PostgreSQL", text);
+    watch_note_trouble(local, "could not connect to PostgreSQL", text);
     if (local->busy && !local->comes_up) {
         return; /* Only a start waits for nothing else. */
     }
@@ -211,13 +184,6 @@ static bool is_up_without_us(enum sql_failure failure)
            failure == SQL_FAILURE_DAMAGE;
 }
 
-/* Without a primary nobody ends a lock that replay has taken. */
-static bool may_be_locked(const struct local *local, enum sql_failure failure)
-{
-    return failure == SQL_FAILURE_TIMEOUT && local->cut && !local->facts.writable_start &&
-           proc_find_child((pid_t)local->status.server_pid, "startup", NULL) != 0;
-}
-
 static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
 {
     struct local *local = owner;
@@ -264,98 +230,12 @@ static void open_connection(struct local *local)
             (struct connect_limits){
                 .connect_ms = LOCAL_QUERY_MS, .statement_ms = STATEMENT_TIMEOUT_MS},
             &watch_events, &local->watch, &err) != STATUS_OK) {
-        note_trouble(local, "could not connect to PostgreSQL", err.text);
+        watch_note_trouble(local, "could not connect to PostgreSQL", err.text);
         local->watch_refused = true;
     }
 }
 
-static void close_connection(struct local *local)
-{
-    if (local->watch != NULL) {
-        tickets_drop(local, local->watch);
-        sql_close(local->watch);
-        local->watch = NULL;
-    }
-    local->watch_up = false;
-    local->watcher->failed = false;
-    local->watch_refused = local->watcher->switches = false;
-    local->watcher->query_running = false;
-    local->slots_running = local->edits->running = false;
-    local->facts.sql_ok = false;
-}
-
-void watch_note_failure(struct local *local, enum sql_failure failure)
-{
-    if (may_be_locked(local, failure) && !local->up.is_locked) {
-        log_warning("PostgreSQL does not answer, perhaps because the old primary had locked the "
-                    "catalogue; the daemon goes on without a session");
-        local->up.is_locked = true;
-        watch_soon(local);
-    }
-}
-
-void watch_leave_locked(struct local *local)
-{
-    if (local->up.was_up && (!local->cut || local->facts.writable_start)) {
-        local->up.is_locked = false; /* It has a primary again, or is one. */
-    } else if (local->up.was_up && local->up.is_locked) {
-        close_connection(local);
-        local->up.was_up = false;
-        local->query_ms = 0; /* Its WAL may have grown since then. */
-        local->watcher->left_ms = clock_boot_ms();
-        watch_guard_status(local, &local->status);
-    }
-}
-
-bool watch_ask(struct local *local, const char *query, sql_callback *answer)
-{
-    struct err err;
-
-    if (sql_query(local->watch, query, LOCAL_QUERY_MS, answer, local, &err) != STATUS_OK) {
-        log_debug("%s", err.text);
-        return false;
-    }
-    return true;
-}
-
 /* --- The status query. --- */
-
-static void on_settings(void *owner, const struct sql_result *result)
-{
-    struct local *local = owner;
-    struct err err = {0};
-
-    watch_note_failure(local, result->failure);
-    /* For people to see: nothing else depends on it. */
-    if (result->failure != SQL_FAILURE_NONE ||
-        facts_pq_read_settings(&local->up.memory, result, &local->facts, &err) != STATUS_OK) {
-        note_trouble(
-            local, "could not look for parameters that need a restart",
-            result->failure != SQL_FAILURE_NONE ? result->text : err.text);
-    }
-    local_flush(local);
-}
-
-void watch_ask_settings(struct local *local)
-{
-    char query[FACTS_PQ_SETTINGS_SIZE];
-    struct text text;
-
-    /* The first answer also tells of the command line, on which synchronous commits depend. */
-    if (local_is_in_haste(local) && local->up.memory.settings_wall_ms != 0) {
-        return;
-    }
-    if (local->wanted_changed) {
-        local->wanted_changed = false;
-        local->up.memory.settings_wall_ms = 0;
-    }
-    if (!facts_pq_wants_settings(&local->up.memory) || local->up.is_locked) {
-        return;
-    }
-    text_init(&text, query, sizeof query);
-    facts_pq_settings_query(local->wanted, &text);
-    (void)watch_ask(local, query, on_settings);
-}
 
 /* A receiver says so before the upstream has refused it. The next one has another pid. */
 static void note_stream(struct local *local)
@@ -363,10 +243,11 @@ static void note_stream(struct local *local)
     const bool streams = pg_is_streaming(&local->facts);
     const int32_t pid = streams ? local->up.memory.receiver_pid : 0;
 
-    if (pid != local->watcher->streaming_pid) {
-        local->watcher->streaming_pid = pid;
-        local->watcher->streaming_ms = clock_boot_ms();
-    } else if (streams && time_since(clock_boot_ms(), local->watcher->streaming_ms) >= STREAMS_MS) {
+    if (pid != local->sighting->streaming_pid) {
+        local->sighting->streaming_pid = pid;
+        local->sighting->streaming_ms = clock_boot_ms();
+    } else if (
+        streams && time_since(clock_boot_ms(), local->sighting->streaming_ms) >= STREAMS_MS) {
         local->next_method = 0;
     }
 }
@@ -379,11 +260,11 @@ static void on_status_row(void *owner, const struct sql_result *result)
 
     local->watcher->query_running = false;
     if (result->failure == SQL_FAILURE_NONE || result->sqlstate[0] != '\0') {
-        held_note_answer(local);
+        local->watcher->answered_ms = clock_boot_ms();
     }
     if (result->failure != SQL_FAILURE_NONE ||
         facts_pq_read(&local->up.memory, result, facts, &err) != STATUS_OK) {
-        note_trouble(
+        watch_note_trouble(
             local, "status query failed",
             result->failure != SQL_FAILURE_NONE ? result->text : err.text);
         if (result->failure == SQL_FAILURE_FULL) {
@@ -468,32 +349,6 @@ static void enforce_cut(struct local *local)
     }
 }
 
-/* Replay at the start has no other voice than its process title, or the segment that it reads. */
-void watch_show_replay(struct local *local)
-{
-    char title[PROC_TITLE_SIZE];
-    char segment[PROC_SEGMENT_SIZE];
-    const pid_t startup = local->facts.run == PG_RUN_STARTING
-                              ? proc_find_child((pid_t)local->status.server_pid, "startup", title)
-                              : 0;
-    const char *what;
-
-    if (startup == 0) {
-        return;
-    }
-    if (mute_has_no_titles(local) && proc_find_open_wal(startup, segment)) {
-        (void)snprintf(title, sizeof title, "startup recovering %s", segment);
-    } else if (mute_has_no_titles(local) && text_starts_with(local->facts.progress, "startup")) {
-        return; /* As a title would, it names the last segment while it waits for more. */
-    }
-    what = strstr(title, "startup");
-    if (what != NULL && !text_equal(what, local->facts.progress)) {
-        text_copy_cut(local->facts.progress, sizeof local->facts.progress, what);
-        local->facts.progress_ms = clock_boot_ms();
-        local_flush(local);
-    }
-}
-
 /* If connect_address has another port than `listen`, something else passes the connections on. */
 static void note_former_port(struct local *local)
 {
@@ -540,7 +395,7 @@ static bool leaves_template(struct local *local)
         local->query_ms < local->watcher->tried_ms) {
         return false;
     }
-    close_connection(local);
+    watch_hang_up(local);
     local->facts.sql_ok = sql_ok;
     return true;
 }
@@ -549,7 +404,7 @@ static bool leaves_template(struct local *local)
  * that. */
 static void return_from_template(struct local *local)
 {
-    if (time_since(clock_boot_ms(), local->start.template_ms) >= WARN_AGAIN_MS) {
+    if (time_since(clock_boot_ms(), local->start.template_ms) >= TEMPLATE_MS) {
         local->start.template_ms = 0;
     }
 }
@@ -559,13 +414,6 @@ static bool stays_away(const struct local *local)
 {
     return local->up.is_locked && !local->up.was_up && local->cut && !local->facts.writable_start &&
            time_since(clock_boot_ms(), local->watcher->left_ms) < AWAY_MS;
-}
-
-void watch_look_again(struct local *local)
-{
-    if (local->facts.data == PG_DATA_BROKEN && local->facts.in_recovery) {
-        watch_look(local); /* People may have repaired it, and no action would look again. */
-    }
 }
 
 static void tend_server(struct local *local)
@@ -584,7 +432,7 @@ static void tend_server(struct local *local)
     }
     /* A step of an action may wait for an answer of a session that is up. */
     if (local->watch_refused || (local->watcher->switches && !(local->watch_up && local->busy))) {
-        close_connection(local); /* The settings may have been corrected meanwhile. */
+        watch_hang_up(local); /* The settings may have been corrected meanwhile. */
     }
     if (leaves_template(local) || stays_away(local)) {
         return;
@@ -608,19 +456,35 @@ static uint64_t tick_period(const struct local *local)
         /* A server on its way up is asked often, one that is long in recovery less so. */
         return local->busy || local->closely ? LOCAL_TICK_START_MS : LOCAL_TICK_CLOSE_MS;
     }
-    if (time_since(clock_boot_ms(), local->watcher->eager_ms) < EAGER_MS) {
+    if (time_since(clock_boot_ms(), local->eager_ms) < EAGER_MS) {
         return EAGER_TICK_MS;
     }
     return local->closely || local->busy ? LOCAL_TICK_CLOSE_MS : LOCAL_TICK_MS;
 }
 
-static void on_tick(uv_timer_t *timer)
+/* Keeps facts.watchdog_failed. It is called with each status of the guard, and each tick. */
+static void judge_watchdog(struct local *local)
+{
+    const struct guard_status *status = &local->status;
+    /* The guard opens it only for a primary, because that arms it. Then it would be too late. */
+    const bool has_failed = status->watchdog_mode == GUARD_WATCHDOG_REQUIRED &&
+                            (status->watchdog_state == GUARD_WATCHDOG_IS_OFF
+                                 ? !file_is_writable(local_watchdog_device(local))
+                                 : status->watchdog_state == GUARD_WATCHDOG_IS_FAILED);
+
+    if (has_failed != local->facts.watchdog_failed) {
+        local->facts.watchdog_failed = has_failed;
+        local_flush(local);
+    }
+}
+
+void watch_on_tick(uv_timer_t *timer)
 {
     struct local *local = timer->data;
     int rc;
 
     local_keep_passfile(local);
-    local_guard_judge_watchdog(local);
+    judge_watchdog(local);
     watch_mark_left_behind(local);
     room_watch(local);
     if (local->status.server_pid != 0) {
@@ -632,21 +496,8 @@ static void on_tick(uv_timer_t *timer)
     } else if (watch_is_gone(local) && !local->busy) {
         watch_look(local);
     }
-    rc = uv_timer_start(&local->tick, on_tick, tick_period(local), 0);
+    rc = uv_timer_start(&local->tick, watch_on_tick, tick_period(local), 0);
     ASSERT(rc == 0); /* It refuses only a timer that is being closed. */
-}
-
-void watch_soon(struct local *local)
-{
-    const int rc = local->closing ? 0 : uv_timer_start(&local->tick, on_tick, 0, 0);
-
-    ASSERT(rc == 0);
-}
-
-void watch_eagerly(struct local *local)
-{
-    local->watcher->eager_ms = clock_boot_ms();
-    watch_soon(local);
 }
 
 /* --- What the guard says. --- */
@@ -686,7 +537,7 @@ static void after_find_server(struct local *local, struct job *job)
     struct find_server_args *args = job_args(job, sizeof *args);
     struct guard_adopt adopt = {.pid = (uint32_t)args->pid};
 
-    local->watcher->find_running = false;
+    local->sighting->find_running = false;
     if (local->closing) {
         return;
     }
@@ -702,8 +553,8 @@ static void after_find_server(struct local *local, struct job *job)
     if (adopt.pid != 0 && local->status.tree_count == 0) {
         log_info("PostgreSQL runs already, pid=%lu: taking it over", (unsigned long)adopt.pid);
         text_copy_cut(adopt.data_dir, sizeof adopt.data_dir, job->text);
-        local->watcher->adopt_ms = clock_boot_ms();
-        local->watcher->adopts_foreign = watch_is_managed(local);
+        local->sighting->adopt_ms = clock_boot_ms();
+        local->sighting->adopts_foreign = watch_is_managed(local);
         local->adopt_request = guard_client_adopt(&local->guard, &adopt);
         return; /* Without a connection, all begins anew with the next. */
     }
@@ -716,21 +567,14 @@ void watch_adoption_answered(struct local *local, const struct guard_refused *re
 {
     local->adopt_request = 0;
     if (refused != NULL) { /* It has ended meanwhile, or cannot be held: looked for again. */
-        note_trouble(local, "the guard does not take PostgreSQL over", refused->text);
+        watch_note_trouble(local, "the guard does not take PostgreSQL over", refused->text);
     }
-}
-
-/* Somebody has started it by hand, or the system has beside us. */
-void watch_adopt(struct local *local)
-{
-    local->adopt_tried = false;
-    watch_soon(local);
 }
 
 static bool may_find_server(const struct local *local)
 {
-    return !local->watcher->find_running && local->adopt_request == 0 &&
-           time_since(clock_boot_ms(), local->watcher->adopt_ms) >= LOCAL_TICK_MS;
+    return !local->sighting->find_running && local->adopt_request == 0 &&
+           time_since(clock_boot_ms(), local->sighting->adopt_ms) >= LOCAL_TICK_MS;
 }
 
 static void find_server(struct local *local)
@@ -738,7 +582,7 @@ static void find_server(struct local *local)
     struct job *job = job_new(local, work_find_server, after_find_server);
     struct find_server_args *args = job_args(job, sizeof *args);
 
-    local->watcher->find_running = true;
+    local->sighting->find_running = true;
     args->protects = local->unprotected;
     job_submit(job);
 }
@@ -764,7 +608,7 @@ static void forget_server(struct local *local)
 {
     struct pg_facts *facts = &local->facts;
 
-    close_connection(local);
+    watch_hang_up(local);
     checkpoint_cancel(local);
     monitors_forget(local);
     mute_forget_replay(local);
@@ -791,7 +635,7 @@ static void note_new_start(struct local *local)
 {
     local->start = (struct local_start){.stop_asked = false};
     local->measure->flushed = (struct pg_position){0};
-    local->watcher->seen_start_id = local->status.start_id;
+    local->sighting->seen_start_id = local->status.start_id;
     forget_server(local);
     local->facts.start_id = local->status.start_id;
     local->facts.crashed = local->facts.stopped_by_hand = false;
@@ -803,8 +647,8 @@ static void note_new_start(struct local *local)
     local->facts.why_ended[0] = '\0';
     local->facts.writable_start = false;
     local->facts.start_epoch = 0;
-    local->facts.foreign = local->status.adopted && local->watcher->adopts_foreign;
-    local->watcher->adopts_foreign = false;
+    local->facts.foreign = local->status.adopted && local->sighting->adopts_foreign;
+    local->sighting->adopts_foreign = false;
     local->unprotected = local->busy && local->action.kind == PG_ACTION_START_PRIMARY;
 }
 
@@ -916,7 +760,7 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
         local->status = *status;
     }
     if (local->unprotected && status->server_pid == 0 && status->tree_count == 0 &&
-        status->start_id == local->watcher->seen_start_id) {
+        status->start_id == local->sighting->seen_start_id) {
         local->adopt_tried = false; /* Somebody may have started a primary in this moment. */
     }
     if (!local->adopt_tried && status->tree_count == 0) {
@@ -926,7 +770,7 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
         return;
     }
     local->adopt_tried = true;
-    if (status->start_id != local->watcher->seen_start_id) {
+    if (status->start_id != local->sighting->seen_start_id) {
         note_new_start(local);
     }
     if (status->armed_epoch != 0) {
@@ -942,7 +786,7 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
     facts->guard_epoch = status->armed_epoch;
     facts->guard_fenced = status->fenced_epoch;
     facts->guard_rings = status->rings;
-    local_guard_judge_watchdog(local);
+    judge_watchdog(local);
     facts->run = judge_run(local);
     if (facts->run == PG_RUN_STOPPED && before != PG_RUN_STOPPED) {
         note_stopped(local, was_running);
@@ -962,7 +806,7 @@ void watch_open(struct local *local)
 
 void watch_close(struct local *local)
 {
-    close_connection(local);
+    watch_hang_up(local);
     checkpoint_cancel(local);
     monitors_forget(local);
 }

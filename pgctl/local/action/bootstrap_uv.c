@@ -13,9 +13,10 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "conf/role.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/service/conf_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 
 #define SQL_BYTES ((size_t)4 * 1024 * 1024)
 

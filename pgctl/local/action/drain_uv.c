@@ -14,8 +14,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 #define FEW_SEGMENTS 2 /* So many may wait under load although the archiver keeps up. */
 #define POLL_MS      200

@@ -17,6 +17,7 @@
 #include "pgctl/datadir/files_log_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/service/check_uv.h"
 
 /* What is done with postgresql.auto.conf after a start that failed, see failed_uv.c. */

@@ -13,8 +13,9 @@
 #include "base/log.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
-#include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/watch_uv.h"
 #include "pgctl/os/listen_sys.h"
 

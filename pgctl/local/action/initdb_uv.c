@@ -21,11 +21,11 @@
 #include "pgctl/local/action/method_uv.h"
 #include "pgctl/local/action/recover_uv.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/rights_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
 

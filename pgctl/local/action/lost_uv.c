@@ -20,6 +20,7 @@
 #include "pgctl/format/lost.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 
 /* pg_waldump reads some 500 MB/s. */

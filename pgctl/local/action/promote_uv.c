@@ -25,24 +25,23 @@
 #include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/action/start_uv.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
-#include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
-#include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/slots/logical_promote_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
-#include "pgctl/version.h"
 
 #define ASK_MS         5   /* How often a server being promoted is asked. */
 #define STANDSTILL_MS  200 /* Replay that does not move for this long has come to its end. */
@@ -52,19 +51,12 @@
 #define ARCHIVE_NEW_MS 2000 /* The same in the first ARCHIVE_MS after a promotion. */
 #define GUARD_MS       5000 /* A guard that has not answered by then hangs. */
 
-#define USUAL_SEGMENT_BYTES (UINT64_C(16) << 20)
-
 /* What a promotion and its aftermath wait for. */
 struct promotion {
     uint64_t skipped_ms;   /* When skipped timelines were last looked at; 0: not yet. */
     uint64_t promised_lsn; /* Replay has to get here: to the last whole record that was received. */
 };
 LOCAL_STATE(promotion);
-
-bool promote_is_under_way(const struct local *local)
-{
-    return local->busy && local->action.kind == PG_ACTION_PROMOTE;
-}
 
 /* --- The marker. --- */
 
@@ -228,41 +220,10 @@ static void write_marker(struct local *local)
     job_submit_action(job);
 }
 
-/* The settings tell of the slots. A daemon that has just started has not looked at any yet. */
-static bool may_be_passed(const struct local *local)
-{
-    for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
-        if (logical_is_kept(local, &local->dynamic.permanent.items[i])) {
-            return local->action.passed_lsn != 0;
-        }
-    }
-    return false;
-}
-
 bool promote_hold_writes(struct local *local)
 {
-    local->awaits.holds_writes = may_be_passed(local);
+    local->awaits.holds_writes = logical_may_be_passed(local);
     return local->awaits.holds_writes;
-}
-
-/*
- * A logical subscriber may have got changes from the old primary that this server lacks. It asks us
- * only for what comes after them. So our first commits must not have positions that it has passed.
- * What it got in the last moments nobody may know: that is why some more is skipped.
- */
-uint32_t promote_count_skipped(const struct local *local)
-{
-    const uint64_t segment_bytes =
-        local->control.segment_bytes != 0 ? local->control.segment_bytes : USUAL_SEGMENT_BYTES;
-    const uint64_t own_lsn = local->facts.position.lsn;
-    const uint64_t passed_lsn = u64_max(own_lsn, local->action.passed_lsn) + segment_bytes / 4;
-    /* The primary of a cluster that has just come to pgbaton only goes on. */
-    const bool goes_on = local->record.marker_epoch == 0 && !local->awaits.holds_writes;
-
-    return goes_on || !may_be_passed(local)
-               ? 0
-               : (uint32_t)u64_min(
-                     passed_lsn / segment_bytes - own_lsn / segment_bytes + 1, UINT32_MAX);
 }
 
 /* These files open the directory to other starts, so it gets its protection first. */
@@ -725,16 +686,6 @@ static void ask_replay(struct local *local)
 }
 
 /* --- 1. Where it is needed: the files of a primary, with nothing that holds up replay. --- */
-
-/*
- * But if this ends a standby cluster, the archive of the other site may have WAL that has not come
- * here. PostgreSQL reads all of it before it ends its recovery.
- */
-bool promote_reads_rest(const struct local *local)
-{
-    return promote_is_under_way(local) && local->rest_command != NULL &&
-           pg_reloads_restore_command(local->data_version);
-}
 
 static void after_hurry_files(struct local *local, struct job *job)
 {

@@ -6,19 +6,11 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
-#define PROMOTE_SKIPPED_MAX 64
-
 void action_promote(struct local *local);
-bool promote_reads_rest(const struct local *local);
-/* True while the action PROMOTE runs. */
-bool promote_is_under_way(const struct local *local);
 /* Has a primary archive the timelines that it skipped. It is called with each answer to the status
  * query. */
 void promote_archive_skipped(struct local *local);
 
-/* How many segments of WAL a new primary leaves out because of its logical subscribers. If there
- * are too many, no subscriber may go on here. */
-uint32_t promote_count_skipped(const struct local *local);
 /*
  * Call it before the server becomes writable. If WAL is to be left out, the next configuration
  * files make clients read only until that is done: a subscriber would take their commits for ones

@@ -14,10 +14,11 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "pgctl/local/action/stop_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 /* The stop looks five times a second, and a sender with full buffers needs two signals. So no

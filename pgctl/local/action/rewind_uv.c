@@ -32,13 +32,13 @@
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/lost_uv.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
-#include "pgctl/local/monitor/archive_uv.h"
-#include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/connect_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/version.h"
 
 #define CHECKPOINT_WAIT_MS 120000
@@ -53,11 +53,6 @@ struct rewind {
     char failed[256];            /* Why it ended before. */
 };
 LOCAL_STATE(rewind);
-
-const struct conf_user *action_rewind_user(const struct local *local)
-{
-    return local->pg.rewind_user.username != NULL ? &local->pg.rewind_user : &local->pg.superuser;
-}
 
 /* --- 6. Afterwards. --- */
 

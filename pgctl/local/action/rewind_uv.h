@@ -7,7 +7,5 @@
 #include "pgctl/local/local_impl_uv.h"
 
 void action_rewind(struct local *local);
-/* The user as which pg_rewind reads the files of its source. */
-const struct conf_user *action_rewind_user(const struct local *local);
 
 #endif

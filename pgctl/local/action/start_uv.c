@@ -7,10 +7,10 @@
 #include "pgctl/local/action/start_uv.h"
 
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
@@ -26,20 +26,21 @@
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/ended.h"
 #include "pgctl/format/settings.h"
+#include "pgctl/guard_proto.h"
 #include "pgctl/local/action/failed_uv.h"
 #include "pgctl/local/action/follow_uv.h"
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/action/recover_uv.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
-#include "pgctl/local/guard_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/slots/logical_promote_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/listen_sys.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/version.h"
@@ -51,17 +52,62 @@
 #define STANDBY_WAIT_MS 1500
 #define STANDSTILL_MS   100 /* It waits for more WAL; or its disk is slow, and nothing is lost. */
 
+#define RENEW_POLL_MS 20
+#define RENEW_MS      5000
+
+/* --- A guard of an older version. --- */
+
+void local_dismiss_guard(struct local *local)
+{
+    if (guard_client_is_up(&local->guard) && guard_client_shutdown(&local->guard) == 0) {
+        log_warning("the guard could not be told to end");
+    }
+}
+
+/* True if an upgrade has replaced the program of this idle guard since it was started. */
+static bool is_outdated(const struct local *local)
+{
+    char path[32];
+    struct stat runs;
+    struct stat installed;
+
+    if (local->status.watchdog_state == GUARD_WATCHDOG_IS_ARMED) {
+        return false; /* It feeds a watchdog that cannot be stopped, so it must not end. */
+    }
+    (void)snprintf(path, sizeof path, "/proc/%u/exe", (unsigned)local->status.guard_pid);
+    return stat(path, &runs) == 0 && stat(local->guard_path, &installed) == 0 &&
+           (runs.st_ino != installed.st_ino || runs.st_dev != installed.st_dev);
+}
+
+static void await_guard(struct local *local)
+{
+    if ((watch_is_gone(local) && !is_outdated(local)) ||
+        time_since(clock_boot_ms(), local->awaits.renew_ms) >= RENEW_MS) {
+        local->awaits.renewed(local); /* It says what is wrong, if there is no guard. */
+    } else {
+        step_poll(local, RENEW_POLL_MS, await_guard);
+    }
+}
+
+/* True if the guard is of another version than the installed one. It runs nothing now, so it is
+ * replaced first, and then the action goes on with `next`. */
+static bool renew_guard(struct local *local, local_step *next)
+{
+    if (!watch_is_gone(local) || !is_outdated(local)) {
+        return false;
+    }
+    log_info("the guard is replaced by that of the installed version");
+    local->awaits.renewed = next;
+    local->awaits.renew_ms = clock_boot_ms();
+    local_dismiss_guard(local);
+    local->facts.guard_ok = false; /* It is not lost. */
+    step_poll(local, RENEW_POLL_MS, await_guard);
+    return true;
+}
+
 static bool is_writable_start(const struct local *local)
 {
     return local->action.kind == PG_ACTION_START_PRIMARY;
-}
-
-void local_signal_reload(struct local *local)
-{
-    local->reloaded_ms = clock_boot_ms();
-    if (local->status.server_pid != 0) {
-        (void)proc_signal((pid_t)local->status.server_pid, SIGHUP);
-    }
 }
 
 /* --- 4. Waiting. --- */
@@ -476,7 +522,7 @@ static void begin_standby(struct local *local)
 {
     check_again(local);
     /* Nobody waits for a standby as for a primary, and nothing of the old guard is needed here. */
-    if (!local_renew_guard(local, begin_start)) {
+    if (!renew_guard(local, begin_start)) {
         begin_start(local);
     }
 }

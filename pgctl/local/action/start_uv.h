@@ -8,7 +8,5 @@
 
 void action_start_standby(struct local *local);
 void action_start_primary(struct local *local);
-/* Sends SIGHUP to the postmaster. */
-void local_signal_reload(struct local *local);
 
 #endif

@@ -18,11 +18,11 @@
 #include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/format/tail.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
-#include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 #define WAKE_MS   50

@@ -4,9 +4,11 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
-#include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/record_uv.h"
 
 struct job *job_new(struct local *local, job_work *work, job_next *next)
 {

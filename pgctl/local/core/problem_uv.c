@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/core/wake_uv.h"
 
 /* clang-format off */
 /* What the log says. A kind without a row is logged where it is found, with more detail. */

@@ -4,6 +4,7 @@
  */
 #include "pgctl/local/core/step_uv.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,14 +12,10 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
-#include "base/time.h"
+#include "pgctl/local/action/clone_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/scan/look_uv.h"
-#include "pgctl/local/service/connect_uv.h"
-#include "pgctl/local/watch_uv.h"
-
-/* How long an action waits until PostgreSQL has read the line that lets the daemon in. */
-#define LET_IN_MS      10000
-#define LET_IN_POLL_MS 100
 
 /* A running query, and the function that gets its result. */
 struct ticket {
@@ -33,11 +30,10 @@ struct steps {
     run_next *run_next;
     uint64_t run_generation;
     local_step *poll_check;
-    uint64_t work_ms;      /* Since when the connection is tried. */
-    local_step *work_else; /* Called if there is no connection; NULL: the action fails. */
     struct ticket tickets[SQL_QUEUE_MAX * 2];
 };
 LOCAL_STATE(steps);
+LOCAL_STATE(reports);
 
 static void continue_cancelled(struct local *local)
 {
@@ -161,153 +157,13 @@ void tickets_drop(struct local *local, const struct sql *sql)
     }
 }
 
-/* --- The action's own connection. --- */
-
-static void on_work_connected(void *owner)
-{
-    struct local *local = owner;
-    local_step *next = local->awaits.work_next;
-
-    local->awaits.work_next = NULL;
-    if (next != NULL) {
-        next(local);
-    }
-}
-
-static void on_work_failed(void *owner, enum sql_failure failure, const struct err *err)
-{
-    struct local *local = owner;
-    const bool waits = local->awaits.work_next != NULL;
-
-    local->awaits.work_next = NULL;
-    if (waits && local->steps->work_else != NULL) {
-        log_warning("could not connect to \"%s\": %s", local->action.upstream.name, err->text);
-        local->steps->work_else(local);
-    } else if (
-        waits && local->action.kind == PG_ACTION_PREPARE_STOP && !local->action.upstream.remote) {
-        local_fail(
-            local, "could not follow \"%.20s\": %s", local->action.upstream.name,
-            watch_words_of_server(err->text));
-    } else if (
-        waits && local->action.kind == PG_ACTION_REWIND &&
-        (failure == SQL_FAILURE_AUTH || failure == SQL_FAILURE_DATABASE)) {
-        /* The source has answered, and every later try gets the same answer. */
-        local_finish(
-            local, PG_RESULT_REFUSED, (struct pg_position){0}, "pg_rewind may not log in: %s",
-            watch_words_of_server(err->text));
-    } else if (waits) {
-        /* There is little room, and the end of the words says what helps: "no encryption". */
-        local_fail(local, "could not connect: %s", watch_words_of_server(err->text));
-    }
-}
-
-/* Its only event: the struct local may have another connection by now. */
-static const struct sql_events work_events = {
-    .connected = on_work_connected,
-    .failed = on_work_failed,
-    .closed = connect_on_closed,
-};
-
-static void await_connection(
-    struct local *local, enum status status, local_step *next, const char *why)
-{
-    if (status != STATUS_OK) {
-        local_fail(local, "%s", why);
-        return;
-    }
-    local->awaits.work_next = next;
-    local->steps->work_else = NULL;
-}
-
-void step_connect_there(struct local *local, const struct conf_user *user, local_step *next)
-{
-    struct err err;
-
-    ASSERT(local->work == NULL);
-    await_connection(
-        local,
-        connect_there(local, &local->action.upstream, user, &work_events, &local->work, &err), next,
-        err.text);
-}
-
-static void disconnect(struct local *local)
+void step_disconnect(struct local *local)
 {
     if (local->work != NULL) {
         tickets_drop(local, local->work);
         sql_close(local->work);
         local->work = NULL;
     }
-}
-
-void step_try_there(
-    struct local *local, const struct conf_user *user, local_step *next, local_step *otherwise)
-{
-    struct err err;
-
-    disconnect(local);
-    if (connect_there(local, &local->action.upstream, user, &work_events, &local->work, &err) !=
-        STATUS_OK) {
-        log_warning("%s", err.text);
-        otherwise(local);
-        return;
-    }
-    local->awaits.work_next = next;
-    local->steps->work_else = otherwise;
-}
-
-/* --- The same, to the server of this node. --- */
-
-static void on_here_connected(void *owner)
-{
-    connect_note_success(owner);
-    on_work_connected(owner);
-}
-
-static void connect_again(struct local *local);
-
-/*
- * The server may refuse a new session while it keeps that of the status query, which is older than
- * its access lines. Then the daemon lets itself in, and tries again until PostgreSQL has read them.
- */
-static void on_here_failed(void *owner, enum sql_failure failure, const struct err *err)
-{
-    struct local *local = owner;
-    bool has_other;
-
-    if (local->awaits.work_next != NULL) {
-        has_other = connect_other_way(local, local->work, failure, err->text);
-        if (has_other || (local->start.let_in_ms != 0 &&
-                          time_since(clock_boot_ms(), local->steps->work_ms) < LET_IN_MS)) {
-            step_poll(local, has_other ? 0 : LET_IN_POLL_MS, connect_again);
-            return;
-        }
-    }
-    on_work_failed(local, failure, err);
-}
-
-static const struct sql_events here_events = {
-    .connected = on_here_connected,
-    .failed = on_here_failed,
-    .closed = connect_on_closed,
-};
-
-static void connect_again(struct local *local)
-{
-    const struct connect_limits limits = {.connect_ms = LOCAL_QUERY_MS};
-    local_step *next = local->awaits.work_next;
-    struct err err;
-
-    disconnect(local);
-    await_connection(
-        local, connect_here(local, limits, &here_events, &local->work, &err), next, err.text);
-}
-
-void step_connect_here(struct local *local, local_step *next)
-{
-    ASSERT(local->work == NULL);
-    local->steps->work_ms = clock_boot_ms();
-    local->awaits.work_next = next;
-    connect_again(local);
 }
 
 /* --- The guard. --- */
@@ -362,5 +218,71 @@ void step_cancel(struct local *local)
     if (local->run != NULL) {
         run_kill(local->run);
     }
-    disconnect(local);
+    step_disconnect(local);
+}
+
+void step_report(
+    struct local *local, const struct pg_action *action, enum pg_result result,
+    struct pg_position position, const char *text)
+{
+    struct pg_action_done *done;
+
+    ASSERT(local->reports->done_count < LOCAL_DONES_MAX);
+    done = &local->reports->dones[local->reports->done_count++];
+    *done = (struct pg_action_done){
+        .id = action->id, .kind = action->kind, .result = result, .position = position};
+    text_copy_cut(done->text, sizeof done->text, text);
+    local_flush(local);
+}
+
+void local_finish(
+    struct local *local, enum pg_result result, struct pg_position position, const char *format,
+    ...)
+{
+    char text[PG_TEXT_SIZE];
+    va_list args;
+
+    ASSERT(local->busy);
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (result == PG_RESULT_OK) {
+        log_info("action=\"%s\" done", pg_action_name(local->action.kind));
+        if (local->action.kind == PG_ACTION_CLONE || local->action.kind == PG_ACTION_REWIND) {
+            local->is_own_backup = true;
+            local->facts.is_backup = false;
+        }
+        if (local->action.kind == PG_ACTION_PROMOTE || local->action.kind == PG_ACTION_FOLLOW) {
+            free(local->rest_command); /* Our own WAL goes on elsewhere now. */
+            local->rest_command = NULL;
+        }
+    } else {
+        log_warning(
+            "action=\"%s\" %s: %s", pg_action_name(local->action.kind), pg_result_name(result),
+            text);
+    }
+    local->remote_turn += result == PG_RESULT_FAILED ? 1 : 0;
+    step_cancel(local);
+    local->busy = false;
+    local->facts.progress[0] = '\0';
+    step_report(local, &local->action, result, position, text);
+    clone_note_end(local);
+    watch_look(local);
+    watch_soon(local);
+}
+
+void local_fail(struct local *local, const char *format, ...)
+{
+    char text[PG_TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    local_finish(local, PG_RESULT_FAILED, (struct pg_position){0}, "%s", text);
+}
+
+void local_ok(struct local *local)
+{
+    local_finish(local, PG_RESULT_OK, (struct pg_position){0}, "%s", "");
 }

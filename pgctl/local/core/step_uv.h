@@ -6,6 +6,16 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
+#define LOCAL_DONES_MAX 4
+
+/* What waits to be told to the owner. */
+struct reports {
+    struct pg_facts pushed;
+    bool pushed_once;
+    uint32_t done_count;
+    struct pg_action_done dones[LOCAL_DONES_MAX];
+};
+
 typedef void run_next(struct local *local, const struct run_result *result);
 typedef void sql_next(struct local *local, const struct sql_result *result);
 /* Says what the action does now, in facts.progress. People read it if the step takes long. */
@@ -22,16 +32,8 @@ void step_sql(
 /* Forgets the queries of a connection that is being closed. */
 void tickets_drop(struct local *local, const struct sql *sql);
 
-/*
- * Opens the action's own connection: to the server of this node as its superuser, or to the
- * action's upstream. A connection of the replication user takes replication commands, and no SQL.
- */
-void step_connect_here(struct local *local, local_step *next);
-void step_connect_there(struct local *local, const struct conf_user *user, local_step *next);
-/* Closes the action's connection to the upstream and opens another one. If that fails, the action
- * continues with `otherwise`. */
-void step_try_there(
-    struct local *local, const struct conf_user *user, local_step *next, local_step *otherwise);
+/* Closes the action's own connection, if there is one. */
+void step_disconnect(struct local *local);
 
 /* Waits for the answer to a request. `request` is 0 if the request could not be sent. */
 void step_guard(struct local *local, uint32_t request, guard_next *next);
@@ -48,5 +50,18 @@ bool step_is_idle(const struct local *local);
 
 /* Ends everything that the action has started. */
 void step_cancel(struct local *local);
+
+/* Keeps the result of an action for the owner, who gets it in the next turn of the loop. */
+void step_report(
+    struct local *local, const struct pg_action *action, enum pg_result result,
+    struct pg_position position, const char *text);
+
+/* Ends the action. `position` may be zero. */
+PRINTF(4, 5)
+void local_finish(
+    struct local *local, enum pg_result result, struct pg_position position, const char *format,
+    ...);
+PRINTF(2, 3) void local_fail(struct local *local, const char *format, ...);
+void local_ok(struct local *local);
 
 #endif

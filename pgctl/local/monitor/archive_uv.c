@@ -22,17 +22,15 @@
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/quote.h"
-#include "pgctl/format/settings.h"
-#include "pgctl/local/action/promote_uv.h"
-#include "pgctl/local/action/remote_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
-#include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/connect_uv.h"
+#include "pgctl/local/service/hosts_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/os/programs_sys.h"
 
@@ -43,13 +41,10 @@
 #define STREAM_MS  2000 /* Then the upstream may not have this WAL any more. */
 #define NEWER_MAX  16   /* So many timelines after ours are looked at. */
 
-#define REFUSAL_SIZE 100 /* Of the words before restore_command, for one fork. */
-
 /* What is known of the archive. */
 struct archive {
     uint64_t looked_ms; /* When we last looked whether WAL is archived. */
     uint64_t put_off_sum;
-    struct pg_forks forks;                /* Those that this standby has still to pass. */
     uint64_t lsn;                         /* The WAL of a standby leader ends here ... */
     uint64_t moved_ms;                    /* ... since then. */
     struct told restore;                  /* The restore_command that runs, and since when. */
@@ -81,12 +76,6 @@ static const char query[] =
     " AND (NOT pg_catalog.pg_is_in_recovery() OR EXISTS ("
     "SELECT FROM pg_catalog.pg_ls_archive_statusdir()"
     " WHERE name OPERATOR(pg_catalog.~) '^[0-9A-F]{24}[.]ready$'))";
-
-struct wal_shape archive_shape(const struct local *local)
-{
-    return (struct wal_shape){
-        .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
-}
 
 static void explain(bool fails, const char *command, char fault[PG_TEXT_SIZE])
 {
@@ -275,12 +264,6 @@ static void end_hung_restore(struct local *local)
 
 /* --- The way to a new timeline. --- */
 
-bool archive_has_restore(const struct local *local)
-{
-    return tree_child(local->pg.recovery_conf, "restore_command") != NULL ||
-           tree_child_nocase(local->pg.parameters, "restore_command") != NULL;
-}
-
 char *archive_find_restore(struct local *local)
 {
     struct pgparams *pgparams = calloc(1, sizeof *pgparams);
@@ -311,36 +294,8 @@ void archive_put_off(struct local *local)
     const bool is_behind = action->end.timeline < action->upstream.timeline;
 
     local->put_off_ms = archive_has_restore(local) && streams && is_behind ? clock_boot_ms() : 0;
-    local->archive->forks =
+    local->conf_files->forks =
         archive_has_restore(local) ? action->forks : (struct pg_forks){.count = 0};
-}
-
-/*
- * If the archive does not have the new timeline yet, PostgreSQL takes the segment of the old one,
- * and replays what the old primary wrote behind the fork. It never needs that segment, because the
- * first one of the new timeline begins with a copy of it.
- */
-void archive_add_restore(const struct local *local, const char *command, struct text *out)
-{
-    const struct wal_shape shape = archive_shape(local);
-    const bool is_limited = local->following && command[0] != '\0' && shape.segment_bytes != 0;
-    const size_t size = (size_t)PG_FORKS_MAX * REFUSAL_SIZE + strlen(command) + 1;
-    char *line = malloc(size);
-    struct text text;
-
-    ASSERT(line != NULL);
-    text_init(&text, line, size);
-    for (uint32_t i = 0; is_limited && i < local->archive->forks.count; i++) {
-        const struct pg_position fork = local->archive->forks.items[i];
-        char segment[WAL_SEGMENT_NAME_SIZE];
-
-        wal_segment_print(fork.timeline, fork.lsn, shape, segment);
-        text_addf(
-            &text, "case %%f in %.8s0*) test %s \\> %%f || exit 1;; esac; ", segment, segment);
-    }
-    text_add(&text, command);
-    settings_add(out, "restore_command", line);
-    free(line);
 }
 
 static void after_files(struct local *local, struct job *job)
@@ -361,7 +316,7 @@ static void bring_back_restore(struct local *local)
                              facts->position.lsn >= local->upstream.marker_lsn;
     const bool is_put_off = local->put_off_ms != 0;
 
-    if (!local->following || local->busy || (!is_put_off && local->archive->forks.count == 0)) {
+    if (!local->following || local->busy || (!is_put_off && local->conf_files->forks.count == 0)) {
         return;
     }
     if (is_put_off && sum != local->archive->put_off_sum) {
@@ -370,7 +325,7 @@ static void bring_back_restore(struct local *local)
     }
     if (has_arrived ||
         (is_put_off && time_since(clock_boot_ms(), local->put_off_ms) >= STREAM_MS)) {
-        local->archive->forks.count = has_arrived ? 0 : local->archive->forks.count;
+        local->conf_files->forks.count = has_arrived ? 0 : local->conf_files->forks.count;
         local->put_off_ms = 0;
         local_write_files(local, after_files);
     }

@@ -6,7 +6,6 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
-struct wal_shape archive_shape(const struct local *local);
 /* To run a command as PostgreSQL would, but with a time limit. See quote_archive_command(). */
 void archive_make_spec(
     struct local *local, const char *command, const char *name, const char *target,
@@ -19,15 +18,10 @@ void archive_look_soon(struct local *local);
 void archive_forget(struct local *local);
 /* Call this at the end of the daemon. */
 void archive_free(struct local *local);
-/* True if the settings have a restore_command, even if it is not in effect. */
-bool archive_has_restore(const struct local *local);
 /* That command, which the caller frees; NULL: there is none. */
 char *archive_find_restore(struct local *local);
 /* For the action FOLLOW: leaves restore_command out while the stream brings a new timeline. */
 void archive_put_off(struct local *local);
-/* Adds the setting restore_command. Until this standby is on the timeline of its upstream, the
- * command refuses the segments in which an earlier primary went on alone. */
-void archive_add_restore(const struct local *local, const char *command, struct text *out);
 /* Watches restore_command. It needs no session, and is called with each tick. */
 void archive_tick(struct local *local);
 /* A former primary that is to follow an archive first puts its last WAL there. No other node can do

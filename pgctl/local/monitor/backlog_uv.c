@@ -21,10 +21,12 @@
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 LOCAL_STATE(backlog);
 

@@ -18,9 +18,9 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 LOCAL_STATE(checkpoint);
 

@@ -22,13 +22,12 @@
 #include "base/time.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
-#include "pgctl/format/settings.h"
-#include "pgctl/local/action/start_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/service/conf_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/sql/hostaddr_sys.h"
 
 LOCAL_STATE(edits);
@@ -104,7 +103,7 @@ static void after_comment(struct local *local, struct job *job)
     struct comment_args *args = job_args(job, sizeof *args);
     struct edits *edits = local->edits;
 
-    edits->running = false;
+    local->edits_running = false;
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
         return;
@@ -129,7 +128,7 @@ static void comment_out(struct local *local, const struct sql_result *result)
         .file_bytes = strtoull(sql_cell(result, 0, COLUMN_FILE_BYTES), NULL, 10),
     };
     text_copy_cut(args->why, sizeof args->why, sql_cell(result, 0, COLUMN_WHY));
-    local->edits->running = true;
+    local->edits_running = true;
     job_submit(job);
 }
 
@@ -157,7 +156,7 @@ static void tell_line(struct local *local, const struct sql_result *result)
 
 static void after_files(struct local *local, struct job *job)
 {
-    local->edits->running = false;
+    local->edits_running = false;
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
         return;
@@ -179,18 +178,18 @@ static bool writes_files(const struct local *local)
 static bool is_settled(const struct local *local)
 {
     return !writes_files(local) && local->sync.id != 0 && local->facts.sync_id == local->sync.id &&
-           time_since(clock_boot_ms(), local->edits->written_ms) >= LOCAL_TICK_MS / 2;
+           time_since(clock_boot_ms(), local->conf_files->written_ms) >= LOCAL_TICK_MS / 2;
 }
 
 static void take_back(struct local *local, const struct sql_result *result)
 {
     sync_take_back(local, sql_cell(result, 0, COLUMN_NAMES));
     /* Beside a line that is in the way, our own last change may not be in effect. */
-    if (local->facts.in_recovery && local->edits->has_written &&
+    if (local->facts.in_recovery && local->conf_files->has_written &&
         sql_cell(result, 0, COLUMN_WHY) == NULL &&
-        !text_equal(sql_cell(result, 0, COLUMN_CONNINFO), local->edits->conninfo)) {
+        !text_equal(sql_cell(result, 0, COLUMN_CONNINFO), local->conf_files->conninfo)) {
         act_log("settings", "somebody has changed primary_conninfo in a file, and it is set back");
-        local->edits->running = true;
+        local->edits_running = true;
         local_write_files(local, after_files);
     }
 }
@@ -239,13 +238,13 @@ static bool has_old_address(const struct local *local)
     char conninfo[LOCAL_CONNINFO_SIZE];
     struct text text;
 
-    if (!local->facts.in_recovery || !local->following || !local->edits->has_written ||
-        local->edits->conninfo[0] == '\0' || pg_is_streaming(&local->facts)) {
+    if (!local->facts.in_recovery || !local->following || !local->conf_files->has_written ||
+        local->conf_files->conninfo[0] == '\0' || pg_is_streaming(&local->facts)) {
         return false;
     }
     text_init(&text, conninfo, sizeof conninfo);
     local_conninfo_there(local, &local->upstream, &local->pg.replication, NULL, &text);
-    return !hostaddr_is_same(conninfo, local->edits->conninfo);
+    return !hostaddr_is_same(conninfo, local->conf_files->conninfo);
 }
 
 /* --- The question. --- */
@@ -272,7 +271,7 @@ static void on_answer(void *owner, const struct sql_result *result)
     struct local *local = owner;
     struct edits *edits = local->edits;
 
-    edits->running = false;
+    local->edits_running = false;
     watch_note_failure(local, result->failure);
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
         log_debug("it is not known whether the configuration files have errors: %s", result->text);
@@ -293,15 +292,16 @@ void edits_watch(struct local *local)
 {
     struct edits *edits = local->edits;
     const bool is_due =
-        edits->needs_reload || time_since(clock_boot_ms(), edits->asked_ms) >= EVERY_MS ||
+        local->conf_files->needs_reload ||
+        time_since(clock_boot_ms(), edits->asked_ms) >= EVERY_MS ||
         (edits->conf_wall_ms != local->up.memory.conf_load_wall_ms && is_settled(local));
 
-    if (edits->running || watch_is_recovered_by_hand(local)) {
+    if (local->edits_running || watch_is_recovered_by_hand(local)) {
         return;
     }
     if (is_settled(local) && has_old_address(local)) {
         log_info("primary_conninfo gets the new address of its host");
-        edits->running = true;
+        local->edits_running = true;
         local_write_files(local, after_files);
         return;
     }
@@ -314,26 +314,10 @@ void edits_watch(struct local *local)
     if (!watch_ask(local, query, on_answer)) { /* Asked again with the next status. */
         return;
     }
-    edits->running = true;
+    local->edits_running = true;
     edits->asked_ms = clock_boot_ms();
-    edits->mends = edits->needs_reload;
-    edits->needs_reload = false;
-}
-
-void edits_reload(struct local *local)
-{
-    local_signal_reload(local);
-    local->edits->needs_reload = true;
-}
-
-void edits_note_written(struct local *local, const char *conf)
-{
-    struct edits *edits = local->edits;
-    struct text conninfo;
-
-    text_init(&conninfo, edits->conninfo, sizeof edits->conninfo);
-    edits->has_written = settings_get(conf, "primary_conninfo", &conninfo);
-    edits->written_ms = clock_boot_ms();
+    edits->mends = local->conf_files->needs_reload;
+    local->conf_files->needs_reload = false;
 }
 
 void edits_forget_mended(struct local *local)

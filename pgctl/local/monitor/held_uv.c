@@ -27,12 +27,12 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 LOCAL_STATE(held);
@@ -141,7 +141,7 @@ static bool stands_still(const struct local *local)
         return proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
     }
     return !local->facts.sql_ok && !local->watch_refused && local->query_ms != 0 &&
-           time_since(now_ms, local->held->answered_ms) >= SILENT_MS &&
+           time_since(now_ms, local->watcher->answered_ms) >= SILENT_MS &&
            !local->facts.waits_for_disk &&
            (sessions_change_is_under_way(local) || !sessions_wait_for_lock(local));
 }
@@ -249,7 +249,7 @@ static void on_waiters(void *owner, const struct sql_result *result)
         log_debug("%s", result->text); /* Asked again with the next answer. */
         return;
     }
-    held->asked_ms = 0;
+    local->watcher->held_asked_ms = 0;
     held->has_blocker = result->row_count > 0;
     held->by_prepared = held->has_blocker && read_pid(result, result->row_count - 1) == 0 &&
                         sessions_wait_for_lock(local);
@@ -269,7 +269,7 @@ static void on_waiters(void *owner, const struct sql_result *result)
 
 void held_forget(struct local *local)
 {
-    local->held->since_ms = local->held->asked_ms = 0;
+    local->held->since_ms = local->watcher->held_asked_ms = 0;
     local->held->by_prepared = local->held->has_blocker = false;
 }
 
@@ -288,8 +288,8 @@ void held_watch(struct local *local)
         held_forget(local);
         return;
     }
-    if (local->held->asked_ms == 0) {
-        local->held->asked_ms = clock_boot_ms();
+    if (local->watcher->held_asked_ms == 0) {
+        local->watcher->held_asked_ms = clock_boot_ms();
     }
     (void)watch_ask(local, is_silent ? lockers_query : waiters_query, on_waiters);
 }
@@ -300,8 +300,8 @@ static bool is_blind_for(const struct local *local, uint64_t span_ms)
     const uint64_t now_ms = clock_boot_ms();
 
     return (local->query_ms != 0 && time_since(now_ms, local->query_ms) >= span_ms) ||
-           (login_hangs(local) && local->held->asked_ms != 0 &&
-            time_since(now_ms, local->held->asked_ms) >= span_ms);
+           (login_hangs(local) && local->watcher->held_asked_ms != 0 &&
+            time_since(now_ms, local->watcher->held_asked_ms) >= span_ms);
 }
 
 static bool may_want_lock(const struct proc_session *session)
@@ -410,9 +410,4 @@ void held_free_disk(struct local *local)
         (void)watch_ask(
             local, fillers_query, on_fillers); /* The next write that fails asks again. */
     }
-}
-
-void held_note_answer(struct local *local)
-{
-    local->held->answered_ms = clock_boot_ms();
 }

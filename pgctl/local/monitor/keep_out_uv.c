@@ -15,30 +15,13 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "pgctl/local/core/job_uv.h"
-#include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/sessions_uv.h"
 
 /* If no node can be the primary, clients are to read here at last. */
 #define STANDSTILL_MS 30000
-
-/* A standby that lets no clients in. */
-struct keep_out {
-    uint64_t start_id; /* The server of this start was killed. */
-    uint64_t lsn;      /* Replay of the next one stands here ... */
-    uint64_t moved_ms; /* ... since then. */
-};
-LOCAL_STATE(keep_out);
-
-void keep_out_begin(struct local *local)
-{
-    if (local->facts.in_recovery) {
-        *local->keep_out = (struct keep_out){.start_id = local->facts.start_id};
-        local->facts.keeps_clients_out = true;
-        log_warning("clients cannot log in here until this standby is promoted or follows again");
-    }
-}
 
 bool keep_out_has_killed(const struct local *local)
 {

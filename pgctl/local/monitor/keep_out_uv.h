@@ -6,11 +6,6 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
-/* The name of the library that keeps clients out. They see it in their error. */
-#define KEEP_OUT_LIBRARY "pgbaton lets no clients in while this standby catches up"
-
-/* A session is being killed. If this is a standby, it lets no clients in after its next start. */
-void keep_out_begin(struct local *local);
 /* True if the last server that was started is such a standby. Its end is no crash. */
 bool keep_out_has_killed(const struct local *local);
 /* Ends it. If the result is true, the caller has to write the files and reload. */

@@ -20,14 +20,13 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_conf_sys.h"
-#include "pgctl/local/action/rewind_uv.h"
-#include "pgctl/local/action/start_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 LOCAL_STATE(libraries);

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/local/core/problem_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 
 #define INVALID_VALUE "22023"
 

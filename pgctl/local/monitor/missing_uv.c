@@ -23,12 +23,12 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/action/remote_uv.h"
-#include "pgctl/local/monitor/archive_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
-#include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/service/connect_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/hosts_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 LOCAL_STATE(missing);

@@ -9,7 +9,9 @@
 #include "pgctl/local/monitor/old_copy_uv.h"
 
 #include "base/log.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 
 /* As the last status query has shown it. */
 struct last_primary {

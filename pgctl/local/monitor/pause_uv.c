@@ -12,9 +12,11 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 
 #define LOOK_EVERY_MS 5000 /* A user's pause may become one of PostgreSQL's. */
 #define QUERY_BYTES   640

@@ -16,7 +16,9 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/number.h"
@@ -27,10 +29,12 @@
 #include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
 
@@ -215,6 +219,59 @@ static void begin(struct local *local, bool writes)
     }
 }
 
+/* --- Other files in the place of those of a server that runs. --- */
+
+struct end_covered_args {
+    uint64_t start_wall_ms; /* Of the server. */
+    bool is_spoilt;         /* See files_end_covered(). */
+};
+
+static enum status work_end_covered(struct job *job, struct err *err)
+{
+    struct end_covered_args *args = job_args(job, sizeof *args);
+
+    return files_end_covered(&job->files, job->text, args->start_wall_ms, &args->is_spoilt, err);
+}
+
+static void after_end_covered(struct local *local, struct job *job)
+{
+    struct end_covered_args *args = job_args(job, sizeof *args);
+
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+    }
+    if (args->is_spoilt) {
+        log_error(
+            "global/pg_control of the database that has appeared is from the server that ran, "
+            "so this one must not be started: `pgbatonctl reinit` replaces it");
+    }
+    local->control_known = false;
+    local->up.control_mtime_ns = 0;
+    watch_look(local);
+}
+
+void watch_end_covered(struct local *local)
+{
+    const pid_t server = (pid_t)local->status.server_pid;
+    char used_dir[PATH_MAX];
+    struct job *job;
+    struct end_covered_args *args;
+
+    if (!proc_read_link(server, "cwd", used_dir) || !proc_signal(server, SIGKILL)) {
+        return;
+    }
+    log_error(
+        "another database has appeared at \"%s\", by a mount or a copy; "
+        "PostgreSQL would write into it, and is killed",
+        local->files.data_dir);
+    job = job_new(local, work_end_covered, after_end_covered);
+    args = job_args(job, sizeof *args);
+    job->text = strdup(used_dir);
+    ASSERT(job->text != NULL);
+    args->start_wall_ms = local->facts.postmaster_start_wall_ms; /* 0 counts as spoilt. */
+    job_submit(job);
+}
+
 /* --- Signs. --- */
 
 static void note_wait(uint64_t *since_ms, bool waits, bool has_moved, uint64_t now_ms)
@@ -248,7 +305,8 @@ static bool has_sign(const struct local *local)
 
     return probe->last != SQL_FAILURE_NONE || time_since(now_ms, local->query_ms) >= SILENT_MS ||
            (probe->stalled_ms != 0 && time_since(now_ms, probe->stalled_ms) >= SILENT_MS) ||
-           (local->held->asked_ms != 0 && time_since(now_ms, local->held->asked_ms) >= SILENT_MS) ||
+           (local->watcher->held_asked_ms != 0 &&
+            time_since(now_ms, local->watcher->held_asked_ms) >= SILENT_MS) ||
            (probe->look_running && time_since(now_ms, probe->look_ms) >= SILENT_MS) ||
            proc_is_stopped((pid_t)local->status.server_pid);
 }

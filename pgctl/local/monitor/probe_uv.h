@@ -42,4 +42,7 @@ void probe_note_status(struct local *local);
 /* Call this when the server is gone, or when the daemon ends. */
 void probe_forget(struct local *local);
 
+/* Kills a server for which files_are_covered() is true. */
+void watch_end_covered(struct local *local);
+
 #endif

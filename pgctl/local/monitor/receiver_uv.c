@@ -8,9 +8,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/action/remote_uv.h"
-#include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/hosts_uv.h"
 
 #define HANG_MS 5000
 

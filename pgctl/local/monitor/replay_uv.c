@@ -22,14 +22,14 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_tail_sys.h"
-#include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 #define PATIENCE_MS 10000 /* For PostgreSQL to cancel them, and for them to end. */

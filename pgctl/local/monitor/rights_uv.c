@@ -15,7 +15,6 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/local/service/connect_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/version.h"
 
 LOCAL_STATE(rights);

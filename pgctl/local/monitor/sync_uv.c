@@ -30,14 +30,14 @@
 #include "base/words.h"
 #include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/local/core/job_uv.h"
-#include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/position.h"
 #include "pgctl/standby_name.h"
@@ -403,7 +403,7 @@ static void on_shown(void *owner, const struct sql_result *result)
 
     print_names(local, wanted);
     /* While a wrong line becomes a comment, this session may take a reload that others refused. */
-    if (ends_holding(local) && !local->edits->running && result->failure == SQL_FAILURE_NONE &&
+    if (ends_holding(local) && !local->edits_running && result->failure == SQL_FAILURE_NONE &&
         result->row_count == 1 && are_same_names(sql_cell(result, 0, 0), wanted)) {
         finish(local, 0);
     }

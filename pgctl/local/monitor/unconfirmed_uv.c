@@ -16,9 +16,10 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 LOCAL_STATE(unconfirmed);
 

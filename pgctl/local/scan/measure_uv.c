@@ -24,13 +24,15 @@
 #include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
-#include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 LOCAL_STATE(measure);
 

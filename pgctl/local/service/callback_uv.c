@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 

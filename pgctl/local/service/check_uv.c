@@ -29,6 +29,7 @@
 #include "pgctl/format/trial.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/os/proc_sys.h"
 
@@ -36,7 +37,6 @@ LOCAL_STATE(check); /* Of the settings in effect. */
 
 #define TEXT_BYTES ((size_t)1024 * 1024)
 #define ROUNDS_MAX 12
-#define VALUE_SIZE 8192
 
 /* A line of check.reasons, with its end. */
 #define REASON_SIZE (sizeof((struct trial_complaint *)0)->text + PG_NAME_SIZE + 64)
@@ -46,35 +46,6 @@ static void begin(struct check *check);
 static void submit(struct local *local, struct check *check);
 
 /* --- What is refused. --- */
-
-static const struct check_name *find_name(const struct check_refused *refused, const char *name)
-{
-    for (uint32_t i = 0; i < refused->count; i++) {
-        if (text_equal_nocase(refused->names[i].name, name)) {
-            return &refused->names[i];
-        }
-    }
-    return NULL;
-}
-
-bool check_is_known(const void *refused, const char *name)
-{
-    return find_name(refused, name) == NULL;
-}
-
-const char *check_value_before(const void *refused, const char *name, struct tree *tree)
-{
-    const struct check_refused *list = refused;
-    const struct check_name *found = find_name(list, name);
-    char value[VALUE_SIZE];
-    struct text text;
-
-    text_init(&text, value, sizeof value);
-    return found == NULL || found->is_out || !settings_get(list->live, name, &text) ||
-                   text_overflowed(&text)
-               ? NULL
-               : tree_text(tree, value);
-}
 
 /* `conf` may be NULL. */
 static bool is_on(const char *conf, const char *name)
@@ -102,7 +73,7 @@ static bool must_stay(const char *live, const char *name)
 static bool refuse_name(struct check_refused *refused, const char *name)
 {
     struct check_name *known = NULL;
-    char value[VALUE_SIZE];
+    char value[CHECK_VALUE_SIZE];
     struct text text;
 
     for (uint32_t i = 0; i < refused->count && known == NULL; i++) {
@@ -143,7 +114,7 @@ bool check_go_back(struct local *local, char **live)
     local_conf_params(local, NULL, local_role(local), now, pgparams);
     for (uint32_t i = 0; i < pgparams->count && *live != NULL; i++) {
         const struct pgparam *param = &pgparams->items[i];
-        char value[VALUE_SIZE];
+        char value[CHECK_VALUE_SIZE];
         struct text text;
 
         text_init(&text, value, sizeof value);
@@ -325,7 +296,7 @@ static bool take_complaint(struct check *check, const struct trial_complaint *co
         reason, sizeof reason, "postgresql.parameters.%s: PostgreSQL says: %s", name,
         complaint->text);
     helps = refuse_name(found, name);
-    known = find_name(found, name);
+    known = check_find_name(found, name);
     add_reason(check, reason, known != NULL && !known->is_out ? "it stays as it was" : "left out");
     return helps;
 }
@@ -507,10 +478,10 @@ static void add_local_libraries(const char *names, struct text *list)
  * not there, nobody could log in. */
 static void add_libraries(struct check *check, struct run_spec *spec)
 {
-    char shared[VALUE_SIZE];
-    char session[VALUE_SIZE];
-    char local[VALUE_SIZE];
-    char all[4 * VALUE_SIZE]; /* Each name has a comma before it. */
+    char shared[CHECK_VALUE_SIZE];
+    char session[CHECK_VALUE_SIZE];
+    char local[CHECK_VALUE_SIZE];
+    char all[4 * CHECK_VALUE_SIZE]; /* Each name has a comma before it. */
     const char *rest = all;
     struct text texts[3];
     struct text list;

@@ -66,9 +66,4 @@ void check_forget(struct local *local);
 /* What PostgreSQL has refused may be there by now. So check_holds_up() asks it again. */
 void check_again(struct local *local);
 
-/* These are for pgparams_input, with a struct check_refused. They tell whether a parameter may be
- * written, and which value replaces one that may not. */
-bool check_is_known(const void *refused, const char *name);
-const char *check_value_before(const void *refused, const char *name, struct tree *tree);
-
 #endif

@@ -4,6 +4,7 @@
 #include "pgctl/local/service/conf_uv.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,15 +22,11 @@
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"
-#include "pgctl/local/action/promote_uv.h"
-#include "pgctl/local/action/remote_uv.h"
-#include "pgctl/local/action/rewind_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
-#include "pgctl/local/monitor/archive_uv.h"
-#include "pgctl/local/monitor/edits_uv.h"
-#include "pgctl/local/monitor/keep_out_uv.h"
-#include "pgctl/local/service/check_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/service/hosts_uv.h"
+#include "pgctl/os/proc_sys.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/sql/hostaddr_sys.h"
 #include "pgctl/sql/login.h"
@@ -39,6 +36,7 @@
 #define CONF_BYTES     ((size_t)1024 * 1024)
 #define PASSFILE_BYTES 32768
 #define PROGRAM_SIZE   80
+#define REFUSAL_SIZE   100 /* Of the words before restore_command, for one fork. */
 
 /* Sections of the password file. */
 #define SERVICE_REPLICATION PRODUCT_NAME "-replication"
@@ -47,15 +45,6 @@
 /* How often we look whether the password file is still there. */
 #define PASSFILE_EVERY_MS 10000
 
-/* What only this file needs of the settings. */
-struct conf_files {
-    const struct node *dynamic_parameters;
-    bool warn;            /* The next look at the parameters logs what is wrong with them. */
-    bool keeps_passfile;  /* A look at the password file is under way. */
-    uint64_t passfile_ms; /* When the last one ended. */
-    char bin_dir[FILES_PATH_SIZE]; /* Of its programs; "" if they are not found. */
-    bool keeps_bin_dir;            /* That of newer settings has no programs. */
-};
 LOCAL_STATE(conf_files);
 
 static const char *or_default(const char *value, const char *otherwise)
@@ -414,6 +403,37 @@ void local_conninfo_there(
     }
 }
 
+/* --- What PostgreSQL has refused. --- */
+
+const struct check_name *check_find_name(const struct check_refused *refused, const char *name)
+{
+    for (uint32_t i = 0; i < refused->count; i++) {
+        if (text_equal_nocase(refused->names[i].name, name)) {
+            return &refused->names[i];
+        }
+    }
+    return NULL;
+}
+
+bool check_is_known(const void *refused, const char *name)
+{
+    return check_find_name(refused, name) == NULL;
+}
+
+const char *check_value_before(const void *refused, const char *name, struct tree *tree)
+{
+    const struct check_refused *list = refused;
+    const struct check_name *found = check_find_name(list, name);
+    char value[CHECK_VALUE_SIZE];
+    struct text text;
+
+    text_init(&text, value, sizeof value);
+    return found == NULL || found->is_out || !settings_get(list->live, name, &text) ||
+                   text_overflowed(&text)
+               ? NULL
+               : tree_text(tree, value);
+}
+
 /* --- Files. --- */
 
 static bool is_primary(const struct pg_facts *facts)
@@ -664,6 +684,37 @@ static bool may_restore(const struct local *local, const struct pgparam *param)
     return true;
 }
 
+/*
+ * Until this standby is on the timeline of its upstream, the command refuses the segments in which
+ * an earlier primary went on alone.
+ *
+ * If the archive does not have the new timeline yet, PostgreSQL takes the segment of the old one,
+ * and replays what the old primary wrote behind the fork. It never needs that segment, because the
+ * first one of the new timeline begins with a copy of it.
+ */
+static void add_restore(const struct local *local, const char *command, struct text *out)
+{
+    const struct wal_shape shape = archive_shape(local);
+    const bool is_limited = local->following && command[0] != '\0' && shape.segment_bytes != 0;
+    const size_t size = (size_t)PG_FORKS_MAX * REFUSAL_SIZE + strlen(command) + 1;
+    char *line = malloc(size);
+    struct text text;
+
+    ASSERT(line != NULL);
+    text_init(&text, line, size);
+    for (uint32_t i = 0; is_limited && i < local->conf_files->forks.count; i++) {
+        const struct pg_position fork = local->conf_files->forks.items[i];
+        char segment[WAL_SEGMENT_NAME_SIZE];
+
+        wal_segment_print(fork.timeline, fork.lsn, shape, segment);
+        text_addf(
+            &text, "case %%f in %.8s0*) test %s \\> %%f || exit 1;; esac; ", segment, segment);
+    }
+    text_add(&text, command);
+    settings_add(out, "restore_command", line);
+    free(line);
+}
+
 /* Returns true if it has a restore_command. */
 static bool add_recovery(
     const struct local *local, const struct pgparams *pgparams, struct text *out)
@@ -684,7 +735,7 @@ static bool add_recovery(
         has_restore = has_restore || is_restore;
         restores = restores || (is_restore && param->value[0] != '\0');
         if (is_restore) {
-            archive_add_restore(local, param->value, out);
+            add_restore(local, param->value, out);
         } else if (
             text_equal_nocase(param->name, "recovery_end_command") && param->value[0] != '\0') {
             text_add(out, "recovery_end_command = ");
@@ -921,6 +972,15 @@ static void note_wanted(struct local *local, const struct pgparams *pgparams)
     }
 }
 
+void edits_note_written(struct local *local, const char *conf)
+{
+    struct text conninfo;
+
+    text_init(&conninfo, local->conf_files->conninfo, sizeof local->conf_files->conninfo);
+    local->conf_files->has_written = settings_get(conf, "primary_conninfo", &conninfo);
+    local->conf_files->written_ms = clock_boot_ms();
+}
+
 struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
 {
     struct job *job = job_new(local, work_write_settings, next);
@@ -977,4 +1037,18 @@ void local_write_files(struct local *local, job_next *next)
         job->err = err;
     }
     job_submit(job);
+}
+
+void local_signal_reload(struct local *local)
+{
+    local->reloaded_ms = clock_boot_ms();
+    if (local->status.server_pid != 0) {
+        (void)proc_signal((pid_t)local->status.server_pid, SIGHUP);
+    }
+}
+
+void edits_reload(struct local *local)
+{
+    local_signal_reload(local);
+    local->conf_files->needs_reload = true;
 }

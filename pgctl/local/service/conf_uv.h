@@ -7,6 +7,27 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 
+#define LOCAL_CONNINFO_SIZE 4096
+#define CHECK_VALUE_SIZE    8192
+
+/* The name of the library that keeps clients out. They see it in their error. */
+#define KEEP_OUT_LIBRARY "pgbaton lets no clients in while this standby catches up"
+
+/* What goes into the files beside the settings, and what was written last. */
+struct conf_files {
+    const struct node *dynamic_parameters;
+    bool warn;            /* The next look at the parameters logs what is wrong with them. */
+    bool keeps_passfile;  /* A look at the password file is under way. */
+    uint64_t passfile_ms; /* When the last one ended. */
+    char bin_dir[FILES_PATH_SIZE]; /* Of its programs; "" if they are not found. */
+    bool keeps_bin_dir;            /* That of newer settings has no programs. */
+    struct pg_forks forks;         /* The forks that this standby has still to pass. */
+    bool has_written;              /* This daemon has written the files, ... */
+    uint64_t written_ms;
+    char conninfo[LOCAL_CONNINFO_SIZE]; /* ... with this primary_conninfo. */
+    bool needs_reload;                  /* edits_reload() was called since edits_uv.c last asked. */
+};
+
 /* Takes new settings. The status is INVALID if a path in them cannot be used. */
 MUST_CHECK enum status local_take_settings(
     struct local *local, const struct conf *conf, const struct conf_effective *effective,
@@ -34,6 +55,20 @@ void local_write_files(struct local *local, job_next *next);
 void local_conf_params(
     struct local *local, const struct conf_effective *candidate, enum pgparams_role role,
     const struct check_refused *refused, struct pgparams *pgparams);
+
+/* Sends SIGHUP to the postmaster. */
+void local_signal_reload(struct local *local);
+/* A reload that has to take effect, even if people have left an error in a file. */
+void edits_reload(struct local *local);
+/* Call this when `conf` has become the generated postgresql.conf. */
+void edits_note_written(struct local *local, const char *conf);
+
+/* NULL if PostgreSQL has not refused this parameter. */
+const struct check_name *check_find_name(const struct check_refused *refused, const char *name);
+/* These are for pgparams_input, with a struct check_refused. They tell whether a parameter may be
+ * written, and which value replaces one that may not. */
+bool check_is_known(const void *refused, const char *name);
+const char *check_value_before(const void *refused, const char *name, struct tree *tree);
 
 /* Adds the lines of pg_hba or pg_ident. */
 void local_conf_lines(const struct node *list, struct text *out);

@@ -14,12 +14,27 @@
 
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "base/time.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/let_in_uv.h"
+#include "pgctl/local/watch_uv.h"
+#include "pgctl/os/proc_sys.h"
 #include "pgctl/sql/login.h"
+
+/* How long an action waits until PostgreSQL has read the line that lets the daemon in. */
+#define LET_IN_MS      10000
+#define LET_IN_POLL_MS 100
+
+#define WARN_AGAIN_MS 60000
+
+LOCAL_STATE(watcher);
 
 /* Settings of a connection, with the texts that some of them point to. */
 struct target {
@@ -186,4 +201,217 @@ void connect_close(struct sql **sql)
 void connect_on_closed(void *owner)
 {
     local_unhold(owner);
+}
+
+/* --- The session of the watch. --- */
+
+bool watch_ask(struct local *local, const char *query, sql_callback *answer)
+{
+    struct err err;
+
+    if (sql_query(local->watch, query, LOCAL_QUERY_MS, answer, local, &err) != STATUS_OK) {
+        log_debug("%s", err.text);
+        return false;
+    }
+    return true;
+}
+
+void watch_hang_up(struct local *local)
+{
+    if (local->watch != NULL) {
+        tickets_drop(local, local->watch);
+        sql_close(local->watch);
+        local->watch = NULL;
+    }
+    local->watch_up = false;
+    local->watcher->failed = false;
+    local->watch_refused = local->watcher->switches = false;
+    local->watcher->query_running = false;
+    local->slots_running = local->edits_running = false;
+    local->facts.sql_ok = false;
+}
+
+/* The same words once a minute: what is wrong with an answer is wrong with the next, too. */
+void watch_note_trouble(struct local *local, const char *what, const char *why)
+{
+    char trouble[sizeof local->watcher->trouble];
+
+    (void)snprintf(trouble, sizeof trouble, "%s: %s", what, why);
+    if (text_equal(trouble, local->watcher->trouble) &&
+        time_since(clock_boot_ms(), local->watcher->trouble_ms) < WARN_AGAIN_MS) {
+        return;
+    }
+    text_copy_cut(local->watcher->trouble, sizeof local->watcher->trouble, trouble);
+    local->watcher->trouble_ms = clock_boot_ms();
+    log_warning("%s", trouble);
+}
+
+/* Without a primary nobody ends a lock that replay has taken. */
+static bool may_be_locked(const struct local *local, enum sql_failure failure)
+{
+    return failure == SQL_FAILURE_TIMEOUT && local->cut && !local->facts.writable_start &&
+           proc_find_child((pid_t)local->status.server_pid, "startup", NULL) != 0;
+}
+
+void watch_note_failure(struct local *local, enum sql_failure failure)
+{
+    if (may_be_locked(local, failure) && !local->up.is_locked) {
+        log_warning("PostgreSQL does not answer, perhaps because the old primary had locked the "
+                    "catalogue; the daemon goes on without a session");
+        local->up.is_locked = true;
+        watch_soon(local);
+    }
+}
+
+void watch_leave_locked(struct local *local)
+{
+    if (local->up.was_up && (!local->cut || local->facts.writable_start)) {
+        local->up.is_locked = false; /* It has a primary again, or is one. */
+    } else if (local->up.was_up && local->up.is_locked) {
+        watch_hang_up(local);
+        local->up.was_up = false;
+        local->query_ms = 0; /* Its WAL may have grown since then. */
+        local->watcher->left_ms = clock_boot_ms();
+        watch_guard_status(local, &local->status);
+    }
+}
+
+/* --- The action's own connection. --- */
+
+static void on_work_connected(void *owner)
+{
+    struct local *local = owner;
+    local_step *next = local->awaits.work_next;
+
+    local->awaits.work_next = NULL;
+    if (next != NULL) {
+        next(local);
+    }
+}
+
+static void on_work_failed(void *owner, enum sql_failure failure, const struct err *err)
+{
+    struct local *local = owner;
+    const bool waits = local->awaits.work_next != NULL;
+
+    local->awaits.work_next = NULL;
+    if (waits && local->awaits.work_else != NULL) {
+        log_warning("could not connect to \"%s\": %s", local->action.upstream.name, err->text);
+        local->awaits.work_else(local);
+    } else if (
+        waits && local->action.kind == PG_ACTION_PREPARE_STOP && !local->action.upstream.remote) {
+        local_fail(
+            local, "could not follow \"%.20s\": %s", local->action.upstream.name,
+            watch_words_of_server(err->text));
+    } else if (
+        waits && local->action.kind == PG_ACTION_REWIND &&
+        (failure == SQL_FAILURE_AUTH || failure == SQL_FAILURE_DATABASE)) {
+        /* The source has answered, and every later try gets the same answer. */
+        local_finish(
+            local, PG_RESULT_REFUSED, (struct pg_position){0}, "pg_rewind may not log in: %s",
+            watch_words_of_server(err->text));
+    } else if (waits) {
+        /* There is little room, and the end of the words says what helps: "no encryption". */
+        local_fail(local, "could not connect: %s", watch_words_of_server(err->text));
+    }
+}
+
+/* Its only event: the struct local may have another connection by now. */
+static const struct sql_events work_events = {
+    .connected = on_work_connected,
+    .failed = on_work_failed,
+    .closed = connect_on_closed,
+};
+
+static void await_connection(
+    struct local *local, enum status status, local_step *next, const char *why)
+{
+    if (status != STATUS_OK) {
+        local_fail(local, "%s", why);
+        return;
+    }
+    local->awaits.work_next = next;
+    local->awaits.work_else = NULL;
+}
+
+void step_connect_there(struct local *local, const struct conf_user *user, local_step *next)
+{
+    struct err err;
+
+    ASSERT(local->work == NULL);
+    await_connection(
+        local,
+        connect_there(local, &local->action.upstream, user, &work_events, &local->work, &err), next,
+        err.text);
+}
+
+void step_try_there(
+    struct local *local, const struct conf_user *user, local_step *next, local_step *otherwise)
+{
+    struct err err;
+
+    step_disconnect(local);
+    if (connect_there(local, &local->action.upstream, user, &work_events, &local->work, &err) !=
+        STATUS_OK) {
+        log_warning("%s", err.text);
+        otherwise(local);
+        return;
+    }
+    local->awaits.work_next = next;
+    local->awaits.work_else = otherwise;
+}
+
+/* --- The same, to the server of this node. --- */
+
+static void on_here_connected(void *owner)
+{
+    connect_note_success(owner);
+    on_work_connected(owner);
+}
+
+static void connect_again(struct local *local);
+
+/*
+ * The server may refuse a new session while it keeps that of the status query, which is older than
+ * its access lines. Then the daemon lets itself in, and tries again until PostgreSQL has read them.
+ */
+static void on_here_failed(void *owner, enum sql_failure failure, const struct err *err)
+{
+    struct local *local = owner;
+    bool has_other;
+
+    if (local->awaits.work_next != NULL) {
+        has_other = connect_other_way(local, local->work, failure, err->text);
+        if (has_other || (local->start.let_in_ms != 0 &&
+                          time_since(clock_boot_ms(), local->awaits.work_ms) < LET_IN_MS)) {
+            step_poll(local, has_other ? 0 : LET_IN_POLL_MS, connect_again);
+            return;
+        }
+    }
+    on_work_failed(local, failure, err);
+}
+
+static const struct sql_events here_events = {
+    .connected = on_here_connected,
+    .failed = on_here_failed,
+    .closed = connect_on_closed,
+};
+
+static void connect_again(struct local *local)
+{
+    const struct connect_limits limits = {.connect_ms = LOCAL_QUERY_MS};
+    local_step *next = local->awaits.work_next;
+    struct err err;
+
+    step_disconnect(local);
+    await_connection(
+        local, connect_here(local, limits, &here_events, &local->work, &err), next, err.text);
+}
+
+void step_connect_here(struct local *local, local_step *next)
+{
+    ASSERT(local->work == NULL);
+    local->awaits.work_ms = clock_boot_ms();
+    local->awaits.work_next = next;
+    connect_again(local);
 }

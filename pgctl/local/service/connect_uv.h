@@ -14,7 +14,7 @@ struct connect_limits {
 };
 
 /*
- * These open connections like those above. `events` gets `local` as its owner, and its `closed` is
+ * These open connections. `events` gets `local` as its owner, and its `closed` is
  * connect_on_closed(). After a failure `sql` is NULL.
  */
 MUST_CHECK enum status connect_here(
@@ -40,5 +40,42 @@ MUST_CHECK enum status connect_there(
 void connect_close(struct sql **sql);
 /* The event `closed` of each of these connections. */
 void connect_on_closed(void *owner);
+
+/* The session of the watch. */
+struct watcher {
+    char role[PG_NAME_SIZE]; /* As which the session has logged in. */
+    bool failed;             /* The connection failed and can be opened again. */
+    bool switches;           /* A new connection is made at once, perhaps by TCP. */
+    uint64_t tried_ms;       /* When a connection was tried last. */
+    char trouble[448];       /* The last warning: why the status is not known; "": it is known. */
+    uint64_t trouble_ms;
+    bool query_running;
+    uint64_t left_ms;       /* When watch_leave_locked() closed it. */
+    uint64_t answered_ms;   /* When the server last answered a status query, even with an error. */
+    uint64_t held_asked_ms; /* The question of held_uv.c has no answer since then; 0: it has. */
+};
+
+/* Sends the query of a monitor in the session of the watch. `answer` gets `local` as its owner.
+ * False if the query could not be sent: the monitor asks again with a later status. */
+bool watch_ask(struct local *local, const char *query, sql_callback *answer);
+/* A query or a log-in has failed. This may set is_locked. */
+void watch_note_failure(struct local *local, enum sql_failure failure);
+/* If is_locked is set, it closes the session. No step of an action may wait for an answer. */
+void watch_leave_locked(struct local *local);
+/* Closes the session of the watch. Its queries get no answer. */
+void watch_hang_up(struct local *local);
+/* Warns that the status is not known. */
+void watch_note_trouble(struct local *local, const char *what, const char *why);
+
+/*
+ * Opens the action's own connection: to the server of this node as its superuser, or to the
+ * action's upstream. A connection of the replication user takes replication commands, and no SQL.
+ */
+void step_connect_here(struct local *local, local_step *next);
+void step_connect_there(struct local *local, const struct conf_user *user, local_step *next);
+/* Closes the action's connection to the upstream and opens another one. If that fails, the action
+ * continues with `otherwise`. */
+void step_try_there(
+    struct local *local, const struct conf_user *user, local_step *next, local_step *otherwise);
 
 #endif

@@ -22,10 +22,9 @@
 #include "base/time.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/format/quote.h"
-#include "pgctl/local/action/start_uv.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 #define MAP_NAME     "pgbaton"
 #define LINE_SIZE    512

@@ -8,7 +8,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/time.h"
-#include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/os/priority_sys.h"
 #include "pgctl/os/proc_sys.h"
 

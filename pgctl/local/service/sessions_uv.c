@@ -35,13 +35,12 @@
 #include "base/time.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
-#include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/service/conf_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 
 #define DEAF_MS   3000 /* On a busy machine a session may take a while to end. */
 #define ANSWER_MS 5000 /* A status query ends after 2 s, and the next one begins within 1 s. */
@@ -65,6 +64,7 @@ struct sessions {
     pid_t ended;           /* The log has said why this one is ended. */
 };
 LOCAL_STATE(sessions);
+LOCAL_STATE(keep_out);
 
 /* --- The roles. --- */
 
@@ -213,8 +213,8 @@ static bool seems_to_wait_for_lock(const struct local *local, pid_t newest_login
     if (!local->watch_up) {
         return proc_waits_for_event(newest_login);
     }
-    return time_since(clock_boot_ms(), local->held->answered_ms) < ANSWER_MS &&
-           (!local->facts.sql_ok || local->held->asked_ms != 0);
+    return time_since(clock_boot_ms(), local->watcher->answered_ms) < ANSWER_MS &&
+           (!local->facts.sql_ok || local->watcher->held_asked_ms != 0);
 }
 
 bool sessions_wait_for_lock(const struct local *local)
@@ -313,6 +313,16 @@ bool sessions_is_deaf(struct told *told, pid_t first)
         *told = (struct told){.pid = first, .since_ms = clock_boot_ms()};
     }
     return first != 0 && time_since(clock_boot_ms(), told->since_ms) >= DEAF_MS;
+}
+
+/* A session is being killed. If this is a standby, it lets no clients in after its next start. */
+static void keep_out_begin(struct local *local)
+{
+    if (local->facts.in_recovery) {
+        *local->keep_out = (struct keep_out){.start_id = local->facts.start_id};
+        local->facts.keeps_clients_out = true;
+        log_warning("clients cannot log in here until this standby is promoted or follows again");
+    }
 }
 
 static void kill_deaf(

@@ -29,6 +29,13 @@ struct obstacle {
     struct told *told;
 };
 
+/* A standby that lets no clients in, because a session was killed; see monitor/keep_out_uv.c. */
+struct keep_out {
+    uint64_t start_id; /* The server of this start was killed. */
+    uint64_t lsn;      /* Replay of the next one stands here ... */
+    uint64_t moved_ms; /* ... since then. */
+};
+
 /* Call this when the server is gone. */
 void sessions_forget(struct local *local);
 /* Call this with each answer to the status query. It keeps the list of roles up to date. */

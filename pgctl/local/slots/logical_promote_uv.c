@@ -8,15 +8,17 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_slots_sys.h"
-#include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 #define POLL_MS 10
+
+#define USUAL_SEGMENT_BYTES (UINT64_C(16) << 20)
 
 /* --- A start of a standby. --- */
 
@@ -44,6 +46,37 @@ struct slot_copy *logical_take_copies(struct local *local, uint32_t *count)
 }
 
 /* --- A promotion. --- */
+
+/* The settings tell of the slots. A daemon that has just started has not looked at any yet. */
+bool logical_may_be_passed(const struct local *local)
+{
+    for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
+        if (logical_is_kept(local, &local->dynamic.permanent.items[i])) {
+            return local->action.passed_lsn != 0;
+        }
+    }
+    return false;
+}
+
+/*
+ * A logical subscriber may have got changes from the old primary that this server lacks. It asks us
+ * only for what comes after them. So our first commits must not have positions that it has passed.
+ * What it got in the last moments nobody may know: that is why some more is skipped.
+ */
+uint32_t promote_count_skipped(const struct local *local)
+{
+    const uint64_t segment_bytes =
+        local->control.segment_bytes != 0 ? local->control.segment_bytes : USUAL_SEGMENT_BYTES;
+    const uint64_t own_lsn = local->facts.position.lsn;
+    const uint64_t passed_lsn = u64_max(own_lsn, local->action.passed_lsn) + segment_bytes / 4;
+    /* The primary of a cluster that has just come to pgbaton only goes on. */
+    const bool goes_on = local->record.marker_epoch == 0 && !local->awaits.holds_writes;
+
+    return goes_on || !logical_may_be_passed(local)
+               ? 0
+               : (uint32_t)u64_min(
+                     passed_lsn / segment_bytes - own_lsn / segment_bytes + 1, UINT32_MAX);
+}
 
 struct look_args {
     struct slot_copy *copies;

@@ -14,4 +14,12 @@ struct slot_copy *logical_take_copies(struct local *local, uint32_t *count);
  * action goes on with `next`, whether this has succeeded or not. */
 void logical_settle(struct local *local, local_step *next);
 
+#define PROMOTE_SKIPPED_MAX 64
+
+/* True if a logical subscriber may have got WAL that this server lacks. */
+bool logical_may_be_passed(const struct local *local);
+/* How many segments of WAL a new primary leaves out because of its logical subscribers. If there
+ * are too many, no subscriber may go on here. */
+uint32_t promote_count_skipped(const struct local *local);
+
 #endif

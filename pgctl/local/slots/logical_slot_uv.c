@@ -11,10 +11,10 @@
 #include "base/text.h"
 #include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 static const char waits_for_restart[] = "it waits for a restart of this replica";
 static const char waits_for_reader[] =

@@ -38,11 +38,11 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/local/action/rewind_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/version.h"
 
 LOCAL_STATE(logical);

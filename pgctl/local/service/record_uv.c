@@ -1,0 +1,138 @@
+#include "pgctl/local/service/record_uv.h"
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/wake_uv.h"
+#include "pgctl/record.h"
+
+LOCAL_STATE(records);
+
+static enum status work_write_record(struct job *job, struct err *err)
+{
+    return files_write_record(&job->files, &job->record, err);
+}
+
+void record_begin(struct job *job)
+{
+    struct local *local = job->local;
+
+    job->writes_record = true;
+    local->record = job->record;
+    local->records->record_jobs++;
+}
+
+static void set_record(struct local *local, const struct pg_record *record)
+{
+    local->facts.record = *record;
+    local->records->has_record = true;
+    local_flush(local);
+}
+
+void record_written(struct local *local, const struct job *job)
+{
+    ASSERT(local->records->record_jobs > 0);
+    local->records->record_jobs--;
+    if (job->status == STATUS_OK) {
+        set_record(local, &job->record);
+    }
+    if (local->records->record_jobs == 0) {
+        local->record = local->facts.record; /* Nothing more is under way: this is what is there. */
+    }
+}
+
+static void after_record(struct local *local, struct job *job)
+{
+    (void)local;
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+    }
+}
+
+static void write_record(struct local *local, const struct pg_record *record)
+{
+    struct job *job = job_new(local, work_write_record, after_record);
+
+    job->record = *record;
+    record_begin(job);
+    job_submit(job);
+}
+
+void record_adopt_directory(struct local *local, const struct files_look *look)
+{
+    const struct pg_record record = {.data_dir_id = clock_random_u64()};
+
+    if (look->has_record) {
+        log_warning(RECORD_FILE_NAME
+                    " is damaged, so nobody knows whose WAL this data directory has; a "
+                    "replica may have to be rebuilt with `pgbatonctl reinit`");
+    }
+    log_info("data directory gets a record, as %016llx", (unsigned long long)record.data_dir_id);
+    write_record(local, &record);
+}
+
+void watch_note_epoch(struct local *local, struct pg_position end)
+{
+    struct pg_record record = local->record;
+    const uint64_t epoch = record_epoch_at(&record, end);
+
+    if (record.data_dir_id == 0 || record.partial || epoch == record.marker_epoch) {
+        return;
+    }
+    record.marker_epoch = epoch;
+    write_record(local, &record);
+}
+
+void watch_mark_forked(struct local *local, const char *why)
+{
+    struct pg_record record = local->record;
+
+    if (record.data_dir_id == 0 || record.partial || record.forked || local->busy) {
+        return;
+    }
+    log_error(
+        "the data directory has WAL that no other node has, so this replica cannot follow: %s",
+        why);
+    record.forked = record.fork_has_data = true;
+    write_record(local, &record);
+}
+
+void watch_renew_id(struct local *local, job_next *next)
+{
+    struct job *job = job_new(local, work_write_record, next);
+
+    job->record = local->record;
+    job->record.data_dir_id = clock_random_u64();
+    log_info(
+        "the data directory is a backup, which may lack commits; it gets the new id %016llx",
+        (unsigned long long)job->record.data_dir_id);
+    record_begin(job);
+    job_submit_action(job);
+}
+
+void local_set_left_behind(struct local *local, bool is_left_behind)
+{
+    local->records->is_left_behind = is_left_behind;
+}
+
+void watch_mark_left_behind(struct local *local)
+{
+    struct pg_record record = local->record;
+
+    if (local->records->is_left_behind && !local->busy && !record.left_behind &&
+        record.data_dir_id != 0 && !record.partial) {
+        record.left_behind = true;
+        write_record(local, &record);
+    }
+}
+
+void watch_note_places(struct local *local, const struct job *job)
+{
+    const bool failed = job->status != STATUS_OK;
+
+    if (failed && !local->records->places_failed) {
+        log_warning("a later clone may fail: %s", job->err.text);
+    }
+    local->records->places_failed = failed;
+}
