@@ -822,7 +822,7 @@ static void wipe_again(struct local *local)
     job = local_conf_job(local, after_prepare, &err);
     args = job_args(job, sizeof *args);
     job->work = work_prepare;
-    job->writes_conf = false;
+    job->written = NULL;
     job->may_fail = true;
     args->plan = &local->plan;
     job->text = clone_list_paths(local);

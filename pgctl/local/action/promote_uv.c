@@ -462,6 +462,7 @@ struct promote_args {
     struct files_timelines timelines;
     struct pg_origin origin;
     bool has_backlog; /* The daemon archives what earlier primaries have left. */
+    bool writes_record;
 };
 
 static enum status work_promote(struct job *job, struct err *err)
@@ -478,7 +479,7 @@ static enum status work_promote(struct job *job, struct err *err)
     if (status == STATUS_OK && args->has_backlog) {
         status = files_give_up_archiving(&job->files, args->timelines.own, err);
     }
-    if (status == STATUS_OK && job->writes_record) {
+    if (status == STATUS_OK && args->writes_record) {
         status = files_write_record(&job->files, &job->record, err);
     }
     return status == STATUS_OK ? files_make_promote(&job->files, err) : status;
@@ -537,6 +538,7 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
         job->record = local->record;
         job->record.marker_epoch = u64_max(local->action.marker_epoch, local->record.marker_epoch);
         job->record.promised_lsn = promised_lsn;
+        args->writes_record = true;
         record_begin(job);
     }
     job_submit_action(job);

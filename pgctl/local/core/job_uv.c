@@ -7,8 +7,6 @@
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
-#include "pgctl/local/service/conf_uv.h"
-#include "pgctl/local/service/record_uv.h"
 
 struct job *job_new(struct local *local, job_work *work, job_next *next)
 {
@@ -76,13 +74,11 @@ static void after_work(uv_work_t *request, int uv_status)
     ASSERT(local->job_first == job);
     local->job_first = job->behind;
     start_first(local);
-    if (job->writes_record) {
-        record_written(local, job);
-    }
-    if (job->writes_conf && job->status == STATUS_OK) {
-        edits_note_written(local, job->settings.conf);
-    } else if (job->status == STATUS_FULL && (job->writes_conf || job->writes_record)) {
-        held_free_disk(local);
+    if (job->written != NULL) {
+        job->written(local, job);
+        if (job->status == STATUS_FULL) {
+            held_free_disk(local);
+        }
     }
     if (job->generation != 0) {
         ASSERT(local->jobs_in_flight > 0);

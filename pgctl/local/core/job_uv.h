@@ -26,11 +26,12 @@ struct job {
     uint64_t mount_id; /* Of the last look; see files_check_mount(). */
     struct files_settings settings;
     struct pg_record record;
-    char *text;         /* Freed with the job. */
-    bool writes_record; /* record_begin() sets it. */
-    bool writes_conf;   /* local_conf_job() sets it. */
-    void *memory;       /* Whatever else is freed with it. */
-    void *args;         /* See job_args(). */
+    char *text; /* Freed with the job. */
+    /* It writes the record or the configuration files. This is called first, even for an action
+     * that has ended. See record_begin() and local_conf_job(). */
+    job_next *written;
+    void *memory; /* Whatever else is freed with it. */
+    void *args;   /* See job_args(). */
     size_t args_bytes;
     enum status status;
     struct err err;

@@ -166,12 +166,8 @@ static void after_files(struct local *local, struct job *job)
 
 static bool writes_files(const struct local *local)
 {
-    for (const struct job *job = local->job_first; job != NULL; job = job->behind) {
-        if (job->writes_conf) {
-            return true;
-        }
-    }
-    return local->busy && local->action.kind != PG_ACTION_PREPARE_STOP;
+    return local_is_writing_files(local) ||
+           (local->busy && local->action.kind != PG_ACTION_PREPARE_STOP);
 }
 
 /* While the daemon changes them itself, the values in effect may still be those of before. */

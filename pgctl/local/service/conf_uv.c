@@ -972,13 +972,26 @@ static void note_wanted(struct local *local, const struct pgparams *pgparams)
     }
 }
 
-void edits_note_written(struct local *local, const char *conf)
+static void note_written(struct local *local, struct job *job)
 {
+    struct conf_files *files = local->conf_files;
     struct text conninfo;
 
-    text_init(&conninfo, local->conf_files->conninfo, sizeof local->conf_files->conninfo);
-    local->conf_files->has_written = settings_get(conf, "primary_conninfo", &conninfo);
-    local->conf_files->written_ms = clock_boot_ms();
+    if (job->status == STATUS_OK) {
+        text_init(&conninfo, files->conninfo, sizeof files->conninfo);
+        files->has_written = settings_get(job->settings.conf, "primary_conninfo", &conninfo);
+        files->written_ms = clock_boot_ms();
+    }
+}
+
+bool local_is_writing_files(const struct local *local)
+{
+    for (const struct job *job = local->job_first; job != NULL; job = job->behind) {
+        if (job->written == note_written) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
@@ -993,7 +1006,7 @@ struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
     local_conf_params(local, NULL, local_role(local), &local->refused, pgparams);
     note_wanted(local, pgparams);
     find_program_fault(local, pgparams);
-    job->writes_conf = true;
+    job->written = note_written;
     job->settings.custom_conf = local->pg.custom_conf;
     begin(&text, CONF_BYTES);
     add_conf(local, pgparams, &text);

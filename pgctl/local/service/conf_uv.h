@@ -47,6 +47,8 @@ struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
 
 /* Makes such a job and submits it beside the action. `next` also gets it if it has failed. */
 void local_write_files(struct local *local, job_next *next);
+/* True while such a job runs or waits. */
+bool local_is_writing_files(const struct local *local);
 
 /*
  * Computes the parameters for the command line and files of this role, without those that are
@@ -60,8 +62,6 @@ void local_conf_params(
 void local_signal_reload(struct local *local);
 /* A reload that has to take effect, even if people have left an error in a file. */
 void edits_reload(struct local *local);
-/* Call this when `conf` has become the generated postgresql.conf. */
-void edits_note_written(struct local *local, const char *conf);
 
 /* NULL if PostgreSQL has not refused this parameter. */
 const struct check_name *check_find_name(const struct check_refused *refused, const char *name);

@@ -14,15 +14,6 @@ static enum status work_write_record(struct job *job, struct err *err)
     return files_write_record(&job->files, &job->record, err);
 }
 
-void record_begin(struct job *job)
-{
-    struct local *local = job->local;
-
-    job->writes_record = true;
-    local->record = job->record;
-    local->records->record_jobs++;
-}
-
 static void set_record(struct local *local, const struct pg_record *record)
 {
     local->facts.record = *record;
@@ -30,7 +21,7 @@ static void set_record(struct local *local, const struct pg_record *record)
     local_flush(local);
 }
 
-void record_written(struct local *local, const struct job *job)
+static void record_written(struct local *local, struct job *job)
 {
     ASSERT(local->records->record_jobs > 0);
     local->records->record_jobs--;
@@ -40,6 +31,16 @@ void record_written(struct local *local, const struct job *job)
     if (local->records->record_jobs == 0) {
         local->record = local->facts.record; /* Nothing more is under way: this is what is there. */
     }
+}
+
+void record_begin(struct job *job)
+{
+    struct local *local = job->local;
+
+    ASSERT(job->written == NULL);
+    job->written = record_written;
+    local->record = job->record;
+    local->records->record_jobs++;
 }
 
 static void after_record(struct local *local, struct job *job)

@@ -16,11 +16,9 @@ struct records {
 };
 
 /*
- * Begins a change of the record. Call this before you submit a job that writes job->record. When
- * the job has ended, step_uv.c calls record_written().
+ * Begins a change of the record. Call this before you submit a job that writes job->record.
  */
 void record_begin(struct job *job);
-void record_written(struct local *local, const struct job *job);
 
 /* A data directory that somebody else made, or whose record is damaged, gets one. */
 void record_adopt_directory(struct local *local, const struct files_look *look);
