@@ -35,7 +35,7 @@ void freeze_note_status(struct local *local)
         /* Only a server that has served is frozen. A new daemon cannot see that for itself. */
         local->up.was_up = true;
         begin_waits_anew(local);
-        watch_guard_status(local, &local->status);
+        watch_judge_again(local);
         watch_soon(local);
     }
     local_flush(local);

@@ -28,6 +28,7 @@
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
+#include "pgctl/local/monitors_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/callback_uv.h"
@@ -352,6 +353,7 @@ enum status local_open(
         .flush = on_flush,
         .tick = watch_on_tick,
         .finish_close = finish_close,
+        .hear = monitors_hear,
     };
     struct local *local = create();
     enum status status;

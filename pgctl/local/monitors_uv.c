@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/promote_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
@@ -27,10 +28,12 @@
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/monitor/unconfirmed_uv.h"
 #include "pgctl/local/scan/look_uv.h"
+#include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/local/watch_uv.h"
 
 #define LOCALES_MS 30000
 
@@ -93,6 +96,20 @@ static const struct monitor table[] = {
     {.moment = MONITOR_EACH_TICK, .run = held_watch_primary},
     {.moment = MONITOR_EACH_TICK, .run = sessions_tick},
 };
+
+/* All ways up through the layers. */
+static const struct {
+    enum local_news news;
+    local_step *hear;
+} listeners[] = {
+    {NEWS_ACTION_ENDED,   clone_note_end},
+    {NEWS_ACTION_ENDED,   watch_look},
+    {NEWS_SERVER_CHANGED, watch_judge_again},
+    {NEWS_WAL_END_WANTED, measure_start},
+    {NEWS_LOOK_WANTED,    watch_look},
+    {NEWS_LOOK_DONE,      clone_note_look},
+    {NEWS_DISK_FULL,      held_free_disk},
+};
 /* clang-format on */
 
 struct monitors {
@@ -124,6 +141,15 @@ void monitors_run(struct local *local, enum monitor_moment moment)
         if (table[i].moment == moment && !must_wait(local, table[i].waits) &&
             takes_turn(&local->monitors->ran_ms[i], table[i].every_ms)) {
             table[i].run(local);
+        }
+    }
+}
+
+void monitors_hear(struct local *local, enum local_news news)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(listeners); i++) {
+        if (listeners[i].news == news) {
+            listeners[i].hear(local);
         }
     }
 }

@@ -170,7 +170,7 @@ static void on_connected(void *owner)
     local->up.was_up = true;
     local->up.memory = (struct facts_pq){0};
     local->facts.in_production = false; /* It will tell. */
-    watch_guard_status(local, &local->status);
+    watch_judge_again(local);
     rights_check(local);
     local_tidy_priority(local);
     watch_soon(local);
@@ -211,7 +211,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         mute_watch(local);
     }
     watch_note_failure(local, failure);
-    watch_guard_status(local, &local->status);
+    watch_judge_again(local);
 }
 
 static const struct sql_events watch_events = {
@@ -422,7 +422,7 @@ static void tend_server(struct local *local)
     if (local->up.is_locked && !local->busy) {
         watch_leave_locked(local);
         mute_watch(local);
-        watch_guard_status(local, &local->status);
+        watch_judge_again(local);
     }
     if (!local->watch_up && !may_connect(local)) {
         return;
@@ -492,7 +492,7 @@ void watch_on_tick(uv_timer_t *timer)
             tend_server(local);
         }
     } else if (local->facts.guard_ok && !local->adopt_tried) {
-        watch_guard_status(local, &local->status);
+        watch_judge_again(local);
     } else if (watch_is_gone(local) && !local->busy) {
         watch_look(local);
     }
@@ -560,7 +560,7 @@ static void after_find_server(struct local *local, struct job *job)
     }
     local->adopt_tried = true;
     local->unprotected = false;
-    watch_guard_status(local, &local->status);
+    watch_judge_again(local);
 }
 
 void watch_adoption_answered(struct local *local, const struct guard_refused *refused)
@@ -796,6 +796,11 @@ void watch_guard_status(struct local *local, const struct guard_status *status)
         step_poll_now(local);
     }
     local_flush(local);
+}
+
+void watch_judge_again(struct local *local)
+{
+    watch_guard_status(local, &local->status);
 }
 
 void watch_open(struct local *local)

@@ -11,6 +11,8 @@ void watch_close(struct local *local);
 /* The callback of local->tick. */
 void watch_on_tick(uv_timer_t *timer);
 void watch_guard_status(struct local *local, const struct guard_status *status);
+/* The same with the last status, because something else has changed. */
+void watch_judge_again(struct local *local);
 void watch_adoption_answered(struct local *local, const struct guard_refused *refused);
 
 #endif

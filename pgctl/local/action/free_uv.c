@@ -15,8 +15,8 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/record_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/listen_sys.h"
 
 #define FOUND_POLL_MS 20
@@ -200,7 +200,7 @@ static void after_protect(struct local *local, struct job *job)
     (void)job;
     local->is_free = false;
     local->unprotected = local->status.server_pid == 0;
-    watch_guard_status(local, &local->status);
+    local_announce(local, NEWS_SERVER_CHANGED);
     find_and_arm(local);
 }
 

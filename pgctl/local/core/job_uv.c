@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
-#include "pgctl/local/monitor/held_uv.h"
 
 struct job *job_new(struct local *local, job_work *work, job_next *next)
 {
@@ -77,7 +76,7 @@ static void after_work(uv_work_t *request, int uv_status)
     if (job->written != NULL) {
         job->written(local, job);
         if (job->status == STATUS_FULL) {
-            held_free_disk(local);
+            local_announce(local, NEWS_DISK_FULL);
         }
     }
     if (job->generation != 0) {

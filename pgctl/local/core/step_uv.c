@@ -12,10 +12,8 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
-#include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
-#include "pgctl/local/scan/look_uv.h"
 
 /* A running query, and the function that gets its result. */
 struct ticket {
@@ -266,8 +264,7 @@ void local_finish(
     local->busy = false;
     local->facts.progress[0] = '\0';
     step_report(local, &local->action, result, position, text);
-    clone_note_end(local);
-    watch_look(local);
+    local_announce(local, NEWS_ACTION_ENDED);
     watch_soon(local);
 }
 

@@ -3,6 +3,11 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 
+void local_announce(struct local *local, enum local_news news)
+{
+    local->roof->hear(local, news);
+}
+
 void local_flush(struct local *local)
 {
     const int rc = local->closing ? 0 : uv_timer_start(&local->flush, local->roof->flush, 0, 0);

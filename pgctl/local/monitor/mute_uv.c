@@ -27,12 +27,12 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/missing_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 
 #define STANDSTILL_MS 1000 /* One that has just started is about to let us in. */
@@ -182,7 +182,7 @@ static void measure_idle(struct local *local)
 {
     if (is_idle(local) && local->mute->pid != local->missing->idle_pid) {
         local->mute->pid = local->missing->idle_pid;
-        measure_start(local);
+        local_announce(local, NEWS_WAL_END_WANTED);
     }
 }
 
@@ -202,7 +202,7 @@ static void measure_stream(struct local *local)
         (mute_gets_wal(local) || has_run_out(find_startup(local, NULL)))) {
         local->mute->measured_ms = clock_boot_ms();
         local->measure->flushed = facts->wal_end;
-        measure_start(local);
+        local_announce(local, NEWS_WAL_END_WANTED);
     }
 }
 
@@ -225,7 +225,7 @@ static void watch_stream(struct local *local)
     } else if (!is_consistent(local, received_lsn)) {
         local->mute->idle_ms = 0;
         if (!local->measure->running) {
-            measure_start(local); /* The control file tells when it is. */
+            local_announce(local, NEWS_WAL_END_WANTED); /* The control file tells when it is. */
         }
     } else if (local->mute->idle_ms == 0) {
         local->mute->idle_ms = clock_boot_ms();
@@ -265,7 +265,7 @@ void mute_take_end(struct local *local)
         end.lsn <= replayed.lsn + (uint64_t)local->control.segment_bytes) {
         tell(local, end, end.lsn);
         local->facts.replay_idle = true;
-        watch_guard_status(local, &local->status);
+        local_announce(local, NEWS_SERVER_CHANGED);
     }
 }
 
@@ -289,7 +289,7 @@ static void watch_files(struct local *local)
         local->mute->lsn = position.lsn;
         local->mute->idle_ms = clock_boot_ms();
     } else if (has_come_to_a_stand(local)) {
-        measure_start(local);
+        local_announce(local, NEWS_WAL_END_WANTED);
     }
 }
 
@@ -317,7 +317,7 @@ void mute_forget(struct local *local)
         facts->position = facts->wal_end = (struct pg_position){0};
         facts->received_lsn = facts->replayed_lsn = 0;
         facts->progress[0] = facts->receiver_state[0] = '\0';
-        watch_guard_status(local, &local->status);
+        local_announce(local, NEWS_SERVER_CHANGED);
     }
 }
 

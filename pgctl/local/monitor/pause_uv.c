@@ -15,7 +15,6 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
-#include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 
 #define LOOK_EVERY_MS 5000 /* A user's pause may become one of PostgreSQL's. */
@@ -98,7 +97,7 @@ void pause_watch(struct local *local)
         local->replay_pause->paused_ms == 0 ||
         time_since(now_ms, local->replay_pause->paused_ms) >= LOOK_EVERY_MS) {
         local->replay_pause->paused_ms = now_ms;
-        measure_start(local); /* Ends in pause_control_is_read(). */
+        local_announce(local, NEWS_WAL_END_WANTED); /* Ends in pause_control_is_read(). */
     }
 }
 
@@ -149,7 +148,7 @@ void pause_end(struct local *local, local_step *next)
 {
     local->replay_pause->resumed = next;
     local->awaits.measured = ask_cause;
-    measure_start(local);
+    local_announce(local, NEWS_WAL_END_WANTED);
 }
 
 void pause_forget(struct local *local)

@@ -32,7 +32,6 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
-#include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
@@ -247,7 +246,7 @@ static void after_end_covered(struct local *local, struct job *job)
     }
     local->control_known = false;
     local->up.control_mtime_ns = 0;
-    watch_look(local);
+    local_announce(local, NEWS_LOOK_WANTED);
 }
 
 void watch_end_covered(struct local *local)

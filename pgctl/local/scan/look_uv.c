@@ -15,7 +15,6 @@
 #include "pgctl/datadir/files_places_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
-#include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
@@ -229,7 +228,7 @@ static void after_look(struct local *local, struct job *job)
         record_adopt_directory(local, &args->look);
     }
     keep_protected(local, &args->look);
-    clone_note_look(local);
+    local_announce(local, NEWS_LOOK_DONE);
 }
 
 void watch_look(struct local *local)

@@ -24,7 +24,6 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/let_in_uv.h"
-#include "pgctl/local/watch_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/sql/login.h"
 
@@ -272,7 +271,7 @@ void watch_leave_locked(struct local *local)
         local->up.was_up = false;
         local->query_ms = 0; /* Its WAL may have grown since then. */
         local->watcher->left_ms = clock_boot_ms();
-        watch_guard_status(local, &local->status);
+        local_announce(local, NEWS_SERVER_CHANGED);
     }
 }
 
