@@ -103,10 +103,10 @@ struct local_awaits {
     X(addresses) X(archive) X(backlog) X(callbacks) X(check) X(checkpoint) X(conf_files) \
     X(drain) X(dynamic_copy) X(edits) X(failed_start) X(follow) X(guard_link) X(held) \
     X(high_water) X(keep_out) X(last_primary) X(libraries) X(logical) X(look) X(lost) X(measure) \
-    X(missing) X(monitors) X(mute) X(priority) X(probe) X(promotion) X(receiver) X(recovery) \
-    X(records) X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) X(sessions) \
-    X(sighting) X(signals) X(slot_keeping) X(steps) X(stop) X(sync_names) X(tail) X(unconfirmed) \
-    X(watcher)
+    X(missing) X(monitors) X(mute) X(own_sessions) X(priority) X(probe) X(promotion) X(receiver) \
+    X(records) X(recovery) X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) \
+    X(sessions) X(sighting) X(signals) X(slot_keeping) X(steps) X(stop) X(sync_names) X(tail) \
+    X(unconfirmed) X(watcher)
 /* clang-format on */
 #define LOCAL_STATE(name) const size_t name##_state_bytes = sizeof(struct name)
 #define X(name)           extern const size_t name##_state_bytes;
@@ -129,7 +129,7 @@ struct local {
     struct tree tree; /* For values that are made from the settings and then printed. */
     void *tree_memory;
     struct files files; /* They are set once. A change of these paths needs a restart. */
-    bool following;     /* `upstream` goes into the files. */
+    bool following;     /* `upstream` goes into the files; see local_follow(). */
     bool restore_ends;  /* Its restore_command has ended the server, and is left out. */
     /* While archive_put_off() leaves restore_command out: when WAL last came. Otherwise 0. */
     uint64_t put_off_ms;
@@ -218,9 +218,8 @@ struct local {
     uint64_t last_replayed;
     struct sql *work;
     struct pg_record record; /* Its value after all jobs. The facts have the synced one. */
-    bool rewind_writes; /* pg_rewind has said what it will copy. It writes nothing before that. */
-    bool rewind_has_marked; /* The directory is marked as partial. */
-    bool rewind_restores;   /* pg_rewind may fetch WAL by the restore_command. */
+    bool rewind_has_marked;  /* The directory is marked as partial. */
+    bool rewind_restores;    /* pg_rewind may fetch WAL by the restore_command. */
 
     struct files_plan plan; /* Of the data directory that is being made. */
     uint32_t remote_turn;   /* Which host of the primary outside the next action asks. */

@@ -725,8 +725,7 @@ static void note_stopped(struct local *local, bool was_running)
     local->facts.ended_from_outside = was_ended_from_outside(status);
     local->facts.end_signal = find_end_signal(status);
     local->facts.stopped_since_ms = status->gone_ms != 0 ? status->gone_ms : clock_boot_ms();
-    local->following = false; /* A standby starts without upstream. */
-    local->cut = true;
+    local_cut_off(local); /* A standby starts without upstream. */
     if (local->facts.crashed) {
         log_warning("PostgreSQL has ended, and this daemon did not stop it");
     }

@@ -243,8 +243,7 @@ static void finish_clone(struct local *local)
     struct job *job;
     struct finish_args *args;
 
-    local->following = false;
-    local->cut = true;
+    local_cut_off(local);
     job = local_conf_job(local, after_finish, &err);
     args = job_args(job, sizeof *args);
     job->work = work_finish;
@@ -563,7 +562,7 @@ static void run_basebackup(struct local *local)
     run_spec_arg(&spec, "--no-password");
     action_leave_sync(&spec);
     action_add_options(local->pg.basebackup, is_forbidden, ACTION_OPTIONS_PROGRAM, &spec);
-    step_run_line(local, &spec, after_method);
+    step_run_line(local, &spec, step_tell, after_method);
 }
 
 static bool is_own_key(const char *key)
@@ -617,7 +616,7 @@ static void run_custom(struct local *local)
         run_spec_arg(&spec, "--datadir=%s", local->files.data_dir);
         run_spec_arg(&spec, "--connstring=%s", conninfo);
     }
-    step_run_line(local, &spec, after_custom);
+    step_run_line(local, &spec, step_tell, after_custom);
     method_watch(local);
 }
 

@@ -59,8 +59,7 @@ static void write_follow_files(struct local *local, struct job *done)
 
     (void)done;
     mute_forget(local);
-    local->following = true;
-    local->cut = false;
+    local_follow(local);
     job = local_conf_job(local, after_follow_files, &err);
     step_files(local, job, &err);
 }
@@ -315,8 +314,7 @@ void action_cut(struct local *local)
     struct job *job;
 
     mute_forget(local);
-    local->following = false;
-    local->cut = true;
+    local_cut_off(local);
     local->awaits.hurry = local->action.hurries;
     if (local->facts.data != PG_DATA_VALID) {
         local_ok(local); /* There is nothing that could stream. */

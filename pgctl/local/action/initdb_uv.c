@@ -193,7 +193,7 @@ static void revoke_messages(struct local *local)
 
 static void finish_initdb(struct local *local)
 {
-    local->following = false;
+    local_stop_following(local);
     /* Another method may have restored a cluster, whose rights are its own. */
     if (local->conf->bootstrap.custom == NULL && !pg_refuses_long_records(local->data_version)) {
         revoke_messages(local);

@@ -719,7 +719,7 @@ static void promote_mute(struct local *local)
 {
     struct err err;
 
-    local->following = false;
+    local_stop_following(local);
     if (promote_hold_writes(local) || promote_reads_rest(local) ||
         pgparams_primary_is_serializable(&local->pg)) {
         step_files(local, local_conf_job(local, after_mute_files, &err), &err);
@@ -742,7 +742,7 @@ void action_promote(struct local *local)
             local, "PostgreSQL is not ready to be promoted: %s", pg_run_name(local->facts.run));
         return;
     }
-    local->following = false;
+    local_stop_following(local);
     local->last_replayed = 0;
     if (!local->facts.in_recovery) {
         /* The primary of the epoch before, granted again; or one found running at a take-over. */

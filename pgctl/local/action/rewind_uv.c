@@ -50,7 +50,8 @@ struct rewind {
     struct pg_record old_record; /* Before a rewind or clone. */
     bool recovered;              /* Recovery before it has written a checkpoint of its own. */
     uint32_t timeline;           /* That recovery has to end on this timeline. */
-    char failed[256];            /* Why it ended before. */
+    bool writes;      /* pg_rewind has said what it will copy. It writes nothing before that. */
+    char failed[256]; /* Why it ended before. */
 };
 LOCAL_STATE(rewind);
 
@@ -279,7 +280,7 @@ static void after_rewind(struct local *local, const struct run_result *result)
         return;
     }
     run_explain(result, why, sizeof local->rewind->failed);
-    if (local->rewind_writes) {
+    if (local->rewind->writes) {
         local->facts.data = PG_DATA_PARTIAL;
         local_fail(local, "pg_rewind failed: %s", why);
         return;
@@ -308,6 +309,14 @@ static bool is_forbidden(const char *option)
         }
     }
     return false;
+}
+
+static void on_line(struct local *local, const char *line)
+{
+    if (strstr(line, "need to copy") != NULL) {
+        local->rewind->writes = true;
+    }
+    step_tell(local, line);
 }
 
 static void run_rewind(struct local *local)
@@ -345,8 +354,8 @@ static void run_rewind(struct local *local)
             &spec, "--config-file=%s/%s.conf", local->files.config_dir, local->files.base_name);
     }
     action_add_options(local->pg.rewind, is_forbidden, ACTION_OPTIONS_PROGRAM, &spec);
-    local->rewind_writes = false;
-    step_run_line(local, &spec, after_rewind);
+    local->rewind->writes = false;
+    step_run_line(local, &spec, on_line, after_rewind);
 }
 
 struct prepare_args {
@@ -388,8 +397,7 @@ static void prepare(struct local *local)
     struct job *job;
     struct prepare_args *args;
 
-    local->following = false;
-    local->cut = true;
+    local_cut_off(local);
     local->rewind->old_record = local->record;
     local->rewind_restores = true; /* So the command is in the files, where pg_rewind looks. */
     job = local_conf_job(local, after_prepare, &err);
@@ -511,7 +519,7 @@ static void recover(struct local *local)
         prepare(local);
         return;
     }
-    local->following = false;
+    local_stop_following(local);
     local->rewind->recovered = true;
     local->rewind->timeline = own_timeline(local);
     job = job_new(local, work_record, begin_recovery);

@@ -457,8 +457,7 @@ static void write_files(struct local *local)
             "it was a standby: it must start as one and be promoted");
         return;
     }
-    local->following = false;
-    local->cut = true;
+    local_cut_off(local);
     local->first_sync_id = local->sync.id;
     if (is_writable_start(local)) {
         (void)promote_hold_writes(local);

@@ -26,6 +26,7 @@ struct ticket {
 /* The steps that are under way. */
 struct steps {
     run_next *run_next;
+    step_line *on_line;
     uint64_t run_generation;
     local_step *poll_check;
     struct ticket tickets[SQL_QUEUE_MAX * 2];
@@ -60,18 +61,13 @@ void step_tell(struct local *local, const char *what)
     local_flush(local);
 }
 
-/* What a program says about its progress is shown as it is. */
 static void on_run_line(void *owner, const char *line)
 {
     struct local *local = owner;
 
-    if (local->steps->run_generation != local->generation) {
-        return;
+    if (local->steps->run_generation == local->generation) {
+        local->steps->on_line(local, &line[strspn(line, " ")]);
     }
-    if (strstr(line, "need to copy") != NULL) {
-        local->rewind_writes = true;
-    }
-    step_tell(local, &line[strspn(line, " ")]);
 }
 
 static void start_run(
@@ -96,10 +92,11 @@ void step_run(struct local *local, struct run_spec *spec, run_next *next)
     start_run(local, spec, &events, next);
 }
 
-void step_run_line(struct local *local, struct run_spec *spec, run_next *next)
+void step_run_line(struct local *local, struct run_spec *spec, step_line *on_line, run_next *next)
 {
     static const struct run_events events = {.line = on_run_line, .done = on_run_done};
 
+    local->steps->on_line = on_line;
     start_run(local, spec, &events, next);
 }
 

@@ -18,12 +18,15 @@ struct reports {
 
 typedef void run_next(struct local *local, const struct run_result *result);
 typedef void sql_next(struct local *local, const struct sql_result *result);
+typedef void step_line(struct local *local, const char *line);
+
 /* Says what the action does now, in facts.progress. People read it if the step takes long. */
 void step_tell(struct local *local, const char *what);
 
 /* Starts the child program of the action. `next` is not called if the action was cancelled. */
 void step_run(struct local *local, struct run_spec *spec, run_next *next);
-void step_run_line(struct local *local, struct run_spec *spec, run_next *next);
+/* The same for a program that tells its progress. With step_tell() people see it as it is. */
+void step_run_line(struct local *local, struct run_spec *spec, step_line *on_line, run_next *next);
 
 /* Sends a query over a connection. If it cannot be sent, the action fails. */
 void step_sql(

@@ -93,7 +93,11 @@ static void on_database(void *owner, const struct sql_result *result)
     struct local *local = owner;
     struct rights *rights = local->rights;
     const struct connect_limits limits = {
-        .connect_ms = LOCAL_QUERY_MS, .statement_ms = LOCAL_QUERY_MS, .database = rights->database};
+        .connect_ms = LOCAL_QUERY_MS,
+        .statement_ms = LOCAL_QUERY_MS,
+        .is_like_client = true,
+        .database = rights->database,
+    };
     struct err err;
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count == 0 || !rights->is_visiting) {

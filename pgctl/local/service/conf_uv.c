@@ -434,6 +434,25 @@ const char *check_value_before(const void *refused, const char *name, struct tre
                : tree_text(tree, value);
 }
 
+/* --- The upstream. --- */
+
+void local_follow(struct local *local)
+{
+    local->following = true;
+    local->cut = false;
+}
+
+void local_stop_following(struct local *local)
+{
+    local->following = false;
+}
+
+void local_cut_off(struct local *local)
+{
+    local->following = false;
+    local->cut = true;
+}
+
 /* --- Files. --- */
 
 static bool is_primary(const struct pg_facts *facts)

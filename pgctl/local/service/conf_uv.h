@@ -33,6 +33,11 @@ MUST_CHECK enum status local_take_settings(
     struct local *local, const struct conf *conf, const struct conf_effective *effective,
     struct err *err);
 
+/* Only these three change `following` and `cut`. PostgreSQL learns of it with the next files. */
+void local_follow(struct local *local);         /* The files get local->upstream. */
+void local_stop_following(struct local *local); /* They get none. */
+void local_cut_off(struct local *local);        /* And a receiver that shows up is ended. */
+
 /*
  * The role that the running action gives to the server. If no action changes the role, it is the
  * present role of the server, even if the daemon found the server running.

@@ -35,6 +35,15 @@
 
 LOCAL_STATE(watcher);
 
+#define OWN_MAX 8
+
+/* The places in which the files of this folder keep their sessions at the server of this node. */
+struct own_sessions {
+    struct sql *const *places[OWN_MAX];
+    uint32_t count;
+};
+LOCAL_STATE(own_sessions);
+
 /* Settings of a connection, with the texts that some of them point to. */
 struct target {
     struct sql_setting settings[SQL_SETTINGS_MAX];
@@ -89,6 +98,29 @@ static bool has_socket(const struct local *local)
     return local->socket.dir[0] != '\0' && local->files.user.name[0] != '\0';
 }
 
+static void note_own(struct own_sessions *own, struct sql *const *place)
+{
+    for (uint32_t i = 0; i < own->count; i++) {
+        if (own->places[i] == place) {
+            return;
+        }
+    }
+    ASSERT(own->count < OWN_MAX);
+    own->places[own->count++] = place;
+}
+
+bool connect_is_own(const struct local *local, pid_t pid)
+{
+    const struct own_sessions *own = local->own_sessions;
+
+    for (uint32_t i = 0; i < own->count; i++) {
+        if (*own->places[i] != NULL && sql_backend_pid(*own->places[i]) == pid) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum status connect_here(
     struct local *local, struct connect_limits limits, const struct sql_events *events,
     struct sql **sql, struct err *err)
@@ -104,6 +136,9 @@ enum status connect_here(
     char host[CONF_HOST_MAX];
     struct target target;
 
+    if (!limits.is_like_client) {
+        note_own(local->own_sessions, sql);
+    }
     if (has_socket(local) && !local->start.by_tcp) {
         set_target(local, local->socket.dir, local_port(local), user, limits.database, &target);
         add(&target, "requirepeer", local->files.user.name);

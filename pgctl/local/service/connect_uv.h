@@ -10,12 +10,13 @@ struct connect_limits {
     uint32_t connect_ms;   /* How long a log-in may take. */
     uint32_t statement_ms; /* statement_timeout; 0: none */
     bool loads_libraries;  /* As the sessions of clients do. */
+    bool is_like_client;   /* It works in a database, and connect_is_own() is false for it. */
     const char *database;  /* NULL: any will do. */
 };
 
 /*
  * These open connections. `events` gets `local` as its owner, and its `closed` is
- * connect_on_closed(). After a failure `sql` is NULL.
+ * connect_on_closed(). After a failure `sql` is NULL. The place `sql` must live as long as `local`.
  */
 MUST_CHECK enum status connect_here(
     struct local *local, struct connect_limits limits, const struct sql_events *events,
@@ -28,6 +29,9 @@ MUST_CHECK enum status connect_here(
  */
 bool connect_other_way(
     struct local *local, const struct sql *sql, enum sql_failure failure, const char *why);
+
+/* True if this process serves a connection of connect_here(). */
+bool connect_is_own(const struct local *local, pid_t pid);
 
 /* Call this for every such connection that succeeds. */
 void connect_note_success(struct local *local);

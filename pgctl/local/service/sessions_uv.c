@@ -34,11 +34,6 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/core/problem_uv.h"
-#include "pgctl/local/monitor/checkpoint_uv.h"
-#include "pgctl/local/monitor/keep_out_uv.h"
-#include "pgctl/local/monitor/libraries_uv.h"
-#include "pgctl/local/monitor/probe_uv.h"
-#include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 
@@ -152,20 +147,6 @@ static bool is_ordinary(const struct local *local, const struct proc_session *se
 
 /* --- What sessions do. --- */
 
-static bool is_own(const struct local *local, pid_t pid)
-{
-    const struct sql *const own[] = {local->watch,          local->work,
-                                     local->probe->sql,     local->sync_names->sql,
-                                     local->libraries->sql, local->checkpoint->sql};
-
-    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
-        if (own[i] != NULL && sql_backend_pid(own[i]) == pid) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool sessions_is_login(const struct proc_session *session)
 {
     return text_starts_with(session->activity, "authentication") ||
@@ -175,7 +156,7 @@ bool sessions_is_login(const struct proc_session *session)
 static bool is_superusers_work(const struct local *local, const struct proc_session *session)
 {
     return !text_equal(session->activity, "idle") && !sessions_is_login(session) &&
-           !is_own(local, session->pid) && !is_ordinary(local, session);
+           !connect_is_own(local, session->pid) && !is_ordinary(local, session);
 }
 
 static struct proc_sessions list_sessions(const struct local *local)
@@ -228,7 +209,7 @@ bool sessions_wait_for_lock(const struct local *local)
 
         newest = has_role(session, local_superuser(local)) ? session : newest;
         waits = text_ends_with(session->activity, " waiting") &&
-                (sessions_is_login(session) || is_own(local, session->pid));
+                (sessions_is_login(session) || connect_is_own(local, session->pid));
     }
     if (!waits && newest != NULL && newest->activity[0] == '\0') {
         waits = seems_to_wait_for_lock(local, newest->pid);
@@ -435,7 +416,7 @@ bool sessions_end_rows(
 static bool may_be_suspected(const struct local *local, const struct proc_session *session)
 {
     return !has_role(session, local_superuser(local)) ||
-           (session->activity[0] == '\0' && !is_own(local, session->pid));
+           (session->activity[0] == '\0' && !connect_is_own(local, session->pid));
 }
 
 bool sessions_end_suspects(

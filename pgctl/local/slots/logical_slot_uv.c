@@ -166,7 +166,10 @@ static bool ask_database(struct local *local, const char *statement)
     const struct logical_slot *slot = current(local);
     const bool exists = slot->here.database[0] != '\0';
     const struct connect_limits limits = {
-        .connect_ms = LOCAL_QUERY_MS, .database = exists ? slot->here.database : slot->database};
+        .connect_ms = LOCAL_QUERY_MS,
+        .database = exists ? slot->here.database : slot->database,
+        .is_like_client = true,
+    };
     enum status status = STATUS_OK;
     struct err err;
 
