@@ -579,12 +579,10 @@ static bool may_find_server(const struct local *local)
 
 static void find_server(struct local *local)
 {
-    struct job *job = job_new(local, work_find_server, after_find_server);
-    struct find_server_args *args = job_args(job, sizeof *args);
-
     local->sighting->find_running = true;
-    args->protects = local->unprotected;
-    job_submit(job);
+    job_submit(JOB_NEW(
+        local, work_find_server, after_find_server,
+        (struct find_server_args){.protects = local->unprotected}));
 }
 
 static enum pg_run judge_run(const struct local *local)

@@ -239,12 +239,11 @@ static void after_finish(struct local *local, struct job *job)
 
 static void finish_clone(struct local *local)
 {
-    struct err err;
     struct job *job;
     struct finish_args *args;
 
     local_cut_off(local);
-    job = local_conf_job(local, after_finish, &err);
+    job = local_conf_job(local, after_finish);
     args = job_args(job, sizeof *args);
     job->work = work_finish;
     job->text = strdup(local->conf->postgresql.replication.username);
@@ -261,7 +260,7 @@ static void finish_clone(struct local *local)
     }
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_STANDBY;
-    step_files(local, job, &err);
+    job_submit_action(job);
 }
 
 /* --- 3b. What a method of the settings has brought. --- */
@@ -808,7 +807,6 @@ static void wipe_again(struct local *local)
 {
     const char *method = method_at(local, local->attempt);
     struct clone *clone = local->clone;
-    struct err err;
     struct job *job;
     struct prepare_args *args;
 
@@ -818,7 +816,7 @@ static void wipe_again(struct local *local)
     }
     clone->is_custom = !text_equal(method, "basebackup");
     clone->has_to_restore = clone->has_to_restore || local->facts.data != PG_DATA_EMPTY;
-    job = local_conf_job(local, after_prepare, &err);
+    job = local_conf_job(local, after_prepare);
     args = job_args(job, sizeof *args);
     job->work = work_prepare;
     job->written = NULL;
@@ -826,7 +824,7 @@ static void wipe_again(struct local *local)
     args->plan = &local->plan;
     job->text = clone_list_paths(local);
     args->keeps_data = method_says(&local->pg, method, "keep_data");
-    step_files(local, job, &err);
+    job_submit_action(job);
 }
 
 /* --- 1. Whether it is the right source, and where it has its tablespaces. --- */

@@ -54,14 +54,10 @@ static void after_follow_files(struct local *local, struct job *job)
 
 static void write_follow_files(struct local *local, struct job *done)
 {
-    struct err err;
-    struct job *job;
-
     (void)done;
     mute_forget(local);
     local_follow(local);
-    job = local_conf_job(local, after_follow_files, &err);
-    step_files(local, job, &err);
+    job_submit_action(local_conf_job(local, after_follow_files));
 }
 
 struct record_args {
@@ -310,9 +306,6 @@ static void after_cut_files(struct local *local, struct job *job)
 
 void action_cut(struct local *local)
 {
-    struct err err;
-    struct job *job;
-
     mute_forget(local);
     local_cut_off(local);
     local->awaits.hurry = local->action.hurries;
@@ -321,8 +314,7 @@ void action_cut(struct local *local)
         return;
     }
     local_raise_priority(local);
-    job = local_conf_job(local, after_cut_files, &err);
-    step_files(local, job, &err);
+    job_submit_action(local_conf_job(local, after_cut_files));
 }
 
 /* --- Reload. --- */
@@ -336,9 +328,6 @@ static void after_reload_files(struct local *local, struct job *job)
 
 void action_reload(struct local *local)
 {
-    struct err err;
-    struct job *job;
-
     if (local->facts.data != PG_DATA_VALID) {
         local_ok(local); /* Written when there is a data directory. */
         return;
@@ -346,6 +335,5 @@ void action_reload(struct local *local)
     if (check_holds_up(local, action_reload)) {
         return;
     }
-    job = local_conf_job(local, after_reload_files, &err);
-    step_files(local, job, &err);
+    job_submit_action(local_conf_job(local, after_reload_files));
 }

@@ -127,7 +127,6 @@ static void warn_of_lines(const struct local *local)
 
 static void write_files(struct local *local)
 {
-    struct err err;
     struct job *job;
 
     /* What PostgreSQL refuses must not get into the files: there it would count as sound. */
@@ -135,12 +134,12 @@ static void write_files(struct local *local)
         return;
     }
     warn_of_lines(local);
-    job = local_conf_job(local, after_write, &err);
+    job = local_conf_job(local, after_write);
     job->work = work_write;
     job->text = print_first_lines(local);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_PRIMARY;
-    step_files(local, job, &err);
+    job_submit_action(job);
 }
 
 /* The directory is a new one. */

@@ -42,11 +42,8 @@ static void after_remove(struct local *local, struct job *job)
 
 void method_remove_dir(struct local *local, local_step *next)
 {
-    struct job *job = job_new(local, work_remove, after_remove);
-    struct remove_args *args = job_args(job, sizeof *args);
-
-    args->next = next;
-    job_submit_action(job);
+    job_submit_action(
+        JOB_NEW(local, work_remove, after_remove, (struct remove_args){.next = next}));
 }
 
 void method_shell(const struct local *local, const char *command, struct run_spec *spec)
@@ -183,18 +180,10 @@ static enum status work_cancel(struct job *job, struct err *err)
     return status == STATUS_OK ? files_drop_work(&job->files, err) : status;
 }
 
-static void after_cancel(struct local *local, struct job *job)
-{
-    (void)local;
-    if (job->status != STATUS_OK) {
-        log_error("%s", job->err.text);
-    }
-}
-
 void method_cancel(struct local *local)
 {
     if (local->busy &&
         (local->action.kind == PG_ACTION_CLONE || local->action.kind == PG_ACTION_INITDB)) {
-        job_submit(job_new(local, work_cancel, after_cancel));
+        job_submit(job_new(local, work_cancel, NULL));
     }
 }

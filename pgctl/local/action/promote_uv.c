@@ -72,18 +72,12 @@ static void after_role_files(struct local *local, struct job *job)
 /* What was set to hurry replay along has done its work. Beside the next action. */
 static void write_role_files(struct local *local)
 {
-    struct err err;
     struct job *job;
 
     local->awaits.hurry = false;
-    job = local_conf_job(local, after_role_files, &err);
+    job = local_conf_job(local, after_role_files);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_PRIMARY;
-    if (job->next == NULL) {
-        job->next = after_role_files;
-        job->work = job_keep_error;
-        job->err = err;
-    }
     job_submit(job);
 }
 
@@ -244,7 +238,6 @@ static void after_release(struct local *local, struct job *job)
 /* Before the marker, so that clients can write when the cluster tells them to. */
 static void release_writes(struct local *local)
 {
-    struct err err;
     struct job *job;
 
     if (!keep_out_end(local) && !local->awaits.holds_writes) {
@@ -252,9 +245,9 @@ static void release_writes(struct local *local)
         return;
     }
     local->awaits.holds_writes = false;
-    job = local_conf_job(local, after_release, &err);
+    job = local_conf_job(local, after_release);
     job->work = work_release;
-    step_files(local, job, &err);
+    job_submit_action(job);
 }
 
 static void on_skipped(struct local *local, const struct sql_result *result)
@@ -699,12 +692,8 @@ static void after_hurry_files(struct local *local, struct job *job)
 
 static void write_hurry_files(struct local *local)
 {
-    struct err err;
-    struct job *job;
-
     local->awaits.hurry = true;
-    job = local_conf_job(local, after_hurry_files, &err);
-    step_files(local, job, &err);
+    job_submit_action(local_conf_job(local, after_hurry_files));
 }
 
 static void after_mute_files(struct local *local, struct job *job)
@@ -717,12 +706,10 @@ static void after_mute_files(struct local *local, struct job *job)
 /* It replays all that it has before it ends its recovery. */
 static void promote_mute(struct local *local)
 {
-    struct err err;
-
     local_stop_following(local);
     if (promote_hold_writes(local) || promote_reads_rest(local) ||
         pgparams_primary_is_serializable(&local->pg)) {
-        step_files(local, local_conf_job(local, after_mute_files, &err), &err);
+        job_submit_action(local_conf_job(local, after_mute_files));
     } else {
         run_pre_promote(local);
     }

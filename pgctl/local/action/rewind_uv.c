@@ -121,12 +121,11 @@ static void after_finish(struct local *local, struct job *job)
 
 static void finish_rewind(struct local *local, bool has_rewound)
 {
-    struct err err;
     struct job *job;
     struct finish_args *args;
 
     local->rewind_restores = false;
-    job = local_conf_job(local, after_finish, &err);
+    job = local_conf_job(local, after_finish);
     args = job_args(job, sizeof *args);
     job->work = work_finish;
     args->fresh = has_rewound;
@@ -138,7 +137,7 @@ static void finish_rewind(struct local *local, bool has_rewound)
     job->record.forked = job->record.forked || (local->rewind->recovered && !has_rewound);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_STANDBY;
-    step_files(local, job, &err);
+    job_submit_action(job);
 }
 
 struct check_args {
@@ -393,14 +392,13 @@ static void after_prepare(struct local *local, struct job *job)
 /* standby.signal is there again before pg_rewind begins to write. */
 static void prepare(struct local *local)
 {
-    struct err err;
     struct job *job;
     struct prepare_args *args;
 
     local_cut_off(local);
     local->rewind->old_record = local->record;
     local->rewind_restores = true; /* So the command is in the files, where pg_rewind looks. */
-    job = local_conf_job(local, after_prepare, &err);
+    job = local_conf_job(local, after_prepare);
     args = job_args(job, sizeof *args);
     local->rewind_restores =
         job->settings.conf != NULL && settings_has_value(job->settings.conf, "restore_command");
@@ -409,7 +407,7 @@ static void prepare(struct local *local)
     args->look.version = local->data_version;
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_STANDBY;
-    step_files(local, job, &err);
+    job_submit_action(job);
 }
 
 /* --- 4. Recovery. --- */
@@ -489,15 +487,14 @@ static void run_recovery(struct local *local, struct job *job)
 
 static void begin_recovery(struct local *local, struct job *done)
 {
-    struct err err;
     struct job *job;
 
     (void)done;
-    job = local_conf_job(local, run_recovery, &err);
+    job = local_conf_job(local, run_recovery);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_NONE;
     job->settings.closed = true;
-    step_files(local, job, &err);
+    job_submit_action(job);
 }
 
 /*

@@ -442,7 +442,6 @@ static void plan_cut_record(const struct local *local, struct job *job)
 
 static void write_files(struct local *local)
 {
-    struct err err;
     struct job *job;
     struct prepare_args *args;
 
@@ -462,7 +461,7 @@ static void write_files(struct local *local)
     if (is_writable_start(local)) {
         (void)promote_hold_writes(local);
     }
-    job = local_conf_job(local, ask_guard, &err);
+    job = local_conf_job(local, ask_guard);
     args = job_args(job, sizeof *args);
     job->work = work_prepare;
     job->may_fail = true;
@@ -481,7 +480,7 @@ static void write_files(struct local *local)
         job->memory = args->copies = logical_take_copies(local, &args->copy_count);
     }
     job->settings.closed = true; /* Opened again when the server is up, see keep_protected(). */
-    step_files(local, job, &err);
+    job_submit_action(job);
 }
 
 /* --- 1. What is known. --- */

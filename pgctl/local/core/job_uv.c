@@ -2,8 +2,10 @@
 #include "pgctl/local/core/job_uv.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
+#include "base/log.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 
@@ -19,6 +21,12 @@ struct job *job_new(struct local *local, job_work *work, job_next *next)
     job->files = local->files;
     job->mount_id = local->mount_id;
     job->settings.keep_signal = true;
+    return job;
+}
+
+struct job *job_with_args(struct job *job, const void *args, size_t bytes)
+{
+    memcpy(job_args(job, bytes), args, bytes);
     return job;
 }
 
@@ -48,7 +56,7 @@ static void do_work(uv_work_t *request)
 {
     struct job *job = request->data;
 
-    job->status = job->work(job, &job->err);
+    job->status = job->err.status != STATUS_OK ? job->err.status : job->work(job, &job->err);
 }
 
 static void after_work(uv_work_t *request, int uv_status);
@@ -61,6 +69,15 @@ static void start_first(struct local *local)
     if (job != NULL) {
         rc = uv_queue_work(local->loop, &job->request, do_work, after_work);
         ASSERT(rc == 0); /* It refuses only a missing work function. */
+    }
+}
+
+static void go_on(struct local *local, struct job *job)
+{
+    if (job->next != NULL) {
+        job->next(local, job);
+    } else if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
     }
 }
 
@@ -88,7 +105,7 @@ static void after_work(uv_work_t *request, int uv_status)
     } else if (job->generation != 0 && job->status != STATUS_OK && !job->may_fail) {
         local_fail(local, "%s", job->err.text);
     } else {
-        job->next(local, job);
+        go_on(local, job);
     }
     job_free(job);
     local_unhold(local);
@@ -114,7 +131,7 @@ static void after_work_aside(uv_work_t *request, int uv_status)
     struct local *local = job->local;
 
     ASSERT(uv_status == 0);
-    job->next(local, job);
+    go_on(local, job);
     job_free(job);
     local_unhold(local);
 }
@@ -131,23 +148,19 @@ void job_submit_aside(struct job *job)
 void job_submit_action(struct job *job)
 {
     ASSERT(job->local->busy);
+    if (job->err.status != STATUS_OK) {
+        local_fail(job->local, "%s", job->err.text);
+        job_free(job);
+        return;
+    }
     job->generation = job->local->generation;
     job->local->jobs_in_flight++;
     job_submit(job);
 }
 
-enum status job_keep_error(struct job *job, struct err *err)
+enum status job_do_nothing(struct job *job, struct err *err)
 {
+    (void)job;
     (void)err;
-    return job->err.status;
-}
-
-void step_files(struct local *local, struct job *job, const struct err *err)
-{
-    if (job->next != NULL) {
-        job_submit_action(job);
-        return;
-    }
-    job_free(job);
-    local_fail(local, "%s", err->text);
+    return STATUS_OK;
 }

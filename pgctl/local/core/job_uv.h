@@ -21,7 +21,7 @@ struct job {
     uint64_t generation; /* 0: not of an action. */
     bool may_fail;       /* The action goes on with `next` even if the work has failed. */
     job_work *work;
-    job_next *next;
+    job_next *next; /* NULL, beside the action: an error is only logged. */
     struct files files;
     uint64_t mount_id; /* Of the last look; see files_check_mount(). */
     struct files_settings settings;
@@ -34,13 +34,17 @@ struct job {
     void *args;   /* See job_args(). */
     size_t args_bytes;
     enum status status;
-    struct err err;
+    struct err err; /* If it is set before the job is submitted, the job fails without work. */
 };
 
-/* A work function that only passes on an earlier error, which is already in job->err. */
-enum status job_keep_error(struct job *job, struct err *err);
+/* The work of a job that only waits for its turn. */
+enum status job_do_nothing(struct job *job, struct err *err);
 
 struct job *job_new(struct local *local, job_work *work, job_next *next);
+/* The same with a copy of a struct for job_args(), which is the last argument. */
+#define JOB_NEW(local, work, next, ...) \
+    job_with_args(job_new(local, work, next), &(__VA_ARGS__), sizeof(__VA_ARGS__))
+struct job *job_with_args(struct job *job, const void *args, size_t bytes);
 /* The struct of this kind of work. The first call makes it, filled with zeros. */
 void *job_args(struct job *job, size_t bytes);
 /* The action goes on with `next`. If the work fails, the action fails; see job.may_fail. */
@@ -51,8 +55,5 @@ void job_submit(struct job *job);
 /* Runs it beside the other jobs, so that a disk which hangs does not hold them up. It keeps a
  * thread meanwhile, so each kind of such work may have only one job at a time. */
 void job_submit_aside(struct job *job);
-
-/* Submits a job of local_conf_job(), or fails the action if it could not be made. */
-void step_files(struct local *local, struct job *job, const struct err *err);
 
 #endif

@@ -344,8 +344,6 @@ void archive_watch(struct local *local)
     const struct pg_position end = local->facts.position;
     const bool reads_archive =
         local->following && local->upstream.remote && local->facts.restores_wal;
-    struct job *job;
-    struct compare_args *args;
 
     if (time_since(clock_boot_ms(), local->archive->looked_ms) <
         (reads_archive ? FOLLOWS_MS : EVERY_MS)) {
@@ -364,10 +362,8 @@ void archive_watch(struct local *local)
         ask_archiver(local);
         return;
     }
-    job = job_new(local, work_compare, after_compare);
-    args = job_args(job, sizeof *args);
-    args->record_at = end;
-    job_submit_aside(job);
+    job_submit_aside(
+        JOB_NEW(local, work_compare, after_compare, (struct compare_args){.record_at = end}));
 }
 
 /* --- The last WAL of a primary. --- */

@@ -69,8 +69,6 @@ void high_water_watch(struct local *local)
 {
     struct pg_high_water *mark = &local->facts.high_water;
     const struct pg_high_water *written = &local->high_water->written;
-    struct job *job;
-    struct write_args *args;
 
     record_raise_high_water(mark, &local->facts, is_wanted(local));
     if (local->high_water->is_running ||
@@ -82,10 +80,8 @@ void high_water_watch(struct local *local)
     }
     local->high_water->is_running = true;
     local->high_water->written_ms = clock_boot_ms();
-    job = job_new(local, work_write, after_write);
-    args = job_args(job, sizeof *args);
-    args->look.high_water = *mark;
-    job_submit_aside(job);
+    job_submit_aside(
+        JOB_NEW(local, work_write, after_write, (struct write_args){.look.high_water = *mark}));
 }
 
 void high_water_put_out_of_reach(struct local *local)
@@ -131,9 +127,6 @@ static void after_history(struct local *local, struct job *job)
 
 void high_water_judge_promotion(struct local *local, local_step *next)
 {
-    struct job *job;
-    struct history_args *args;
-
     if (local->record.promised_lsn <= local->kept_lsn ||
         !controldata_is_primarys(&local->control) ||
         local->facts.high_water.lsn == PG_OUT_OF_REACH_LSN) {
@@ -141,10 +134,8 @@ void high_water_judge_promotion(struct local *local, local_step *next)
         return;
     }
     local->high_water->judged = next;
-    job = job_new(local, work_history, after_history);
-    args = job_args(job, sizeof *args);
-    args->control = local->control;
-    job_submit(job);
+    job_submit(JOB_NEW(
+        local, work_history, after_history, (struct history_args){.control = local->control}));
 }
 
 void high_water_take(struct local *local, struct pg_high_water mark)

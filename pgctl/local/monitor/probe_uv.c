@@ -384,15 +384,15 @@ static void after_look(struct local *local, struct job *job)
 
 static void look(struct local *local)
 {
-    struct job *job = job_new(local, work_look, after_look);
-    struct look_args *args = job_args(job, sizeof *args);
-
     local->probe->look_running = true;
     local->probe->look_ms = clock_boot_ms();
-    args->pid = (pid_t)local->status.server_pid;
-    args->receiver_pid = local->dynamic.pause ? 0 : local->up.memory.receiver_pid;
-    args->shape.segment_bytes = local->control.segment_bytes;
-    job_submit(job);
+    job_submit(JOB_NEW(
+        local, work_look, after_look,
+        (struct look_args){
+            .pid = (pid_t)local->status.server_pid,
+            .receiver_pid = local->dynamic.pause ? 0 : local->up.memory.receiver_pid,
+            .shape.segment_bytes = local->control.segment_bytes,
+        }));
 }
 
 struct sync_args {
@@ -427,13 +427,10 @@ static void after_sync(struct local *local, struct job *job)
 /* Neither a log-in nor a commit of ours touches them. */
 static void try_tablespaces(struct local *local)
 {
-    struct job *job = job_new(local, work_sync, after_sync);
-    struct sync_args *args = job_args(job, sizeof *args);
-
     local->probe->sync_running = true;
     local->probe->sync_ms = clock_boot_ms();
-    args->pid = (pid_t)local->status.server_pid;
-    job_submit_aside(job);
+    job_submit_aside(JOB_NEW(
+        local, work_sync, after_sync, (struct sync_args){.pid = (pid_t)local->status.server_pid}));
 }
 
 /* A disk that comes back has work waiting, and our commit comes after it. The time in which the

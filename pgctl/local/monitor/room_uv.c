@@ -53,8 +53,6 @@ void room_watch(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
     struct room *room = local->room;
-    struct look_args *args;
-    struct job *job;
 
     if (facts->writable || facts->data != PG_DATA_VALID) {
         (void)problem_forget(
@@ -68,8 +66,7 @@ void room_watch(struct local *local)
     }
     room->is_looking = true;
     room->looked_ms = clock_boot_ms();
-    job = job_new(local, work_look, after_look);
-    args = job_args(job, sizeof *args);
-    args->segment_bytes = local->control.segment_bytes;
-    job_submit_aside(job);
+    job_submit_aside(JOB_NEW(
+        local, work_look, after_look,
+        (struct look_args){.segment_bytes = local->control.segment_bytes}));
 }

@@ -63,8 +63,6 @@ static void after_read_origin(struct local *local, struct job *job)
 void watch_read_origin(struct local *local)
 {
     const uint32_t timeline = pg_facts_timeline(&local->facts);
-    struct job *job;
-    struct read_origin_args *args;
 
     if (timeline == local->look->origin_asked) {
         return;
@@ -72,10 +70,9 @@ void watch_read_origin(struct local *local)
     local->look->origin_asked = timeline;
     local->facts.origin = (struct pg_origin){.timeline = 0};
     if (timeline != 0) {
-        job = job_new(local, work_read_origin, after_read_origin);
-        args = job_args(job, sizeof *args);
-        args->origin.timeline = timeline;
-        job_submit(job);
+        job_submit(JOB_NEW(
+            local, work_read_origin, after_read_origin,
+            (struct read_origin_args){.origin.timeline = timeline}));
     }
 }
 
@@ -95,17 +92,9 @@ static enum status work_protect(struct job *job, struct err *err)
                                                              : status;
 }
 
-static void after_protect(struct local *local, struct job *job)
-{
-    (void)local;
-    if (job->status != STATUS_OK) {
-        log_error("%s", job->err.text);
-    }
-}
-
 void watch_protect(struct local *local)
 {
-    job_submit(job_new(local, work_protect, after_protect));
+    job_submit(job_new(local, work_protect, NULL));
 }
 
 /*
@@ -233,18 +222,13 @@ static void after_look(struct local *local, struct job *job)
 
 void watch_look(struct local *local)
 {
-    struct job *job;
-    struct look_args *args;
-
     if (local->look->running || local->closing) {
         return;
     }
     local->look->running = true;
-    job = job_new(
-        local, watch_makes_directory(local) ? work_look : work_restore_and_look, after_look);
-    args = job_args(job, sizeof *args);
-    args->pid = (pid_t)local->status.server_pid;
-    job_submit(job);
+    job_submit(JOB_NEW(
+        local, watch_makes_directory(local) ? work_look : work_restore_and_look, after_look,
+        (struct look_args){.pid = (pid_t)local->status.server_pid}));
 }
 
 void watch_look_again(struct local *local)

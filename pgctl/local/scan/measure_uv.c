@@ -309,8 +309,6 @@ static void find_end(struct local *local)
 {
     struct measure *measure = local->measure;
     const struct controldata *control = &measure->control;
-    struct job *job;
-    struct find_timeline_args *args;
 
     measure->shape = (struct wal_shape){
         .segment_bytes = control->segment_bytes, .page_bytes = control->page_bytes};
@@ -320,12 +318,13 @@ static void find_end(struct local *local)
         read_last_record(local, control->checkpoint_lsn);
         return;
     }
-    job = job_new(local, work_find_timeline, after_timeline);
-    args = job_args(job, sizeof *args);
-    args->control = *control;
-    args->shape = measure->shape;
-    args->pid = (pid_t)local->status.server_pid;
-    job_submit(job);
+    job_submit(JOB_NEW(
+        local, work_find_timeline, after_timeline,
+        (struct find_timeline_args){
+            .control = *control,
+            .shape = measure->shape,
+            .pid = (pid_t)local->status.server_pid,
+        }));
 }
 
 struct look_at_archive_args {

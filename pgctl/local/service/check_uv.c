@@ -757,7 +757,7 @@ static void begin(struct check *check)
         check->reasons[0] = check->stuck[0] = '\0';
     }
     if (check->is_as_before || check->hash == local->sound) {
-        job_submit(job_new(local, job_keep_error, after_known));
+        job_submit(job_new(local, job_do_nothing, after_known));
     } else {
         begin_round(check);
     }

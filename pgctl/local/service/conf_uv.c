@@ -1013,7 +1013,7 @@ bool local_is_writing_files(const struct local *local)
     return false;
 }
 
-struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
+struct job *local_conf_job(struct local *local, job_next *next)
 {
     struct job *job = job_new(local, work_write_settings, next);
     struct pgparams *pgparams = calloc(1, sizeof *pgparams);
@@ -1052,23 +1052,14 @@ struct job *local_conf_job(struct local *local, job_next *next, struct err *err)
     /* What was computed is printed: its texts are not needed any more. */
     local->tree.used = used;
     if (failed) {
-        (void)ERR(err, FULL, "the generated configuration is too large");
-        job->next = NULL;
+        (void)ERR(&job->err, FULL, "the generated configuration is too large");
     }
     return job;
 }
 
 void local_write_files(struct local *local, job_next *next)
 {
-    struct err err;
-    struct job *job = local_conf_job(local, next, &err);
-
-    if (job->next == NULL) {
-        job->next = next;
-        job->work = job_keep_error;
-        job->err = err;
-    }
-    job_submit(job);
+    job_submit(local_conf_job(local, next));
 }
 
 void local_signal_reload(struct local *local)

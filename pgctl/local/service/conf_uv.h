@@ -45,10 +45,10 @@ void local_cut_off(struct local *local);        /* And a receiver that shows up 
 enum pgparams_role local_role(const struct local *local);
 
 /*
- * Makes a job that writes all files for the present role and upstream. If they are too large, `err`
- * is filled and the job's `next` is NULL.
+ * Makes a job that writes all files for the present role and upstream. If they are too large, the
+ * job has its error at once, and does no work.
  */
-struct job *local_conf_job(struct local *local, job_next *next, struct err *err);
+struct job *local_conf_job(struct local *local, job_next *next);
 
 /* Makes such a job and submits it beside the action. `next` also gets it if it has failed. */
 void local_write_files(struct local *local, job_next *next);

@@ -43,17 +43,9 @@ void record_begin(struct job *job)
     local->records->record_jobs++;
 }
 
-static void after_record(struct local *local, struct job *job)
-{
-    (void)local;
-    if (job->status != STATUS_OK) {
-        log_error("%s", job->err.text);
-    }
-}
-
 static void write_record(struct local *local, const struct pg_record *record)
 {
-    struct job *job = job_new(local, work_write_record, after_record);
+    struct job *job = job_new(local, work_write_record, NULL);
 
     job->record = *record;
     record_begin(job);
