@@ -79,6 +79,7 @@ struct local_start {
 
 /* What the running action waits for. It is zeroed when the action ends or is cancelled. */
 struct local_awaits {
+    local_step *const *steps; /* The rest of its table; see step_begin(). */
     local_step *measured;     /* Called when a measurement has ended. */
     local_step *checked;      /* Called when a check has ended. */
     local_step *tried;        /* Called when check_listen() or check_restart() has ended. */

@@ -194,60 +194,12 @@ static void add_roles(struct roles *roles)
     }
 }
 
-/* --- 3. post_bootstrap. --- */
+/* --- 1. The roles. --- */
 
-static void after_command(struct local *local, const struct run_result *result)
+static void connect_as_superuser(struct local *local)
 {
-    char why[PG_TEXT_SIZE - 40];
-
-    if (!run_succeeded(result)) {
-        run_explain(result, why, sizeof why);
-        log_warning(
-            "post_bootstrap is run again, on the database as it has left it. If it cannot run "
-            "twice, stop all daemons, empty postgresql.data_dir and raft.data_dir on all nodes, "
-            "and start them again");
-        local_fail(local, "post_bootstrap failed: %s", why);
-        return;
-    }
-    local_ok(local);
+    step_connect_here(local, step_next);
 }
-
-static void run_command(struct local *local)
-{
-    const struct conf_bootstrap *bootstrap = &local->conf->bootstrap;
-    const char *command =
-        bootstrap->post_bootstrap != NULL ? bootstrap->post_bootstrap : bootstrap->post_init;
-    const struct session session = {.server_major = local->data_version, .is_superuser = true};
-    struct run_spec spec;
-    char host[CONF_HOST_MAX];
-    char conninfo[4096];
-    char options[SESSION_OPTIONS_SIZE];
-    struct text text;
-
-    if (command == NULL || command[0] == '\0') {
-        local_ok(local);
-        return;
-    }
-    /* With a password any client can use the address; without one "peer" lets it in. */
-    if (local->socket.dir[0] != '\0' && !local->start.by_tcp &&
-        (local->pg.use_unix_socket || local->pg.superuser.password == NULL)) {
-        text_copy_cut(host, sizeof host, local->socket.dir);
-    } else {
-        local_host(local, host, sizeof host);
-    }
-    text_init(&text, conninfo, sizeof conninfo);
-    local_conninfo(
-        local, host, local_port(local), &local->pg.superuser, local_database(local), &text);
-    local_script_spec(local, &spec);
-    text_init(&text, options, sizeof options);
-    session_add_script_options(&session, &text);
-    run_spec_env(&spec, "PGOPTIONS=%s", options);
-    run_spec_shell(&spec, command);
-    run_spec_arg(&spec, "%s", conninfo);
-    step_run(local, &spec, after_command);
-}
-
-/* --- 2. The roles. --- */
 
 static void on_roles(struct local *local, const struct sql_result *result)
 {
@@ -255,7 +207,7 @@ static void on_roles(struct local *local, const struct sql_result *result)
         local_fail(local, "could not make the roles: %s", result->text);
         return;
     }
-    run_command(local);
+    step_next(local);
 }
 
 static void send_roles(struct local *local, const struct sql_result *known)
@@ -279,13 +231,75 @@ static void send_roles(struct local *local, const struct sql_result *known)
     free(data);
 }
 
-/* --- 1. The roles that are there. --- */
-
-static void ask_roles(struct local *local)
+static void make_roles(struct local *local)
 {
     step_sql(
         local, local->work, "SELECT rolname FROM pg_catalog.pg_authid", LOCAL_QUERY_MS, send_roles);
 }
+
+/* --- 2. post_bootstrap. --- */
+
+static void after_command(struct local *local, const struct run_result *result)
+{
+    char why[PG_TEXT_SIZE - 40];
+
+    if (!run_succeeded(result)) {
+        run_explain(result, why, sizeof why);
+        log_warning(
+            "post_bootstrap is run again, on the database as it has left it. If it cannot run "
+            "twice, stop all daemons, empty postgresql.data_dir and raft.data_dir on all nodes, "
+            "and start them again");
+        local_fail(local, "post_bootstrap failed: %s", why);
+        return;
+    }
+    step_next(local);
+}
+
+static void run_command(struct local *local)
+{
+    const struct conf_bootstrap *bootstrap = &local->conf->bootstrap;
+    const char *command =
+        bootstrap->post_bootstrap != NULL ? bootstrap->post_bootstrap : bootstrap->post_init;
+    const struct session session = {.server_major = local->data_version, .is_superuser = true};
+    struct run_spec spec;
+    char host[CONF_HOST_MAX];
+    char conninfo[4096];
+    char options[SESSION_OPTIONS_SIZE];
+    struct text text;
+
+    if (command == NULL || command[0] == '\0') {
+        step_next(local);
+        return;
+    }
+    /* With a password any client can use the address; without one "peer" lets it in. */
+    if (local->socket.dir[0] != '\0' && !local->start.by_tcp &&
+        (local->pg.use_unix_socket || local->pg.superuser.password == NULL)) {
+        text_copy_cut(host, sizeof host, local->socket.dir);
+    } else {
+        local_host(local, host, sizeof host);
+    }
+    text_init(&text, conninfo, sizeof conninfo);
+    local_conninfo(
+        local, host, local_port(local), &local->pg.superuser, local_database(local), &text);
+    local_script_spec(local, &spec);
+    text_init(&text, options, sizeof options);
+    session_add_script_options(&session, &text);
+    run_spec_env(&spec, "PGOPTIONS=%s", options);
+    run_spec_shell(&spec, command);
+    run_spec_arg(&spec, "%s", conninfo);
+    step_run(local, &spec, after_command);
+}
+
+/* --- The action. --- */
+
+/* clang-format off */
+static local_step *const steps[] = {
+    connect_as_superuser,
+    make_roles,
+    run_command,
+    local_ok,
+};
+/* clang-format on */
 
 void action_bootstrap_sql(struct local *local)
 {
@@ -293,5 +307,5 @@ void action_bootstrap_sql(struct local *local)
         local_fail(local, "PostgreSQL is %s", pg_run_name(local->facts.run));
         return;
     }
-    step_connect_here(local, ask_roles);
+    step_begin(local, steps);
 }

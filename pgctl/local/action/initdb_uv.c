@@ -31,203 +31,54 @@
 
 #define SQL_BYTES ((size_t)1024 * 1024)
 
-/* --- 5. The record. --- */
-
-static enum status work_finish(struct job *job, struct err *err)
-{
-    const enum status status = files_write_record(&job->files, &job->record, err);
-
-    return status == STATUS_OK ? files_clear_partial(&job->files, err) : status;
-}
-
-static void after_finish(struct local *local, struct job *job)
-{
-    (void)job;
-    action_end_with_look(local);
-}
-
-/* Until then it is the first directory of the cluster, and may be made again with other settings.
- */
-static void finish_if_it_starts(struct local *local)
-{
-    struct job *job;
-
-    if (check_holds_up(local, finish_if_it_starts)) {
-        return;
-    }
-    if (local->check->stuck[0] != '\0') {
-        local_fail(local, "the new cluster would not start: %s", local->check->stuck);
-        return;
-    }
-    job = job_new(local, work_finish, after_finish);
-    job->record = (struct pg_record){.data_dir_id = clock_random_u64()};
-    job_submit_action(job);
-}
-
-/* --- 4. The files. --- */
-
-static enum status work_write(struct job *job, struct err *err)
-{
-    enum status status = files_sync(&job->files, err);
-
-    if (status == STATUS_OK && job->text != NULL) {
-        status = files_prepend_hba(&job->files, job->text, err);
-    }
-    return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
-}
-
-static void after_write(struct local *local, struct job *job)
-{
-    (void)job;
-    check_forget(local); /* The directory is a new one. */
-    finish_if_it_starts(local);
-}
-
-/* Whether a method of the settings has this flag. */
-static bool says(const struct node *custom, const char *flag)
-{
-    const struct node *node = tree_child(custom, flag);
-    bool value = false;
-
-    return node != NULL && node_bool(node, &value) && value;
-}
-
-/* Lines of bootstrap.pg_hba for the file that initdb made; NULL if there are none. */
-static char *print_first_lines(const struct local *local)
-{
-    const struct node *list = local->conf->bootstrap.pg_hba;
-    char *lines;
-    struct text text;
-
-    if (list == NULL) {
-        return NULL;
-    }
-    lines = malloc(SQL_BYTES);
-    ASSERT(lines != NULL);
-    text_init(&text, lines, SQL_BYTES);
-    for (const struct node *at = list->first; at != NULL; at = at->next) {
-        text_addf(&text, "%s\n", node_text(at) != NULL ? node_text(at) : "");
-    }
-    return lines;
-}
-
-/* When somebody asks why there are no replicas, this is the first thing to know. */
-static void warn_of_lines(const struct local *local)
-{
-    struct problems *problems = calloc(1, sizeof *problems);
-
-    ASSERT(problems != NULL);
-    problems_init(problems);
-    hba_check(local->conf, true, problems);
-    for (uint32_t i = 0; i < problems->count; i++) {
-        log_warning("%s", problems->items[i].text);
-    }
-    free(problems);
-}
-
-static void write_files(struct local *local)
-{
-    struct job *job;
-
-    /* What PostgreSQL refuses must not get into the files: there it would count as sound. */
-    if (check_holds_up(local, write_files)) {
-        return;
-    }
-    warn_of_lines(local);
-    job = local_conf_job(local, after_write);
-    job->work = work_write;
-    job->text = print_first_lines(local);
-    job->settings.keep_signal = false;
-    job->settings.signal = FILES_SIGNAL_PRIMARY;
-    job_submit_action(job);
-}
-
-/* The directory is a new one. */
-static void begin_files(struct local *local)
-{
-    check_forget(local);
-    write_files(local);
-}
-
-/* --- 3. What no user of the new cluster may do. --- */
-
-static void after_revoke(struct local *local, const struct run_result *result)
-{
-    char why[PG_TEXT_SIZE - 80];
-
-    if (!run_succeeded(result)) {
-        run_explain(result, why, sizeof why);
-        local_fail(local, "could not take a right from PUBLIC in the new cluster: %s", why);
-        return;
-    }
-    begin_files(local);
-}
-
-/*
- * Every user may write a message of 1 GB into the WAL. Older versions write it as a record that is
- * too long to be read again: it ends all standbys, and the primary does not recover from a crash.
- * Rights on functions belong to a database, and later ones are copies of these. Nobody can log in
- * to template0, so this is done before the server starts.
- */
-static void revoke_messages(struct local *local)
-{
-    static const char script[] = "each() { for database in template0 template1 postgres; do"
-                                 " echo 'REVOKE EXECUTE ON FUNCTION"
-                                 " pg_catalog.pg_logical_emit_message(boolean, text, text),"
-                                 " pg_catalog.pg_logical_emit_message(boolean, text, bytea) FROM "
-                                 "PUBLIC; " RIGHTS_AS_INITIAL_SQL "'"
-                                 " | \"$@\" $database || return; done; }; each";
-    struct run_spec spec;
-
-    local_spec(local, &spec, 0);
-    run_spec_shell(&spec, script);
-    local_program(local, local->pg.bin_name.postgres, "postgres", &spec);
-    run_spec_arg(&spec, "--single");
-    run_spec_arg(&spec, "-F"); /* All files are synced later. */
-    run_spec_arg(&spec, "--exit_on_error=on");
-    run_spec_arg(&spec, "-D");
-    run_spec_arg(&spec, "%s", local->files.data_dir);
-    step_run(local, &spec, after_revoke);
-}
-
-static void finish_initdb(struct local *local)
-{
-    local_stop_following(local);
-    /* Another method may have restored a cluster, whose rights are its own. */
-    if (local->conf->bootstrap.custom == NULL && !pg_refuses_long_records(local->data_version)) {
-        revoke_messages(local);
-    } else {
-        begin_files(local);
-    }
-}
-
-struct after_initdb_args {
-    struct files_look look;
-};
-
-/* A method of the settings may have restored a backup, which says itself to which target it is to
- * be recovered, or the settings do. */
-static void recover(struct local *local, struct job *done)
-{
-    struct after_initdb_args *args = job_args(done, sizeof *args);
-    const struct node *custom = local->conf->bootstrap.custom;
-    const struct node *settings = tree_child(custom, "recovery_conf");
-    const bool keeps = says(custom, "keep_existing_recovery_conf");
-
-    local_set_version(local, args->look.version);
-    if (keeps ? args->look.wants_recovery : settings != NULL) {
-        recover_begin(local, keeps ? NULL : settings, finish_initdb);
-    } else {
-        finish_initdb(local);
-    }
-}
-
-/* --- 2. initdb. --- */
+/* --- 1. An empty directory. --- */
 
 static void password_path(const struct files *files, char path[FILES_PATH_SIZE])
 {
     (void)snprintf(path, FILES_PATH_SIZE, "%.1000s.initdb", files->passfile_path);
 }
+
+struct prepare_args {
+    struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
+};
+
+static enum status work_prepare(struct job *job, struct err *err)
+{
+    struct prepare_args *args = job_args(job, sizeof *args);
+    enum status status = files_check_mount(&job->files, job->mount_id, err);
+    char path[FILES_PATH_SIZE];
+
+    if (status == STATUS_OK) {
+        status = files_make_dir(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_wipe(&job->files, args->plan, err); /* Of a broken-off initdb. */
+    }
+    if (status == STATUS_OK && job->text != NULL) {
+        password_path(&job->files, path);
+        status = files_write_private(&job->files, path, job->text, err);
+    }
+    return status;
+}
+
+static void empty_directory(struct local *local)
+{
+    const char *password = local->pg.superuser.password;
+    struct job *job;
+    struct prepare_args *args;
+
+    action_plan(local, local->conf->bootstrap.initdb);
+    job = job_new(local, work_prepare, job_next_step);
+    args = job_args(job, sizeof *args);
+    args->plan = &local->plan;
+    if (password != NULL) {
+        job->text = strdup(password);
+        ASSERT(job->text != NULL);
+    }
+    job_submit_action(job);
+}
+
+/* --- 2. initdb. --- */
 
 static enum status work_forget_password(struct job *job, struct err *err)
 {
@@ -235,18 +86,6 @@ static enum status work_forget_password(struct job *job, struct err *err)
 
     password_path(&job->files, path);
     return files_remove_private(&job->files, path, err);
-}
-
-static enum status work_after_initdb(struct job *job, struct err *err)
-{
-    struct after_initdb_args *args = job_args(job, sizeof *args);
-    enum status status = work_forget_password(job, err);
-
-    if (status == STATUS_OK) {
-        status = files_settle(&job->files, err);
-    }
-    files_look_at(&job->files, &args->look);
-    return status;
 }
 
 static void after_failure(struct local *local, struct job *job)
@@ -273,7 +112,7 @@ static void after_initdb(struct local *local, const struct run_result *result)
         job_submit_action(job);
         return;
     }
-    job_submit_action(job_new(local, work_after_initdb, recover));
+    step_next(local);
 }
 
 static bool is_forbidden(const char *option)
@@ -305,6 +144,15 @@ static bool is_own_key(const char *key)
         }
     }
     return false;
+}
+
+/* Whether a method of the settings has this flag. */
+static bool says(const struct node *custom, const char *flag)
+{
+    const struct node *node = tree_child(custom, flag);
+    bool value = false;
+
+    return node != NULL && node_bool(node, &value) && value;
 }
 
 static void run_custom(struct local *local);
@@ -398,12 +246,11 @@ static bool can_log_in(const struct local *local)
            (has_socket && text_equal(local_superuser(local), local->files.user.name));
 }
 
-static void run_initdb(struct local *local, struct job *job)
+static void run_initdb(struct local *local)
 {
     char path[FILES_PATH_SIZE];
     struct run_spec spec;
 
-    (void)job;
     local->facts.data = PG_DATA_PARTIAL;
     if (local->conf->bootstrap.custom != NULL) {
         method_remove_dir(local, run_custom);
@@ -427,37 +274,213 @@ static void run_initdb(struct local *local, struct job *job)
     step_run(local, &spec, after_initdb);
 }
 
-/* --- 1. An empty directory. --- */
+/* --- 3. What it has left. --- */
 
-struct prepare_args {
-    struct files_plan *plan; /* The action's: the loop does not touch it meanwhile. */
+struct after_initdb_args {
+    struct files_look look;
 };
 
-static enum status work_prepare(struct job *job, struct err *err)
+static enum status work_after_initdb(struct job *job, struct err *err)
 {
-    struct prepare_args *args = job_args(job, sizeof *args);
-    enum status status = files_check_mount(&job->files, job->mount_id, err);
-    char path[FILES_PATH_SIZE];
+    struct after_initdb_args *args = job_args(job, sizeof *args);
+    enum status status = work_forget_password(job, err);
 
     if (status == STATUS_OK) {
-        status = files_make_dir(&job->files, err);
+        status = files_settle(&job->files, err);
     }
-    if (status == STATUS_OK) {
-        status = files_wipe(&job->files, args->plan, err); /* Of a broken-off initdb. */
-    }
-    if (status == STATUS_OK && job->text != NULL) {
-        password_path(&job->files, path);
-        status = files_write_private(&job->files, path, job->text, err);
-    }
+    files_look_at(&job->files, &args->look);
     return status;
 }
 
+/* A method of the settings may have restored a backup, which says itself to which target it is to
+ * be recovered, or the settings do. */
+static void recover(struct local *local, struct job *done)
+{
+    struct after_initdb_args *args = job_args(done, sizeof *args);
+    const struct node *custom = local->conf->bootstrap.custom;
+    const struct node *settings = tree_child(custom, "recovery_conf");
+    const bool keeps = says(custom, "keep_existing_recovery_conf");
+
+    local_set_version(local, args->look.version);
+    if (keeps ? args->look.wants_recovery : settings != NULL) {
+        recover_begin(local, keeps ? NULL : settings, step_next);
+    } else {
+        step_next(local);
+    }
+}
+
+static void settle_and_recover(struct local *local)
+{
+    job_submit_action(job_new(local, work_after_initdb, recover));
+}
+
+static void forget_upstream(struct local *local)
+{
+    local_stop_following(local);
+    step_next(local);
+}
+
+/* --- 4. What no user of the new cluster may do. --- */
+
+static void after_revoke(struct local *local, const struct run_result *result)
+{
+    char why[PG_TEXT_SIZE - 80];
+
+    if (!run_succeeded(result)) {
+        run_explain(result, why, sizeof why);
+        local_fail(local, "could not take a right from PUBLIC in the new cluster: %s", why);
+        return;
+    }
+    step_next(local);
+}
+
+/*
+ * Every user may write a message of 1 GB into the WAL. Older versions write it as a record that is
+ * too long to be read again: it ends all standbys, and the primary does not recover from a crash.
+ * Rights on functions belong to a database, and later ones are copies of these. Nobody can log in
+ * to template0, so this is done before the server starts.
+ */
+static void revoke_messages(struct local *local)
+{
+    static const char script[] = "each() { for database in template0 template1 postgres; do"
+                                 " echo 'REVOKE EXECUTE ON FUNCTION"
+                                 " pg_catalog.pg_logical_emit_message(boolean, text, text),"
+                                 " pg_catalog.pg_logical_emit_message(boolean, text, bytea) FROM "
+                                 "PUBLIC; " RIGHTS_AS_INITIAL_SQL "'"
+                                 " | \"$@\" $database || return; done; }; each";
+    struct run_spec spec;
+
+    /* Another method may have restored a cluster, whose rights are its own. */
+    if (local->conf->bootstrap.custom != NULL || pg_refuses_long_records(local->data_version)) {
+        step_next(local);
+        return;
+    }
+    local_spec(local, &spec, 0);
+    run_spec_shell(&spec, script);
+    local_program(local, local->pg.bin_name.postgres, "postgres", &spec);
+    run_spec_arg(&spec, "--single");
+    run_spec_arg(&spec, "-F"); /* All files are synced later. */
+    run_spec_arg(&spec, "--exit_on_error=on");
+    run_spec_arg(&spec, "-D");
+    run_spec_arg(&spec, "%s", local->files.data_dir);
+    step_run(local, &spec, after_revoke);
+}
+
+/* --- 5. The files. --- */
+
+/* The directory is a new one. */
+static void forget_checks(struct local *local)
+{
+    check_forget(local);
+    step_next(local);
+}
+
+static enum status work_write(struct job *job, struct err *err)
+{
+    enum status status = files_sync(&job->files, err);
+
+    if (status == STATUS_OK && job->text != NULL) {
+        status = files_prepend_hba(&job->files, job->text, err);
+    }
+    return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
+}
+
+/* Lines of bootstrap.pg_hba for the file that initdb made; NULL if there are none. */
+static char *print_first_lines(const struct local *local)
+{
+    const struct node *list = local->conf->bootstrap.pg_hba;
+    char *lines;
+    struct text text;
+
+    if (list == NULL) {
+        return NULL;
+    }
+    lines = malloc(SQL_BYTES);
+    ASSERT(lines != NULL);
+    text_init(&text, lines, SQL_BYTES);
+    for (const struct node *at = list->first; at != NULL; at = at->next) {
+        text_addf(&text, "%s\n", node_text(at) != NULL ? node_text(at) : "");
+    }
+    return lines;
+}
+
+/* When somebody asks why there are no replicas, this is the first thing to know. */
+static void warn_of_lines(const struct local *local)
+{
+    struct problems *problems = calloc(1, sizeof *problems);
+
+    ASSERT(problems != NULL);
+    problems_init(problems);
+    hba_check(local->conf, true, problems);
+    for (uint32_t i = 0; i < problems->count; i++) {
+        log_warning("%s", problems->items[i].text);
+    }
+    free(problems);
+}
+
+static void write_files(struct local *local)
+{
+    struct job *job;
+
+    /* What PostgreSQL refuses must not get into the files: there it would count as sound. */
+    if (check_holds_up(local, write_files)) {
+        return;
+    }
+    warn_of_lines(local);
+    job = local_conf_job(local, job_next_step);
+    job->work = work_write;
+    job->text = print_first_lines(local);
+    job->settings.keep_signal = false;
+    job->settings.signal = FILES_SIGNAL_PRIMARY;
+    job_submit_action(job);
+}
+
+/* --- 6. The record. --- */
+
+static enum status work_finish(struct job *job, struct err *err)
+{
+    const enum status status = files_write_record(&job->files, &job->record, err);
+
+    return status == STATUS_OK ? files_clear_partial(&job->files, err) : status;
+}
+
+/* Until then it is the first directory of the cluster, and may be made again with other settings.
+ */
+static void finish_if_it_starts(struct local *local)
+{
+    struct job *job;
+
+    if (check_holds_up(local, finish_if_it_starts)) {
+        return;
+    }
+    if (local->check->stuck[0] != '\0') {
+        local_fail(local, "the new cluster would not start: %s", local->check->stuck);
+        return;
+    }
+    job = job_new(local, work_finish, job_next_step);
+    job->record = (struct pg_record){.data_dir_id = clock_random_u64()};
+    job_submit_action(job);
+}
+
+/* --- The action. --- */
+
+/* clang-format off */
+static local_step *const steps[] = {
+    empty_directory,
+    run_initdb,
+    settle_and_recover,
+    forget_upstream,
+    revoke_messages,
+    forget_checks,
+    write_files,
+    forget_checks,
+    finish_if_it_starts,
+    action_end_with_look,
+};
+/* clang-format on */
+
 void action_initdb(struct local *local)
 {
-    const char *password = local->pg.superuser.password;
-    struct job *job;
-    struct prepare_args *args;
-
     if (!watch_is_gone(local) ||
         (local->facts.data != PG_DATA_EMPTY && local->facts.data != PG_DATA_PARTIAL)) {
         local_finish(
@@ -472,13 +495,5 @@ void action_initdb(struct local *local)
             local_superuser(local));
         return;
     }
-    action_plan(local, local->conf->bootstrap.initdb);
-    job = job_new(local, work_prepare, run_initdb);
-    args = job_args(job, sizeof *args);
-    args->plan = &local->plan;
-    if (password != NULL) {
-        job->text = strdup(password);
-        ASSERT(job->text != NULL);
-    }
-    job_submit_action(job);
+    step_begin(local, steps);
 }

@@ -164,3 +164,9 @@ enum status job_do_nothing(struct job *job, struct err *err)
     (void)err;
     return STATUS_OK;
 }
+
+void job_next_step(struct local *local, struct job *job)
+{
+    (void)job;
+    step_next(local);
+}

@@ -56,4 +56,7 @@ void job_submit(struct job *job);
  * thread meanwhile, so each kind of such work may have only one job at a time. */
 void job_submit_aside(struct job *job);
 
+/* The `next` of a job with which a step of a table ends. */
+void job_next_step(struct local *local, struct job *job);
+
 #endif

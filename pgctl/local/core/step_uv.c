@@ -39,6 +39,23 @@ static void continue_cancelled(struct local *local)
     local_flush(local); /* Sees whether a waiting STOP can begin. */
 }
 
+/* --- A table of steps. --- */
+
+void step_begin(struct local *local, local_step *const steps[])
+{
+    local->awaits.steps = steps;
+    step_next(local);
+}
+
+void step_next(struct local *local)
+{
+    local_step *const *step = local->awaits.steps;
+
+    ASSERT(local->busy && step != NULL);
+    local->awaits.steps++;
+    (*step)(local);
+}
+
 /* --- Child programs. --- */
 
 static void on_run_done(void *owner, const struct run_result *result)

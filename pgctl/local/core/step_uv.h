@@ -20,6 +20,11 @@ typedef void run_next(struct local *local, const struct run_result *result);
 typedef void sql_next(struct local *local, const struct sql_result *result);
 typedef void step_line(struct local *local, const char *line);
 
+/* Runs the first step of a table. Each step ends the action, or calls step_next() when its work is
+ * done or is not needed. The last one has to end the action. */
+void step_begin(struct local *local, local_step *const steps[]);
+void step_next(struct local *local);
+
 /* Says what the action does now, in facts.progress. People read it if the step takes long. */
 void step_tell(struct local *local, const char *what);
 
