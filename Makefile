@@ -169,8 +169,8 @@ deps-server:
 unit: $(UNIT)
 	@tests/run-tests.sh 900 $(UNIT)
 
-# One of them takes longer than all others together, so it begins first.
-LONGEST_IO := %/test_pgctl_local
+# These stories take longest, so they begin first.
+LONGEST_IO := $(OUT)/tests/io/test_pgctl_local_%
 
 # Tests of the adapters, each against the real library. Mostly they wait.
 io: $(IO) $(PROGRAMS)
