@@ -1047,7 +1047,7 @@ MUTANTS = [
     ("first-epoch-standby", "an adopted standby cluster waits for the daemon of the other site",
      "ha/leader/first_epoch.c", "writable != 0 || ha->dynamic.standby_cluster, reason",
      "writable != 0, reason"),
-    ("rewind-login", "a refused login never counts as a failed rewind", "pgctl/local/core/step_uv.c",
+    ("rewind-login", "a refused login never counts as a failed rewind", "pgctl/local/service/connect_uv.c",
      "local->action.kind == PG_ACTION_REWIND &&", "false &&"),
     # Voters that leave in order.
     ("leave-first-stop", "the first stop takes a vote", "ha/leader/votes.c",

@@ -15,9 +15,9 @@
 #include "base/text.h"
 #include "pgctl/datadir/files_left_sys.h"
 #include "pgctl/datadir/files_sys.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/locales_uv.h"
-#include "pgctl/local/watch_uv.h"
 
 static void make_for_postgres(const char *name, char path[TEST_PATH_SIZE])
 {

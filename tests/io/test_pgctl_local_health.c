@@ -12,7 +12,7 @@
 #include "base/clock_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "tests/lib/query.h"
 
 /* It lives, and time alone changes nothing: what does is seen within a second or two. */

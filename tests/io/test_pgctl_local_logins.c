@@ -16,7 +16,7 @@
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
-#include "pgctl/local/priority_uv.h"
+#include "pgctl/local/service/priority_uv.h"
 #include "pgctl/os/priority_sys.h"
 #include "tests/lib/query.h"
 

@@ -17,9 +17,9 @@
 #include "base/time.h"
 #include "conf/load_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
-#include "pgctl/local/check_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/rights_uv.h"
+#include "pgctl/local/service/check_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "tests/lib/query.h"
 

@@ -19,7 +19,8 @@
 #include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/monitor/unconfirmed_uv.h"
-#include "pgctl/local/watch_uv.h"
+#include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "tests/lib/query.h"
 
 static void test_commits_wait_for_the_standby_that_is_named(void **state)
@@ -61,7 +62,7 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
     assert_sql(a, "SHOW synchronous_standby_names", "\"b\"");
 
     /* This file is read after all that the daemon writes. */
-    WAIT_FOR(a, !a->local->edits->needs_reload && !a->local->edits->running);
+    WAIT_FOR(a, !a->local->conf_files->needs_reload && !a->local->edits_running);
     append(a, "late.conf", "synchronous_standby_names = ''\n");
     append(a, "postgresql.auto.conf", "include 'late.conf'\n");
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
@@ -90,7 +91,7 @@ static void test_names_that_the_session_of_the_daemon_never_sees_are_set_back(vo
     (void)state;
     set_sync(a, wait_for_standby("b"), "\"b\"");
     WAIT_FOR(
-        a, !a->local->edits->needs_reload && !a->local->edits->running &&
+        a, !a->local->conf_files->needs_reload && !a->local->edits_running &&
                !a->local->watcher->query_running);
     append(a, "postgresql.conf", "synchronous_standby_names = ''\n");
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
@@ -108,7 +109,7 @@ static void test_an_upstream_that_somebody_sets_in_a_file_is_set_back(void **sta
     (void)state;
     log_text[0] = '\0';
     /* The reload alone has to cause this, and not the question that comes every few seconds. */
-    WAIT_FOR(b, !b->local->edits->needs_reload && !b->local->edits->running);
+    WAIT_FOR(b, !b->local->conf_files->needs_reload && !b->local->edits_running);
     b->local->edits->asked_ms = clock_boot_ms() + PATIENCE_MS;
     append(b, "postgresql.conf", "primary_conninfo = ''\n");
     sql(b, "SELECT pg_reload_conf()", NULL, 0);
@@ -120,7 +121,7 @@ static void test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut(void **
 {
     (void)state;
     /* If the last reload of the daemon met these lines, they would be comments at once. */
-    WAIT_FOR(b, !b->local->edits->needs_reload && !b->local->edits->running);
+    WAIT_FOR(b, !b->local->conf_files->needs_reload && !b->local->edits_running);
     append(b, "postgresql.base.conf", "work_mem = 64 MB\nwrok_mem = 64MB\n");
     WAIT_FOR(
         b, strstr(b->facts.problems[PG_PROBLEM_EDIT], "syntax error; correct this line") != NULL);

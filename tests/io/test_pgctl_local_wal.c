@@ -12,8 +12,8 @@
 #include "base/text.h"
 #include "pgctl/format/wal.h"
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/local/measure_uv.h"
 #include "pgctl/local/monitor/missing_uv.h"
+#include "pgctl/local/scan/measure_uv.h"
 
 static void test_that_wal_is_not_archived_is_told(void **state)
 {
