@@ -34,6 +34,7 @@
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
+#include "pgctl/sql/blockers.h"
 
 LOCAL_STATE(held);
 
@@ -307,7 +308,7 @@ static bool is_blind_for(const struct local *local, uint64_t span_ms)
 static bool may_want_lock(const struct proc_session *session)
 {
     return session->activity[0] != '\0' && !proc_session_reads(session) &&
-           !sessions_is_login(session);
+           !blocker_is_login(session->activity);
 }
 
 static bool is_nobody(const struct proc_session *session)

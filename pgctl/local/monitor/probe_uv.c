@@ -15,7 +15,6 @@
 #include "pgctl/local/monitor/probe_uv.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -36,14 +35,16 @@
 #include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
+#include "pgctl/sql/fitness.h"
 
 LOCAL_STATE(probe);
 
 #define LOGIN_EVERY_MS 30000  /* Without a sign. */
 #define AGAIN_MS       5000   /* With one. */
-#define SILENT_MS      3000   /* An answer that takes longer is a sign of trouble. */
 #define PATIENCE_MS    600000 /* Then the log-in was lost on its way. */
 #define CATCH_UP_MS    10000  /* After its disk has stood still. */
+
+#define SILENT_MS FITNESS_SILENT_MS
 
 #define ROOM_SEGMENTS 3 /* A promotion copies one, and the next one is needed soon. */
 
@@ -78,42 +79,21 @@ static bool is_blocked(const struct local *local)
 static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
 {
     const struct probe *probe = local->probe;
+    const struct fitness_signs signs = {
+        .shuts_down = probe->shuts_down,
+        .lost = probe->lost,
+        .disk_error = probe->why_failed,
+        .has_status = local->facts.sql_ok,
+        .wal_stood_ms = local->facts.wal_stood_ms,
+        .commits = probe->writes,
+        .is_silent = is_silent(probe),
+        .is_damaged = probe->last == SQL_FAILURE_DAMAGE,
+        .is_full = probe->last == SQL_FAILURE_FULL,
+        .is_blocked = probe->is_blocked,
+        .error = probe->why,
+    };
 
-    why[0] = '\0';
-    if (probe->shuts_down) {
-        text_copy_cut(why, PG_TEXT_SIZE, "somebody is shutting it down, and nobody can log in");
-        return PG_UNFIT_SHUTTING;
-    }
-    if (probe->lost[0] != '\0') {
-        (void)snprintf(
-            why, PG_TEXT_SIZE,
-            probe->lost[0] == '/' ? "the files of a tablespace are gone from \"%s\""
-                                  : "\"%s\" is gone from its data directory",
-            probe->lost);
-        return PG_UNFIT_BROKEN;
-    }
-    if (probe->why_failed[0] != '\0') {
-        text_copy_cut(why, PG_TEXT_SIZE, probe->why_failed);
-        return PG_UNFIT_BROKEN;
-    }
-    if (is_silent(probe) && !probe->is_blocked) {
-        text_copy_cut(
-            why, PG_TEXT_SIZE,
-            probe->writes ? "a log-in and a commit do not come back"
-                          : "a log-in does not come back");
-        return PG_UNFIT_SILENT;
-    }
-    /* The clients that wait for the disk may have all connections, so that ours is refused. */
-    if (local->facts.sql_ok && local->facts.wal_stood_ms >= SILENT_MS) {
-        text_copy_cut(why, PG_TEXT_SIZE, "no WAL gets to its disk");
-        return PG_UNFIT_SILENT;
-    }
-    if (probe->last == SQL_FAILURE_DAMAGE ||
-        (probe->last == SQL_FAILURE_FULL && !probe->is_blocked)) {
-        text_copy_cut(why, PG_TEXT_SIZE, probe->why);
-        return PG_UNFIT_BROKEN;
-    }
-    return PG_FIT;
+    return fitness_judge(&signs, why);
 }
 
 static void tell(struct local *local)

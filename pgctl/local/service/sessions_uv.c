@@ -1,16 +1,9 @@
 /*
- * Whether a session that is in the way may be ended, and how.
- *
- * If a change of primary waits for it, every session is ended: nobody can write meanwhile. In a
- * pause there is such a change only if an operator has asked for it.
- *
- * Otherwise only the sessions of ordinary users are ended, and none in a pause or if
- * end_blocking_sessions is off. A superuser is taken to know what the work costs. If one session
- * has to stay, all stay, because it would not help to end the others. Then `list` names it.
+ * Ends the sessions that are in the way, if pgctl/sql/blockers.c allows it. If one session has to
+ * stay, all stay, because it would not help to end the others. Then `list` names it.
  *
  * The title of a process tells its role. We read the roles beforehand, because pg_authid may be the
- * table that is locked. A role that we do not know counts as a superuser. The signals come from us,
- * because pg_cancel_backend() reads pg_authid, too.
+ * table that is locked. The signals come from us, because pg_cancel_backend() reads pg_authid, too.
  *
  * With update_process_title = off no title tells what a session does. Then every session of a
  * superuser counts as work, so we end fewer sessions, never more.
@@ -36,6 +29,7 @@
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgctl/sql/blockers.h"
 
 #define DEAF_MS   3000 /* On a busy machine a session may take a while to end. */
 #define ANSWER_MS 5000 /* A status query ends after 2 s, and the next one begins within 1 s. */
@@ -44,13 +38,8 @@
 #define ROLES_EVERY_MS 900  /* With each status query in peace. */
 #define ROLES_AGAIN_MS 5000 /* After a failure, which PostgreSQL logs. */
 
-struct role {
-    char name[PG_NAME_SIZE];
-    bool is_superuser; /* Or a member of one. */
-};
-
 struct sessions {
-    struct role *roles;
+    struct blocker_role *roles;
     uint32_t role_count;
     char stamp[64]; /* It changes with the roles and the titles; "" before the first answer. */
     uint64_t roles_due_ms; /* When they are read next. */
@@ -95,7 +84,7 @@ static void on_roles(void *owner, const struct sql_result *result)
     sessions->role_count = result->row_count;
     text_copy_cut(sessions->stamp, sizeof sessions->stamp, sql_cell(result, 0, 0));
     for (uint32_t row = 0; row < result->row_count; row++) {
-        struct role *role = &sessions->roles[row];
+        struct blocker_role *role = &sessions->roles[row];
 
         text_copy_cut(role->name, sizeof role->name, sql_cell(result, row, 1));
         role->is_superuser = !text_equal(sql_cell(result, row, 2), "f");
@@ -123,41 +112,71 @@ bool sessions_have_no_titles(const struct local *local)
     return text_ends_with(local->sessions->stamp, "/off");
 }
 
-static bool has_role(const struct proc_session *session, const char *role)
+/* --- What the verdict goes by. --- */
+
+static struct blocker_scene scene_of(const struct local *local)
 {
-    return text_starts_with(session->client, role) && session->client[strlen(role)] == ' ';
+    return (struct blocker_scene){
+        .roles = local->sessions->roles,
+        .role_count = local->sessions->role_count,
+        .ends_sessions = local->dynamic.end_blocking_sessions,
+        .is_paused = local->dynamic.pause,
+        .is_free = local->is_free,
+        .action = local->busy ? local->action.kind : PG_ACTION_NONE,
+        .in_recovery = local->facts.in_recovery,
+        .is_cut = local->cut,
+        .follows = local->following,
+        .has_conninfo = local->facts.conninfo_set,
+        .has_receiver = local->facts.receiver_running,
+        .has_sync_rule = local->sync.id != 0,
+        .holds_commits = local->sync.holds,
+        .primary_changes = local->closely,
+        .timeline = local->facts.position.timeline,
+        .upstream_timeline = local->upstream.timeline,
+    };
 }
 
-/* Names may have blanks, so several may fit. */
+static struct blocker blocker_of(const struct local *local, const struct proc_session *session)
+{
+    return (struct blocker){
+        .client = session->client,
+        .activity = session->activity,
+        .is_autovacuum = session->is_autovacuum,
+        .is_own = connect_is_own(local, session->pid),
+    };
+}
+
+bool sessions_change_is_under_way(const struct local *local)
+{
+    const struct blocker_scene scene = scene_of(local);
+
+    return blockers_change_is_under_way(&scene);
+}
+
+static const char *why_all_stay(const struct local *local, const struct obstacle *obstacle)
+{
+    const struct blocker_scene scene = scene_of(local);
+
+    return blockers_why_all_stay(&scene, obstacle->holds_change);
+}
+
 static bool is_ordinary(const struct local *local, const struct proc_session *session)
 {
-    const struct sessions *sessions = local->sessions;
-    bool is_known = session->is_autovacuum;
+    const struct blocker_scene scene = scene_of(local);
+    const struct blocker blocker = blocker_of(local, session);
 
-    for (uint32_t i = 0; i < sessions->role_count && !session->is_autovacuum; i++) {
-        if (has_role(session, sessions->roles[i].name)) {
-            if (sessions->roles[i].is_superuser) {
-                return false;
-            }
-            is_known = true;
-        }
-    }
-    return is_known;
-}
-
-/* --- What sessions do. --- */
-
-bool sessions_is_login(const struct proc_session *session)
-{
-    return text_starts_with(session->activity, "authentication") ||
-           text_starts_with(session->activity, "startup");
+    return blocker_is_ordinary(&scene, &blocker);
 }
 
 static bool is_superusers_work(const struct local *local, const struct proc_session *session)
 {
-    return !text_equal(session->activity, "idle") && !sessions_is_login(session) &&
-           !connect_is_own(local, session->pid) && !is_ordinary(local, session);
+    const struct blocker_scene scene = scene_of(local);
+    const struct blocker blocker = blocker_of(local, session);
+
+    return blocker_is_superusers_work(&scene, &blocker);
 }
+
+/* --- What sessions do. --- */
 
 static struct proc_sessions list_sessions(const struct local *local)
 {
@@ -207,9 +226,9 @@ bool sessions_wait_for_lock(const struct local *local)
     for (uint32_t i = 0; i < all.count && !waits; i++) {
         const struct proc_session *session = &all.items[i];
 
-        newest = has_role(session, local_superuser(local)) ? session : newest;
+        newest = blocker_has_role(session->client, local_superuser(local)) ? session : newest;
         waits = text_ends_with(session->activity, " waiting") &&
-                (sessions_is_login(session) || connect_is_own(local, session->pid));
+                (blocker_is_login(session->activity) || connect_is_own(local, session->pid));
     }
     if (!waits && newest != NULL && newest->activity[0] == '\0') {
         waits = seems_to_wait_for_lock(local, newest->pid);
@@ -218,44 +237,7 @@ bool sessions_wait_for_lock(const struct local *local)
     return waits;
 }
 
-/* --- The rule. --- */
-
-static bool is_paused(const struct local *local)
-{
-    return local->dynamic.pause || local->is_free;
-}
-
-bool sessions_change_is_under_way(const struct local *local)
-{
-    const struct pg_facts *facts = &local->facts;
-    /* The daemon before this one may have cut it off. */
-    const bool was_cut = !local->following && !facts->conninfo_set && local->sync.id != 0;
-    const bool owes_first_commits = local->following && local->sync.holds &&
-                                    facts->position.timeline < local->upstream.timeline;
-    /* The successor of a primary that has stopped may still follow it. */
-    const bool has_lost_primary = local->closely && !facts->receiver_running;
-
-    if (local->busy &&
-        (local->action.kind == PG_ACTION_PROMOTE || local->action.kind == PG_ACTION_CUT ||
-         local->action.kind == PG_ACTION_START_PRIMARY)) {
-        return true;
-    }
-    return facts->in_recovery && !local->is_free &&
-           (local->cut ||
-            (!is_paused(local) && (was_cut || owes_first_commits || has_lost_primary)));
-}
-
-/* Why no session at all may be ended for this; NULL if some may. */
-static const char *why_all_stay(const struct local *local, const struct obstacle *obstacle)
-{
-    if (obstacle->holds_change) {
-        return NULL;
-    }
-    if (is_paused(local)) {
-        return "the cluster is paused";
-    }
-    return local->dynamic.end_blocking_sessions ? NULL : "end_blocking_sessions is off";
-}
+/* --- A session that stays. --- */
 
 void sessions_tell(struct local *local, const char *sentence)
 {
@@ -415,7 +397,7 @@ bool sessions_end_rows(
  * replay waits for, and nothing else would end it. */
 static bool may_be_suspected(const struct local *local, const struct proc_session *session)
 {
-    return !has_role(session, local_superuser(local)) ||
+    return !blocker_has_role(session->client, local_superuser(local)) ||
            (session->activity[0] == '\0' && !connect_is_own(local, session->pid));
 }
 

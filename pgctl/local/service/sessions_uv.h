@@ -79,7 +79,4 @@ bool sessions_wait_for_lock(const struct local *local);
  */
 bool sessions_have_no_titles(const struct local *local);
 
-/* True for a client that has not finished its log-in. */
-bool sessions_is_login(const struct proc_session *session);
-
 #endif

@@ -1,0 +1,42 @@
+#include "pgctl/sql/fitness.h"
+
+#include "base/text.h"
+
+enum pg_unfit fitness_judge(const struct fitness_signs *signs, char why[PG_TEXT_SIZE])
+{
+    struct text text;
+
+    text_init(&text, why, PG_TEXT_SIZE);
+    if (signs->shuts_down) {
+        text_add(&text, "somebody is shutting it down, and nobody can log in");
+        return PG_UNFIT_SHUTTING;
+    }
+    if (signs->lost[0] != '\0') {
+        text_addf(
+            &text,
+            signs->lost[0] == '/' ? "the files of a tablespace are gone from \"%s\""
+                                  : "\"%s\" is gone from its data directory",
+            signs->lost);
+        return PG_UNFIT_BROKEN;
+    }
+    if (signs->disk_error[0] != '\0') {
+        text_copy_cut(why, PG_TEXT_SIZE, signs->disk_error);
+        return PG_UNFIT_BROKEN;
+    }
+    if (signs->is_silent && !signs->is_blocked) {
+        text_add(
+            &text, signs->commits ? "a log-in and a commit do not come back"
+                                  : "a log-in does not come back");
+        return PG_UNFIT_SILENT;
+    }
+    /* The clients that wait for the disk may have all connections, so that ours is refused. */
+    if (signs->has_status && signs->wal_stood_ms >= FITNESS_SILENT_MS) {
+        text_add(&text, "no WAL gets to its disk");
+        return PG_UNFIT_SILENT;
+    }
+    if (signs->is_damaged || (signs->is_full && !signs->is_blocked)) {
+        text_copy_cut(why, PG_TEXT_SIZE, signs->error);
+        return PG_UNFIT_BROKEN;
+    }
+    return PG_FIT;
+}

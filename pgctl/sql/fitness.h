@@ -1,0 +1,34 @@
+/*
+ * pgctl/sql/fitness.h - decides whether a server that lives is fit to serve. Pure.
+ *
+ * pgctl/local/monitor/probe_uv.c collects the signs. For how long the cluster bears a primary that
+ * is not fit, ha/member/unfit.c decides.
+ */
+#ifndef PGBATON_PGCTL_SQL_FITNESS_H
+#define PGBATON_PGCTL_SQL_FITNESS_H
+
+#include "pgctl/pgctl.h"
+
+#define FITNESS_SILENT_MS 3000 /* An answer that takes longer is a sign of trouble. */
+
+/* The texts are borrowed, and none is NULL. */
+struct fitness_signs {
+    bool shuts_down;
+    const char *lost;       /* A file that is gone, or the whole path of a tablespace; "": none. */
+    const char *disk_error; /* Of the disk of a tablespace; "" if they all work. */
+    bool has_status;        /* The status query is answered, ... */
+    uint64_t wal_stood_ms;  /* ... and for this long no WAL was flushed although somebody tried. */
+
+    /* The daemon's last log-in. */
+    bool commits;    /* It also tries a commit. */
+    bool is_silent;  /* It does not come back. */
+    bool is_damaged; /* The server cannot read or write its own files. */
+    bool is_full;    /* It has no room for another lock, or no memory. */
+    bool is_blocked; /* Another session is the cause, which is no fault of the server. */
+    const char *error;
+};
+
+/* `why` becomes "" for a server that is fit. */
+enum pg_unfit fitness_judge(const struct fitness_signs *signs, char why[PG_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,111 @@
+#include "pgctl/sql/fitness.h"
+
+#include "base/attr.h"
+#include "base/text.h"
+#include "tests/lib/test.h"
+
+#define SHUTS   "somebody is shutting it down, and nobody can log in"
+#define GONE    "\"global/pg_control\" is gone from its data directory"
+#define SILENT  "a log-in does not come back"
+#define NO_WAL  "no WAL gets to its disk"
+#define CONTROL "global/pg_control"
+
+struct row {
+    enum pg_unfit unfit;
+    const char *why;
+    struct fitness_signs signs;
+};
+
+static void assert_rows(const struct row rows[], size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct fitness_signs signs = rows[i].signs;
+        char why[PG_TEXT_SIZE] = "an older reason";
+        enum pg_unfit unfit;
+
+        signs.lost = signs.lost != NULL ? signs.lost : "";
+        signs.disk_error = signs.disk_error != NULL ? signs.disk_error : "";
+        signs.error = "its error";
+        unfit = fitness_judge(&signs, why);
+        if (unfit != rows[i].unfit || !text_equal(why, rows[i].why)) {
+            fail_msg("row %zu is judged %d: \"%s\"", i, (int)unfit, why);
+        }
+    }
+}
+
+/* clang-format off */
+static void test_a_server_that_is_slow_or_waits_for_a_session_is_fit(void **state)
+{
+    static const struct row rows[] = {
+        {PG_FIT, "", {.has_status = true}},
+        {PG_FIT, "", {.has_status = false}},
+        {PG_FIT, "", {.commits = true}},
+        {PG_FIT, "", {.is_silent = true, .is_blocked = true}},
+        {PG_FIT, "", {.is_full = true, .is_blocked = true}},
+        {PG_FIT, "", {.has_status = true, .wal_stood_ms = 2999}},
+        {PG_FIT, "", {.has_status = false, .wal_stood_ms = 60000}},
+    };
+
+    (void)state;
+    assert_rows(rows, ARRAY_SIZE(rows));
+}
+
+static void test_each_sign_of_trouble_makes_it_unfit_and_is_named(void **state)
+{
+    static const struct row rows[] = {
+        {PG_UNFIT_SHUTTING, SHUTS, {.shuts_down = true}},
+        {PG_UNFIT_BROKEN, GONE, {.lost = CONTROL}},
+        {PG_UNFIT_BROKEN, "the files of a tablespace are gone from \"/mnt\"", {.lost = "/mnt"}},
+        {PG_UNFIT_BROKEN, "I/O error", {.disk_error = "I/O error"}},
+        {PG_UNFIT_SILENT, SILENT, {.is_silent = true}},
+        {PG_UNFIT_SILENT, "a log-in and a commit do not come back",
+         {.is_silent = true, .commits = true}},
+        {PG_UNFIT_SILENT, NO_WAL, {.has_status = true, .wal_stood_ms = 3000}},
+        {PG_UNFIT_BROKEN, "its error", {.is_damaged = true}},
+        {PG_UNFIT_BROKEN, "its error", {.is_full = true}},
+    };
+
+    (void)state;
+    assert_rows(rows, ARRAY_SIZE(rows));
+}
+
+static void test_a_lock_is_no_excuse_for_files_or_disks(void **state)
+{
+    static const struct row rows[] = {
+        {PG_UNFIT_BROKEN, GONE, {.is_blocked = true, .lost = CONTROL}},
+        {PG_UNFIT_BROKEN, "I/O error", {.is_blocked = true, .disk_error = "I/O error"}},
+        {PG_UNFIT_BROKEN, "its error", {.is_blocked = true, .is_damaged = true}},
+        {PG_UNFIT_SILENT, NO_WAL,
+         {.is_blocked = true, .is_silent = true, .has_status = true, .wal_stood_ms = 3000}},
+    };
+
+    (void)state;
+    assert_rows(rows, ARRAY_SIZE(rows));
+}
+
+static void test_of_several_signs_the_cause_is_named_before_what_follows_from_it(void **state)
+{
+    static const struct row rows[] = {
+        {PG_UNFIT_SHUTTING, SHUTS, {.shuts_down = true, .lost = CONTROL, .is_silent = true}},
+        {PG_UNFIT_BROKEN, GONE, {.lost = CONTROL, .disk_error = "I/O error", .is_silent = true}},
+        {PG_UNFIT_BROKEN, "I/O error", {.disk_error = "I/O error", .is_silent = true}},
+        {PG_UNFIT_SILENT, SILENT, {.is_silent = true, .has_status = true, .wal_stood_ms = 3000}},
+        {PG_UNFIT_SILENT, NO_WAL, {.has_status = true, .wal_stood_ms = 3000, .is_full = true}},
+    };
+
+    (void)state;
+    assert_rows(rows, ARRAY_SIZE(rows));
+}
+/* clang-format on */
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_server_that_is_slow_or_waits_for_a_session_is_fit),
+        cmocka_unit_test(test_each_sign_of_trouble_makes_it_unfit_and_is_named),
+        cmocka_unit_test(test_a_lock_is_no_excuse_for_files_or_disks),
+        cmocka_unit_test(test_of_several_signs_the_cause_is_named_before_what_follows_from_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
