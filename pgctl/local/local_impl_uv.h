@@ -1,10 +1,10 @@
 /*
  * pgctl/local/local_impl_uv.h - what the files of this folder share. Only they include it.
- * README.md lists them.
+ * README.md shows their layers.
  *
  * An action is a chain of steps. Each step starts one thing that takes time: work on files in a
  * worker thread, a child program, a query, a request to the guard, or the wait for a condition. The
- * step also names the function that continues afterwards.
+ * step also names the function that continues afterwards, or a table does; see step_begin().
  *
  * Every step belongs to the generation of its action. If the action has ended or was cancelled, the
  * result of a step that is still running is ignored. Facts may change at any time. The owner gets
