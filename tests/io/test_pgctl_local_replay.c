@@ -17,6 +17,7 @@
 #include "pgctl/format/history.h"
 #include "pgctl/format/wal.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "tests/lib/query.h"
 
@@ -331,10 +332,16 @@ static void test_a_standby_that_lets_nobody_in_is_promoted_all_the_same(void **s
     assert_int_equal(a->facts.run, PG_RUN_UP);
     assert_true(a->facts.in_recovery);
     assert_string_equal(a->facts.receiver_state, "streaming");
+    /* While it does not seem to be consistent, the control file is read again. */
+    WAIT_FOR(a, !a->local->measure->running);
+    a->local->control.min_recovery.lsn = UINT64_MAX;
+    WAIT_FOR(a, a->local->control.min_recovery.lsn != UINT64_MAX);
     do_stop(b, PG_STOP_KILL);
     WAIT_FOR(b, has_ended(client, &result));
     do_simple(a, PG_ACTION_CUT, 0);
     assert_false(a->facts.sql_ok); /* Its end is not known yet. */
+    WAIT_FOR(a, a->local->facts.sql_ok && a->local->facts.replay_idle);
+    assert_int_equal(a->local->facts.run, PG_RUN_UP); /* In the same turn of the loop. */
     WAIT_FOR(a, a->facts.sql_ok && a->facts.replay_idle);
     assert_int_equal(a->facts.position.lsn, b->facts.wal_end.lsn);
     do_simple(a, PG_ACTION_PROMOTE, 26);
