@@ -322,29 +322,26 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
     struct node *cluster = NULL;
     const struct node *member;
     struct err err;
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
-    const int count = result == OPTIONS_OK ? argc - first : 0;
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (count == 1 && text_equal(argv[first], "list")) {
+    if (call.count == 1 && text_equal(call.words[0], "list")) {
         return list_votes(ctl);
     }
-    if (count == 2 && text_equal(argv[first], "add")) {
-        return add_member(ctl, argv[first + 1], is_witness, reads_only);
+    if (call.count == 2 && text_equal(call.words[0], "add")) {
+        return add_member(ctl, call.words[1], is_witness, reads_only);
     }
-    if (count == 2 && text_equal(argv[first], "replace")) {
-        return replace_member(ctl, argv[first + 1], force);
+    if (call.count == 2 && text_equal(call.words[0], "replace")) {
+        return replace_member(ctl, call.words[1], force);
     }
-    if (count != 2 || !text_equal(argv[first], "remove")) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (call.count != 2 || !text_equal(call.words[0], "remove")) {
+        return ctl_call_usage(&call, usage);
     }
     if (ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    member = member_find(cluster, argv[first + 1]);
+    member = member_find(cluster, call.words[1]);
     if (member == NULL) {
-        return select_unknown(tree_child(cluster, "members"), argv[first + 1]);
+        return select_unknown(tree_child(cluster, "members"), call.words[1]);
     }
     return force || is_confirmed(member) ? dismiss(ctl, cluster, member) : CTL_FAILED;
 }

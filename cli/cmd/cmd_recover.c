@@ -128,12 +128,10 @@ int cmd_recover(struct ctl *ctl, int argc, char **argv)
     struct node *state = NULL;
     const char *name;
     struct err err;
-    int first;
-    const enum options_result result =
-        options_parse(argc, argv, specs, ARRAY_SIZE(specs), false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (result != OPTIONS_OK || first != argc) {
-        return ctl_usage(usage, specs, ARRAY_SIZE(specs), result != OPTIONS_HELP);
+    if (!call.ok || call.count != 0) {
+        return ctl_call_usage(&call, usage);
     }
     if (ctl_choose_own_node(ctl, &state, &err) != STATUS_OK) {
         return ctl_fail(&err);

@@ -402,20 +402,19 @@ static int parse_and_run(
     struct ctl *ctl, int argc, char **argv, const char *usage, const struct options_spec *specs,
     size_t spec_count, struct change *change)
 {
-    int first;
-    const enum options_result result = options_parse(argc, argv, specs, spec_count, false, &first);
+    const struct ctl_call call = ctl_parse(argc, argv, specs, spec_count);
 
-    if (result == OPTIONS_OK && argc - first == 2) {
-        return too_many(argv[first + 1]);
+    if (call.count == 2) {
+        return too_many(call.words[1]);
     }
-    if (result != OPTIONS_OK || argc - first > 1) {
-        return ctl_usage(usage, specs, spec_count, result != OPTIONS_HELP);
+    if (!call.ok || call.count > 1) {
+        return ctl_call_usage(&call, usage);
     }
     if (!change->planned && change->leader != NULL) {
         change->action = "switchover"; /* As it always was. */
         change->planned = true;
     }
-    return run(ctl, argv[first], change);
+    return run(ctl, call.words[0], change);
 }
 
 int cmd_switchover(struct ctl *ctl, int argc, char **argv)
