@@ -726,7 +726,7 @@ MUTANTS = [
      "!(has_served && false && has_been_ended(ha, node))) {"),
     ("rule-29-forked", "a standby that somebody made writable follows with what it wrote",
      "ha/member/datadir.c", "    if (!is_stopped && !unguarded_runs(ha)) {", "    if (true) {"),
-    ("rule-29-chosen", "a standby with WAL of its own is chosen", "ha/status.c",
+    ("rule-29-chosen", "a standby with WAL of its own is chosen", "ha/member/postgres.c",
      "datadir_has(ha, FLAW_REWIND_ONLY) ? PG_DATA_PARTIAL", "false ? PG_DATA_PARTIAL"),
     ("rule-29-stopped", "a replica that was started as a primary passes for a candidate",
      "ha/member/datadir.c", "is_stopped ? is_forked(ha)", "false ? is_forked(ha)"),
@@ -1264,7 +1264,7 @@ def run(command, seconds):
 
 
 def make(*targets):
-    return run(["make", "--no-print-directory", "-j2", f"FOLDERS={FOLDERS}", "OUT=out",
+    return run(["make", "--no-print-directory", f"-j{len(os.sched_getaffinity(0))}", f"FOLDERS={FOLDERS}", "OUT=out",
                 "CFLAGS=-Wno-error -w", *targets], BUILD_SECONDS)
 
 
