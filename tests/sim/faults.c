@@ -1081,6 +1081,7 @@ void faults_end(struct world *world)
     net_end_stalls(world);
     pg->fail_start = pg->fail_promote = pg->fail_copy = pg->fail_cut = pg->hang_stop = 0;
     pg->replay_records = pg->replay_records < 20 ? 20 : pg->replay_records;
+    pg->stream_ms = pg->stream_ms > 50 ? 50 : pg->stream_ms; /* Or a node that was off lags on. */
     world->swarm.disk_max_us = u64_min(world->swarm.disk_max_us, 20000);
     world->swarm.disk_min_us = u64_min(world->swarm.disk_min_us, 5000);
 }
