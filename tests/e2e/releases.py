@@ -28,6 +28,10 @@ LOST_FACTS = {
     "column 7: Lag": ("list", "topology"),
     "column 8: Replay LSN": ("list", "topology"),
     "column 9: Lag": ("list", "topology"),
+    # So do be2ee98 and 8b6b8be8, whose YAML quotes a text that looks like a number or a time.
+    ".history[].Timestamp: datetime": ("state dump",),
+    ".system_identifier: int": ("state dump",),
+    ".time: datetime": ("state dump",),
 }
 REFUSED_VALUES = {
     # Everybody knows it. Only a cluster that has it already may keep it.
