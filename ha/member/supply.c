@@ -208,7 +208,7 @@ bool supply_is_cut_off(const struct ha *ha, uint64_t now_ms)
 bool supply_is_stale(const struct ha *ha, uint64_t now_ms)
 {
     const struct pg_facts *facts = &ha->facts;
-    const bool was_fed = ha->supply.fed_start_id == facts->start_id || pg_is_streaming(facts);
+    const bool was_fed = ha->supply.fed_start_id == facts->start_id;
 
     return supply_is_cut_off(ha, now_ms) ||
            (ha->supply.hungry_ms != 0 && (facts->wal_missing || !was_fed));

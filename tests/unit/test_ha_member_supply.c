@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ha/ha_impl.h"
+#include "ha/report/view.h"
 #include "tests/lib/ha_lab.h"
 
 #define NO_ROOM "no room for both"
@@ -125,6 +126,29 @@ static void test_a_replica_that_turns_out_to_be_forked_in_a_pause_keeps_its_file
     assert_int_equal(node->pg.clone_count, 1);
 }
 
+static void test_a_receiver_that_is_about_to_be_refused_brings_no_reads(void **state)
+{
+    struct lab_node *node = begin(3);
+    struct ha_health health;
+
+    (void)state;
+    node->pg.gets_no_wal = true;
+    lab_power_off(lab, node->id);
+    lab_power_on(lab, node->id);
+    lab_run(lab, 4000);
+    assert_int_equal(node->ha->facts.run, PG_RUN_UP);
+    text_copy_cut(
+        node->ha->facts.receiver_state, sizeof node->ha->facts.receiver_state, "streaming");
+    ha_health(node->ha, lab->now_ms, &health);
+    assert_true(health.cut_off);
+
+    node->pg.gets_no_wal = false;
+    lab_until(lab, lab_all_is_well, 20000);
+    lab_run(lab, 1000);
+    ha_health(node->ha, lab->now_ms, &health);
+    assert_false(health.cut_off);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +156,7 @@ int main(void)
         cmocka_unit_test(test_without_room_the_second_of_two_waits_for_an_operator),
         cmocka_unit_test(test_a_replica_that_an_operator_restarts_in_a_pause_is_not_cloned),
         cmocka_unit_test(test_a_replica_that_turns_out_to_be_forked_in_a_pause_keeps_its_files),
+        cmocka_unit_test(test_a_receiver_that_is_about_to_be_refused_brings_no_reads),
     };
 
     return cmocka_run_group_tests_name("ha/supply", tests, NULL, NULL);
