@@ -66,6 +66,16 @@ def flat(done):
     return " ".join((done.stdout + done.stderr).split())
 
 
+def go_on(lab, *command, **how):
+    """A failover without a quorum, or `recover`. Nodes refuse both right after their start."""
+    def attempt():
+        done = lab.ctl(*command, check=False, **how)
+        assert done.returncode == 0 or "a member has just started" in flat(done), flat(done)
+        return done if done.returncode == 0 else None
+
+    return lab.wait_for(attempt, f"`{command[0]}` to succeed")
+
+
 def wait_for_words(lab, name, command, *patterns):
     """Until the command, typed on this node, prints all of them."""
     said = ""

@@ -3,7 +3,7 @@
 import pytest
 
 from lab import POSTGRES_PORT, TTL, Lab, dsn
-from orderly import (QUORUM, assert_waits_for_others, no_crash, stop_in_turn, stop_together,
+from orderly import (QUORUM, assert_waits_for_others, go_on, no_crash, stop_in_turn, stop_together,
                      wait_for_all_votes, wait_for_words, wait_for_writes, whole)
 
 FIVE = ("n1", "n2", "n3", "n4", "n5")
@@ -165,7 +165,7 @@ def test_one_failover_replaces_a_primary_that_was_alone(shape):
     lab.boot(*near, *far)
     candidate = near[-1]
     wait_for_words(lab, candidate, "list", "pgbatonctl failover")
-    lab.ctl("failover", "--candidate", candidate, "--force", on=candidate)
+    go_on(lab, "failover", "--candidate", candidate, "--force", on=candidate)
     assert lab.wait_for_primary() == candidate
     lab.write()
 

@@ -3,7 +3,7 @@
 import shutil
 
 from orderly import (QUORUM, assert_all_have, assert_nobody_serves, booted_with_a_late_link, flat,
-                     leave_alone_and_stop, wait_for_followers, wait_for_words, whole)
+                     go_on, leave_alone_and_stop, wait_for_followers, wait_for_words, whole)
 
 DCS = QUORUM
 
@@ -50,7 +50,7 @@ def test_one_failover_replaces_the_last_primary_which_then_acknowledges_nothing(
     assert "wrote alone. That is lost, in every mode" in assert_asks_first(lab, first, *failover)
     assert_nobody_serves(lab)
 
-    assert "Successfully failed over" in lab.ctl(*failover, on=first, typed="y\n").stdout
+    assert "Successfully failed over" in go_on(lab, *failover, on=first, typed="y\n").stdout
     wait_for_followers(lab, [first])
     assert_all_have(lab, second, [first], [first, second])
     wait_for_words(lab, second, "history", "wrote alone is lost")
@@ -76,7 +76,7 @@ def test_the_replica_with_more_wal_and_a_new_disk_follow_the_candidate(lab):
     assert_nobody_serves(lab)
 
     known = len(lab.nodes[second].log.read_text())
-    done = lab.ctl("failover", "--candidate", first, "--force", on=second)
+    done = go_on(lab, "failover", "--candidate", first, "--force", on=second)
     assert f'"{second}" has more WAL than "{first}"' in done.stdout
     assert "wrote alone. That is lost, in every mode" in done.stdout
     assert whole(lab, "off")[0] == first
@@ -93,7 +93,7 @@ def test_recover_keeps_the_replica_that_it_hears_and_the_old_primary_acknowledge
     lab.boot(first, second)
     wait_for_advice(lab, old, [second])
     assert_asks_first(lab, second, "recover")
-    assert f"{second} is the primary" in lab.ctl("recover", on=second, typed="y\n").stdout
+    assert f"{second} is the primary" in go_on(lab, "recover", on=second, typed="y\n").stdout
     wait_for_followers(lab, [first])
     assert_all_have(lab, second, [first], [first, second])
     lab.wait_for(lambda: lab.voters() == {first, second}, "two voters")
