@@ -22,6 +22,8 @@
 
 #define STARVED_MS 10000 /* Statuses and facts are a second old, and a receiver may reconnect. */
 
+#define FIRST_STATUS_MS 2000 /* By then a new daemon has heard where the primary's WAL ends. */
+
 /* A new copy has to be up before the next node is cloned. One that does not start is not waited for
  * any longer. */
 #define START_MS 60000
@@ -209,8 +211,10 @@ bool supply_is_stale(const struct ha *ha, uint64_t now_ms)
 {
     const struct pg_facts *facts = &ha->facts;
     const bool was_fed = ha->supply.fed_start_id == facts->start_id;
+    const bool cannot_know = time_since(now_ms, ha->start_ms) < FIRST_STATUS_MS &&
+                             ha_fresh_status(ha, cluster_grantee(&ha->cluster)) == NULL;
 
-    return supply_is_cut_off(ha, now_ms) ||
+    return supply_is_cut_off(ha, now_ms) || (cannot_know && !was_fed) ||
            (ha->supply.hungry_ms != 0 && (facts->wal_missing || !was_fed));
 }
 

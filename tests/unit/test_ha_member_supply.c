@@ -149,6 +149,25 @@ static void test_a_receiver_that_is_about_to_be_refused_brings_no_reads(void **s
     assert_false(health.cut_off);
 }
 
+static void test_a_replica_takes_no_reads_before_it_can_have_heard_the_primary(void **state)
+{
+    struct lab_node *node = begin(3);
+    struct ha_health health;
+
+    (void)state;
+    node->pg.gets_no_wal = true;
+    lab_power_off(lab, node->id);
+    lab_power_on(lab, node->id);
+    lab_run(lab, 1500);
+    assert_int_equal(node->ha->facts.run, PG_RUN_UP);
+    node->ha->peer_count = 0; /* No status has come yet. */
+    node->ha->supply.hungry_ms = 0;
+    ha_health(node->ha, lab->now_ms, &health);
+    assert_true(health.cut_off);
+    ha_health(node->ha, lab->now_ms + 1000, &health);
+    assert_false(health.cut_off);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +176,7 @@ int main(void)
         cmocka_unit_test(test_a_replica_that_an_operator_restarts_in_a_pause_is_not_cloned),
         cmocka_unit_test(test_a_replica_that_turns_out_to_be_forked_in_a_pause_keeps_its_files),
         cmocka_unit_test(test_a_receiver_that_is_about_to_be_refused_brings_no_reads),
+        cmocka_unit_test(test_a_replica_takes_no_reads_before_it_can_have_heard_the_primary),
     };
 
     return cmocka_run_group_tests_name("ha/supply", tests, NULL, NULL);
