@@ -1073,7 +1073,7 @@ MUTANTS = [
     ("rule-40-absent", "a node that is away does not get its vote back", "ha/leader/votes.c",
      "&& !has_just_joined ? roll->absent : 0;", "&& false ? roll->absent : 0;"),
     ("rule-40-minority", "votes return before a majority of the members is back", "ha/leader/votes.c",
-     "if (roll->staying * 2 <= roll->members) {", "if (false) {"),
+     "if (roll->joined * 2 <= roll->members) {", "if (false) {"),
     ("rule-40-half", "the primary stops half way when it takes the votes", "ha/leader/votes.c",
      "(roll->has_lost_vote || (roll->is_urged", "((roll->is_urged"),
     ("rule-40-mark", "a node that never had a vote is marked too", "ha/leader/votes.c",

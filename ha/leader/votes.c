@@ -93,6 +93,7 @@ struct roll {
     uint32_t members;
     uint32_t voters;
     uint32_t staying; /* Of the members. */
+    uint32_t joined;  /* They stay, and answer with the store that the membership names. */
     uint32_t staying_voters;
     uint32_t reliable_voters; /* They stay, or wait for their release. */
     bool has_lost_vote;       /* A member has had a vote, and has none now. */
@@ -174,6 +175,7 @@ static struct roll call_roll(struct ha *ha)
         if (ha_votes_when_whole(ha, member) || wants_vote(ha, member->id)) {
             roll.members++;
             roll.staying += stays(ha, member->id);
+            roll.joined += stays(ha, member->id) && (member->answers || member->id == ha->self);
         }
     }
     return roll;
@@ -216,13 +218,14 @@ static void give_vote(struct ha *ha, uint64_t node, bool is_absent)
     }
 }
 
-/* The node that gets the next vote; 0: none does. */
+/* The node that gets the next vote; 0: none does. It will ask a majority of the members before it
+ * answers a round (rule 42), so these have to join first. */
 static uint64_t find_next_voter(const struct ha *ha, const struct roll *roll)
 {
     const bool has_just_joined =
         ha->votes.joined_ms != 0 && time_since(ha->now_ms, ha->votes.joined_ms) < JOIN_MS;
 
-    if (roll->staying * 2 <= roll->members) {
+    if (roll->joined * 2 <= roll->members) {
         return 0;
     }
     if (roll->arrived != 0) {

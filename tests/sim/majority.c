@@ -180,6 +180,21 @@ static void shut_down(struct world *world)
     CHECK(last, world->lost == lost, "MAJORITY: a shutdown has lost commits");
 }
 
+/* Rule 42. The primary goes last, with the only vote, and all others come back without it. */
+static void lose_lone_primary(struct world *world)
+{
+    const uint32_t primary = 1U << orderly_find_serving(world)->number;
+
+    while ((find_running(world) & ~primary) != 0) {
+        orderly_stop_all_of(world, 1U << draw(world, find_running(world) & ~primary)->number, 0);
+        world_run_to(world, world->now_us + 2 * world->swarm.ttl_ms * 1000);
+    }
+    orderly_stop_all_of(world, find_running(world), 0);
+    while ((find_off(world) & ~primary) != 0) {
+        start(draw(world, find_off(world) & ~primary));
+    }
+}
+
 static void take_step(struct world *world)
 {
     const uint32_t running = find_running(world);
@@ -189,6 +204,8 @@ static void take_step(struct world *world)
         start(draw(world, find_off(world)));
     } else if (kind == 3 && orderly_find_serving(world) != NULL) {
         shut_down(world);
+    } else if (kind == 6 && orderly_find_serving(world) != NULL) {
+        lose_lone_primary(world);
     } else if (kind == 4 || kind == 5) {
         node_power_off(draw(world, running), OFF_US);
     } else {
