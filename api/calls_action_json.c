@@ -16,8 +16,9 @@
 /* The stop, and then as long as primary_start_timeout is unless the caller says otherwise. */
 #define RESTART_STOP_MS  UINT64_C(60000)
 #define RESTART_START_MS UINT64_C(300000)
-#define LOCAL_WAIT_MS    3000 /* To hear whether it was begun. */
-#define PASS_WAIT_MS     2000 /* More, where another node is to tell it. */
+#define LOCAL_WAIT_MS    3000    /* To hear whether it was begun. */
+#define CHANGE_WAIT_MS   3500000 /* The daemon answers earlier, unless the primary prepares. */
+#define PASS_WAIT_MS     2000    /* More, where another node is to tell it. */
 
 /* Changes of the primary, and of the members: the cluster decides them. */
 
@@ -75,6 +76,7 @@ static void change_primary(struct exchange *exchange, enum cluster_request_kind 
         change.kind == CLUSTER_REQUEST_FAILOVER ? "a failover was asked for"
                                                 : "a switchover was asked for");
     answer_later(exchange, command->request.id);
+    exchange->answer->wait_ms = CHANGE_WAIT_MS;
 }
 
 void call_switchover(struct exchange *exchange)
@@ -87,13 +89,28 @@ void call_failover(struct exchange *exchange)
     change_primary(exchange, CLUSTER_REQUEST_FAILOVER);
 }
 
+/* The primary has not begun with the switchover, or still prepares it. */
+static bool may_be_called_off(const struct ha_view *view)
+{
+    for (uint32_t i = 0; i < view->member_count; i++) {
+        const struct ha_member_view *member = &view->members[i];
+
+        if (member->leader && member->fresh && member->status.writable) {
+            return view->cluster->request.kind == CLUSTER_REQUEST_SWITCHOVER &&
+                   (!member->status.stopping || member->status.preparing[0] != '\0');
+        }
+    }
+    return false;
+}
+
 void call_switchover_delete(struct exchange *exchange)
 {
     const struct show show = calls_look(exchange->api);
     const struct cluster_request *request = &show.view->cluster->request;
     struct command *command = &exchange->action->command;
 
-    if (request->kind == CLUSTER_REQUEST_NONE || request->scheduled_wall_ms == 0) {
+    if (request->kind == CLUSTER_REQUEST_NONE ||
+        (request->scheduled_wall_ms == 0 && !may_be_called_off(show.view))) {
         answer_sentence(exchange, 404, "no switchover is scheduled");
         return;
     }
@@ -102,7 +119,9 @@ void call_switchover_delete(struct exchange *exchange)
     command->request = *request;
     command->outcome = (struct cluster_outcome){.id = request->id, .code = 503};
     text_copy_cut(
-        command->outcome.text, sizeof command->outcome.text, "scheduled switchover deleted");
+        command->outcome.text, sizeof command->outcome.text,
+        request->scheduled_wall_ms != 0 ? "scheduled switchover deleted"
+                                        : "Switchover called off: the primary has not changed");
     answer_later(exchange, command->id);
 }
 

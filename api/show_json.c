@@ -421,6 +421,9 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     if (!member->leader && !member->member.witness) {
         put_positions(item, show, member);
     }
+    if (member->fresh && status->preparing[0] != '\0') {
+        put_text(item, "preparing", status->preparing);
+    }
     put_if(item, "no_synchronous_replica", member->waits_for_none);
     put_last_suspension(item, show, status);
     if (!member->leader && !member->candidate) {

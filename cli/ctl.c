@@ -347,7 +347,11 @@ static enum status send_one(
     };
     enum status status = join_url(base, request->path, url, err);
 
-    return status != STATUS_OK ? status : client_call(ctl->client, &call, answer, err);
+    status = status != STATUS_OK ? status : client_call(ctl->client, &call, answer, err);
+    if (request->waited != NULL) {
+        request->waited(request->owner);
+    }
+    return status;
 }
 
 /* The body as JSON, in memory that the caller frees; NULL if there is no body. */

@@ -93,6 +93,7 @@ struct ctl_request {
     const char *if_match;    /* NULL or empty: none. */
     uint64_t timeout_ms;
     void (*waiting)(void *owner); /* See struct client_request. */
+    void (*waited)(void *owner);  /* After its last call; may be NULL. */
     void *owner;
 };
 

@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
+#include "cli/switching_sys.h"
 #include "cli/waiting.h"
 
 #define POLL_SECONDS 0.5
@@ -112,26 +113,25 @@ static int switch_over(struct ctl *ctl, const struct node *leader)
         {200, true, "switchover and restart on member", NULL},
     };
     struct node *body = tree_map(&ctl->tree);
-    const struct each_call call = {
+    struct each_call call = {
         .request =
-            {
-                      .method = "POST",
-                      .path = "/switchover",
-                      .body = body,
-                      .timeout_ms = CTL_ACTION_MS,
-                      },
+            {.method = "POST", .path = "/switchover", .body = body, .timeout_ms = CTL_WAIT_MS},
         .action = "switchover",
         .meanings = meanings,
         .meaning_count = ARRAY_SIZE(meanings),
     };
+    struct switching switching;
     bool pending;
+    int status;
 
     ctl_put_text(ctl, body, "leader", member_field(leader, "name"));
     if (tree_full(&ctl->tree)) {
         return ctl_error("out of memory");
     }
-    if (each_send_about(ctl, leader, &call) != CTL_OK ||
-        wait_until_it_streams(ctl, leader, &pending) != CTL_OK) {
+    switching_begin(&switching, ctl, &call.request);
+    status = each_send_about(ctl, leader, &call);
+    switching_end();
+    if (status != CTL_OK || wait_until_it_streams(ctl, leader, &pending) != CTL_OK) {
         return CTL_FAILED;
     }
     return pending ? ctl_error("a restart is still pending: replicas can take a lower value only "

@@ -334,6 +334,7 @@ struct conf_dynamic {
     int64_t primary_stop_timeout_ms;  /* If absent, it is master_stop_timeout. 0: 30 s. */
     int64_t master_start_timeout_ms;
     int64_t master_stop_timeout_ms;
+    int64_t prewarm_timeout_ms;
     bool keep_primary_after_crash;
     bool end_blocking_sessions;
     int synchronous_mode; /* enum conf_sync_mode */

@@ -504,6 +504,9 @@
       "A fast stop of a primary that takes longer becomes an immediate one. 0 stands for 30 s.")   \
     X("master_stop_timeout", "", SECONDS, master_stop_timeout_ms, "0..86400", NULL, "0", RELOAD,   \
       "The old name of primary_stop_timeout.")                                                     \
+    X("prewarm_timeout", "", SECONDS, prewarm_timeout_ms, "0..3600", "30", NULL, RELOAD,           \
+      "Before a switchover the candidate reads what the primary has cached, for at most this "     \
+      "long. Clients are served meanwhile. 0 turns it off.")                                       \
     X("primary_race_backoff", "", SECONDS, root, "", "0", NULL, IGNORED,                           \
       "There is no race: the leader chooses the next primary.")                                    \
     X("synchronous_mode", "", CHOICE, synchronous_mode, "off|on|quorum", "off", NULL, RELOAD,      \

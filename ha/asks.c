@@ -356,6 +356,9 @@ void asks_tick(struct ha *ha)
         if (ask->id == 0 || is_decided(ha, ask)) {
             continue;
         }
+        if (ha->cluster.request.id == ask->id && request_is_being_carried_out(ha)) {
+            ask->since_ms = ha->now_ms;
+        }
         if (is_given_up(ha, ask)) {
             end(ha, ask, 503, why_unknown(ha, ask));
         } else if (ha->now_ms >= ask->next_send_ms) {

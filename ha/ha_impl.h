@@ -21,7 +21,7 @@
 #define HA_TAIL_MAX 1024 /* As many entries as Raft's log may hold. */
 #define HA_ASKS_MAX 4
 
-/* How long a checkpoint and a script of the user may take while the primary serves. A long time
+/* How long one checkpoint or a script of the user may take while the primary serves. A long time
  * does no harm, but they may hang, and somebody waits for the stop. This is the default of
  * checkpoint_timeout: what gathers in that time can also be written in that time. */
 #define HA_PREPARE_STOP_MS 300000
@@ -218,6 +218,8 @@ struct ha_grant {
     bool tries_again;         /* The last failure is no reason to prefer another node. */
     uint64_t stopping_epoch;  /* A planned stop of the primary of this epoch has begun ... */
     uint64_t stopping_ms;     /* ... at this time. */
+    uint64_t successor;       /* The node that was prepared for this stop ... */
+    uint64_t successor_epoch; /* ... in this epoch. */
 };
 
 /* WAL of a stopped primary that has not arrived; see tail.c. */
@@ -693,6 +695,8 @@ uint64_t request_named(const struct ha *ha);
 /* The last word of the primary was that it serves and knows the request. So whoever asked has
  * counted on a hand-over. */
 bool request_met_primary(const struct ha *ha);
+/* The primary is at it, and has limits of its own for that. */
+bool request_is_being_carried_out(const struct ha *ha);
 /* Returns CHOOSE_ELIGIBLE if the request could be carried out now. Otherwise it returns the mildest
  * reason against it, and writes all reasons into `why` for people. */
 enum choose_why_not request_judge(

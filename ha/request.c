@@ -132,8 +132,7 @@ enum choose_why_not request_judge(
     return mildest;
 }
 
-/* Its primary is at it, and has limits of its own for that. */
-static bool is_being_carried_out(const struct ha *ha)
+bool request_is_being_carried_out(const struct ha *ha)
 {
     const struct ha_status *primary = ha_fresh_status(ha, ha->cluster.last.node);
 
@@ -180,10 +179,10 @@ void request_tick(struct ha *ha)
         ha->leader.request_id = 0;
         return;
     }
-    if (ha->leader.request_id != request->id || is_being_carried_out(ha)) {
+    if (ha->leader.request_id != request->id || request_is_being_carried_out(ha)) {
         ha->leader.request_id = request->id;
         ha->leader.request_due_ms = ha->now_ms;
-        if (is_being_carried_out(ha)) {
+        if (request_is_being_carried_out(ha)) {
             return;
         }
     }

@@ -45,6 +45,7 @@ static enum ha_member_state member_state(const struct ha *ha)
     case PG_ACTION_FOLLOW:
     case PG_ACTION_CUT:
     case PG_ACTION_PREPARE_STOP:
+    case PG_ACTION_CALL_OFF:
     case PG_ACTION_STOP:
     case PG_ACTION_REWIND:
     case PG_ACTION_FETCH:
@@ -122,6 +123,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
         text_copy_cut(status->progress, sizeof status->progress, stall_explain_log(ha));
     }
     status->progressed_ago_ms = time_since(ha->now_ms, facts->progress_ms);
+    text_copy_cut(status->preparing, sizeof status->preparing, facts->preparing);
     status->shut_out = facts->run == PG_RUN_UP && !facts->sql_ok && !facts->freeze.is_frozen;
     status->restored = facts->record.restored;
     status->guard_rings = facts->guard_rings;
@@ -205,9 +207,10 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         /* A switchover does not wait for ever for what has failed once. */
         .stopping =
             (ha->action.kind == PG_ACTION_PREPARE_STOP &&
-             ha->actions.failed_kind != PG_ACTION_PREPARE_STOP) ||
+             (ha->actions.failed_kind != PG_ACTION_PREPARE_STOP || ha->facts.may_stop)) ||
             hold_is_asked(ha) ||
             (ha->grant.stopping_epoch != 0 && ha->grant.stopping_epoch == ha->cluster.epoch),
+        .successor = ha->grant.successor_epoch == ha->cluster.epoch ? ha->grant.successor : 0,
         .restart = ha->restart.scheduled,
         .hold = hold_is_asked(ha) ? ha->hold.asked_ms : 0,
         .has_pooler = settings->has_pooler,

@@ -64,6 +64,8 @@ const char *pg_action_name(enum pg_action_kind kind)
         return "cut";
     case PG_ACTION_PREPARE_STOP:
         return "prepare stop";
+    case PG_ACTION_CALL_OFF:
+        return "call off";
     case PG_ACTION_STOP:
         return "stop";
     case PG_ACTION_REWIND:

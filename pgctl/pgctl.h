@@ -301,7 +301,11 @@ struct pg_facts {
     struct pg_replica replicas[PG_REPLICAS_MAX];
 
     char progress[PG_TEXT_SIZE]; /* Of a clone, rewind, replay: "35 % of 12 GB"; "" if none. */
-    uint64_t progress_ms;        /* When it last changed. */
+    /* What PREPARE_STOP does now. It is "" from before_stop on, when it is too late to call it off.
+     */
+    char preparing[PG_TEXT_SIZE];
+    uint64_t progress_ms; /* When one of these two last changed. */
+    bool may_stop;        /* PREPARE_STOP has found nothing against the stop, and goes on. */
 
     /* Guard. */
     bool guard_ok;
@@ -377,9 +381,10 @@ enum pg_action_kind {
     PG_ACTION_PROMOTE,       /* Finish replay, run pre_promote, promote, and write the marker. */
     PG_ACTION_FOLLOW,        /* Point the standby at `upstream`, by reload where possible. */
     PG_ACTION_CUT, /* Remove primary_conninfo and restore_command everywhere, end the receiver. */
-    /* Do everything in a planned stop that may take long, while the server still serves: a
-     * checkpoint, then before_stop. Every other action may cancel this one. It fails if this node
-     * could not follow `upstream` afterwards. Of a standby it only asks whether it would start. */
+    /* Do everything in a planned stop that may take long, while the server still serves:
+     * checkpoints, the replay and the cache of `successor`, then before_stop. Every other action
+     * may cancel this one. It fails if this node could not follow `upstream` afterwards. Of a
+     * standby it only asks whether it would start. */
     PG_ACTION_PREPARE_STOP,
     PG_ACTION_STOP,   /* As `stop` says. It ends when no process of the tree is left. */
     PG_ACTION_REWIND, /* To `upstream`. No server runs. After a failure data may be PARTIAL. */
@@ -396,6 +401,7 @@ enum pg_action_kind {
      * start it again, and it is a primary without a deadline. REFUSED: it was taken back. */
     PG_ACTION_FREE,
     PG_ACTION_TAKE_BACK, /* The end of that. If it runs, the guard gets a deadline for it. */
+    PG_ACTION_CALL_OFF,  /* It cancels PREPARE_STOP, and does nothing else. */
 };
 
 enum pg_stop {
@@ -425,6 +431,13 @@ static inline bool pg_follows_standby(const struct pg_upstream *upstream)
 {
     return upstream->is_standby || (upstream->unproven && !upstream->remote);
 }
+
+/* The standby that is to take over in a planned change. */
+struct pg_successor {
+    uint64_t node; /* 0: there is none, or the change is urgent. */
+    char name[PG_NAME_SIZE];
+    bool can_warm; /* Its daemon knows the messages of pgctl/format/ranges.h. */
+};
 
 #define PG_FORKS_MAX 8
 
@@ -480,7 +493,8 @@ struct pg_action {
     struct pg_forks forks; /* FOLLOW: those between `end` and the timeline of `upstream`. */
     uint64_t shared_lsn; /* CLONE, REWIND: only this node has the WAL behind it; 0: it has none. */
     struct pg_upstream upstream;
-    uint64_t system_identifier; /* CLONE, FOLLOW: refuse another one. */
+    struct pg_successor successor; /* PREPARE_STOP */
+    uint64_t system_identifier;    /* CLONE, FOLLOW: refuse another one. */
 };
 
 enum pg_result {

@@ -14,6 +14,7 @@
 #include "cli/prompt_sys.h"
 #include "cli/schedule.h"
 #include "cli/select.h"
+#include "cli/switching_sys.h"
 #include "cli/zone_sys.h"
 
 #define NAME_SIZE     256
@@ -335,12 +336,14 @@ static int report(struct ctl *ctl, const struct change *change, struct client_an
 static int send_change(struct ctl *ctl, const struct change *change)
 {
     struct node *body = tree_map(&ctl->tree);
-    const struct ctl_request request = {
+    struct ctl_request request = {
         .method = "POST",
         .path = change->planned ? "/switchover" : "/failover",
         .body = body,
-        .timeout_ms = CTL_ACTION_MS,
+        .timeout_ms = CTL_WAIT_MS,
     };
+    const bool prepares = change->planned && change->scheduled_at[0] == '\0';
+    struct switching switching;
     struct client_answer answer;
     struct err err;
     int status;
@@ -357,9 +360,15 @@ static int send_change(struct ctl *ctl, const struct change *change)
     if (tree_full(&ctl->tree)) {
         return ctl_error("out of memory");
     }
+    if (prepares) {
+        switching_begin(&switching, ctl, &request);
+    }
     status = ctl_send(ctl, &request, &answer, &err) == STATUS_OK ? report(ctl, change, &answer)
                                                                  : ctl_fail(&err);
     client_answer_deinit(&answer);
+    if (prepares) {
+        switching_end();
+    }
     return status;
 }
 

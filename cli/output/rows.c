@@ -682,6 +682,9 @@ static void add_member_lines(const struct node *member, struct text *out)
     } else if (progress[0] != '\0') {
         text_addf(out, " %s: %s: %s\n", name, member_field(member, "state"), progress);
     }
+    if (tree_child(member, "preparing") != NULL) {
+        text_addf(out, " %s: prepares its stop: %s\n", name, member_field(member, "preparing"));
+    }
     if (suspension[0] != '\0') {
         text_addf(out, " %s: %s\n", name, suspension);
     }

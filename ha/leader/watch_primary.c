@@ -13,6 +13,7 @@
 #define CATCH_UP_MS       150  /* A standby that has not yet all of a dead primary's WAL ... */
 #define CATCH_UP_LEAST_MS 60   /* ... and its word that nothing comes in any more. */
 #define END_PATIENCE_MS   2500 /* Its files are being read: for their end, or for a standby. */
+#define PREPARED_MS       500  /* Then a node with a cold cache takes over. */
 #define SWITCHOVER_MS     5000 /* Then the old primary goes on. */
 
 static bool runs_postgres(const struct ha *ha, uint64_t node)
@@ -240,7 +241,14 @@ static void after_planned_stop(
         start_in_place(ha, stopped, leader_why_stay(ha, 0));
         return;
     }
-    complete = find_complete(ha, stopped, asked_for);
+    /* The node that the primary has prepared may tell of its WAL a moment after another one. */
+    if (asked_for == 0 && old->successor != 0) {
+        complete = find_complete(ha, stopped, old->successor);
+        if (complete == 0 && since_ms < PREPARED_MS && somebody_may_complete(ha, old->successor)) {
+            return;
+        }
+    }
+    complete = complete != 0 ? complete : find_complete(ha, stopped, asked_for);
     if (complete == 0 && !may_stay) {
         complete = find_complete(ha, stopped, 0); /* It goes in any case. */
     }

@@ -15,10 +15,6 @@
 /* Even SIGKILL does not end a process that waits for a disk. */
 #define KILL_PATIENCE_MS 3000
 
-/* What is written in this time the stop may have to write; a wish may be no wish for a moment,
- * while a candidate lags. */
-#define PREPARED_FOR_MS 10000
-
 /* While somebody installs PostgreSQL's programs anew, they are missing for a moment. */
 #define CONTROL_PATIENCE_MS 10000
 
@@ -314,101 +310,11 @@ void grantee_press_stop(struct ha *ha)
     }
 }
 
-static bool is_prepared(const struct ha *ha)
-{
-    return ha->done.prepared_epoch == ha->cluster.epoch &&
-           (hold_is_asked(ha) || time_since(ha->now_ms, ha->done.prepared_ms) < PREPARED_FOR_MS);
-}
-
-/* Somebody could take over in a moment. Else all clients would wait for it, or for nothing. */
-static bool has_successor(const struct ha *ha, uint64_t only)
-{
-    struct choose_input input;
-
-    candidates_find(ha, CHOOSE_SERVING, &input);
-    for (uint32_t i = 0; i < input.count; i++) {
-        if ((only == 0 || only == input.candidates[i].node) &&
-            choose_judge(&input, &input.candidates[i]) == CHOOSE_ELIGIBLE) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool request_may_begin(const struct ha *ha)
-{
-    const bool has_begun = ha->action.kind == PG_ACTION_PREPARE_STOP || is_prepared(ha);
-
-    return request_is_due(ha) && (has_begun || !request_is_late(ha)) &&
-           has_successor(ha, ha->cluster.request.to);
-}
-
-/* Whom this node is to follow after the stop. If it cannot log in there, the others cannot either,
- * and the preparation fails. An operator who asks for a failover does not want to hear of that. */
-static struct pg_upstream find_next_upstream(const struct ha *ha)
-{
-    const struct cluster_request *request = &ha->cluster.request;
-    struct pg_upstream upstream = {.remote = ha_is_changing_kind(ha), .name = HA_REMOTE_NAME};
-    const struct cluster_member *next;
-    struct choose_input input;
-
-    if (upstream.remote || ha->leaving || !request_may_begin(ha) ||
-        request->kind != CLUSTER_REQUEST_SWITCHOVER) {
-        return upstream;
-    }
-    candidates_find(ha, CHOOSE_SERVING, &input);
-    input.named = request->to;
-    next = cluster_find(&ha->cluster, choose_primary(&input));
-    if (next != NULL) {
-        upstream_set_server(&upstream, next);
-    }
-    return upstream;
-}
-
-/* What takes long is done first: /primary answers 200 meanwhile, and it is not too late yet for
- * anything else. */
-static void prepare_stop(struct ha *ha, const char *why)
-{
-    const bool under_way = ha->action.kind == PG_ACTION_PREPARE_STOP;
-    const bool is_overdue =
-        under_way && time_since(ha->now_ms, ha->actions.since_ms) >= HA_PREPARE_STOP_MS;
-
-    if (is_prepared(ha) || is_overdue) {
-        if (hold_ask(ha)) {
-            grantee_stop(ha, why);
-        }
-    } else if (!under_way) {
-        action_start(
-            ha,
-            (struct pg_action){
-                .kind = PG_ACTION_PREPARE_STOP,
-                .epoch = ha->cluster.epoch,
-                .restarts = ha->restart.wanted,
-                .upstream = find_next_upstream(ha),
-            },
-            why);
-    }
-}
-
-const char *grantee_why_stop(const struct ha *ha)
-{
-    if (ha_is_changing_kind(ha)) {
-        return "the cluster is to follow another one";
-    }
-    if (request_may_begin(ha)) {
-        return "switchover";
-    }
-    if (ha->restart.wanted && ha->facts.start_id == ha->restart.start_id) {
-        return "restart";
-    }
-    return ha->leaving && !leave_serves_on(ha) ? "the daemon is being stopped" : NULL;
-}
-
 static void serve(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const uint64_t epoch = ha->cluster.epoch;
-    const char *why = grantee_why_stop(ha);
+    const char *why = planned_why_stop(ha);
     enum unfit_remedy remedy;
 
     ASSERT(ha->cluster.phase == CLUSTER_SERVING && ha->cluster.last.node == ha->self);
@@ -436,7 +342,9 @@ static void serve(struct ha *ha)
     } else if (remedy == UNFIT_STOP) {
         grantee_stop(ha, facts->why_unfit);
     } else if (why != NULL) {
-        prepare_stop(ha, why);
+        planned_prepare(ha, why);
+    } else {
+        planned_call_off(ha);
     }
 }
 

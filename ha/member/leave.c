@@ -54,7 +54,8 @@ static bool has_handed_over(const struct ha *ha)
 
 static bool takes_too_long(const struct ha *ha)
 {
-    const bool is_prepared = ha->action.kind == PG_ACTION_PREPARE_STOP || hold_is_asked(ha);
+    const bool is_prepared = ha->action.kind == PG_ACTION_PREPARE_STOP ||
+                             ha->action.kind == PG_ACTION_CALL_OFF || hold_is_asked(ha);
 
     return time_since(ha->now_ms, u64_max(ha->leaving_ms, ha->leave.held_ms)) >
            PATIENCE_MS + (is_prepared ? HA_PREPARE_STOP_MS : 0);

@@ -179,10 +179,16 @@ void local_trial_done(struct ha *ha, const struct pg_action_done *done);
 /* Gives PostgreSQL its new settings, if no other action is needed. */
 void local_plan_reload(struct ha *ha);
 
+/* planned.c */
+/* Why the primary should stop, as planned; NULL: nobody wants that. */
+const char *planned_why_stop(const struct ha *ha);
+/* What takes long is done first, and then the stop begins. /primary answers 200 until then. */
+void planned_prepare(struct ha *ha, const char *why);
+/* Nobody wants a stop now. This ends the preparation of one whose request is gone. */
+void planned_call_off(struct ha *ha);
+
 /* grantee.c, standby.c: the two halves of postgres.c. */
 void grantee_plan(struct ha *ha);
-/* Why the primary should stop, as planned; NULL: nobody wants that. */
-const char *grantee_why_stop(const struct ha *ha);
 /* Begins a planned stop of the primary, after which the next epoch may go to any node. */
 void grantee_stop(struct ha *ha, const char *why);
 /* Turns that stop into an immediate one when it has taken too long. */

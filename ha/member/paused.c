@@ -24,7 +24,7 @@ void pause_done(struct ha *ha, const struct pg_action_done *done)
 static bool is_guarded_in_vain(const struct ha *ha)
 {
     return ha->dynamic.pause && pause_is_guarded(ha) && ha->facts.run == PG_RUN_UP &&
-           ha->action.kind == PG_ACTION_NONE && !request_is_due(ha) && grantee_why_stop(ha) == NULL;
+           ha->action.kind == PG_ACTION_NONE && !request_is_due(ha) && planned_why_stop(ha) == NULL;
 }
 
 /* A guard refuses a PAUSE after which it got a deadline. Only an old one refuses the next one too.
@@ -62,7 +62,7 @@ static const char *why_take_back(const struct ha *ha)
         request_named(ha) != ha->self) {
         return "failover asked for";
     }
-    return ha->leaving ? NULL : grantee_why_stop(ha);
+    return ha->leaving ? NULL : planned_why_stop(ha);
 }
 
 /* One that is being shut down, or has lost its files, may never say so. */

@@ -247,6 +247,7 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
     case PG_ACTION_FETCH:
     case PG_ACTION_FREE:
     case PG_ACTION_TAKE_BACK:
+    case PG_ACTION_CALL_OFF:
         return;
     case PG_ACTION_STOP:
         ha->done.was_stopped = true;
@@ -370,6 +371,7 @@ void postgres_done(struct ha *ha, const struct pg_action_done *done)
         case PG_ACTION_FOLLOW:
         case PG_ACTION_CUT:
         case PG_ACTION_PREPARE_STOP:
+        case PG_ACTION_CALL_OFF:
         case PG_ACTION_STOP:
         case PG_ACTION_CLONE:
         case PG_ACTION_REWIND:

@@ -313,6 +313,7 @@ uint32_t command_level(enum command_kind kind);
 #define CLUSTER_LEVEL_LEAVE   6
 #define CLUSTER_LEVEL_EVENTS  6
 #define CLUSTER_LEVEL_VOTES   7
+#define CLUSTER_LEVEL_WARM    7
 /* A version before this one takes no configuration of CLUSTER_SMALL_CONFIG_SIZE bytes or more. */
 #define CLUSTER_LEVEL_LARGE_CONFIG 6
 #define CLUSTER_SMALL_CONFIG_SIZE  49152u

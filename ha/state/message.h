@@ -202,7 +202,9 @@ struct ha_status {
     bool leaving;    /* The daemon is being stopped. */
     bool stopping;   /* I am the primary, and a planned stop is prepared or in progress. */
     bool has_pooler; /* There is a PgBouncer beside me. */
-    struct ha_restart restart; /* The restart that is scheduled on this node. */
+    char preparing[PG_TEXT_SIZE]; /* As in struct pg_facts. */
+    uint64_t successor;           /* I have prepared this node for my stop; 0: none. */
+    struct ha_restart restart;    /* The restart that is scheduled on this node. */
     /* I am the primary and about to stop: hold the clients of PgBouncer back. It has a new value
      * each time; 0: nothing is asked for. */
     uint64_t hold;

@@ -114,6 +114,8 @@
     X(WHEN_OVER, UINT, "era.age", era_age_ms)                                             \
     X(AT_ONCE, UINT, "awaited_voter", awaited_voter)                                      \
     X(AT_ONCE, BOOL, "stopping", stopping)                                                \
+    X(AT_ONCE, TEXT, "preparing", preparing)                                              \
+    X(AT_ONCE, UINT, "successor", successor)                                              \
     X(AT_ONCE, UINT, "restart.at", restart.at_wall_ms)                                    \
     X(LATER, BOOL, "restart.pending", restart.pending_only)                               \
     X(LATER, TEXT, "restart.role", restart.role)                                          \

@@ -101,13 +101,14 @@ struct local_awaits {
  */
 /* clang-format off */
 #define LOCAL_STATES(X) \
-    X(addresses) X(archive) X(backlog) X(callbacks) X(check) X(checkpoint) X(conf_files) \
-    X(drain) X(dynamic_copy) X(edits) X(failed_start) X(follow) X(guard_link) X(held) \
-    X(high_water) X(keep_out) X(last_primary) X(libraries) X(logical) X(look) X(lost) X(measure) \
+    X(addresses) X(archive) X(backlog) X(callbacks) X(catch_up) X(check) X(checkpoint) \
+    X(conf_files) X(drain) X(dynamic_copy) X(edits) X(failed_start) X(follow) X(guard_link) \
+    X(held) X(high_water) X(keep_out) X(last_primary) X(libraries) X(logical) X(look) X(lost) \
+    X(measure) \
     X(missing) X(monitors) X(mute) X(own_sessions) X(priority) X(probe) X(promotion) X(receiver) \
     X(records) X(recovery) X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) \
     X(sessions) X(sighting) X(signals) X(slot_keeping) X(steps) X(stop) X(sync_names) X(tail) \
-    X(unconfirmed) X(watcher)
+    X(unconfirmed) X(warm) X(watcher)
 /* clang-format on */
 #define LOCAL_STATE(name) const size_t name##_state_bytes = sizeof(struct name)
 #define X(name)           extern const size_t name##_state_bytes;

@@ -20,6 +20,7 @@
 #include "pgctl/local/action/start_uv.h"
 #include "pgctl/local/action/stop_uv.h"
 #include "pgctl/local/action/tail_uv.h"
+#include "pgctl/local/action/warm_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/guard_uv.h"
@@ -144,6 +145,7 @@ static void dispatch(struct local *local)
 {
     switch (local->action.kind) {
     case PG_ACTION_NONE:
+    case PG_ACTION_CALL_OFF:
         local_ok(local);
         return;
     case PG_ACTION_INITDB:
@@ -253,6 +255,7 @@ void local_start(struct local *local, const struct pg_action *action)
             local->facts.data = PG_DATA_PARTIAL;
         }
         clone_cancel(local);
+        warm_cancel(local);
         step_cancel(local);
         local->facts.progress[0] = '\0';
     }
@@ -398,6 +401,7 @@ void local_close(struct local *local)
     local_hold(local);
     local->closing = true;
     clone_cancel(local);
+    warm_cancel(local);
     step_cancel(local);
     callbacks_close(local);
     backlog_close(local);

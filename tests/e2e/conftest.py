@@ -15,7 +15,7 @@ from lab import BUILD, POSTGRES_PROGRAMS, Lab
 # Workers take whole files. If a long one came last, the other workers would have nothing to do.
 LONGEST = ("layouts", "faults", "sites", "failover", "locks", "old_files", "sync", "pause",
            "switchover", "permanent_slots", "manual", "status_page_states", "upgrade", "rejoin",
-           "without_quorum", "orderly", "shutdown", "backup", "why", "setup_again")
+           "without_quorum", "orderly", "shutdown", "backup", "prepare", "why", "setup_again")
 
 
 def pytest_configure(config):

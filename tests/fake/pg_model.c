@@ -863,6 +863,7 @@ static void end_action(
     struct pg_action_done *done;
 
     ASSERT(model->busy);
+    model->facts.preparing[0] = '\0';
     if (model->keeps_old) {
         put_back_old(model);
     }
@@ -1325,6 +1326,8 @@ static void step_prepare_stop(struct pg_model *model)
         model->ops->reach(model->owner, model->action.upstream.node) == NULL) {
         fail(model, "cannot connect");
     } else if (model->step == 0) {
+        text_copy_cut(model->facts.preparing, sizeof model->facts.preparing, "a checkpoint");
+        model->has_news = true;
         next_step(model, prng_between(&model->prng, 0, model->weather->checkpoint_ms));
     } else if (model->server == PG_MODEL_WRITABLE) {
         if (!model->frozen && model->now_ms >= model->sql_stuck_ms) {
@@ -1630,6 +1633,7 @@ static void step_action(struct pg_model *model)
         step_fetch(model);
         return;
     case PG_ACTION_RELOAD:
+    case PG_ACTION_CALL_OFF:
     case PG_ACTION_BOOTSTRAP_SQL:
         if (model->action.kind == PG_ACTION_BOOTSTRAP_SQL && model->server != PG_MODEL_WRITABLE) {
             fail(model, "PostgreSQL is not writable");

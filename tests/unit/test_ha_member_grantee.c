@@ -5,6 +5,7 @@
  */
 #include "ha/ha.h"
 
+#include "base/text.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 #include "tests/lib/ha_lab.h"
@@ -133,8 +134,10 @@ static void test_a_primary_serves_while_its_checkpoint_takes_a_minute(void **sta
     assert_int_equal(lab_cluster(lab)->last.start.lsn, pg()->lsn);
     lab_run(lab, 100);
     outcome = cluster_outcome(lab_cluster(lab), SWITCHOVER);
-    assert_non_null(outcome); /* Though whoever asked for it was told before that nobody knows. */
+    assert_non_null(outcome);
     assert_int_equal(outcome->code, 200);
+    assert_int_equal(lab_node(lab, 2)->reply_count, 1); /* The caller has waited for it. */
+    assert_int_equal(lab_node(lab, 2)->replies[0].code, 200);
 }
 
 static void test_a_checkpoint_that_hangs_holds_up_a_stop_for_five_minutes(void **state)
@@ -164,6 +167,59 @@ static void test_a_switchover_that_is_withdrawn_stops_nothing(void **state)
     assert_serves_for(9900);
     lab_until(lab, another_serves, 500);
     assert_was_planned();
+}
+
+static void test_a_preparation_has_as_long_as_it_moves_on(void **state)
+{
+    (void)state;
+    pg()->prepare_ms = 100 * (uint64_t)HA_PREPARE_STOP_MS;
+    lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
+    lab_until(lab, is_prepared, 100);
+    lab_run_long(lab, HA_PREPARE_STOP_MS - 10000);
+    pg()->facts.progress_ms = lab->now_ms;
+    assert_serves_for(20000);
+}
+
+static void test_a_withdrawn_switchover_ends_its_preparation(void **state)
+{
+    (void)state;
+    pg()->prepare_ms = 60000;
+    text_copy_cut(pg()->facts.preparing, sizeof pg()->facts.preparing, "a checkpoint");
+    lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
+    lab_until(lab, is_prepared, 100);
+    withdraw(8);
+    assert_serves_for(500);
+    assert_false(is_prepared(lab));
+}
+
+static void test_the_node_that_was_prepared_takes_over(void **state)
+{
+    (void)state;
+    lab_node(lab, CANDIDATE)->settings.failover_priority = 5;
+    lab_daemon_dies(lab, CANDIDATE);
+    lab_daemon_starts(lab, CANDIDATE);
+    lab_node(lab, CANDIDATE)->cut = true;
+    lab_run(lab, 2 * TTL_MS);
+    pg()->prepare_ms = 10000;
+    lab_switchover(lab, 2, PRIMARY, 0, SWITCHOVER);
+    lab_until(lab, is_prepared, 100);
+    assert_int_equal(pg()->action.successor.node, 2);
+    lab_node(lab, CANDIDATE)->cut = false; /* It would be the better one now, but it is cold. */
+    lab_until(lab, another_serves, 11000);
+    assert_int_equal(lab_primary(lab), 2);
+}
+
+static void test_no_failover_waits_for_a_cache(void **state)
+{
+    struct command failover = {
+        .kind = COMMAND_REQUEST_SET,
+        .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = SWITCHOVER, .to = CANDIDATE},
+    };
+
+    (void)state;
+    lab_ask(lab, 2, &failover);
+    lab_until(lab, is_prepared, 100);
+    assert_int_equal(pg()->action.successor.node, 0);
 }
 
 /* Its status still says that it streams: it is a second old. */
@@ -434,6 +490,10 @@ int main(void)
         TEST(test_a_primary_serves_while_its_checkpoint_takes_a_minute),
         TEST(test_a_checkpoint_that_hangs_holds_up_a_stop_for_five_minutes),
         TEST(test_a_switchover_that_is_withdrawn_stops_nothing),
+        TEST(test_a_preparation_has_as_long_as_it_moves_on),
+        TEST(test_a_withdrawn_switchover_ends_its_preparation),
+        TEST(test_the_node_that_was_prepared_takes_over),
+        TEST(test_no_failover_waits_for_a_cache),
         TEST(test_a_primary_stops_only_when_its_wal_gets_to_the_candidate),
         TEST(test_a_checkpoint_holds_up_no_failover),
         TEST(test_a_checkpoint_holds_up_nobody_when_postgresql_dies),

@@ -339,6 +339,8 @@ static void some_status(struct ha_status *status)
     };
     some_text(status->restart.role, sizeof status->restart.role);
     status->stopping = some_bool();
+    some_text(status->preparing, sizeof status->preparing);
+    status->successor = some_u64();
     status->failed_epoch = some_u64();
     status->rest_ms = some_u64();
     some_text(status->why_failed, sizeof status->why_failed);
@@ -504,6 +506,7 @@ static void test_every_field_of_a_message_travels(void **state)
     in.status.role = HA_ROLE_PRIMARY;
     in.status.suspension.state = HA_SUSPENSION_FROZEN;
     END_TEXT(in.status.progress);
+    END_TEXT(in.status.preparing);
     END_TEXT(in.status.why_unfit);
     END_TEXT(in.status.why_failed);
     END_TEXT(in.status.no_grant_reason);

@@ -11,6 +11,7 @@
  */
 #include "pgctl/local/action/stop_uv.h"
 
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,8 +25,10 @@
 #include "base/time.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_trial_sys.h"
+#include "pgctl/local/action/catch_up_uv.h"
 #include "pgctl/local/action/drain_uv.h"
 #include "pgctl/local/action/remote_uv.h"
+#include "pgctl/local/action/warm_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
@@ -56,6 +59,8 @@ LOCAL_STATE(stop);
 #define STUCK_ARCHIVER_MS 5000
 /* Another site cannot fetch the rest of the WAL from the daemon, as a member can. */
 #define STUCK_DEMOTION_MS 10000
+
+#define DIRTY_MS 500 /* What clients change in this time, the stop writes in a moment. */
 
 #define FROZEN_MS 3000 /* A debugger may let it go on by then. */
 
@@ -415,6 +420,7 @@ static void run_script(struct local *local)
 {
     struct run_spec spec;
 
+    step_tell_preparing(local, "%s", "");
     if (local->pg.before_stop == NULL || local->pg.before_stop[0] == '\0') {
         go_on(local);
         return;
@@ -459,7 +465,7 @@ void action_stop(struct local *local)
     }
 }
 
-/* --- 0. Long before: a look at whom it is to follow, checkpoint, script. --- */
+/* --- 0. Long before: a look at whom it is to follow, checkpoints, its successor, script. --- */
 
 static void refuse_restart(struct local *local, const char *why)
 {
@@ -468,13 +474,61 @@ static void refuse_restart(struct local *local, const char *why)
         why);
 }
 
+static void make_checkpoint(struct local *local, local_step *next)
+{
+    checkpoint_cancel(local); /* That of a promotion knows nothing of what was written since. */
+    step_tell_preparing(local, "the primary makes checkpoint %" PRIu32, ++local->attempt);
+    local->why_not[0] = '\0';
+    local->has_checkpointed = false;
+    local->awaits.checkpointed = next;
+    checkpoint_begin(local);
+}
+
+static void catch_up(struct local *local);
+
+/* The stop has to write what has changed since the last checkpoint began. So another one helps as
+ * long as this time gets shorter. */
+static void repeat_checkpoint(struct local *local)
+{
+    const uint64_t dirty_ms = time_since(clock_boot_ms(), local->checkpoint->began_ms);
+
+    if (local->facts.run != PG_RUN_UP) {
+        go_on(local);
+    } else if (
+        local->has_checkpointed && dirty_ms > DIRTY_MS &&
+        dirty_ms < local->stop->dirty_ms - local->stop->dirty_ms / 10) {
+        local->stop->dirty_ms = dirty_ms;
+        make_checkpoint(local, catch_up);
+    } else {
+        run_script(local);
+    }
+}
+
+static void catch_up(struct local *local)
+{
+    catch_up_segment(local, repeat_checkpoint);
+}
+
+static void warm(struct local *local)
+{
+    warm_begin(local, catch_up);
+}
+
+/* Replay comes first, because the cache would take the disk from it. */
+static void prepare_successor(struct local *local)
+{
+    local->facts.may_stop = true;
+    local->stop->dirty_ms = UINT64_MAX;
+    catch_up_replay(local, warm);
+}
+
 /* Without a checkpoint the stop only takes longer. */
 static void after_checkpoint(struct local *local)
 {
     if (local->action.restarts && local->why_not[0] != '\0') {
         refuse_restart(local, local->why_not);
     } else if (local->facts.run == PG_RUN_UP && local->has_checkpointed) {
-        remote_await_wal(local, run_script);
+        remote_await_wal(local, prepare_successor);
     } else if (local->facts.run == PG_RUN_UP) {
         run_script(local);
     } else {
@@ -484,11 +538,7 @@ static void after_checkpoint(struct local *local)
 
 static void begin_checkpoint(struct local *local)
 {
-    checkpoint_cancel(local); /* That of a promotion knows nothing of what was written since. */
-    local->why_not[0] = '\0';
-    local->has_checkpointed = false;
-    local->awaits.checkpointed = after_checkpoint;
-    checkpoint_begin(local);
+    make_checkpoint(local, after_checkpoint);
 }
 
 /*
@@ -743,6 +793,9 @@ static void try_upstream(struct local *local)
 
 void action_prepare_stop(struct local *local)
 {
+    if (!local->facts.in_recovery) {
+        step_tell_preparing(local, "%s", "the primary looks whether it may stop");
+    }
     if (local->action.restarts) {
         check_again(local);
     }

@@ -6,8 +6,9 @@
 
 #include "pgctl/local/local_impl_uv.h"
 
-/* A stop that is under way. */
+/* A stop that is prepared or under way. */
 struct stop {
+    uint64_t dirty_ms;         /* For how long changes had gathered before the last checkpoint. */
     uint64_t asked_ms;         /* When the stop began. */
     enum guard_stop_mode mode; /* The mode for which the guard was asked last. */
     enum control_state state;  /* The last state in the control file. */

@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/format/tail.h"
+#include "pgctl/local/action/warm_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
@@ -275,7 +276,8 @@ void local_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uin
 {
     struct tail_message message;
 
-    if (local->closing || slots_receive(local, peer, bytes, size)) {
+    if (local->closing || slots_receive(local, peer, bytes, size) ||
+        warm_receive(local, peer, bytes, size)) {
         return;
     }
     if (!tail_parse(bytes, size, &message)) {

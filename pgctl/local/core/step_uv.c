@@ -78,6 +78,17 @@ void step_tell(struct local *local, const char *what)
     local_flush(local);
 }
 
+void step_tell_preparing(struct local *local, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(local->facts.preparing, sizeof local->facts.preparing, format, args);
+    va_end(args);
+    local->facts.progress_ms = clock_boot_ms();
+    local_flush(local);
+}
+
 static void on_run_line(void *owner, const char *line)
 {
     struct local *local = owner;
@@ -226,6 +237,8 @@ void step_cancel(struct local *local)
 {
     local->generation++;
     local->awaits = (struct local_awaits){.measured = NULL};
+    local->facts.preparing[0] = '\0';
+    local->facts.may_stop = false;
     (void)uv_timer_stop(&local->poll);
     if (local->run != NULL) {
         run_kill(local->run);

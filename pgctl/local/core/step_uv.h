@@ -28,6 +28,9 @@ void step_next(struct local *local);
 /* Says what the action does now, in facts.progress. People read it if the step takes long. */
 void step_tell(struct local *local, const char *what);
 
+/* The same for PREPARE_STOP, in facts.preparing. */
+PRINTF(2, 3) void step_tell_preparing(struct local *local, const char *format, ...);
+
 /* Starts the child program of the action. `next` is not called if the action was cancelled. */
 void step_run(struct local *local, struct run_spec *spec, run_next *next);
 /* The same for a program that tells its progress. With step_tell() people see it as it is. */

@@ -476,6 +476,7 @@ enum pgparams_role local_role(const struct local *local)
     case PG_ACTION_NONE:
     case PG_ACTION_CUT:
     case PG_ACTION_PREPARE_STOP:
+    case PG_ACTION_CALL_OFF:
     case PG_ACTION_STOP:
     case PG_ACTION_FETCH:
     case PG_ACTION_RELOAD:

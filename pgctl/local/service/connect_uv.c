@@ -330,7 +330,7 @@ static void on_work_failed(void *owner, enum sql_failure failure, const struct e
 
     local->awaits.work_next = NULL;
     if (waits && local->awaits.work_else != NULL) {
-        log_warning("could not connect to \"%s\": %s", local->action.upstream.name, err->text);
+        log_warning("could not connect: %s", err->text);
         local->awaits.work_else(local);
     } else if (
         waits && local->action.kind == PG_ACTION_PREPARE_STOP && !local->action.upstream.remote) {
@@ -434,18 +434,29 @@ static const struct sql_events here_events = {
 static void connect_again(struct local *local)
 {
     const struct connect_limits limits = {.connect_ms = LOCAL_QUERY_MS};
-    local_step *next = local->awaits.work_next;
     struct err err;
 
     step_disconnect(local);
-    await_connection(
-        local, connect_here(local, limits, &here_events, &local->work, &err), next, err.text);
+    if (connect_here(local, limits, &here_events, &local->work, &err) == STATUS_OK) {
+        return;
+    }
+    if (local->awaits.work_else != NULL) {
+        on_work_failed(local, SQL_FAILURE_OTHER, &err);
+    } else {
+        local_fail(local, "%s", err.text);
+    }
+}
+
+void step_try_here(struct local *local, local_step *next, local_step *otherwise)
+{
+    local->awaits.work_ms = clock_boot_ms();
+    local->awaits.work_next = next;
+    local->awaits.work_else = otherwise;
+    connect_again(local);
 }
 
 void step_connect_here(struct local *local, local_step *next)
 {
     ASSERT(local->work == NULL);
-    local->awaits.work_ms = clock_boot_ms();
-    local->awaits.work_next = next;
-    connect_again(local);
+    step_try_here(local, next, NULL);
 }

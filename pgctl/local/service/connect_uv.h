@@ -77,8 +77,9 @@ void watch_note_trouble(struct local *local, const char *what, const char *why);
  */
 void step_connect_here(struct local *local, local_step *next);
 void step_connect_there(struct local *local, const struct conf_user *user, local_step *next);
-/* Closes the action's connection to the upstream and opens another one. If that fails, the action
- * continues with `otherwise`. */
+/* These close the action's connection and open another one. If that fails, the action continues
+ * with `otherwise`. */
+void step_try_here(struct local *local, local_step *next, local_step *otherwise);
 void step_try_there(
     struct local *local, const struct conf_user *user, local_step *next, local_step *otherwise);
 

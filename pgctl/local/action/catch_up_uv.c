@@ -1,0 +1,246 @@
+/*
+ * The primary commits a little WAL, and looks how long its successor needs to get and replay it. So
+ * a standby tells its position even if no client writes.
+ *
+ * The same commits fill the WAL segment, because a change of primary sends segments and not
+ * records. After a promotion each standby fetches the segment from its beginning, once on each
+ * timeline, and synchronous commits wait for that. So the stop should come early in a segment. With
+ * an archive the stop itself ends the segment, and sends its empty rest. Then it should come late.
+ * pg_switch_wal() would send this rest in one piece, and synchronous commits would wait behind it.
+ */
+#include "pgctl/local/action/catch_up_uv.h"
+
+#include <stdio.h>
+
+#include "base/amount.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/number.h"
+#include "base/time.h"
+#include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/connect_uv.h"
+#include "pgctl/standby_name.h"
+
+#define MOMENT_MS     250  /* Replay that is not further behind does not hold up a promotion. */
+#define STANDSTILL_MS 3000 /* For this long the successor has come no nearer. */
+#define COMMIT_MS     10000
+
+#define EARLY_BYTES (256u << 10) /* From the beginning of a segment ... */
+#define LATE_BYTES  (768u << 10) /* ... and from its end. Clients write on until the stop. */
+
+/* Pieces of the filling grow while commits of clients wait less than this behind one. */
+#define PIECE_MS        100
+#define PIECE_BYTES_MIN (128u << 10)
+#define PIECE_BYTES_MAX (8u << 20)
+
+struct catch_up {
+    local_step *next;
+    bool fills;
+    uint64_t segment;     /* The number of the one that is filled; 0: that has not begun. */
+    uint64_t piece_bytes; /* 0: the last commit was an empty one. */
+    uint64_t empty_ms;    /* An empty one gets to the successor in this time. */
+    uint64_t commit_lsn;  /* The last commit ends here; 0: that is not known yet. */
+    uint64_t commit_ms;   /* When it was begun ... */
+    uint64_t arrived_ms;  /* ... and when the successor had it; 0: not yet. */
+    uint64_t flushed_lsn; /* Of the successor ... */
+    uint64_t flushed_ms;  /* ... and when it got there. */
+    uint64_t least_bytes; /* The least that it had to replay ... */
+    uint64_t nearer_ms;   /* ... and when that was. */
+    uint64_t vain_action; /* In this action its replay did not catch up. */
+};
+LOCAL_STATE(catch_up);
+
+struct places {
+    uint64_t own_lsn;
+    uint64_t flushed_lsn;
+    uint64_t replayed_lsn;
+    bool archives;
+};
+
+#define ASK_PLACES                                                                      \
+    "SELECT p.application_name, pg_current_wal_flush_lsn(), s.flush_lsn, s.replay_lsn," \
+    " current_setting('archive_mode') <> 'off' FROM pg_stat_get_wal_senders() s"        \
+    " JOIN pg_stat_get_activity(NULL) p USING (pid) WHERE p.datid IS NULL"              \
+    " AND p.application_name IS NOT NULL AND s.flush_lsn IS NOT NULL AND s.replay_lsn IS NOT NULL"
+
+static bool read_places(
+    const struct local *local, const struct sql_result *result, struct places *places)
+{
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_warning("it is not known how far the successor is: %s", result->text);
+        return false;
+    }
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        if (standby_name_is_of(sql_cell(result, row, 0), local->action.successor.name)) {
+            places->archives = text_equal(sql_cell(result, row, 4), "t");
+            return pg_lsn_parse(sql_cell(result, row, 1), &places->own_lsn) &&
+                   pg_lsn_parse(sql_cell(result, row, 2), &places->flushed_lsn) &&
+                   pg_lsn_parse(sql_cell(result, row, 3), &places->replayed_lsn);
+        }
+    }
+    return false;
+}
+
+static void end(struct local *local)
+{
+    step_disconnect(local);
+    local->catch_up->next(local);
+}
+
+static void on_places(struct local *local, const struct sql_result *result);
+
+static void look(struct local *local)
+{
+    step_sql(local, local->work, ASK_PLACES, LOCAL_QUERY_MS, on_places);
+}
+
+/* The message is rolled back, so no subscriber gets it. */
+static void commit(struct local *local, uint64_t bytes)
+{
+    char sql[sizeof ASK_PLACES + 160];
+
+    local->catch_up->commit_lsn = local->catch_up->arrived_ms = 0;
+    local->catch_up->commit_ms = clock_boot_ms();
+    (void)snprintf(
+        sql, sizeof sql,
+        "BEGIN; SAVEPOINT filling; SELECT pg_logical_emit_message(true, 'pgbaton',"
+        " repeat(' ', %" PRIu64 ")); ROLLBACK TO filling; COMMIT; " ASK_PLACES,
+        bytes);
+    step_sql(local, local->work, sql, COMMIT_MS, on_places);
+}
+
+static void commit_empty(struct local *local)
+{
+    local->catch_up->piece_bytes = 0;
+    commit(local, 0);
+}
+
+/* How much WAL is missing up to a good place for the stop. */
+static uint64_t find_unfilled(const struct local *local, const struct places *places)
+{
+    const uint64_t segment_bytes = local->control.segment_bytes;
+    const uint64_t used_bytes = places->own_lsn % segment_bytes;
+    const uint64_t rest_bytes = segment_bytes - used_bytes;
+
+    if (local->catch_up->segment != places->own_lsn / segment_bytes) {
+        return 0;
+    }
+    if (places->archives) {
+        return rest_bytes > LATE_BYTES + PIECE_BYTES_MIN ? rest_bytes - LATE_BYTES : 0;
+    }
+    return local->sync.wanted > 0 && used_bytes > EARLY_BYTES ? rest_bytes : 0;
+}
+
+static void fill(struct local *local, const struct places *places)
+{
+    struct catch_up *catch_up = local->catch_up;
+    const uint64_t took_ms = time_since(catch_up->arrived_ms, catch_up->commit_ms);
+    uint64_t bytes;
+
+    if (catch_up->segment == 0) {
+        catch_up->segment = places->own_lsn / local->control.segment_bytes;
+    }
+    bytes = find_unfilled(local, places);
+    if (bytes == 0) {
+        end(local);
+        return;
+    }
+    catch_up->empty_ms = catch_up->piece_bytes == 0 ? took_ms : catch_up->empty_ms;
+    catch_up->piece_bytes = time_since(took_ms, catch_up->empty_ms) < PIECE_MS
+                                ? u64_min(catch_up->piece_bytes * 2, PIECE_BYTES_MAX)
+                                : catch_up->piece_bytes / 2;
+    catch_up->piece_bytes = u64_max(catch_up->piece_bytes, PIECE_BYTES_MIN);
+    step_tell_preparing(
+        local, "\"%s\" gets the rest of the WAL segment: %" PRIu64 " %%",
+        local->action.successor.name, 100 - bytes * 100 / local->control.segment_bytes);
+    commit(local, u64_min(bytes, catch_up->piece_bytes));
+}
+
+static void await_replay(struct local *local, const struct places *places)
+{
+    struct catch_up *catch_up = local->catch_up;
+    const uint64_t bytes = catch_up->commit_lsn - places->replayed_lsn;
+    char size[32];
+    struct text text;
+
+    text_init(&text, size, sizeof size);
+    amount_add_bytes(&text, bytes);
+    if (bytes < catch_up->least_bytes) {
+        catch_up->least_bytes = bytes;
+        catch_up->nearer_ms = clock_boot_ms();
+    } else if (time_has_lasted(catch_up->nearer_ms, STANDSTILL_MS, clock_boot_ms())) {
+        log_warning(
+            "\"%s\" does not catch up in replay, so clients will wait while it replays %s",
+            local->action.successor.name, size);
+        catch_up->vain_action = local->action.id;
+    }
+    step_tell_preparing(
+        local, "\"%s\" has %s of WAL to replay", local->action.successor.name, size);
+    commit_empty(local);
+}
+
+static void await_arrival(struct local *local, const struct places *places)
+{
+    struct catch_up *catch_up = local->catch_up;
+
+    if (places->flushed_lsn > catch_up->flushed_lsn) {
+        catch_up->flushed_lsn = places->flushed_lsn;
+        catch_up->flushed_ms = clock_boot_ms();
+    }
+    if (time_since(clock_boot_ms(), u64_max(catch_up->commit_ms, catch_up->flushed_ms)) <
+        STANDSTILL_MS) {
+        step_poll(local, LOCAL_POLL_MS, look);
+    } else {
+        end(local);
+    }
+}
+
+static void on_places(struct local *local, const struct sql_result *result)
+{
+    struct catch_up *catch_up = local->catch_up;
+    struct places places;
+
+    if (!read_places(local, result, &places)) {
+        end(local);
+        return;
+    }
+    catch_up->commit_lsn = catch_up->commit_lsn != 0 ? catch_up->commit_lsn : places.own_lsn;
+    time_watch(&catch_up->arrived_ms, places.flushed_lsn >= catch_up->commit_lsn, clock_boot_ms());
+    if (catch_up->arrived_ms == 0) {
+        await_arrival(local, &places);
+    } else if (
+        places.replayed_lsn < catch_up->commit_lsn && catch_up->vain_action != local->action.id) {
+        if (time_has_lasted(catch_up->arrived_ms, MOMENT_MS, clock_boot_ms())) {
+            await_replay(local, &places);
+        } else {
+            step_poll(local, LOCAL_POLL_MS, look);
+        }
+    } else if (catch_up->fills) {
+        fill(local, &places);
+    } else {
+        end(local);
+    }
+}
+
+static void begin(struct local *local, bool fills, local_step *next)
+{
+    const uint64_t vain_action = local->catch_up->vain_action;
+
+    *local->catch_up = (struct catch_up){
+        .next = next, .fills = fills, .least_bytes = UINT64_MAX, .vain_action = vain_action};
+    if (local->action.successor.node == 0 || !local->facts.writable) {
+        next(local);
+    } else {
+        step_try_here(local, commit_empty, end);
+    }
+}
+
+void catch_up_replay(struct local *local, local_step *next)
+{
+    begin(local, false, next);
+}
+
+void catch_up_segment(struct local *local, local_step *next)
+{
+    begin(local, local->control_known && !local->facts.wal_lacks_room, next);
+}

@@ -1,0 +1,188 @@
+"""What a switchover prepares while the primary serves: replay, cache, checkpoints and WAL."""
+
+import contextlib
+import ctypes
+import mmap
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lab import BUILD, Lab, clean_environment
+from terminal import CTRL_C, Terminal
+
+DCS = {"synchronous_mode": "quorum"}
+
+SEGMENT = 16 << 20
+TABLES = ("buffered", "cached", "unread")
+
+
+@contextlib.contextmanager
+def stopped(lab, name, backend_type):
+    (pid,), = lab.sql(name, "SELECT pid FROM pg_stat_activity WHERE backend_type = %s", backend_type)
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGCONT)
+
+
+def switch_over(lab, old, candidate):
+    answer = lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": candidate})
+    assert answer == (200, f'Successfully switched over to "{candidate}"')
+
+
+def preparing(lab, name):
+    return lab.members()[name].get("preparing", "")
+
+
+def log_from_now(lab, name):
+    start = len(lab.nodes[name].log.read_text())
+    return lambda: lab.nodes[name].log.read_text()[start:]
+
+
+def cached_share(path):
+    with open(path, "rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY) as memory:
+        pages = (ctypes.c_ubyte * (len(memory) // mmap.PAGESIZE))()
+        address = ctypes.c_void_p(ctypes.addressof(ctypes.c_char.from_buffer(memory)))
+        assert ctypes.CDLL(None).mincore(address, ctypes.c_size_t(len(memory)), pages) == 0
+        return sum(page & 1 for page in pages) / len(pages)
+
+
+def evict(path):
+    with open(path, "rb") as file:
+        os.fsync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    if cached_share(path) > 0:
+        pytest.skip("the lab's files are on a file system that keeps them in memory")
+
+
+def make_cold_candidate(lab):
+    """The primary has one table only in its buffers, one only in the kernel's cache, one nowhere."""
+    first = lab.primary()
+    for table in TABLES:
+        lab.sql(first, f"CREATE TABLE IF NOT EXISTS {table} WITH (autovacuum_enabled = off) AS"
+                       " SELECT n, repeat('x', 500) FROM generate_series(1, 2000) n")
+    lab.ctl("restart", "--force", first)  # That empties its buffers.
+    lab.wait_until_healthy()
+    old, candidate = lab.primary(), lab.replicas()[0]
+    lab.sql(old, "SELECT count(*) FROM buffered")
+    lab.sql(old, "CHECKPOINT")
+    lab.wait_until_replicated(replayed=True)
+    lab.sql(candidate, "CHECKPOINT")
+    paths = {table: lab.sql(old, "SELECT pg_relation_filepath(%s)", table)[0][0] for table in TABLES}
+    for name in (old, candidate):
+        for path in paths.values():
+            evict(lab.nodes[name].data / path)
+    (lab.nodes[old].data / paths["cached"]).read_bytes()
+    return old, candidate, {table: lab.nodes[candidate].data / paths[table] for table in TABLES}
+
+
+def test_the_candidate_reads_what_the_primary_has_cached_and_nothing_else(lab):
+    old, candidate, files = make_cold_candidate(lab)
+    switch_over(lab, old, candidate)
+    shares = {table: cached_share(path) for table, path in files.items()}
+    assert shares["buffered"] == shares["cached"] == 1 and shares["unread"] < 0.1
+    assert not lab.sql(candidate, "SELECT proname FROM pg_proc WHERE proname = 'buffers'")
+
+
+@pytest.mark.long
+def test_a_prewarm_timeout_of_zero_leaves_the_cache_cold(lab):
+    lab.patch_config({"prewarm_timeout": 0})
+    try:
+        old, candidate, files = make_cold_candidate(lab)
+        switch_over(lab, old, candidate)
+        assert all(cached_share(path) < 0.1 for path in files.values())
+    finally:
+        lab.patch_config({"prewarm_timeout": None})
+
+
+def test_the_primary_serves_while_the_candidate_replays(lab):
+    old, candidate = lab.primary(), lab.replicas()[0]
+    with ThreadPoolExecutor() as pool:
+        with stopped(lab, candidate, "startup"):
+            lab.sql(old, "CREATE TABLE behind AS SELECT generate_series(1, 50000)")
+            done = pool.submit(switch_over, lab, old, candidate)
+            lab.wait_for(lambda: "of WAL to replay" in preparing(lab, old), "the wait for replay")
+            lab.sql(old, "INSERT INTO behind VALUES (0)")
+        done.result()
+    assert lab.sql(candidate, "SELECT count(*) FROM behind") == [(50001,)]
+
+
+@pytest.mark.long
+def test_a_replay_that_is_paused_does_not_hold_up_a_switchover_for_ever(lab):
+    old, candidate = lab.primary(), lab.replicas()[0]
+    log = log_from_now(lab, old)
+    lab.sql(candidate, "SELECT pg_wal_replay_pause()")
+    switch_over(lab, old, candidate)
+    assert "does not catch up in replay" in log()
+
+
+def test_a_long_checkpoint_is_followed_by_another_one_before_the_stop(lab):
+    old, candidate = lab.primary(), lab.replicas()[0]
+    log = log_from_now(lab, old)
+    with ThreadPoolExecutor() as pool:
+        with stopped(lab, old, "checkpointer"):
+            done = pool.submit(switch_over, lab, old, candidate)
+            lab.wait_for(lambda: "checkpoint 1" in preparing(lab, old), "the first checkpoint")
+            lab.wait_while(lambda: lab.status(old, "/primary") == 200, 1, "the primary serves")
+        done.result()
+    assert log().split('action="prepare stop" done')[0].count("checkpoint done") >= 2
+
+
+def test_the_new_timeline_begins_early_in_a_segment(lab):
+    """Synchronous commits wait while a replica fetches the segment up to there, twice."""
+    lab.wait_until_synchronous()
+    old, candidate = lab.primary(), lab.replicas()[0]
+    lab.sql(old, "SELECT pg_switch_wal()")
+    lab.sql(old, "SELECT pg_logical_emit_message(true, 'test', repeat('x', 5000000))")
+    switch_over(lab, old, candidate)
+    name = f"{lab.timeline(candidate):08X}.history"
+    fork = (lab.nodes[candidate].data / "pg_wal" / name).read_text().split("\t")[-2]
+    assert int(fork.split("/")[1], 16) % SEGMENT < 300_000
+
+
+def test_ctrl_c_leaves_the_primary_as_it_was(lab):
+    old, epoch = lab.primary(), lab.epoch()
+    node = lab.nodes[old]
+    ran = node.home / "before_stop_ran"
+    node.change_settings({"postgresql": {"before_stop": f"touch {ran}"}})
+    log = log_from_now(lab, old)
+    lab.rest(old, "/reload", "POST")
+    lab.wait_for(lambda: 'action="reload" done' in log(), "the reload")
+    command = [str(BUILD / "pgbatonctl"), "-c", str(node.settings_file), "switchover", "--force"]
+    with contextlib.closing(lab.connect(old)) as session, stopped(lab, old, "checkpointer"):
+        with lab.net.inside("client"), Terminal(command, clean_environment()) as terminal:
+            terminal.see("Clients can write: the primary makes checkpoint 1")
+            assert "prepares its stop" in lab.ctl("list").stdout
+            terminal.answer("", CTRL_C)
+            terminal.see("Switchover called off: the primary has not changed")
+            assert terminal.end() == -signal.SIGINT
+        lab.wait_for(lambda: 'action="call off" done' in log(), "the end of the preparation")
+        session.cursor().execute("CREATE TABLE goes_on ()")
+    assert (lab.primary(), lab.epoch()) == (old, epoch) and not ran.exists()
+    switch_over(lab, old, lab.replicas()[0])
+    assert ran.exists()
+
+
+@pytest.mark.long
+def test_with_an_archive_the_stop_has_little_of_a_segment_left_to_send():
+    with Lab() as lab, ThreadPoolExecutor() as pool:
+        for node in lab.nodes.values():
+            gate = node.home / "gate"
+            node.change_settings({"postgresql": {
+                "before_stop": f"touch {gate}; timeout 60 sh -c 'while [ -e {gate} ]; do sleep 0.1; done'",
+                "parameters": {"archive_mode": "on", "archive_command": "true"}}})
+        lab.start()
+        lab.wait_until_healthy()
+        old, candidate = lab.primary(), lab.replicas()[0]
+        gate = lab.nodes[old].home / "gate"
+        lab.sql(old, "SELECT pg_switch_wal()")
+        done = pool.submit(switch_over, lab, old, candidate)
+        lab.wait_for(gate.exists, "the last moment before the stop")
+        (end,), = lab.sql(old, "SELECT pg_current_wal_lsn() - '0/0'")
+        gate.unlink()
+        done.result()
+        assert SEGMENT - end % SEGMENT < 1 << 20
