@@ -13,7 +13,7 @@
 #define PROXIES_KEEPALIVED_FILE "keepalived.conf"
 
 /* The size of a buffer that is large enough for each of these files. */
-#define PROXIES_BYTES ((size_t)16 << 10)
+#define PROXIES_BYTES ((size_t)32 << 10)
 
 /* It is conf/haproxy.cfg with the nodes of the plan. */
 void proxies_add_haproxy(const struct plan *plan, struct text *out);
