@@ -325,24 +325,40 @@ void check_pgbouncer(struct check *check, const char *host, const char *pool_mod
     }
 }
 
-/* Keepalives find a connection that waits for an answer. While data are not acknowledged the kernel
- * sends none, and only tcp_user_timeout ends the connection before a quarter of an hour. */
+/*
+ * Keepalives find a connection that waits for an answer. While data are not acknowledged the kernel
+ * sends none, and tries for a quarter of an hour. Both tcp_retries2 and tcp_user_timeout shorten
+ * that, and the latter wins. But it also ends a connection whose healthy peer does not read, so it
+ * is never advised. Older versions of `setup` wrote it, and their checks must not begin to fail.
+ */
 void check_keepalives(struct check *check, const char *host, const struct here_keepalives *found)
 {
+    static const char retries[] =
+        "put net.ipv4.tcp_retries2 = 5 into /etc/sysctl.d/60-" PRODUCT_NAME ".conf, and run "
+        "`sysctl --system`";
     const uint64_t longest_seconds = 60;
+    const uint64_t most_retries = 7; /* They take 51 seconds. */
 
-    if (found->is_on && found->idle_seconds <= longest_seconds && found->user_timeout_ms != 0 &&
-        found->user_timeout_ms <= longest_seconds * 1000) {
-        return;
+    if (!found->is_on || found->idle_seconds > longest_seconds) {
+        check_add(
+            check, CHECK_WARNING, "PgBouncer", "",
+            "at %s: without short TCP keepalives, connections to a lost primary keep its pool full "
+            "for minutes",
+            host);
+        check_help(
+            check, "in pgbouncer.ini set tcp_keepalive = 1, tcp_keepidle = 1, tcp_keepintvl = 1 "
+                   "and tcp_keepcnt = 2");
     }
-    check_add(
-        check, CHECK_WARNING, "PgBouncer", "",
-        "at %s: without short TCP keepalives, connections to a lost primary keep its pool full for "
-        "minutes",
-        host);
-    check_help(
-        check, "in pgbouncer.ini set tcp_keepalive = 1, tcp_keepidle = 1, tcp_keepintvl = 1, "
-               "tcp_keepcnt = 2 and tcp_user_timeout = 3000");
+    if (found->user_timeout_ms == 0 ? found->retries > most_retries
+                                    : found->user_timeout_ms > longest_seconds * 1000) {
+        check_add(
+            check, CHECK_WARNING, "PgBouncer", "",
+            "at %s: queries that were sent to a lost primary keep its pool full for minutes", host);
+        check_help(
+            check, "%s%s",
+            found->user_timeout_ms == 0 ? "" : "remove tcp_user_timeout from pgbouncer.ini, ",
+            retries);
+    }
 }
 
 void check_services(struct check *check, enum here_service pgbaton, enum here_service postgresql)

@@ -125,9 +125,11 @@ struct here_keepalives {
     bool is_on;
     uint64_t idle_seconds; /* That of the system, if PgBouncer sets none. */
     uint64_t user_timeout_ms;
+    uint64_t retries; /* net.ipv4.tcp_retries2 of the system. */
 };
 
-/* Warns if that PgBouncer would keep its connections to a primary that has vanished. */
+/* Warns if that PgBouncer would keep its connections to a primary that has vanished, or end those
+ * to a healthy one. */
 void check_keepalives(struct check *check, const char *host, const struct here_keepalives *found);
 
 /* What happens at the next boot. This matters while the daemon runs, too. */

@@ -24,7 +24,9 @@
 #define LOGIN_MS  3000
 #define PATH_SIZE 1024
 
-#define KEEPALIVE_SECONDS 7200 /* The default of Linux. */
+/* The defaults of Linux. */
+#define KEEPALIVE_SECONDS 7200
+#define TCP_RETRIES       15
 
 static const char *or_default(const char *text, const char *fallback)
 {
@@ -164,6 +166,15 @@ static uint64_t find_number(const struct sql_result *result, const char *name)
     return strtoull(or_default(find_setting(result, name), "0"), NULL, 10);
 }
 
+static uint64_t read_system_number(const char *path, uint64_t fallback)
+{
+    char text[32];
+    struct err err;
+
+    return file_read(path, text, sizeof text, NULL, &err) == STATUS_OK ? strtoull(text, NULL, 10)
+                                                                       : fallback;
+}
+
 static void look_at_keepalives(
     const struct sql_result *result, const char *host, struct check *check)
 {
@@ -171,16 +182,12 @@ static void look_at_keepalives(
         .is_on = find_number(result, "tcp_keepalive") != 0,
         .idle_seconds = find_number(result, "tcp_keepidle"),
         .user_timeout_ms = find_number(result, "tcp_user_timeout"),
+        .retries = read_system_number("/proc/sys/net/ipv4/tcp_retries2", TCP_RETRIES),
     };
-    char system[32];
-    struct err err;
 
     if (found.idle_seconds == 0) {
         found.idle_seconds =
-            file_read("/proc/sys/net/ipv4/tcp_keepalive_time", system, sizeof system, NULL, &err) ==
-                    STATUS_OK
-                ? strtoull(system, NULL, 10)
-                : KEEPALIVE_SECONDS;
+            read_system_number("/proc/sys/net/ipv4/tcp_keepalive_time", KEEPALIVE_SECONDS);
     }
     check_keepalives(check, host, &found);
 }

@@ -127,22 +127,24 @@ void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
             "[databases]\n; HAProxy runs on the same machine.\n* = host=127.0.0.1 port=5000\n");
     }
     text_add(
-        out, "\n[pgbouncer]\n"
-             "listen_addr = *\n"
-             "listen_port = 6432\n"
-             "unix_socket_dir = /var/run/postgresql\n"
-             "auth_type = scram-sha-256\n"
-             "auth_file = /etc/pgbouncer/userlist.txt\n"
-             "pool_mode = transaction\n"
-             "ignore_startup_parameters = extra_float_digits\n"
-             "; After a failover clients wait for the new primary, and get no error.\n"
-             "server_connect_timeout = 2\n"
-             "server_login_retry = 1\n"
-             "; A primary that vanished is noticed after about 3 seconds.\n"
-             "tcp_keepidle = 1\n"
-             "tcp_keepintvl = 1\n"
-             "tcp_keepcnt = 2\n"
-             "tcp_user_timeout = 3000\n");
+        out,
+        "\n[pgbouncer]\n"
+        "listen_addr = *\n"
+        "listen_port = 6432\n"
+        "unix_socket_dir = /var/run/postgresql\n"
+        "auth_type = scram-sha-256\n"
+        "auth_file = /etc/pgbouncer/userlist.txt\n"
+        "pool_mode = transaction\n"
+        "ignore_startup_parameters = extra_float_digits\n"
+        "; After a failover clients wait for the new primary, and get no error.\n"
+        "server_connect_timeout = 2\n"
+        "server_login_retry = 1\n"
+        "; An idle connection to a primary that vanished ends after 3 seconds. For a busy one\n"
+        "; set net.ipv4.tcp_retries2 = 5 in /etc/sysctl.d. Do not set tcp_user_timeout: it\n"
+        "; also ends a COPY that waits for a lock.\n"
+        "tcp_keepidle = 1\n"
+        "tcp_keepintvl = 1\n"
+        "tcp_keepcnt = 2\n");
 }
 
 void proxies_add_keepalived(const char *address, const char *interface, struct text *out)

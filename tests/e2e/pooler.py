@@ -40,10 +40,11 @@ def lead_clients(lab):
 
 
 @contextlib.contextmanager
-def pgbouncer(lab, host, folder, databases):
-    """PgBouncer on one host, with a folder of PostgreSQL's user, and the text of [databases]."""
+def pgbouncer(lab, host, folder, databases, more=""):
+    """PgBouncer on one host, with a folder of PostgreSQL's user, the text of [databases], and more
+    lines for [pgbouncer]."""
     file = folder / "pgbouncer.ini"
-    file.write_text(SETTINGS.format(databases=databases, port=PORT, folder=folder))
+    file.write_text(SETTINGS.format(databases=databases, port=PORT, folder=folder) + more)
     users = folder / "users"
     users.write_text(f'"{USER}" "{PASSWORD}"\n')
     for path in (file, users):

@@ -595,20 +595,31 @@ static void test_a_pgbouncer_must_take_commands(void **state)
 
 static void test_a_pgbouncer_must_notice_a_lost_primary(void **state)
 {
-    static const struct here_keepalives slow[] = {
-        {false, 1,    3000},
-        {true,  7200, 3000},
-        {true,  1,    0   }
+    /* The second one is what older versions of setup wrote. Its owner may have chosen it. */
+    static const struct here_keepalives quick[] = {
+        {true, 1, 0,    5 },
+        {true, 1, 3000, 15}
+    };
+    static const struct {
+        struct here_keepalives found;
+        const char *help;
+    } slow[] = {
+        {{false, 1, 0, 5},     "tcp_keepalive = 1"      },
+        {{true, 7200, 0, 5},   "tcp_keepidle = 1"       },
+        {{true, 1, 0, 15},     "tcp_retries2 = 5"       },
+        {{true, 1, 600000, 5}, "remove tcp_user_timeout"},
     };
     struct fixture *fixture = *state;
 
-    begin(fixture);
-    check_keepalives(&fixture->check, "/run/pg", &(struct here_keepalives){true, 1, 3000});
-    assert_int_equal(check_worst(&fixture->check), CHECK_OK);
+    for (size_t i = 0; i < ARRAY_SIZE(quick); i++) {
+        begin(fixture);
+        check_keepalives(&fixture->check, "/run/pg", &quick[i]);
+        assert_int_equal(check_worst(&fixture->check), CHECK_OK);
+    }
     for (size_t i = 0; i < ARRAY_SIZE(slow); i++) {
         begin(fixture);
-        check_keepalives(&fixture->check, "/run/pg", &slow[i]);
-        expect(fixture, CHECK_WARNING, "tcp_user_timeout = 3000");
+        check_keepalives(&fixture->check, "/run/pg", &slow[i].found);
+        expect(fixture, CHECK_WARNING, slow[i].help);
     }
 }
 
