@@ -213,7 +213,7 @@ model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 for another PostgreSQL
 e2e:
-	@$(call install_packages,backup)
+	@$(call install_packages,backup jdbc)
 	@$(MAKE) --no-print-directory all $(DRILL)
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 7200 $(PYTHON) -m pytest -q -n $(CORES) --dist loadfile tests/e2e
 
