@@ -7,6 +7,13 @@
 #define PATRONI "PATRONI_"
 #define PGBATON "PGBATON_"
 
+static enum env_prefix prefix_of(const char *name)
+{
+    return text_starts_with(name, PATRONI)   ? ENV_PREFIX_PATRONI
+           : text_starts_with(name, PGBATON) ? ENV_PREFIX_PGBATON
+                                             : ENV_PREFIX_NONE;
+}
+
 struct env_variable env_split(const char *assignment)
 {
     const char *equals = strchr(assignment, '=');
@@ -17,12 +24,14 @@ struct env_variable env_split(const char *assignment)
     }
     memcpy(variable.name, assignment, (size_t)(equals - assignment));
     variable.value = equals + 1;
-    if (text_starts_with(variable.name, PATRONI)) {
-        variable.prefix = ENV_PREFIX_PATRONI;
-    } else if (text_starts_with(variable.name, PGBATON)) {
-        variable.prefix = ENV_PREFIX_PGBATON;
-    }
+    variable.prefix = prefix_of(variable.name);
     return variable;
+}
+
+/* Such a value has the name of its variable in place of a file, and no line. */
+enum env_prefix env_origin(const struct node *node)
+{
+    return node->line == 0 && node->file != NULL ? prefix_of(node->file) : ENV_PREFIX_NONE;
 }
 
 static const char *suffix_of(const struct env_variable *variable)
@@ -50,6 +59,13 @@ static const char *modern_name(const char *suffix)
     return suffix;
 }
 
+static bool names_file_of(const char *suffix, const struct conf_key *key)
+{
+    return key->type == CONF_TYPE_SECRET && key->env[0] != '\0' &&
+           text_starts_with(suffix, key->env) &&
+           text_equal(&suffix[strlen(key->env)], ENV_FILE_VARIABLE);
+}
+
 const struct conf_key *env_find(const struct env_variable *variable, char path[TREE_PATH_MAX])
 {
     static const struct {
@@ -66,11 +82,14 @@ const struct conf_key *env_find(const struct env_variable *variable, char path[T
         const struct conf_table table = conf_table(tables[i].id);
 
         for (size_t j = 0; j < table.count; j++) {
+            const bool is_file = names_file_of(suffix, &table.keys[j]);
             struct text text;
 
-            if (text_equal(table.keys[j].env, suffix)) {
+            if (is_file || text_equal(table.keys[j].env, suffix)) {
                 text_init(&text, path, TREE_PATH_MAX);
-                text_addf(&text, "%s%s", tables[i].prefix, table.keys[j].path);
+                text_addf(
+                    &text, "%s%s%s", tables[i].prefix, table.keys[j].path,
+                    is_file ? ENV_FILE_KEY : "");
                 return &table.keys[j];
             }
         }

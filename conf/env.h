@@ -11,6 +11,10 @@
 #include "conf/table.h"
 #include "conf/tree.h"
 
+/* The ending of a key, and of its variable, that names the file of a password (secret_sys.h). */
+#define ENV_FILE_KEY      "_file"
+#define ENV_FILE_VARIABLE "_FILE"
+
 enum env_prefix {
     ENV_PREFIX_NONE, /* Not one of our variables. */
     ENV_PREFIX_PATRONI,
@@ -28,9 +32,13 @@ struct env_variable env_split(const char *assignment);
 
 /*
  * The setting for one of our variables, and its dotted path from the top of the file. NULL if there
- * is no such setting.
+ * is no such setting. For the file of a password it is the key of the password, and the path of its
+ * twin.
  */
 const struct conf_key *env_find(const struct env_variable *variable, char path[TREE_PATH_MAX]);
+
+/* The kind of variable that has given this value. The greater one wins. */
+enum env_prefix env_origin(const struct node *node);
 
 /* The rest of the name of a variable that exists, if it is nearly that of this one:
  * "RAFT_SELF_ADDR". NULL: there is none. */

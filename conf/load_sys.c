@@ -19,6 +19,7 @@
 #include "conf/first_cluster.h"
 #include "conf/limits_json.h"
 #include "conf/network_sys.h"
+#include "conf/secret_sys.h"
 #include "conf/table.h"
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
@@ -329,7 +330,8 @@ static struct env_variable find_configuration(const char *const *environment)
     return found;
 }
 
-static enum status gather(struct loader *loader, const char *path, const char *const *environment)
+static enum status add_sources(
+    struct loader *loader, const char *path, const char *const *environment)
 {
     const struct env_variable whole = find_configuration(environment);
     enum status status = STATUS_OK;
@@ -347,6 +349,18 @@ static enum status gather(struct loader *loader, const char *path, const char *c
     }
     variables = add_environment(loader, environment);
     return status == STATUS_OK ? variables : status;
+}
+
+static enum status gather(struct loader *loader, const char *path, const char *const *environment)
+{
+    const enum status status = add_sources(loader, path, environment);
+    const uint32_t errors = loader->problems->error_count;
+
+    if (status != STATUS_OK || loader->root == NULL) {
+        return status;
+    }
+    secret_read_files(loader->tree, loader->root, loader->check, loader->problems);
+    return loader->problems->error_count > errors ? STATUS_INVALID : STATUS_OK;
 }
 
 enum status conf_gather(

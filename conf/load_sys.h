@@ -28,6 +28,8 @@ struct conf_file {
  * of their names. A later file wins over an earlier one, and null deletes a setting. The variables
  * in `environment` (which has the form of `environ`) win over the files.
  *
+ * Passwords that are given as files are read too (secret_sys.h).
+ *
  * If `path` is NULL, the settings are the text in PGBATON_CONFIGURATION or PATRONI_CONFIGURATION,
  * and all other variables are ignored. If neither is set, the variables are the only settings.
  *

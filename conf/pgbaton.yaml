@@ -3,6 +3,7 @@
 # takes effect: after a reload, after a restart of the daemon, or in a new cluster only.
 # Keys with no effect are those that users of Patroni have in their files; the text says
 # why they do nothing here. pgbaton --generate-sample-config prints this file.
+# Each password can come from a file: write password_file: PATH in place of password.
 
 # The name of the cluster. It is the same on every node, and PostgreSQL's cluster_name. (restart)
 scope: demo

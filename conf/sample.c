@@ -224,8 +224,9 @@ void sample_add_all(struct text *out)
         "change\n"
         "# takes effect: after a reload, after a restart of the daemon, or in a new cluster only.\n"
         "# Keys with no effect are those that users of Patroni have in their files; the text says\n"
-        "# why they do nothing here. " PRODUCT_NAME
-        " --generate-sample-config prints this file.\n\n");
+        "# why they do nothing here. " PRODUCT_NAME " --generate-sample-config prints this file.\n"
+        "# Each password can come from a file: write password_file: PATH in place of "
+        "password.\n\n");
     write_all(&writer);
 }
 

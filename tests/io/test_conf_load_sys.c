@@ -8,6 +8,7 @@
 
 #include "base/file_sys.h"
 #include "conf/sample.h"
+#include "conf/table.h"
 #include "tests/lib/settings.h"
 
 struct world {
@@ -430,6 +431,128 @@ static void test_everything_in_the_example_may_be_set(void **state)
     assert_true(world->settings->problems.warning_count < PROBLEMS_MAX);
 }
 
+/* `yaml` and `variable` have one %s each, or none. It stands for the path of the file "secret". */
+static enum status load_with_secret(struct world *world, const char *yaml, const char *variable)
+{
+    const char *const forms[] = {yaml, variable};
+    char texts[2][2 * TEST_PATH_SIZE];
+
+    for (size_t i = 0; i < ARRAY_SIZE(forms); i++) {
+        const char *mark = strstr(forms[i], "%s");
+        struct text text;
+
+        text_init(&text, texts[i], sizeof texts[i]);
+        text_add_bytes(
+            &text, forms[i], mark == NULL ? strlen(forms[i]) : (size_t)(mark - forms[i]));
+        if (mark != NULL) {
+            text_addf(&text, "%s/secret%s", world->dir, &mark[2]);
+        }
+    }
+    write_file(world, "pgbaton.yaml", texts[0]);
+    return load(world, world->path, (const char *const[]){texts[1], NULL});
+}
+
+static void assert_secret_has_twins(
+    struct world *world, const char *prefix, const struct conf_key *key)
+{
+    char path[TREE_PATH_MAX];
+    char form[2 * TREE_PATH_MAX];
+    struct text text;
+    size_t depth = 0;
+
+    (void)snprintf(path, sizeof path, "%s%s", prefix, key->path);
+    text_init(&text, form, sizeof form);
+    for (const char *at = path; *at != '\0'; at++) {
+        text_add_bytes(&text, *at == '.' ? ": {" : at, *at == '.' ? 3 : 1);
+        depth += *at == '.';
+    }
+    text_addf(&text, "_file: %%s%.*s", (int)depth, "}}}}");
+    assert_int_equal(load_with_secret(world, form, ""), STATUS_OK);
+    settings_assert_counts(world->settings, 0, 0);
+    assert_string_equal(node_text(tree_get(world->file.root, path)), "a:b");
+    if (key->env[0] != '\0') {
+        (void)snprintf(form, sizeof form, "PGBATON_%s_FILE=%%s", key->env);
+        assert_int_equal(load_with_secret(world, "", form), STATUS_OK);
+        assert_string_equal(node_text(tree_get(world->file.root, path)), "a:b");
+    }
+}
+
+static void test_each_password_can_come_from_a_file(void **state)
+{
+    struct world *world = *state;
+
+    write_file(world, "secret", "a:b\n");
+    for (enum conf_table_id id = CONF_TABLE_LOCAL; id < CONF_TABLE_DYNAMIC; id++) {
+        const struct conf_table table = conf_table(id);
+
+        for (size_t i = 0; i < table.count; i++) {
+            if (table.keys[i].type == CONF_TYPE_SECRET) {
+                assert_secret_has_twins(
+                    world, id == CONF_TABLE_LOCAL ? "" : "postgresql.", &table.keys[i]);
+            }
+        }
+    }
+    assert_int_equal(
+        load_with_secret(world, "bootstrap: {users: {app: {password_file: %s}}}", ""), STATUS_OK);
+    assert_string_equal(
+        node_text(tree_get(world->file.conf.bootstrap.users, "app.password")), "a:b");
+}
+
+static void test_the_file_of_a_password_loses_one_line_break_and_a_variable_wins(void **state)
+{
+    static const struct {
+        const char *content;
+        const char *yaml;
+        const char *variable;
+        const char *password;
+        uint32_t warnings;
+    } cases[] = {
+        {" null ", "raft: {password_file: %s}",               "",                              " null ", 0},
+        {"x\r\n",  "raft: {password_file: %s, password: ''}", "",                              "x",      0},
+        {"x\n\n",  "raft: {password_file: %s}",               "",                              "x\n",    1},
+        {"x",      "raft: {password_file: , password: y}",    "",                              "y",      0},
+        {"x",      "raft: {password_file: %s, password: y}",  "",                              "y",      1},
+        {"",       "raft: {password_file: %s}",               "PATRONI_RAFT_PASSWORD=y",       "y",      0},
+        {"x",      "raft: {password: y}",                     "PATRONI_RAFT_PASSWORD_FILE=%s", "x",      0},
+    };
+    struct world *world = *state;
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        write_file(world, "secret", cases[i].content);
+        assert_int_equal(load_with_secret(world, cases[i].yaml, cases[i].variable), STATUS_OK);
+        assert_string_equal(world->file.conf.raft.password, cases[i].password);
+        settings_assert_counts(world->settings, 0, cases[i].warnings);
+    }
+}
+
+static void test_a_bad_file_of_a_password_is_named(void **state)
+{
+    static const char api[] = "restapi: {authentication: {username: u, password_file: %s}}";
+    struct world *world = *state;
+
+    assert_int_equal(load_with_secret(world, api, ""), STATUS_INVALID);
+    settings_assert_error(
+        world->settings, "pgbaton.yaml:1: restapi.authentication.password_file: ");
+    settings_assert_error(world->settings, "/secret\": No such file");
+    write_file(world, "secret", "\n");
+    assert_int_equal(load_with_secret(world, "", "PGBATON_CTL_PASSWORD_FILE=%s"), STATUS_INVALID);
+    settings_assert_error(world->settings, "/secret\" is empty");
+    assert_int_equal(load_with_secret(world, "ctl: {auth_file: .}", ""), STATUS_INVALID);
+    settings_assert_error(world->settings, "\".\" is not a regular file");
+    assert_int_equal(load_with_secret(world, "ctl: {auth_file: [a]}", ""), STATUS_INVALID);
+    settings_assert_error(world->settings, "a list is not right");
+
+    /* The command line can do without this one, and the daemon cannot. */
+    assert_int_equal(load_with_secret(world, "raft: {password_file: %s}", ""), STATUS_OK);
+    conf_unload(&world->file);
+    assert_int_equal(
+        conf_load(
+            &world->file, world->path, no_environment, CONF_CHECK_START,
+            &world->settings->problems),
+        STATUS_INVALID);
+    settings_assert_error(world->settings, "/secret\" is empty");
+}
+
 #define test(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -452,6 +575,9 @@ int main(void)
         test(test_the_example_is_what_the_list_of_keys_says),
         test(test_files_of_tutorials_need_the_section_raft_and_nothing_else),
         test(test_everything_in_the_example_may_be_set),
+        test(test_each_password_can_come_from_a_file),
+        test(test_the_file_of_a_password_loses_one_line_break_and_a_variable_wins),
+        test(test_a_bad_file_of_a_password_is_named),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,151 @@
+#include "conf/secret_sys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/file_sys.h"
+#include "base/text.h"
+#include "conf/env.h"
+#include "conf/table.h"
+
+#define SECRET_FILE_BYTES ((size_t)64 << 10)
+
+struct reader {
+    struct tree *tree;
+    struct problems *problems;
+};
+
+/* The caller frees `text`, even after a failure. */
+static enum status read_password(const char *path, char **text, struct err *err)
+{
+    struct stat info;
+    size_t length = 0;
+    enum status status;
+
+    /* A reload would wait at a pipe, and the lease would run out meanwhile. */
+    if (stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
+        return ERR(err, INVALID, "\"%s\" is not a regular file", path);
+    }
+    status = file_read_alloc(path, SECRET_FILE_BYTES, text, &length, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (strlen(*text) != length) {
+        return ERR(err, INVALID, "file \"%s\" has a zero byte", path);
+    }
+    length -= text_ends_with(*text, "\r\n") ? 2 : text_ends_with(*text, "\n") ? 1 : 0;
+    (*text)[length] = '\0';
+    return length == 0 ? ERR(err, INVALID, "file \"%s\" is empty", path) : STATUS_OK;
+}
+
+static bool is_given(const struct node *node)
+{
+    return node != NULL && (node->text == NULL || node->text[0] != '\0');
+}
+
+/* NULL if the twin gives no password. */
+static struct node *ask_twin(
+    const struct reader *reader, const struct node *twin, const struct node *password,
+    bool is_needed)
+{
+    struct node *found = NULL;
+    char *text = NULL;
+    struct err err;
+
+    if (is_given(password) && env_origin(password) >= env_origin(twin)) {
+        if (env_origin(password) == env_origin(twin)) {
+            problem_mistake(
+                reader->problems, twin, "is ignored, because %s is given too; remove one of them",
+                password->key);
+        }
+        return NULL;
+    }
+    if (twin->text == NULL) {
+        problem_error(
+            reader->problems, twin, "%s is not right; give the path of a file",
+            node_kind_text(twin->kind));
+    } else if (read_password(twin->text, &text, &err) != STATUS_OK) {
+        (is_needed ? problem_error : problem_warning)(
+            reader->problems, twin,
+            "%s; give a file that has the password as its only line, and that this user may read",
+            err.text);
+    } else {
+        found = tree_string(reader->tree, text);
+    }
+    free(text);
+    return found;
+}
+
+/* `map` may be NULL. */
+static void replace_twin(
+    const struct reader *reader, struct node *map, const char *key, bool is_needed)
+{
+    char name[TREE_PATH_MAX];
+    const struct node *twin;
+    struct node *password = NULL;
+
+    (void)snprintf(name, sizeof name, "%.200s" ENV_FILE_KEY, key);
+    twin = tree_child(map, name);
+    if (twin == NULL) {
+        return;
+    }
+    if (is_given(twin)) {
+        password = ask_twin(reader, twin, tree_child(map, key), is_needed);
+    }
+    if (password != NULL) {
+        password->file = twin->file;
+        password->line = twin->line;
+        tree_put(reader->tree, map, key, password);
+    }
+    (void)tree_remove(map, name);
+}
+
+static void replace_at(
+    const struct reader *reader, struct node *map, const char *path, bool is_needed)
+{
+    for (const char *dot = strchr(path, '.'); dot != NULL && map != NULL; dot = strchr(path, '.')) {
+        char section[TREE_PATH_MAX];
+
+        (void)snprintf(section, sizeof section, "%.*s", (int)(dot - path), path);
+        map = tree_child_mutable(map, section);
+        path = dot + 1;
+    }
+    replace_twin(reader, map, path, is_needed);
+}
+
+/* It logs in as restapi says, unless it has a login of its own. */
+static bool is_needed_by_ctl(const struct node *root, const char *path)
+{
+    return text_starts_with(path, "ctl.") ||
+           (text_starts_with(path, "restapi.auth") &&
+            tree_get(root, "ctl.authentication.username") == NULL &&
+            tree_get(root, "ctl.auth") == NULL && tree_get(root, "ctl.auth" ENV_FILE_KEY) == NULL);
+}
+
+void secret_read_files(
+    struct tree *tree, struct node *root, enum conf_check check, struct problems *problems)
+{
+    static const enum conf_table_id ids[] = {
+        CONF_TABLE_LOCAL, CONF_TABLE_POSTGRESQL_LOCAL, CONF_TABLE_POSTGRESQL_BOTH};
+    const struct reader reader = {.tree = tree, .problems = problems};
+    const struct node *users = tree_get(root, "bootstrap.users");
+
+    for (size_t i = 0; i < ARRAY_SIZE(ids); i++) {
+        const struct conf_table table = conf_table(ids[i]);
+        struct node *map =
+            ids[i] == CONF_TABLE_LOCAL ? root : tree_child_mutable(root, "postgresql");
+
+        for (const struct conf_key *key = table.keys; key < &table.keys[table.count]; key++) {
+            if (key->type == CONF_TYPE_SECRET) {
+                replace_at(
+                    &reader, map, key->path,
+                    check != CONF_CHECK_CTL || is_needed_by_ctl(root, key->path));
+            }
+        }
+    }
+    for (struct node *user = users == NULL ? NULL : users->first; user != NULL; user = user->next) {
+        replace_twin(&reader, user, "password", check != CONF_CHECK_CTL);
+    }
+}
