@@ -5,6 +5,8 @@
  */
 #include "conf/tree_yaml.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <yaml.h>
 
@@ -39,6 +41,7 @@ struct reader {
     uint32_t anchor_count;
     struct anchor anchors[ANCHORS_MAX];
     bool done;
+    bool has_joined; /* The text is that of join_pairs(). */
 };
 
 static unsigned line_of(const yaml_event_t *event)
@@ -264,6 +267,13 @@ static enum status take_scalar(struct reader *reader, const yaml_event_t *event,
             reader, event, "an anchor without a value; put a text that begins with & in quotes",
             err);
     }
+    if (reader->has_joined && event->data.scalar.style != YAML_DOUBLE_QUOTED_SCALAR_STYLE &&
+        strstr(text, "\\U00") != NULL) {
+        return refuse(
+            reader, event,
+            "in a file with pairs such as \\ud83d\\udc68, put this text in \"double quotes\" too",
+            err);
+    }
     if (strlen(text) != event->data.scalar.length) {
         return refuse(reader, event, "text with a zero byte", err);
     }
@@ -405,6 +415,8 @@ struct meaning {
 };
 
 static const struct meaning meanings[] = {
+    {"found invalid Unicode character escape",   false,
+     "this escape is no letter, or only one half of a pair; write the letter itself"                        },
     {"mapping values are not allowed",           false,
      "there is a ':' too many; put a text that contains \": \" in quotes, or correct the "
      "indentation"                                                                                          },
@@ -552,6 +564,66 @@ static enum status parser_err(
         parser->context == NULL ? "" : ", ", parser->context == NULL ? "" : parser->context);
 }
 
+/* --- JSON writes a letter above U+FFFF as a pair, "\ud83d\udc68". libyaml refuses that. --- */
+
+#define HALF_BYTES 6 /* Of "\ud83d". */
+
+/* The ten bits of the half at `at`, if its range begins at `first`; else -1. */
+static long read_half(const char *at, long first)
+{
+    char digits[5] = {at[2], at[3], at[4], at[5], '\0'};
+    const long bits = strtol(digits, NULL, 16) - first;
+
+    return at[0] == '\\' && at[1] == 'u' && bits >= 0 && bits < 0x400 ? bits : -1;
+}
+
+/* Copies the text, and writes each pair as YAML does: "\U0001F468". Returns the new length. */
+static size_t join_pairs(const char *text, size_t length, char *joined)
+{
+    size_t used = 0;
+
+    for (size_t i = 0; i < length;) {
+        const bool has_room = text[i] == '\\' && length - i >= (size_t)2 * HALF_BYTES;
+        const long high = has_room ? read_half(&text[i], 0xd800) : -1;
+        const long low = high >= 0 ? read_half(&text[i + HALF_BYTES], 0xdc00) : -1;
+
+        if (low >= 0) {
+            used += (size_t)snprintf(
+                &joined[used], length - used, "\\U%08lX",
+                (unsigned long)(0x10000 + high * 0x400 + low));
+            i += (size_t)2 * HALF_BYTES;
+            continue;
+        }
+        if (has_room && text[i + 1] == '\\') {
+            joined[used++] = text[i++]; /* The second one begins no escape. */
+        }
+        joined[used++] = text[i++];
+    }
+    return used;
+}
+
+/* Outside of double quotes a pair is plain text. So only libyaml knows whether there is one. */
+static bool has_refused_escape(const char *text, size_t length)
+{
+    yaml_parser_t parser;
+    yaml_token_t token;
+    bool goes_further = true;
+    bool is_so;
+
+    if (memchr(text, '\\', length) == NULL || yaml_parser_initialize(&parser) == 0) {
+        return false;
+    }
+    yaml_parser_set_input_string(&parser, (const unsigned char *)text, length);
+    /* The scanner is slow in a text that is nested very deep. The parser will refuse that. */
+    while (goes_further && yaml_parser_scan(&parser, &token) != 0) {
+        goes_further = token.type != YAML_STREAM_END_TOKEN && parser.flow_level <= 2048;
+        yaml_token_delete(&token);
+    }
+    is_so = parser.problem != NULL && text_starts_with(parser.problem, "found invalid Unicode");
+    yaml_parser_delete(&parser);
+    return is_so;
+}
+
 enum status tree_yaml_parse(
     struct tree *tree, const char *text, size_t length, const char *file, struct node **root,
     struct err *err)
@@ -565,11 +637,19 @@ enum status tree_yaml_parse_settings(
 {
     struct reader reader = {.tree = tree, .problems = problems, .file = file};
     enum status status = STATUS_OK;
+    char *joined = NULL;
     yaml_parser_t parser;
 
     *root = NULL;
     if (yaml_parser_initialize(&parser) == 0) {
         return ERR(err, FULL, "no memory for the YAML parser");
+    }
+    if (has_refused_escape(text, length)) {
+        joined = malloc(length);
+        ASSERT(joined != NULL);
+        length = join_pairs(text, length, joined);
+        text = joined;
+        reader.has_joined = true;
     }
     yaml_parser_set_input_string(&parser, (const unsigned char *)text, length);
     while (status == STATUS_OK && !reader.done) {
@@ -583,6 +663,7 @@ enum status tree_yaml_parse_settings(
         yaml_event_delete(&event);
     }
     yaml_parser_delete(&parser);
+    free(joined);
     if (status == STATUS_OK && (reader.root == NULL || reader.root->kind == NODE_NULL)) {
         reader.root = tree_map(tree);
     }

@@ -397,6 +397,41 @@ static void test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else
     }
 }
 
+#define PAIR "\\ud83d\\udc68"
+#define MAN  "\xf0\x9f\x91\xa8"
+
+static void test_a_pair_of_json_is_one_letter_in_double_quotes_only(void **state)
+{
+    static const struct {
+        const char *yaml;
+        const char *text;
+        const char *error;
+    } cases[] = {
+        {"{\"a\": \"" PAIR "x\\uD83D\\uDC68\"}",       MAN "x" MAN, NULL                                   },
+        {"a: \"\\\\" PAIR "\"",                        "\\" MAN,    NULL                                   },
+        {"b: \"" PAIR "\"\na: \"\\\\ud83d\\\\udc68\"", PAIR,        NULL                                   },
+        {"a: '" PAIR "'",                              PAIR,        NULL                                   },
+        {"b: \"" PAIR "\"\na: '" PAIR "'",             NULL,        "f.yaml:2: in a file with pairs"       },
+        {"b: \"" PAIR "\"\na: \"\\ud83d\"",            NULL,        "f.yaml:2: not valid YAML: this escape"},
+        {"a: \"\\udc68\\ud83d\"",                      NULL,        "f.yaml:1: not valid YAML: this escape"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct node *root = NULL;
+        struct err err;
+        const enum status status = parse(settings_new(), cases[i].yaml, &root, &err);
+
+        if (cases[i].error == NULL) {
+            test_ok(status, &err);
+            assert_string_equal(node_text(tree_get(root, "a")), cases[i].text);
+        } else {
+            assert_int_equal(status, STATUS_INVALID);
+            assert_non_null(strstr(err.text, cases[i].error));
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -415,6 +450,7 @@ int main(void)
         cmocka_unit_test(test_the_printed_form_is_the_one_people_write),
         cmocka_unit_test(test_a_text_that_does_not_fit_is_full),
         cmocka_unit_test(test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else),
+        cmocka_unit_test(test_a_pair_of_json_is_one_letter_in_double_quotes_only),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
