@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/assert.h"
 #include "base/log_format.h"
 #include "base/name.h"
@@ -217,7 +218,7 @@ static void check_listen(const struct conf *conf, struct problems *problems)
 
 static bool same_address(const struct conf_address *a, const struct conf_address *b)
 {
-    return a->port == b->port && text_equal_nocase(a->host, b->host);
+    return a->port == b->port && address_same(a->host, b->host);
 }
 
 /* Two listeners that cannot both be bound. */
@@ -375,7 +376,10 @@ static void check_partners(const struct conf *conf, struct problems *problems)
     for (uint32_t i = 0; i < partners->count; i++) {
         for (uint32_t j = 0; j < i; j++) {
             if (same_address(&partners->items[i], &partners->items[j])) {
-                problem_error(
+                /* Releases have started with a name that is there with and without its dot. */
+                (text_equal_nocase(partners->items[i].host, partners->items[j].host)
+                     ? problem_error
+                     : problem_mistake)(
                     problems, node, "contains %s:%u twice; list each node once",
                     partners->items[i].host, partners->items[i].port);
             }
@@ -925,6 +929,33 @@ static void fill_in(struct conf *conf, struct tree *tree, struct problems *probl
     tags->all = published_tags(tree, tags->all);
 }
 
+/*
+ * Under Patroni a cluster runs even if each node calls its API 127.0.0.1:8008. Here nodes with the
+ * same address would be copies of each other. Nodes that share a machine can use the loopback.
+ */
+static void replace_loopback(struct conf *conf, struct problems *problems)
+{
+    const struct conf_raft *raft = &conf->raft;
+    struct conf_address *api = &conf->restapi.connect_address;
+    const bool is_closed = has_only_loopback(conf->restapi.listen.host);
+    bool has_far_partner = false;
+
+    for (uint32_t i = 0; i < raft->partner_addrs.count; i++) {
+        has_far_partner = has_far_partner ||
+                          !address_same(raft->partner_addrs.items[i].host, raft->self_addr.host);
+    }
+    if (!value_is_loopback(api->host) || !has_far_partner || raft->self_addr.host[0] == '\0' ||
+        value_is_loopback(raft->self_addr.host) || value_is_wildcard(raft->self_addr.host)) {
+        return;
+    }
+    problem_warning(
+        problems, tree_get(conf->root, "restapi.connect_address"),
+        "\"%s\" is not reachable from other nodes, so \"%s\" of raft.self_addr is used; write that "
+        "here%s",
+        api->host, raft->self_addr.host, is_closed ? ", and add it to restapi.listen" : "");
+    text_copy_cut(api->host, sizeof api->host, raft->self_addr.host);
+}
+
 static void check_first_settings(
     const struct conf *conf, struct tree *tree, struct problems *problems)
 {
@@ -964,6 +995,7 @@ void conf_read(
     *conf = (struct conf){.root = root};
     conf_read_keys(local, conf, tree, root, problems);
     fill_in(conf, tree, problems);
+    replace_loopback(conf, problems);
     conf_read_unknown(&local, 1, root, why_local, conf, problems);
     conf_postgresql_read(&conf->postgresql, tree, conf, NULL, problems);
     check(conf, file, level, problems);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -13,6 +14,7 @@
 #include "conf/method.h"
 #include "conf/tree_json.h"
 #include "daemon/daemon_impl_uv.h"
+#include "raft/config.h"
 
 /* "host:port" of a setting. */
 static enum status join_address(
@@ -238,6 +240,39 @@ static enum status take_first_config(struct daemon *daemon, const struct node *d
     return status;
 }
 
+static void take_spelling(char address[RAFT_ADDRESS_SIZE], const struct raft_member *member)
+{
+    if (address_same(address, member->address)) {
+        text_copy_cut(address, RAFT_ADDRESS_SIZE, member->address);
+    }
+}
+
+/* The id of a member is the hash of its address as it was first written. So the store's spelling
+ * counts, whatever the settings say today. */
+static void keep_spellings(struct daemon *daemon, const struct raft_loaded *loaded)
+{
+    struct raft_config config = loaded->snapshot.config;
+
+    for (uint32_t i = 0; i < loaded->entry_count; i++) {
+        const struct raft_entry *entry = &loaded->entries[i];
+        struct raft_config newer;
+        struct err err; /* The store has refused such an entry already. */
+
+        if (entry->kind == RAFT_ENTRY_CONFIG &&
+            raft_config_decode(entry->data, entry->size_bytes, &newer, &err) == STATUS_OK) {
+            config = newer;
+        }
+    }
+    for (uint32_t i = 0; i < config.count; i++) {
+        if (config.members[i].incarnation == loaded->hard.incarnation) {
+            take_spelling(daemon->self_address, &config.members[i]);
+        }
+        for (uint32_t k = 0; k < daemon->partner_count; k++) {
+            take_spelling(daemon->partners[k], &config.members[i]);
+        }
+    }
+}
+
 enum status settings_take_first(
     struct daemon *daemon, const struct raft_loaded *loaded, struct err *err)
 {
@@ -246,6 +281,7 @@ enum status settings_take_first(
     struct conf_file *file = &daemon->conf;
     enum status status;
 
+    keep_spellings(daemon, loaded);
     problems_init(&daemon->problems);
     conf_check_new(&file->conf, &file->tree, &daemon->problems);
     daemon_report_problems(&daemon->problems, is_new);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/address.h"
 #include "base/name.h"
 #include "base/number.h"
 #include "cli/check/check_outlook.h"
@@ -504,7 +505,8 @@ void check_own_name(
     for (uint32_t i = 0; i < count; i++) {
         const char *other = check_address_of(&members[i]);
 
-        if (text_equal(members[i].name, name) && other[0] != '\0' && !text_equal(other, address)) {
+        if (text_equal(members[i].name, name) && other[0] != '\0' &&
+            !address_same(other, address)) {
             check_add(
                 check, CHECK_WRONG, "names", name, "%s has this name already, and this node is %s",
                 other, address);

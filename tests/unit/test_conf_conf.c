@@ -259,8 +259,9 @@ static void test_passwords_are_never_shown(void **state)
 
 static void test_a_loopback_address_is_refused_when_validating_and_else_warned_of(void **state)
 {
-    static const char yaml[] =
-        NAMES RAFT POSTGRESQL "restapi: {listen: '*:8008', connect_address: '127.0.0.1:8008'}";
+    static const char yaml[] = NAMES POSTGRESQL
+        "restapi: {listen: '*:8008', connect_address: '127.0.0.1:8008'}\n"
+        "raft: {self_addr: 'pg:2222', partner_addrs: ['PG.:2223'], password: 8c2f51d07be94a36}";
     struct settings *settings = settings_new();
 
     (void)state;
@@ -269,6 +270,21 @@ static void test_a_loopback_address_is_refused_when_validating_and_else_warned_o
     settings_assert_warning(settings, "\"127.0.0.1\" is not reachable from other nodes");
     (void)read_as(settings, yaml, CONF_CHECK_STRICT);
     settings_assert_error(settings, "\"127.0.0.1\" is not reachable from other nodes");
+}
+
+static void test_an_api_on_the_loopback_gets_the_address_that_other_machines_know(void **state)
+{
+    struct settings *settings = settings_new();
+    const struct conf conf = read_as(
+        settings,
+        NAMES RAFT POSTGRESQL "restapi: {listen: '*:8008', connect_address: '127.0.0.1:8009'}",
+        CONF_CHECK_STRICT);
+
+    (void)state;
+    settings_assert_counts(settings, 0, 1);
+    settings_assert_warning(settings, "so \"10.0.0.1\" of raft.self_addr is used");
+    assert_string_equal(conf.restapi.connect_address.host, "10.0.0.1");
+    assert_int_equal(conf.restapi.connect_address.port, 8009);
 }
 
 static void test_what_is_unknown_is_warned_of_and_told_where_it_belongs(void **state)
@@ -1135,6 +1151,7 @@ int main(void)
         cmocka_unit_test(test_a_tree_that_is_full_is_an_error),
         cmocka_unit_test(test_a_server_that_only_this_machine_reaches_is_refused),
         cmocka_unit_test(test_the_raft_store_is_outside_the_data_directory),
+        cmocka_unit_test(test_an_api_on_the_loopback_gets_the_address_that_other_machines_know),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
