@@ -52,6 +52,24 @@ static void on_peer_down(void *owner, uint64_t id, const struct err *why)
     }
 }
 
+static void tell_peers(struct daemon *daemon, bool always);
+
+static bool on_peer_renamed(void *owner, const char *listed, const char *own)
+{
+    struct daemon *daemon = owner;
+
+    for (uint32_t i = 0; i < daemon->partner_count && daemon->mover == NULL; i++) {
+        if (text_equal(daemon->partners[i], listed)) {
+            log_info("partner \"%s\" calls itself \"%s\", which is the same address", listed, own);
+            text_copy_cut(daemon->partners[i], sizeof daemon->partners[i], own);
+            engine_partner_renamed(daemon->engine, daemon_time(), listed, own);
+            tell_peers(daemon, true);
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_mesh_closed(void *owner)
 {
     daemon_closed_part(owner);
@@ -61,6 +79,7 @@ static const struct mesh_events mesh_events = {
     .received = on_received,
     .peer_up = on_peer_up,
     .peer_down = on_peer_down,
+    .peer_renamed = on_peer_renamed,
     .closed = on_mesh_closed,
 };
 

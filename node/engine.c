@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "ha/state/command_msgpack.h"
 #include "ha/state/message_msgpack.h"
 #include "node/engine_impl.h"
@@ -137,6 +138,18 @@ void engine_peer_down(struct engine *engine, struct engine_time time, uint64_t i
         engine_feed_raft(
             engine, (struct raft_event){.kind = RAFT_EVENT_PEER_LOST, .member_id = id}, NULL);
         engine_step_ha(engine, (struct ha_event){.kind = HA_EVENT_PEER_DOWN, .node = id});
+        finish(engine);
+    }
+}
+
+void engine_partner_renamed(
+    struct engine *engine, struct engine_time time, const char *listed, const char *own)
+{
+    struct raft_event event = {.kind = RAFT_EVENT_SEED_RENAMED, .member_id = raft_id(listed)};
+
+    text_copy_cut(event.member.address, sizeof event.member.address, own);
+    if (begin(engine, time)) {
+        engine_feed_raft(engine, event, NULL);
         finish(engine);
     }
 }

@@ -142,6 +142,10 @@ void engine_received(
 void engine_peer_up(struct engine *engine, struct engine_time time, uint64_t id);
 void engine_peer_down(struct engine *engine, struct engine_time time, uint64_t id);
 
+/* The partner that is listed as `listed` spells its address as `own`: RAFT_EVENT_SEED_RENAMED. */
+void engine_partner_renamed(
+    struct engine *engine, struct engine_time time, const char *listed, const char *own);
+
 /* A person has said that the cluster is to go on without a quorum: RAFT_EVENT_RECOVER. `command` is
  * the COMMAND_RECOVERED that tells of it, and `era` is what ha_plan_era() has allowed. */
 enum raft_proposal_result engine_recover(

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/clock_sys.h"
@@ -426,7 +427,13 @@ static void on_link_down(void *owner, struct link *link, const struct err *why)
 static void on_link_missed(void *owner, struct link *link, const struct err *why)
 {
     struct mesh *mesh = owner;
+    const char *own = link->conn.peer_address;
 
+    if (mesh->events->peer_renamed != NULL && !text_equal(own, link->address) &&
+        address_same(own, link->address) &&
+        mesh->events->peer_renamed(mesh->owner, link->address, own)) {
+        return;
+    }
     if (may_warn(&mesh->limit, link->address, why->text)) {
         log_warning("no connection to peer \"%s\": %s", link->address, why->text);
     }

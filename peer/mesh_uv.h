@@ -49,6 +49,9 @@ struct mesh_events {
     void (*peer_up)(void *owner, uint64_t id); /* From now on mesh_send() reaches it. */
     /* The connection broke, or one more try to open it has failed. */
     void (*peer_down)(void *owner, uint64_t id, const struct err *why);
+    /* The peer at `listed` spells the same address as `own`, so it has another id. True if the
+     * owner lists it in that way from now on. The function may be NULL. */
+    bool (*peer_renamed)(void *owner, const char *listed, const char *own);
     void (*closed)(void *owner); /* The last event. The mesh does not exist any more. */
 };
 

@@ -445,6 +445,23 @@ static void peer_lost(struct raft *raft, uint64_t id)
     raft_election_peer_lost(raft, id);
 }
 
+/* The number of listed nodes stays the same, because majorities are counted among them. */
+static void rename_seed(struct raft *raft, uint64_t old_id, const char *address)
+{
+    const uint64_t id = raft_id(address);
+    struct peer *old = raft_peer_find(raft, old_id);
+    struct peer *peer;
+
+    if (old == NULL || !old->seed || id == raft->self) {
+        return;
+    }
+    peer = raft_peer_ensure(raft, id, address);
+    if (peer != NULL && !peer->seed) {
+        peer->seed = true;
+        old->seed = false;
+    }
+}
+
 static void peer_found(struct raft *raft, uint64_t id)
 {
     struct peer *peer = raft_peer_find(raft, id);
@@ -570,6 +587,9 @@ static void handle(struct raft *raft, const struct raft_event *event)
         return;
     case RAFT_EVENT_PEER_FOUND:
         peer_found(raft, event->member_id);
+        return;
+    case RAFT_EVENT_SEED_RENAMED:
+        rename_seed(raft, event->member_id, event->member.address);
         return;
     case RAFT_EVENT_RECOVER:
         update->proposal = raft_recover(raft, event);

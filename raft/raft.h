@@ -193,6 +193,8 @@ enum raft_event_kind {
     /* The connection to `member_id` broke or could not be opened: do not wait for its answers. */
     RAFT_EVENT_PEER_LOST,
     RAFT_EVENT_PEER_FOUND, /* There is a connection to `member_id` again: say HELLO at once. */
+    /* The listed node `member_id` writes its address as `member.address`, so it has another id. */
+    RAFT_EVENT_SEED_RENAMED,
     /* The majority is lost for good, and a person has said so. This node becomes the only voter of
      * a new cluster, which has the log of the old one. The members in `kept` are its learners.
      * BUSY: a voter answers that is not kept. INVALID: this node is no member, or the only one.

@@ -962,6 +962,8 @@ MUTANTS = [
     ("raft-left-out", "who was called in by a lost leader waits for ever", "raft/formation.c",
      "return raft_is_left_out(raft) && !raft_is_voter(raft);",
      "return raft_is_left_out(raft) && false;"),
+    ("raft-seed-counts-twice", "a listed node counts under both of its spellings", "raft/raft.c",
+     "old->seed = false;", "old->seed = true;"),
     ("raft-removed-returns", "who was removed comes back by itself", "raft/formation.c",
      "return raft_is_left_out(raft) && !raft_is_voter(raft);",
      "return raft_is_left_out(raft);"),

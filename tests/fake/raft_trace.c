@@ -68,6 +68,7 @@ static const char *raft_event_kind_name(enum raft_event_kind kind)
         [RAFT_EVENT_SNAPSHOT_TAKEN] = "SNAPSHOT_TAKEN",
         [RAFT_EVENT_PEER_LOST] = "PEER_LOST",
         [RAFT_EVENT_PEER_FOUND] = "PEER_FOUND",
+        [RAFT_EVENT_SEED_RENAMED] = "SEED_RENAMED",
         [RAFT_EVENT_RECOVER] = "RECOVER",
     };
 
@@ -211,6 +212,7 @@ static void add_event_fields(struct text *text, const struct raft_event *event)
     case RAFT_EVENT_REMOVE:
     case RAFT_EVENT_PEER_LOST:
     case RAFT_EVENT_PEER_FOUND:
+    case RAFT_EVENT_SEED_RENAMED:
         add_id(text, "member", event->member_id);
         return;
     case RAFT_EVENT_KINDS:

@@ -57,6 +57,30 @@ static void test_a_majority_waits_for_the_others_and_then_forms(void **state)
     raft_cluster_destroy(cluster);
 }
 
+static void test_a_seed_with_another_spelling_counts_once(void **state)
+{
+    static const char *const spellings[] = {"A:1", "a.:1", "a:1"};
+    struct raft_solo *solo =
+        raft_solo_create_loaded(&(struct raft_loaded){.hard.incarnation = 1}, 2);
+    uint64_t id = raft_solo_id(1);
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(spellings); i++) {
+        struct raft_event event = {.kind = RAFT_EVENT_SEED_RENAMED, .member_id = id};
+        uint32_t seeds = 0;
+
+        memcpy(event.member.address, spellings[i], strlen(spellings[i]));
+        raft_solo_feed(solo, event);
+        id = raft_id(spellings[i]);
+        assert_true(raft_peer_find(solo->raft, id)->seed);
+        for (uint32_t k = 0; k < solo->raft->peer_count; k++) {
+            seeds += solo->raft->peers[k].seed;
+        }
+        assert_int_equal(seeds, solo->raft->settings.seed_count);
+    }
+    raft_solo_destroy(solo);
+}
+
 static void test_a_minority_never_forms(void **state)
 {
     struct raft_cluster *cluster = raft_cluster_create(4, 12);
@@ -314,6 +338,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_listed_nodes_form_a_cluster_at_once),
         cmocka_unit_test(test_a_majority_waits_for_the_others_and_then_forms),
+        cmocka_unit_test(test_a_seed_with_another_spelling_counts_once),
         cmocka_unit_test(test_a_minority_never_forms),
         cmocka_unit_test(test_who_only_joins_is_not_counted),
         cmocka_unit_test(test_nobody_forms_while_two_have_the_same_claim),
