@@ -200,17 +200,47 @@ out:
     return status;
 }
 
+/* After this many names the caller gets the last one, and fails with it. */
+#define BESIDE_TRIES 1000
+
+static bool is_foreign(const char *path, uid_t user)
+{
+    const char *slash = strrchr(path, '/');
+    char dir[PATH_MAX];
+    struct stat info;
+
+    if (lstat(path, &info) != 0 || info.st_uid == geteuid() || info.st_uid == user) {
+        return false;
+    }
+    (void)snprintf(dir, sizeof dir, "%.*s.", slash == NULL ? 0 : (int)(slash - path) + 1, path);
+    return stat(dir, &info) == 0 && (info.st_mode & S_ISVTX) != 0;
+}
+
+bool file_name_beside(const char *path, const char *ending, uid_t user, char *name, size_t size)
+{
+    struct text text;
+
+    for (unsigned i = 0; i < BESIDE_TRIES; i++) {
+        text_init(&text, name, size);
+        text_add(&text, path);
+        if (i > 0) {
+            text_addf(&text, ".%u", i);
+        }
+        text_add(&text, ending);
+        if (text_overflowed(&text) || !is_foreign(name, user)) {
+            break;
+        }
+    }
+    return !text_overflowed(&text);
+}
+
 enum status file_replace(
     const char *path, const void *data, size_t size, mode_t mode, struct err *err)
 {
     char fresh_data[PATH_MAX];
-    struct text fresh;
     enum status status;
 
-    text_init(&fresh, fresh_data, sizeof fresh_data);
-    text_add(&fresh, path);
-    text_add(&fresh, ".new");
-    if (text_overflowed(&fresh)) {
+    if (!file_name_beside(path, ".new", geteuid(), fresh_data, sizeof fresh_data)) {
         return ERR(err, INVALID, "path too long: \"%s\"", path);
     }
     /* Left by a crash, or a link planted by somebody else: never written through. */

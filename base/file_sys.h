@@ -23,8 +23,16 @@ MUST_CHECK enum status file_read_alloc(
     const char *path, size_t limit, char **data, size_t *length, struct err *err);
 
 /*
- * Writes "<path>.new", syncs it, renames it to `path`, and syncs the directory. After a crash
- * there is either the complete old file or the complete new one.
+ * Writes "<path><ending>" into `name`. In a directory like /tmp that file may belong to somebody
+ * else than this process and `user`, and only its owner can remove it. Then the name is
+ * "<path>.1<ending>", and so on. False if the name does not fit.
+ */
+MUST_CHECK bool file_name_beside(
+    const char *path, const char *ending, uid_t user, char *name, size_t size);
+
+/*
+ * Writes "<path>.new" (file_name_beside()), syncs it, renames it to `path`, and syncs the
+ * directory. After a crash there is either the complete old file or the complete new one.
  */
 MUST_CHECK enum status file_replace(
     const char *path, const void *data, size_t size, mode_t mode, struct err *err);
