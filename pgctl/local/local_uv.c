@@ -5,10 +5,12 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_layout_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
+#include "pgctl/format/trial.h"
 #include "pgctl/local/action/bootstrap_uv.h"
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/follow_uv.h"
@@ -373,6 +375,11 @@ enum status local_open(
     status = local_take_settings(local, conf, effective, err);
     if (status == STATUS_OK) {
         status = files_find_owner(&local->files, err);
+    }
+    if (status == STATUS_OK && !file_name_beside(
+                                   local->files.passfile_path, "." TRIAL_DIR, local->files.user.uid,
+                                   local->files.trial_dir, sizeof local->files.trial_dir)) {
+        status = ERR(err, INVALID, "a path is too long");
     }
     if (status == STATUS_OK && text_equal(local->files.config_dir, local->files.data_dir)) {
         status = files_find_config(&local->files, err);

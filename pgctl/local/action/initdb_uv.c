@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "conf/hba.h"
@@ -35,7 +36,10 @@
 
 static void password_path(const struct files *files, char path[FILES_PATH_SIZE])
 {
-    (void)snprintf(path, FILES_PATH_SIZE, "%.1000s.initdb", files->passfile_path);
+    if (!file_name_beside(
+            files->passfile_path, ".initdb", files->user.uid, path, FILES_PATH_SIZE)) {
+        path[0] = '\0'; /* No file can be written there. The longer trial_dir has fitted. */
+    }
 }
 
 struct prepare_args {

@@ -21,7 +21,6 @@
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
-#include "pgctl/format/trial.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
@@ -76,7 +75,6 @@ static enum status set_paths(struct local *local, struct err *err)
     const char *slash = strrchr(program, '/');
     struct text marker;
     struct text passfile;
-    struct text trial;
     struct text places;
     struct text volume;
     struct text high_water;
@@ -127,10 +125,8 @@ static enum status set_paths(struct local *local, struct err *err)
     if (status != STATUS_OK) {
         return status;
     }
-    text_init(&trial, files->trial_dir, sizeof files->trial_dir);
-    text_addf(&trial, "%s." TRIAL_DIR, files->passfile_path);
     return text_overflowed(&marker) || text_overflowed(&places) || text_overflowed(&volume) ||
-                   text_overflowed(&high_water) || text_overflowed(&trial)
+                   text_overflowed(&high_water)
                ? ERR(err, INVALID, "a path is too long")
                : STATUS_OK;
 }
