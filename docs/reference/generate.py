@@ -88,7 +88,8 @@ and sizes are bytes, unless they have a unit, as in `500ms` or `16MB`.
 A change takes effect after a [reload](../maintenance.md#change-settings), after a
 [restart of the daemon](../maintenance.md#restart-only-the-daemon), or in a new cluster only.
 
-Each password can [come from a file](../security.md#passwords-in-files): add `_file` to its key, or `_FILE` to its variable.
+Each password can [come from a file](../security.md#passwords-in-files): add `_file` to its key,
+or `_FILE` to its variable.
 """
 
 CLUSTER_HEAD = """
