@@ -34,8 +34,10 @@ static void check_guard(struct check *check, const char *member, const struct no
     check_add(check, CHECK_WARNING, "suspension", member, "PostgreSQL has no cgroup: " COST);
     check_help(
         check,
-        "run the daemon as a service with `Delegate=yes`, on Linux 5.14 or newer with cgroup "
-        "v2; or set retry_timeout: 0, and a ttl that is longer than a hiccup of the network");
+        "it needs Linux 5.14 or newer with cgroup v2, and a service with `Delegate=yes`, as the "
+        "shipped one has. If all that is there, restart the service: a guard that an older version "
+        "has started may have lost its cgroup. If not, set retry_timeout: 0, and a ttl that is "
+        "longer than a hiccup of the network");
 }
 
 void check_suspension(

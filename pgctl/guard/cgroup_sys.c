@@ -185,21 +185,39 @@ bool cgroup_usable(const struct cgroup *cgroup)
     return cgroup->kill_fd != -1;
 }
 
+/* systemd removes the empty cgroups below a service whenever it replaces the daemon. The files that
+ * we hold are dead then, and those of the cgroup that cgroup_enter() has made anew count. False
+ * with errno, which is ENOENT if there is no such cgroup at the moment. */
+static bool put(const struct cgroup *cgroup, int held_fd, const char *name, const char *digit)
+{
+    bool is_written = write(held_fd, digit, 1) == 1;
+    const int fd = !is_written && errno == ENODEV ? open_below(cgroup->path, name, O_WRONLY) : -1;
+
+    if (fd != -1) {
+        is_written = write(fd, digit, 1) == 1;
+        (void)close(fd);
+    }
+    return is_written;
+}
+
 bool cgroup_enter(const struct cgroup *cgroup)
 {
-    return write(cgroup->procs_fd, "0", 1) == 1;
+    (void)mkdir(cgroup->path, 0755); /* It is usually there. If not, the write fails. */
+    return put(cgroup, cgroup->procs_fd, "cgroup.procs", "0");
 }
 
 void cgroup_kill(const struct cgroup *cgroup)
 {
-    if (cgroup->kill_fd != -1 && write(cgroup->kill_fd, "1", 1) != 1) {
+    if (cgroup->kill_fd != -1 && !put(cgroup, cgroup->kill_fd, "cgroup.kill", "1") &&
+        errno != ENOENT) {
         log_warning("could not kill \"%s\": %s", cgroup->path, strerror(errno));
     }
 }
 
 bool cgroup_freeze(const struct cgroup *cgroup, bool frozen)
 {
-    if (write(cgroup->freeze_fd, frozen ? "1" : "0", 1) != 1) {
+    if (!put(cgroup, cgroup->freeze_fd, "cgroup.freeze", frozen ? "1" : "0") &&
+        (frozen || errno != ENOENT)) {
         log_error(
             "could not %s \"%s\": %s", frozen ? "freeze" : "thaw", cgroup->path, strerror(errno));
         return false;

@@ -27,6 +27,8 @@ static void test_a_guard_that_cannot_freeze_is_named_with_what_it_costs(void **s
          NULL                                                                                                                              },
         {"{}",                     "\"ok\": true, \"can_freeze\": false, \"rings\": [\"timer\"]",             CHECK_WARNING,
          "Delegate=yes"                                                                                                                    },
+        {"{}",                     "\"ok\": true, \"can_freeze\": false, \"rings\": [\"timer\"]",             CHECK_WARNING,
+         "restart"                                                                                                                         },
         {"{\"retry_timeout\": 0}", "\"ok\": true, \"can_freeze\": false, \"rings\": [\"timer\"]",
          CHECK_OK,                                                                                                           NULL          },
         {"{}",                     "\"ok\": true, \"can_freeze\": false, \"rings\": []",                      CHECK_OK,      "is restarted"},
