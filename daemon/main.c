@@ -10,6 +10,7 @@
 #include "base/journal_sys.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/origin_sys.h"
 #include "base/revision.h"
 #include "conf/load_sys.h"
 #include "daemon/certificates.h"
@@ -116,6 +117,7 @@ int main(int argc, char *argv[])
     log_set_journal(journal_reads_stderr());
     parse(argc, argv, &arguments);
     if (arguments.task == RUN) {
+        origin_note();
         priority_raise_own(); /* After the next line only root may write our files in /proc. */
     }
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* Passwords are in our memory. Never refused. */

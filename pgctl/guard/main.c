@@ -39,7 +39,8 @@ static const char usage[] =
 static void clean_environment(void)
 {
     static const char *const prefixes[] = {
-        "PATRONI_", "PGBATON_", "NOTIFY_SOCKET=", "WATCHDOG_", "LISTEN_", "INVOCATION_ID=",
+        "PATRONI_",       "PGBATON_",   "NOTIFY_SOCKET=", "WATCHDOG_PID=",
+        "WATCHDOG_USEC=", "LISTEN_PID", "LISTEN_FD",      "INVOCATION_ID=",
     };
     char **kept = environ;
 

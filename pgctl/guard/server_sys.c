@@ -10,32 +10,32 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <sched.h>
+#include <linux/capability.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/log.h"
 
 #define EXIT_NOT_STARTED 127
 
 /* Steps on the way to the program, as the child reports them. */
-#define STEP_MAP(X)                            \
-    X(CGROUP, "enter the cgroup")              \
-    X(SESSION, "begin a session")              \
-    X(SCHEDULING, "return to normal priority") \
-    X(USER, "change the user")                 \
-    X(CAPABILITIES, "give up capabilities")    \
-    X(PARENT, "be killed with the guard")      \
-    X(DIRECTORY, "enter the directory")        \
-    X(LOG, "open the log file")                \
+#define STEP_MAP(X)                                             \
+    X(CGROUP, "enter the cgroup")                               \
+    X(SESSION, "begin a session")                               \
+    X(ORIGIN, "get the priority and the limits of the service") \
+    X(USER, "change the user")                                  \
+    X(CAPABILITIES, "give up capabilities")                     \
+    X(PARENT, "be killed with the guard")                       \
+    X(DIRECTORY, "enter the directory")                         \
+    X(LOG, "open the log file")                                 \
     X(PROGRAM, "execute the program")
 
 enum step {
@@ -58,6 +58,7 @@ struct report {
 void server_init(struct server *server)
 {
     *server = (struct server){.pid_fd = -1, .start_fd = -1};
+    origin_read(&server->origin);
 }
 
 static void close_fd(int *fd)
@@ -97,23 +98,17 @@ static void reset_signals(void)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-/* Scheduling has been reset by fork where it was asked for so; this makes it certain. */
-static bool reset_scheduling(void)
+/* These are for the guard and the daemon, and would let PostgreSQL pass over the limits of its
+ * user. Any other one is in the unit because somebody wants PostgreSQL to have it. */
+static bool drop_capabilities(void)
 {
-    const struct sched_param normal = {0};
-    int fd;
+    static const unsigned long own[] = {
+        CAP_SYS_NICE, CAP_IPC_LOCK, CAP_SYS_RESOURCE, CAP_NET_ADMIN, CAP_NET_RAW};
 
-    if (sched_setscheduler(0, SCHED_OTHER, &normal) == -1) {
-        return false;
-    }
-    if (getpriority(PRIO_PROCESS, 0) < 0 && setpriority(PRIO_PROCESS, 0, 0) == -1) {
-        return false;
-    }
-    fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-    if (fd != -1) {
-        /* Where it is not permitted, the guard could not lower its own either. */
-        (void)!write(fd, "0", 1);
-        (void)close(fd);
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
+        if (prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_LOWER, own[i], 0, 0) == -1) {
+            return false;
+        }
     }
     return true;
 }
@@ -173,7 +168,8 @@ static void set_environment(char *const *pairs)
 }
 
 NORETURN static void run(
-    struct guard_start *start, const struct cgroup *cgroup, pid_t guard_pid, int report_fd)
+    struct guard_start *start, const struct cgroup *cgroup, const struct origin *origin,
+    pid_t guard_pid, int report_fd)
 {
     struct guard_start_view view;
 
@@ -185,14 +181,13 @@ NORETURN static void run(
     if (setsid() == -1) {
         fail(report_fd, STEP_SESSION);
     }
-    if (!reset_scheduling()) {
-        fail(report_fd, STEP_SCHEDULING);
+    if (!origin_restore(origin)) {
+        tell(report_fd, STEP_ORIGIN); /* Not fatal: only more than it has now can be refused. */
     }
     if (!change_user(start)) {
         fail(report_fd, STEP_USER);
     }
-    /* They are the guard's; with them PostgreSQL could pass over the limits of its user. */
-    if (prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) == -1) {
+    if (!drop_capabilities()) {
         fail(report_fd, STEP_CAPABILITIES);
     }
     if (!die_with_guard(guard_pid)) {
@@ -229,7 +224,7 @@ enum status server_start(
         return ERR(err, IO, "could not fork: %s", strerror(cause));
     }
     if (pid == 0) {
-        run(start, cgroup, guard_pid, pipe_fds[1]);
+        run(start, cgroup, &server->origin, guard_pid, pipe_fds[1]);
     }
     (void)close(pipe_fds[1]);
     close_fd(&server->start_fd);
@@ -249,6 +244,11 @@ bool server_read_start(struct server *server, enum status *result, struct err *e
     while ((count = read(server->start_fd, &report, sizeof report)) == (ssize_t)sizeof report) {
         if (report.step == STEP_CGROUP) {
             server->in_cgroup = false;
+            continue;
+        }
+        if (report.step == STEP_ORIGIN) {
+            log_warning(
+                "PostgreSQL could not %s: %s", step_texts[report.step], strerror(report.cause));
             continue;
         }
         close_fd(&server->start_fd);

@@ -1,11 +1,10 @@
 /*
  * pgctl/guard/server_sys.h - the postmaster. It is our child, or we adopted it from somebody else.
  *
- * A child starts in the same state as a program that a person starts by hand. It has the default
- * signal handlers, no blocked signals, the normal priority, and memory that is not locked. The
- * out-of-memory killer treats it as usual. It has only the descriptors 0 to 2, its own session, and
- * no capability that its user does not have. It inherits the limits and the environment of the
- * guard. If the guard dies, the kernel kills the child.
+ * A child starts as if the service had started it: with its limits, environment, priority and score
+ * for the out-of-memory killer, and without the capabilities of the guard. It has the default
+ * signal handlers, no blocked signals, memory that is not locked, only the descriptors 0 to 2, and
+ * its own session. If the guard dies, the kernel kills the child.
  */
 #ifndef PGBATON_PGCTL_GUARD_SERVER_SYS_H
 #define PGBATON_PGCTL_GUARD_SERVER_SYS_H
@@ -14,6 +13,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "base/origin_sys.h"
 #include "base/status.h"
 #include "pgctl/guard/cgroup_sys.h"
 #include "pgctl/guard_proto.h"
@@ -29,8 +29,10 @@ struct server {
     int exit_status;
     uint64_t exit_ms;
     uint64_t exit_start_id;
+    struct origin origin;
 };
 
+/* Call this before the guard changes its own priority. */
 void server_init(struct server *server);
 
 /* Forks a child. server_read_start() reports later whether the program could be started. */

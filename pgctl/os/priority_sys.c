@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/origin_sys.h"
 #include "base/text.h"
 
 /* Together these two show who has raised a priority. So nobody has to remember it. */
@@ -49,19 +50,26 @@ static bool change_session(pid_t pid, int from, int to)
 }
 
 /* False with errno. */
-static bool go_first(pid_t pid)
+static bool go_first(pid_t pid, int nice)
 {
     if (sched_setscheduler(pid, RAISED_POLICY, &no_param) == -1 ||
-        setpriority(PRIO_PROCESS, (id_t)pid, RAISED_NICE) == -1) {
+        setpriority(PRIO_PROCESS, (id_t)pid, nice) == -1) {
         return false;
     }
-    (void)change_session(pid, 0, RAISED_NICE); /* Later it would be too late. */
+    (void)change_session(pid, 0, nice); /* Later it would be too late. */
     return true;
 }
 
 void priority_raise_own(void)
 {
-    if (!go_first(gettid())) {
+    struct origin origin;
+    int nice;
+
+    /* It stays ahead of a PostgreSQL that the service favours; the kernel stops at -20. The policy
+     * comes second: without the right to go first, it would only cost our children their favour. */
+    origin_read(&origin);
+    nice = RAISED_NICE + (origin.nice < 0 ? origin.nice : 0);
+    if (setpriority(PRIO_PROCESS, (id_t)gettid(), nice) == -1 || !go_first(gettid(), nice)) {
         log_info("could not take a higher priority: %s", strerror(errno));
     }
 }
@@ -74,7 +82,7 @@ bool priority_has_own(void)
 bool priority_raise(pid_t pid)
 {
     /* Without the capability the policy could be set, but never be taken back. */
-    return priority_has_own() && has(pid, SCHED_OTHER, 0) && go_first(pid);
+    return priority_has_own() && has(pid, SCHED_OTHER, 0) && go_first(pid, RAISED_NICE);
 }
 
 bool priority_restore(pid_t pid)

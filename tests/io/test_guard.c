@@ -718,6 +718,43 @@ static void test_the_guard_keeps_its_capabilities_to_itself(void **state)
     assert_non_null(strstr(got, " ambient=0000000000000000 "));
 }
 
+static void write_oom_score(const char *score)
+{
+    FILE *file = fopen("/proc/self/oom_score_adj", "we");
+
+    assert_non_null(file);
+    assert_true(fputs(score, file) >= 0);
+    assert_int_equal(fclose(file), 0);
+}
+
+static void test_a_server_gets_back_what_the_service_was_started_with(void **state)
+{
+    struct world *world = *state;
+    struct rlimit files;
+    char path[TEST_PATH_SIZE];
+    char got[16];
+    pid_t pid;
+
+    if (geteuid() != 0) {
+        skip();
+    }
+    write_oom_score("123");
+    assert_int_equal(setenv("_PGBATON_ORIGIN", "3 -4 777", 1), 0); /* 3 is SCHED_BATCH. */
+    spawn(world, false);
+    assert_int_equal(unsetenv("_PGBATON_ORIGIN"), 0);
+    write_oom_score("0");
+    accepted(world, start_standby(world, ""));
+    wait_for_pids(world, 1);
+    pid = (pid_t)world->status.server_pid;
+    assert_int_equal(sched_getscheduler(pid), SCHED_BATCH);
+    assert_int_equal(getpriority(PRIO_PROCESS, (id_t)pid), -4);
+    assert_int_equal(prlimit(pid, RLIMIT_NOFILE, NULL, &files), 0);
+    assert_int_equal(files.rlim_cur, 777);
+    (void)snprintf(path, sizeof path, "/proc/%d/oom_score_adj", (int)pid);
+    test_ok(file_read(path, got, sizeof got, NULL, &world->err), &world->err);
+    assert_string_equal(got, "123\n");
+}
+
 static void test_a_server_runs_as_the_user_that_is_named(void **state)
 {
     struct world *world = *state;
@@ -903,14 +940,21 @@ static bool is_frozen(struct world *world)
     return world->status.freeze.is_frozen;
 }
 
+static void spawn_with_freezer(struct world *world)
+{
+    spawn(world, false);
+    if (!world->status.freeze.possible) {
+        skip(); /* It takes root or a delegated cgroup. */
+    }
+}
+
 /* Its epoch is 5, and its hold lasts for `hold_ms`. */
 static void start_and_freeze(struct world *world, const char *flags, uint64_t hold_ms)
 {
     struct guard_hold hold = {.epoch = 5};
 
-    spawn(world, false);
-    if (!world->status.freeze.possible) {
-        skip(); /* It takes root or a delegated cgroup. */
+    if (!is_up(world)) {
+        spawn_with_freezer(world);
     }
     accepted(world, start_writable(world, 4, flags));
     wait_for_pids(world, 4);
@@ -939,6 +983,37 @@ static void test_a_frozen_server_takes_no_signal_until_it_is_thawed(void **state
     accepted(world, guard_client_thaw(&world->client, &thaw));
     wait_for(world, is_idle);
     assert_int_equal(WEXITSTATUS(world->status.exit_status), 100 + SIGTERM);
+}
+
+/* The guard holds files of it open. */
+static void find_cgroup(struct world *world, char dir[PATH_MAX])
+{
+    for (int fd = 3; fd < 32; fd++) {
+        char link[64];
+        ssize_t length;
+
+        (void)snprintf(link, sizeof link, "/proc/%u/fd/%d", (unsigned)world->status.guard_pid, fd);
+        length = readlink(link, dir, PATH_MAX - 1);
+        dir[length > 0 ? length : 0] = '\0';
+        if (text_ends_with(dir, "/cgroup.kill")) {
+            *strrchr(dir, '/') = '\0';
+            return;
+        }
+    }
+    fail_msg("the guard has no cgroup");
+}
+
+static void test_a_cgroup_that_systemd_has_removed_is_made_again(void **state)
+{
+    struct world *world = *state;
+    char dir[PATH_MAX];
+
+    spawn_with_freezer(world);
+    find_cgroup(world, dir);
+    assert_int_equal(rmdir(dir), 0);
+    start_and_freeze(world, "c", 1500);
+    wait_for(world, is_idle);
+    assert_true(all_pids_gone(world));
 }
 
 static void test_the_end_of_the_hold_kills_and_the_next_server_runs(void **state)
@@ -1523,6 +1598,7 @@ int main(int argc, char **argv)
         TEST(test_without_a_guard_the_client_says_so_and_finds_a_later_one),
         TEST(test_a_server_begins_as_if_started_by_hand),
         TEST(test_the_guard_keeps_its_capabilities_to_itself),
+        TEST(test_a_server_gets_back_what_the_service_was_started_with),
         TEST(test_a_server_runs_as_the_user_that_is_named),
         TEST(test_a_tree_that_ignores_everything_is_gone_by_the_end),
         TEST(test_the_same_with_a_cgroup_where_there_is_one),
@@ -1532,6 +1608,7 @@ int main(int argc, char **argv)
         TEST(test_a_stopped_guard_is_killed_and_takes_all_processes_along),
         TEST(test_a_frozen_tree_is_gone_as_soon_as_it_is_thawed),
         TEST(test_a_frozen_server_takes_no_signal_until_it_is_thawed),
+        TEST(test_a_cgroup_that_systemd_has_removed_is_made_again),
         TEST(test_the_end_of_the_hold_kills_and_the_next_server_runs),
         TEST(test_a_new_guard_kills_what_an_earlier_one_left_frozen),
         TEST(test_a_guard_that_is_killed_takes_all_processes_along),

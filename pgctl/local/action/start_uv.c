@@ -55,7 +55,7 @@
 #define RENEW_POLL_MS 20
 #define RENEW_MS      5000
 
-/* --- A guard of an older version. --- */
+/* --- A guard of an earlier daemon. --- */
 
 void local_dismiss_guard(struct local *local)
 {
@@ -64,7 +64,8 @@ void local_dismiss_guard(struct local *local)
     }
 }
 
-/* True if an upgrade has replaced the program of this idle guard since it was started. */
+/* True if an earlier daemon has started this idle guard, so that it would hand the limits and
+ * variables of that time to PostgreSQL, or if an upgrade has replaced its program. */
 static bool is_outdated(const struct local *local)
 {
     char path[32];
@@ -73,6 +74,9 @@ static bool is_outdated(const struct local *local)
 
     if (local->status.watchdog_state == GUARD_WATCHDOG_IS_ARMED) {
         return false; /* It feeds a watchdog that cannot be stopped, so it must not end. */
+    }
+    if (!local->guard.process_open) {
+        return true;
     }
     (void)snprintf(path, sizeof path, "/proc/%u/exe", (unsigned)local->status.guard_pid);
     return stat(path, &runs) == 0 && stat(local->guard_path, &installed) == 0 &&
@@ -89,14 +93,14 @@ static void await_guard(struct local *local)
     }
 }
 
-/* True if the guard is of another version than the installed one. It runs nothing now, so it is
- * replaced first, and then the action goes on with `next`. */
+/* True if the guard is outdated. It runs nothing now, so it is replaced first, and then the action
+ * goes on with `next`. */
 static bool renew_guard(struct local *local, local_step *next)
 {
     if (!watch_is_gone(local) || !is_outdated(local)) {
         return false;
     }
-    log_info("the guard is replaced by that of the installed version");
+    log_info("the guard is replaced by that of the installed version and the present service");
     local->awaits.renewed = next;
     local->awaits.renew_ms = clock_boot_ms();
     local_dismiss_guard(local);
