@@ -25,4 +25,8 @@
 /* An era is refused for a reason that passes within seconds. */
 #define WORDS_TRY_AGAIN "try this again"
 
+/* The first line of the daemon's password file. Its path may also be that of Patroni's file or of
+ * the user's own, which `setup --undo` and debian/pgbaton.postrm must not remove. */
+#define WORDS_PASSFILE "# Written by pgbaton. Changes are lost.\n"
+
 #endif

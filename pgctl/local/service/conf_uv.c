@@ -16,6 +16,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
@@ -894,6 +895,7 @@ static char *print_passfile(const struct local *local, bool *failed)
     struct text text;
 
     begin(&text, PASSFILE_BYTES);
+    text_add(&text, WORDS_PASSFILE);
     add_passfile(local, &text);
     add_services(local, &text);
     return end(&text, failed);
