@@ -257,6 +257,19 @@ bool place_can_write(const char *dir, const struct place_user *user)
     return can;
 }
 
+enum status place_take_if_empty(const char *dir, const struct place_user *user, struct err *err)
+{
+    struct stat info;
+
+    if (geteuid() != 0 || lstat(dir, &info) != 0 || !S_ISDIR(info.st_mode) || info.st_uid != 0 ||
+        !place_is_empty(dir) || place_can_write(dir, user)) {
+        return STATUS_OK;
+    }
+    return chmod(dir, 0700) == 0 && lchown(dir, user->uid, user->gid) == 0
+               ? STATUS_OK
+               : ERR(err, IO, "could not give \"%s\" to " USER ": %s", dir, strerror(errno));
+}
+
 enum status place_make_dirs(const char *path, const struct place_user *user, struct err *err)
 {
     char dir[PLACE_PATH_SIZE];

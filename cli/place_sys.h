@@ -58,6 +58,11 @@ bool place_is_empty(const char *dir);
  * in the place of the user. */
 bool place_can_write(const char *dir, const struct place_user *user);
 
+/* Gives the directory to the user if it is root's, empty, and closed to the user. Anything else
+ * stays as it is, even a link to such a directory. */
+MUST_CHECK enum status place_take_if_empty(
+    const char *dir, const struct place_user *user, struct err *err);
+
 /* Makes the directories of `path` that are missing, for the user. REFUSED if it may not write to
  * the last one. */
 MUST_CHECK enum status place_make_dirs(
