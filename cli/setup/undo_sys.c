@@ -12,7 +12,9 @@
 #include "cli/check/here_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/setup/invite.h"
+#include "cli/setup/passwords_sys.h"
 #include "cli/setup/proxies.h"
+#include "cli/upgrade/swap_sys.h"
 #include "conf/load_sys.h"
 
 #define PATHS_MAX   8
@@ -23,6 +25,7 @@ struct undo {
     const char *data_dir;                   /* NULL: it stays. */
     char paths[PATHS_MAX][PLACE_PATH_SIZE]; /* What is moved aside, in this order. */
     size_t count;
+    size_t first_settings; /* From here on they are files of settings. */
     char suffix[SUFFIX_SIZE];
 };
 
@@ -85,6 +88,9 @@ static void find_paths(const struct ctl *ctl, const struct node *root, struct un
         invite_path_beside(ctl, beside[i], path);
         add_path(undo, path);
     }
+    undo->first_settings = undo->count;
+    (void)snprintf(path, sizeof path, "%s" SWAP_END, invite_path(ctl));
+    add_path(undo, path);
     add_path(undo, invite_path(ctl));
 }
 
@@ -98,7 +104,8 @@ static bool is_confirmed(const struct undo *undo, bool force)
         (void)printf("    %s\n", undo->paths[i]);
     }
     (void)printf(
-        "\nIf the other nodes go on, take this one out of their cluster first: member remove.\n");
+        "\nThe passwords are deleted: those in the settings, and the daemon's password file.\n"
+        "If the other nodes go on, take this one out of their cluster first: member remove.\n");
     if (undo->data_dir == NULL) {
         (void)printf("No data directory of PostgreSQL is touched.\n");
     }
@@ -131,17 +138,17 @@ static enum status move_files(const char *dir, const char *to, struct err *err)
     return status;
 }
 
-static enum status move_aside(const struct undo *undo, const char *path, struct err *err)
+static enum status move_aside(
+    const struct undo *undo, const char *path, const char *aside, struct err *err)
 {
     char to[PLACE_PATH_SIZE + SUFFIX_SIZE + 1];
     struct stat info;
     enum status status = STATUS_IO;
 
-    (void)snprintf(to, sizeof to, "%s%s", path, undo->suffix);
     if (lstat(path, &info) == 0 && !S_ISLNK(info.st_mode)) {
-        status = file_rename(path, to, err);
+        status = file_rename(path, aside, err);
     } else if (stat(path, &info) != 0 || !S_ISDIR(info.st_mode)) {
-        return file_rename(path, to, err);
+        return file_rename(path, aside, err);
     }
     if (status == STATUS_OK || !S_ISDIR(info.st_mode)) {
         return status;
@@ -207,8 +214,16 @@ int undo_setup(struct ctl *ctl, bool force)
         status = place_forbid_vip(&err);
         status = status == STATUS_NOT_FOUND ? STATUS_OK : status; /* There is no systemd. */
     }
+    if (status == STATUS_OK) {
+        status = passwords_remove_files(root, undo.store_dir, &err);
+    }
     for (size_t i = 0; i < undo.count && status == STATUS_OK; i++) {
-        status = move_aside(&undo, undo.paths[i], &err);
+        char to[PLACE_PATH_SIZE + SUFFIX_SIZE + 1];
+
+        (void)snprintf(to, sizeof to, "%s%s", undo.paths[i], undo.suffix);
+        status = i < undo.first_settings
+                     ? move_aside(&undo, undo.paths[i], to, &err)
+                     : passwords_move_settings(ctl, undo.paths[i], to, &user, &err);
     }
     if (status != STATUS_OK) {
         return ctl_fail(&err);
