@@ -16,6 +16,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "bench"))
 
 import systems  # noqa: E402
 from lab import BUILD, PATIENCE, clean_environment  # noqa: E402
+from machines import LAYERS  # noqa: E402
 
 SYSTEMCTL = """#!/bin/sh
 case "$*" in
@@ -30,7 +31,7 @@ case "$*" in
 *) exit 1 ;;
 esac
 """
-MOUNT = """
+MOUNT = LAYERS + """
 mkdir -p /etc/pgbaton /var/lib/pgbaton
 mount --bind "$MACHINE/etc" /etc/pgbaton
 mount --bind "$MACHINE/var" /var/lib/pgbaton
