@@ -1,0 +1,12 @@
+# docs/automation.md explains these, and the five variables that have no default.
+pgbaton_group: pgbaton
+pgbaton_cluster: ha
+pgbaton_postgresql: 15
+pgbaton_data_dir: /var/lib/postgresql/{{ pgbaton_postgresql }}/{{ pgbaton_cluster }}
+pgbaton_pg_hba:
+  - local all all peer
+  - host all all samenet scram-sha-256
+pgbaton_dcs:
+  synchronous_mode: quorum
+pgbaton_settings: {}
+pgbaton_wait_seconds: 600
