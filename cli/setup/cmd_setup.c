@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/time.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
@@ -18,11 +20,13 @@
 #include "cli/setup/proxies.h"
 #include "cli/setup/undo_sys.h"
 #include "conf/tree_yaml.h"
+#include "conf/value.h"
 #include "pgctl/os/programs_sys.h"
 
 #define ANSWER_SIZE 1024
 #define MAJOR_FIRST 13
 #define MAJOR_LAST  99
+#define TRY_SECONDS 0.5
 
 struct choice {
     const char *scope;
@@ -32,7 +36,8 @@ struct choice {
     const char *vip;
     const char *proxy_vip;
     struct options_list witnesses;
-    bool is_again; /* The command was interrupted, and continues. */
+    const char *code_file;
+    bool is_again; /* The command has run before. It continues, if anything is left to do. */
 };
 
 /* --- Which nodes --- */
@@ -314,7 +319,41 @@ static enum status make_plan(
     return status == STATUS_OK ? choose_places(ctl, choice, plan, err) : status;
 }
 
-static enum status write_first(struct ctl *ctl, const struct plan *plan, struct err *err)
+/* The settings may have changed since the first run, but not in what the command line asks for. */
+static enum status keep_first(
+    struct ctl *ctl, const struct choice *choice, const struct node *planned, struct err *err)
+{
+    const char *const asked[] = {
+        "scope",
+        "name",
+        "raft.self_addr",
+        "raft.partner_addrs",
+        "vip",
+        choice->mode != NULL ? "bootstrap.dcs.synchronous_mode" : NULL,
+        choice->major != NULL ? "postgresql.bin_dir" : NULL,
+        choice->data_dir != NULL ? "postgresql.data_dir" : NULL,
+        "pgbouncer.databases_file",
+    };
+    struct node *root = NULL;
+    const enum status status = invite_read_own(ctl, &root, err);
+
+    for (size_t i = 0; i < ARRAY_SIZE(asked) && status == STATUS_OK; i++) {
+        const struct node *wanted = asked[i] == NULL ? NULL : tree_get(planned, asked[i]);
+        const struct node *found = wanted == NULL ? NULL : tree_get(root, asked[i]);
+
+        if (wanted != NULL && (found == NULL || !tree_equal(wanted, found))) {
+            return ERR(
+                err, REFUSED,
+                "\"%s\" exists already and was not changed: its %s is not what this command asks "
+                "for. If this machine is to begin anew, run: sudo " CTL_NAME " setup --undo",
+                invite_path(ctl), asked[i]);
+        }
+    }
+    return status == STATUS_OK ? invite_equip(root, err) : status;
+}
+
+static enum status write_first(
+    struct ctl *ctl, const struct choice *choice, const struct plan *plan, struct err *err)
 {
     struct plan full = *plan;
     const struct node *root;
@@ -327,6 +366,9 @@ static enum status write_first(struct ctl *ctl, const struct plan *plan, struct 
     root = plan_first(&ctl->tree, &full);
     if (root == NULL) {
         return ERR(err, FULL, "out of memory");
+    }
+    if (choice->is_again) {
+        return keep_first(ctl, choice, root, err);
     }
     text_add(&ctl->text, INVITE_HEAD);
     status = tree_yaml_print(root, &ctl->text, err);
@@ -384,15 +426,13 @@ static enum status write_proxies(
 
 /* Those that joined before the command was interrupted have their settings. */
 static uint32_t list_others(
-    struct ctl *ctl, const struct choice *choice, const struct plan *plan,
-    struct plan_node others[])
+    struct ctl *ctl, bool is_again, const struct plan *plan, struct plan_node others[])
 {
     struct node *cluster = NULL;
     uint32_t count = 0;
     struct err err;
 
-    if (!choice->is_again || ctl_configure(ctl, invite_path(ctl), NULL, false, &err) != STATUS_OK ||
-        ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+    if (!is_again || ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
         cluster = NULL; /* Then all are invited: a node may join twice. */
     }
     for (uint32_t i = 0; i < plan->node_count; i++) {
@@ -403,6 +443,27 @@ static uint32_t list_others(
         }
     }
     return count;
+}
+
+static int start_and_invite(
+    struct ctl *ctl, const struct plan *plan, const char *code, bool is_again)
+{
+    const struct invite_how how = {.code = code, .is_again = is_again};
+    struct plan_node others[PLAN_NODES_MAX];
+    struct err err;
+    uint32_t count;
+
+    (void)printf(
+        "%s has its settings%s, in %s.\n", plan->nodes[plan->self].name, is_again ? " already" : "",
+        invite_path(ctl));
+    if (invite_start(ctl) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (is_again && ctl_configure(ctl, invite_path(ctl), NULL, false, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    count = list_others(ctl, is_again, plan, others);
+    return count == 0 ? CTL_OK : invite_as(ctl, others, count, &how);
 }
 
 int cmd_setup(struct ctl *ctl, int argc, char **argv)
@@ -432,13 +493,15 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "postgresql", 0, &choice.major, "VERSION",
             "a version such as 17; default the newest one here"),
         OPTION_VALUE("data-dir", 0, &choice.data_dir, "DIR", "where PostgreSQL keeps its data"),
+        OPTION_VALUE(
+            "code-file", 0, &choice.code_file, "FILE",
+            "the code for join is in this file, and is not shown"),
         OPTION_FLAG(
             "undo", 0, &undoes,
             "stop this node and move its files aside, so that it can begin anew"),
         OPTION_FLAG("force", 0, &force, "with --undo: do not ask whether this is meant"),
     };
-    struct plan_node others[PLAN_NODES_MAX];
-    uint32_t count;
+    const char *code = NULL;
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
@@ -454,17 +517,13 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
         return CTL_FAILED;
     }
     choice.is_again = file_exists(invite_path(ctl));
-    if (make_plan(ctl, &choice, call.count, call.words, &plan, &err) != STATUS_OK ||
-        write_first(ctl, &plan, &err) != STATUS_OK ||
+    if (invite_read_code(ctl, choice.code_file, &code, &err) != STATUS_OK ||
+        make_plan(ctl, &choice, call.count, call.words, &plan, &err) != STATUS_OK ||
+        write_first(ctl, &choice, &plan, &err) != STATUS_OK ||
         write_proxies(ctl, &choice, &plan, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    (void)printf("%s has its settings, in %s.\n", plan.nodes[plan.self].name, invite_path(ctl));
-    if (invite_start(ctl) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    count = list_others(ctl, &choice, &plan, others);
-    return count == 0 ? CTL_OK : invite(ctl, others, count);
+    return start_and_invite(ctl, &plan, code, choice.is_again);
 }
 
 /* --- The other machines --- */
@@ -472,6 +531,7 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
 struct joining {
     struct ctl *ctl;
     struct node *root; /* The settings that have come. */
+    bool has_answer;
 };
 
 static enum status keep(void *owner, char *text, struct err *err)
@@ -480,6 +540,7 @@ static enum status keep(void *owner, char *text, struct err *err)
     struct ctl *ctl = joining->ctl;
     enum status status = tree_yaml_parse(&ctl->tree, text, strlen(text), NULL, &joining->root, err);
 
+    joining->has_answer = true;
     return status == STATUS_OK ? invite_settle(ctl, joining->root, text, INVITE_ALONE, err)
                                : status;
 }
@@ -491,30 +552,106 @@ static bool shows_clone(const struct node *root)
            prompt_is_terminal();
 }
 
+/* A program starts the command on all machines at once, so this one may be the first. */
+static enum status fetch_patiently(
+    const char *from, const char *code, struct joining *joining, struct err *err)
+{
+    const uint64_t begun_ms = clock_boot_ms();
+
+    for (bool is_first = true;; is_first = false) {
+        const enum status status = handout_fetch(from, HANDOUT_PORT, code, keep, joining, err);
+
+        if ((status != STATUS_IO && status != STATUS_TIMEOUT) || joining->has_answer ||
+            time_since(clock_boot_ms(), begun_ms) >= INVITE_MS) {
+            return status;
+        }
+        if (is_first) {
+            (void)printf("%s. Trying for %u minutes.\n", err->text, (unsigned)INVITE_MINUTES);
+            (void)fflush(stdout);
+        }
+        if (!prompt_pause(TRY_SECONDS)) {
+            return status;
+        }
+    }
+}
+
+static bool is_same_machine(const char *host, const char *other)
+{
+    char address[PLAN_ADDRESS_SIZE];
+    char other_address[PLAN_ADDRESS_SIZE];
+
+    return text_equal(host, other) ||
+           (place_find_address(host, address, sizeof address) &&
+            place_find_address(other, other_address, sizeof other_address) &&
+            text_equal(address, other_address));
+}
+
+/* Settings from that machine name it as a partner. */
+static enum status keep_own(struct ctl *ctl, const char *from, struct err *err)
+{
+    struct node *root = NULL;
+    const enum status status = invite_read_own(ctl, &root, err);
+    const struct node *partners = status == STATUS_OK ? tree_get(root, "raft.partner_addrs") : NULL;
+
+    for (const struct node *at = partners == NULL ? NULL : partners->first; at != NULL;
+         at = at->next) {
+        struct conf_address partner;
+
+        if (node_text(at) != NULL && value_address(node_text(at), 1, &partner) &&
+            is_same_machine(from, partner.host)) {
+            return invite_equip(root, err);
+        }
+    }
+    return status != STATUS_OK
+               ? status
+               : ERR(err, REFUSED,
+                     "\"%s\" exists already and was not changed: %s is not among its "
+                     "raft.partner_addrs. If this machine is to begin anew, run: sudo " CTL_NAME
+                     " setup --undo",
+                     invite_path(ctl), from);
+}
+
 int cmd_join(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "join ADDRESS";
+    static const char usage[] = "join [OPTION]... ADDRESS";
     struct joining joining = {.ctl = ctl};
+    const char *code_file = NULL;
+    const struct options_spec specs[] = {
+        OPTION_VALUE(
+            "code-file", 0, &code_file, "FILE",
+            "take the code from this file, and wait for the other machine"),
+    };
     struct place_user user;
-    char code[64];
+    char typed[HANDOUT_CODE_MAX + 1];
+    const char *code = NULL;
     struct err err;
-    const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
+    enum status status;
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    const bool is_again = code_file != NULL && file_exists(invite_path(ctl));
 
     if (!call.ok || call.count != 1) {
         return ctl_call_usage(&call, usage);
     }
-    if (place_find_user(&user, &err) != STATUS_OK) {
+    if (place_find_user(&user, &err) != STATUS_OK ||
+        invite_read_code(ctl, code_file, &code, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    if (!prompt_secret("Code", code, sizeof code)) {
+    if (is_again) {
+        status = keep_own(ctl, call.words[0], &err);
+    } else if (code != NULL) {
+        status = fetch_patiently(call.words[0], code, &joining, &err);
+    } else if (prompt_secret("Code", typed, sizeof typed)) {
+        status = handout_fetch(call.words[0], HANDOUT_PORT, typed, keep, &joining, &err);
+    } else {
         return CTL_FAILED;
     }
-    if (handout_fetch(call.words[0], HANDOUT_PORT, code, keep, &joining, &err) != STATUS_OK) {
+    if (status != STATUS_OK) {
         return ctl_fail(&err);
     }
-    (void)printf("This machine has its settings, in %s.\n", invite_path(ctl));
+    (void)printf(
+        "This machine has its settings%s, in %s.\n", is_again ? " already" : "", invite_path(ctl));
     if (invite_start(ctl) != CTL_OK) {
         return CTL_FAILED;
     }
-    return shows_clone(joining.root) ? arrival_watch(ctl) : CTL_OK;
+    return !is_again && shows_clone(joining.root) ? arrival_watch(ctl) : CTL_OK;
 }

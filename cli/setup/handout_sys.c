@@ -19,6 +19,7 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/ip_sys.h"
 #include "base/number.h"
 #include "base/text.h"
@@ -30,6 +31,7 @@
 
 #define VISITORS_MAX 64
 #define TALK_MS      20000 /* One visit may take this long, and so may the fetch. */
+#define LOOK_MS      2000
 #define LINE_SIZE    512
 #define REFUSALS_MAX 20 /* So many are told. Strangers must not fill the screen. */
 #define DONE         "done\n"
@@ -58,11 +60,11 @@ void handout_make_code(char code[HANDOUT_CODE_SIZE])
 }
 
 /* People leave out dashes, or type capital letters. */
-static void clean_code(const char *typed, char code[HANDOUT_CODE_SIZE])
+static void clean_code(const char *typed, char code[HANDOUT_CODE_MAX + 1])
 {
     struct text text;
 
-    text_init(&text, code, HANDOUT_CODE_SIZE);
+    text_init(&text, code, HANDOUT_CODE_MAX + 1);
     for (const char *at = typed; *at != '\0'; at++) {
         const char letter = *at >= 'A' && *at <= 'Z' ? (char)(*at - 'A' + 'a') : *at;
 
@@ -72,9 +74,35 @@ static void clean_code(const char *typed, char code[HANDOUT_CODE_SIZE])
     }
 }
 
+enum status handout_read_code(const char *path, char code[HANDOUT_CODE_MAX + 1], struct err *err)
+{
+    char line[HANDOUT_CODE_MAX + sizeof "\r\n"];
+    size_t length = 0;
+    const enum status status = file_read(path, line, sizeof line, &length, err);
+
+    if (status != STATUS_OK && status != STATUS_INVALID) {
+        return status;
+    }
+    while (status == STATUS_OK && length > 0 &&
+           (line[length - 1] == '\n' || line[length - 1] == '\r')) {
+        line[--length] = '\0';
+    }
+    if (status == STATUS_OK && length <= HANDOUT_CODE_MAX && strcspn(line, "\r\n") == length) {
+        clean_code(line, code);
+        if (strlen(code) >= HANDOUT_CODE_MIN) {
+            return STATUS_OK;
+        }
+    }
+    return ERR(
+        err, INVALID,
+        "\"%s\" has no code, which is one line of %d to %d random letters and digits; "
+        "`openssl rand -hex 16` makes one",
+        path, HANDOUT_CODE_MIN, HANDOUT_CODE_MAX);
+}
+
 static enum status make_keys(const char *typed, struct tls_keys **keys, struct err *err)
 {
-    char code[HANDOUT_CODE_SIZE];
+    char code[HANDOUT_CODE_MAX + 1];
     const struct tls_settings settings = {.password = code, .scope = SCOPE};
 
     clean_code(typed, code);
@@ -398,6 +426,7 @@ enum status handout_give(struct handout *handout, struct err *err)
 {
     const uint64_t end_ms = clock_boot_ms() + handout->timeout_ms;
     uint64_t late_ms = clock_boot_ms() + HANDOUT_LATE_MS;
+    uint64_t look_ms = handout->look == NULL ? end_ms : clock_boot_ms() + LOOK_MS;
     struct giver *giver = calloc(1, sizeof *giver);
     enum status status;
 
@@ -413,7 +442,11 @@ enum status handout_give(struct handout *handout, struct err *err)
             handout->ready(handout);
         }
         while (status == STATUS_OK && !is_finished(handout)) {
-            serve(giver, u64_min(end_ms, late_ms));
+            serve(giver, u64_min(end_ms, u64_min(late_ms, look_ms)));
+            if (handout->look != NULL && clock_boot_ms() >= look_ms) {
+                handout->look(handout);
+                look_ms = clock_boot_ms() + LOOK_MS;
+            }
             if (clock_boot_ms() >= late_ms) {
                 late_ms = clock_boot_ms() + HANDOUT_AGAIN_MS;
                 name_late(handout);

@@ -7,8 +7,8 @@
  * the code, and no certificate and no clock is needed. Who records the session and learns the code
  * later still cannot read it.
  *
- * The code lives only in the memory of the process that gives the settings. It is worth nothing
- * when this process has ended, which it does after a time, or when each node has its settings. The
+ * A program may bring a code of its own in a file instead. Either code is worth nothing when the
+ * process that gives the settings has ended, after a time or when each node has its settings. The
  * address from which a machine comes decides which node it is. Each gets its settings once.
  */
 #ifndef PGBATON_CLI_HANDOUT_SYS_H
@@ -22,6 +22,8 @@
 
 #define HANDOUT_PORT          2223
 #define HANDOUT_CODE_SIZE     20 /* "abcd-efgh-ijkl-mnop" */
+#define HANDOUT_CODE_MIN      16 /* Letters of a code from a file, ... */
+#define HANDOUT_CODE_MAX      256
 #define HANDOUT_PASSWORD_SIZE 33 /* 160 random bits */
 #define HANDOUT_LATE_MS       10000
 #define HANDOUT_AGAIN_MS      60000
@@ -29,6 +31,10 @@
 
 /* A new code. If the kernel has no random bytes, the process ends. */
 void handout_make_code(char code[HANDOUT_CODE_SIZE]);
+
+/* Reads a code from a file of one line. INVALID if it is too short or too long. */
+MUST_CHECK enum status handout_read_code(
+    const char *path, char code[HANDOUT_CODE_MAX + 1], struct err *err);
 
 /* Random letters and digits for a password, five bits each. */
 void handout_make_password(char *password, size_t size);
@@ -52,6 +58,9 @@ struct handout {
     void (*told)(const struct handout_item *item, const char *address, const char *why);
     /* This node has not come after HANDOUT_LATE_MS, and after each HANDOUT_AGAIN_MS. Or NULL. */
     void (*late)(const struct handout *handout, const struct handout_item *item);
+    /* Every few seconds it may mark items as taken whose nodes need not come. Or NULL. */
+    void (*look)(struct handout *handout);
+    void *owner;
 };
 
 /* Waits until each item is taken. TIMEOUT if this takes too long. */

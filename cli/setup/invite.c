@@ -7,6 +7,7 @@
 #include "api/http/listen_sys.h"
 #include "base/file_sys.h"
 #include "cli/check/here_sys.h"
+#include "cli/member.h"
 #include "cli/place_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/setup/handout_sys.h"
@@ -146,7 +147,20 @@ enum status invite_write_other(
     return status;
 }
 
-static void say_what_to_do(const struct handout *handout)
+enum status invite_read_code(struct ctl *ctl, const char *path, const char **code, struct err *err)
+{
+    char read[HANDOUT_CODE_MAX + 1];
+    const enum status status = path == NULL ? STATUS_OK : handout_read_code(path, read, err);
+
+    *code = NULL;
+    if (path == NULL || status != STATUS_OK) {
+        return status;
+    }
+    *code = tree_text(&ctl->tree, read);
+    return *code == NULL ? ERR(err, FULL, "out of memory") : STATUS_OK;
+}
+
+static void say_who_must_come(const struct handout *handout)
 {
     (void)printf("Run this on ");
     for (uint32_t i = 0; i < handout->item_count; i++) {
@@ -155,10 +169,47 @@ static void say_what_to_do(const struct handout *handout)
         (void)printf("%s%s", i == 0 ? "" : between, handout->items[i].name);
     }
     (void)printf(
-        " within %u minutes:\n\n    sudo %s join %s\n\nIt asks for this code: %s\n"
+        " within %u minutes:\n\n    sudo %s join %s", (unsigned)INVITE_MINUTES, CTL_NAME,
+        handout->address);
+}
+
+static void say_with_code(const struct handout *handout)
+{
+    say_who_must_come(handout);
+    (void)printf(
+        "\n\nIt asks for this code: %s\n"
         "Keep the code secret: it opens all passwords of the cluster. Ctrl-C ends it.\n",
-        (unsigned)INVITE_MINUTES, CTL_NAME, handout->address, handout->code);
+        handout->code);
     (void)fflush(stdout);
+}
+
+static void say_without_code(const struct handout *handout)
+{
+    say_who_must_come(handout);
+    (void)printf(" --code-file FILE\n\n");
+    (void)fflush(stdout);
+}
+
+/* A machine that has its settings does not come again. It only starts its daemon. */
+static void look_for_members(struct handout *handout)
+{
+    struct ctl *ctl = handout->owner;
+    const struct tree before = ctl->tree;
+    struct node *cluster = NULL;
+    struct err err;
+
+    if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) == STATUS_OK) {
+        for (uint32_t i = 0; i < handout->item_count; i++) {
+            struct handout_item *item = &handout->items[i];
+
+            if (!item->is_taken && member_find(cluster, item->name) != NULL) {
+                item->is_taken = true;
+                (void)printf("%s is a member already.\n", item->name);
+                (void)fflush(stdout);
+            }
+        }
+    }
+    ctl->tree = before;
 }
 
 static int give(struct handout *handout)
@@ -211,18 +262,26 @@ bool invite_find_own_address(const struct node *root, char *address, size_t size
 
 int invite(struct ctl *ctl, const struct plan_node nodes[], uint32_t count)
 {
+    return invite_as(ctl, nodes, count, &(struct invite_how){.code = NULL});
+}
+
+int invite_as(
+    struct ctl *ctl, const struct plan_node nodes[], uint32_t count, const struct invite_how *how)
+{
     struct handout_item items[PLAN_NODES_MAX];
     char own[PLAN_ADDRESS_SIZE];
     struct node *root = NULL;
     char code[HANDOUT_CODE_SIZE];
     struct handout handout = {
-        .code = code,
+        .code = how->code != NULL ? how->code : code,
         .port = HANDOUT_PORT,
         .items = items,
         .item_count = count,
         .timeout_ms = INVITE_MS,
-        .ready = say_what_to_do,
+        .ready = how->code != NULL ? say_without_code : say_with_code,
         .told = invite_tell,
+        .look = how->is_again ? look_for_members : NULL,
+        .owner = ctl,
     };
     struct err err;
     enum status status = invite_read_own(ctl, &root, &err);
@@ -398,6 +457,9 @@ static enum status make_dir(
     if (text == NULL || !text_copy(dir, sizeof dir, text)) {
         return STATUS_OK; /* The check of the file says what is wrong. */
     }
+    if (place_take_if_empty(dir, user, err) != STATUS_OK) {
+        return err->status;
+    }
     if (is_parent && place_can_write(dir, user)) {
         return STATUS_OK; /* Many have made it themselves, in a directory of root. */
     }
@@ -427,6 +489,9 @@ enum status invite_settle(
     if (status == STATUS_OK) {
         status = make_dir(root, "raft.data_dir", false, &user, err);
     }
+    if (status == STATUS_OK && text_equal(path, INVITE_DEFAULT_PATH)) {
+        status = place_take_if_empty("/etc/" PRODUCT_NAME, &user, err);
+    }
     text_copy_cut(dir, sizeof dir, path);
     if (status == STATUS_OK && strrchr(dir, '/') != NULL && strrchr(dir, '/') != dir) {
         *strrchr(dir, '/') = '\0';
@@ -437,10 +502,12 @@ enum status invite_settle(
             path, text, &user, place == INVITE_ALONE && !is_again ? check_alone : check_beside,
             err);
     }
-    if (status == STATUS_OK && tree_get(root, "vip") != NULL) {
-        status = place_allow_vip(err);
-    }
-    return status;
+    return status == STATUS_OK ? invite_equip(root, err) : status;
+}
+
+enum status invite_equip(const struct node *root, struct err *err)
+{
+    return tree_get(root, "vip") != NULL ? place_allow_vip(err) : STATUS_OK;
 }
 
 int invite_start(const struct ctl *ctl)

@@ -29,6 +29,19 @@ const char *invite_path(const struct ctl *ctl);
  * which come from the file of this node. Returns an exit status. */
 int invite(struct ctl *ctl, const struct plan_node nodes[], uint32_t count);
 
+struct invite_how {
+    const char *code; /* From a file, and so it is not shown. NULL: a new one. */
+    bool is_again;    /* A node that is a member, or becomes one meanwhile, need not come. */
+};
+
+/* The same, as `how` says. */
+int invite_as(
+    struct ctl *ctl, const struct plan_node nodes[], uint32_t count, const struct invite_how *how);
+
+/* Reads the code of the option --code-file into the tree. Without a `path` it is NULL. */
+MUST_CHECK enum status invite_read_code(
+    struct ctl *ctl, const char *path, const char **code, struct err *err);
+
 /* Reads the settings of this machine, as its file has them. */
 MUST_CHECK enum status invite_read_own(struct ctl *ctl, struct node **root, struct err *err);
 
@@ -77,6 +90,9 @@ MUST_CHECK enum status invite_settle(
 
 /* The path of a file in the directory of the settings. */
 void invite_path_beside(const struct ctl *ctl, const char *name, char path[PLACE_PATH_SIZE]);
+
+/* Gives the service what these settings need. invite_settle() does that too. */
+MUST_CHECK enum status invite_equip(const struct node *root, struct err *err);
 
 /* Starts the daemon, or says how. Returns an exit status. */
 int invite_start(const struct ctl *ctl);

@@ -1,6 +1,7 @@
 """A cluster of host names: a setup is undone, and another machine replaces a node."""
 
 import pytest
+import yaml
 
 from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
 from lab import PATIENCE
@@ -32,16 +33,44 @@ def test_a_vip_outside_of_the_network_is_refused_before_anything_is_made(machine
 
 def test_one_command_undoes_a_setup_after_asking(machines):
     first = machines["n1"]
+    for folder in ("etc/pgbaton", "var/lib/pgbaton"):  # Empty folders of root are no obstacle.
+        first.run("rm", "-r", f"/{folder}")
+        (first.root / folder).mkdir()
     assert first.run("pgbatonctl", "setup", "n1=10.77.0.1", "--vip", "10.77.0.50/24")[0] == 0
     wait_for(lambda: states(first) == ["running"], "primary")
     status, said = first.run("pgbatonctl", "setup", "--undo", stdin="n\n")
     assert status == 1 and "/var/lib/postgresql/" in said and states(first) == ["running"]
 
+    settings = first.settings()
+    passwords = [settings["raft"]["password"], *(
+        role["password"] for role in settings["postgresql"]["authentication"].values())]
+    words = [word for password in passwords for word in ("-e", password)]
+    search = ("grep", "-rlF", "--devices=skip", *words, "/etc", "/var/lib", "/var/log", "/run")
+    assert "/ha.pgpass" in first.run(*search)[1]
+
     status, said = first.run("pgbatonctl", "setup", "--undo", stdin="y\n")
     assert status == 0, said
+    assert first.run(*search) == (1, "")
+    [aside] = first.root.glob(f"{SETTINGS}.undone-*")
+    assert yaml.safe_load(aside.read_text())["vip"] == settings["vip"]
     assert list(first.root.glob("var/lib/postgresql/*/ha.undone-*/PG_VERSION"))
     assert not list(first.root.glob("etc/systemd/system/*/vip.conf"))
     assert "nothing to undo" in first.run("pgbatonctl", "setup", "--undo")[1]
+
+
+@pytest.mark.parametrize("text, stays", [
+    ("# Written by pgbaton. Changes are lost.\n*:*:*:u:p\n", False), ("db:5432:*:u:p\n", True)])
+def test_undo_removes_a_named_password_file_only_if_the_daemon_wrote_it(machines, text, stays):
+    machine = machines["new"]
+    passfile, settings = machine.root / "var/lib/postgresql/.pgpass", machine.root / SETTINGS
+    passfile.write_text(text)
+    settings.parent.mkdir(exist_ok=True)
+    settings.write_text("postgresql: {pgpass: /var/lib/postgresql/.pgpass}\nctl: {auth: 'a:hidden'}")
+    settings.with_suffix(".yaml.before-upgrade").write_text("raft: {old_password: hidden} # hidden")
+    status, said = machine.run("pgbatonctl", "setup", "--undo", "--force")
+    assert status == 0 and passfile.exists() == stays, said
+    assert machine.run("grep", "-r", "hidden", "/etc/pgbaton") == (1, "")
+    machine.run("rm", "-r", "/etc/pgbaton", "/var/lib/postgresql/.pgpass")
 
 
 def test_names_work_and_the_files_follow_a_new_address(machines):
