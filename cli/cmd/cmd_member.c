@@ -188,7 +188,7 @@ static const struct node *find_peers(struct ctl *ctl)
 /* The clone of the new node needs its lines in pg_hba, so they come first. */
 static int admit(
     struct ctl *ctl, const struct node *cluster, struct plan_node *node,
-    const struct plan_node *old)
+    const struct plan_node *old, const struct invite_how *how)
 {
     struct err err;
 
@@ -198,10 +198,12 @@ static int admit(
          neighbours_change_proxy(ctl, cluster, node, false, &err) != STATUS_OK)) {
         (void)printf("Warning: %s. Do that by hand.\n", err.text);
     }
-    return invite(ctl, node, 1);
+    return invite_as(ctl, node, 1, how);
 }
 
-static int add_member(struct ctl *ctl, const char *text, bool is_witness, bool reads_only)
+static int add_member(
+    struct ctl *ctl, const char *text, bool is_witness, bool reads_only,
+    const struct invite_how *how)
 {
     const struct node *cluster = find_members(ctl);
     struct plan_node node;
@@ -231,7 +233,7 @@ static int add_member(struct ctl *ctl, const char *text, bool is_witness, bool r
         invite_check(ctl, &node, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return admit(ctl, cluster, &node, NULL);
+    return admit(ctl, cluster, &node, NULL, how);
 }
 
 /* "n2", or "n2=10.0.0.9" if the new machine has another address. */
@@ -251,7 +253,8 @@ static enum status read_replacement(
     return status == STATUS_OK ? invite_find_address(node, err) : status;
 }
 
-static int replace_member(struct ctl *ctl, const char *text, bool force)
+static int replace_member(
+    struct ctl *ctl, const char *text, bool force, const struct invite_how *how)
 {
     struct plan_node old;
     char name[CONF_NAME_MAX];
@@ -289,7 +292,7 @@ static int replace_member(struct ctl *ctl, const char *text, bool force)
         ((!force && !is_confirmed(member)) || remove_member(ctl, member) != CTL_OK)) {
         return CTL_FAILED;
     }
-    return admit(ctl, cluster, &node, &old);
+    return admit(ctl, cluster, &node, &old, how);
 }
 
 static int dismiss(struct ctl *ctl, const struct node *cluster, const struct node *member)
@@ -312,26 +315,34 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
     bool force = false;
     bool is_witness = false;
     bool reads_only = false;
+    const char *code_file = NULL;
+    struct invite_how how = {.code = NULL};
     const struct options_spec specs[] = {
         OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
         OPTION_FLAG("witness", 0, &is_witness, "the new node votes and runs no PostgreSQL"),
         OPTION_FLAG(
             "read-replica", 0, &reads_only,
             "the new node serves reads, has no vote, and does not become the primary"),
+        OPTION_VALUE(
+            "code-file", 0, &code_file, "FILE",
+            "the code for join is in this file, and is not shown"),
     };
     struct node *cluster = NULL;
     const struct node *member;
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
+    if (call.ok && invite_read_code(ctl, code_file, &how.code, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
     if (call.count == 1 && text_equal(call.words[0], "list")) {
         return list_votes(ctl);
     }
     if (call.count == 2 && text_equal(call.words[0], "add")) {
-        return add_member(ctl, call.words[1], is_witness, reads_only);
+        return add_member(ctl, call.words[1], is_witness, reads_only, &how);
     }
     if (call.count == 2 && text_equal(call.words[0], "replace")) {
-        return replace_member(ctl, call.words[1], force);
+        return replace_member(ctl, call.words[1], force, &how);
     }
     if (call.count != 2 || !text_equal(call.words[0], "remove")) {
         return ctl_call_usage(&call, usage);
