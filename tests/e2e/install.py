@@ -26,7 +26,7 @@ EXAMPLES = "/usr/share/doc/pgbaton/examples"
 SETTINGS = "/etc/pgbaton/pgbaton.yaml"
 DATA = "/var/lib/postgresql/15/demo"
 NAMES = ("n1", "n2", "n3")
-MORE = "needrestart rpm"  # Packages that some machines get.
+MORE = "needrestart python3-apt rpm"  # Packages that some machines get.
 
 
 def find_package(folder):
@@ -229,6 +229,80 @@ def test_the_guard_of_the_service_can_freeze_postgresql(cluster):
     machine.run("runuser", "-u", "postgres", "--", "test", "-w", f"/sys/fs/cgroup{group}/cgroup.freeze")
 
 
+def a_replica(cluster):
+    return next(name for name in NAMES if name != cluster.primary())
+
+
+def restart_postgresql(cluster, name):
+    cluster[name].run("pgbatonctl", "restart", "--force", "demo", name)
+    cluster.wait_until_healthy()
+
+
+def test_postgresql_has_its_cgroup_although_systemd_has_removed_the_empty_one(cluster):
+    name = a_replica(cluster)
+    machine = cluster[name]
+    group = machine.run("cat", f"/proc/{int(postmaster(machine))}/cgroup").split("0::")[1].strip()
+    machine.run("pgbatonctl", "pause", "--wait")
+    machine.run("kill", "-INT", postmaster(machine))
+    machine.wait_for(
+        lambda: machine.run("cat", f"/sys/fs/cgroup{group}/cgroup.procs") == "", 60, "stop")
+    machine.run("pgbatonctl", "restart-daemon")
+    assert not machine.has(f"/sys/fs/cgroup{group}")
+    machine.run("pgbatonctl", "resume", "--wait")
+    cluster.wait_until_healthy()
+    assert "/pgbaton.service/pgbaton-" in machine.run("cat", f"/proc/{postmaster(machine)}/cgroup")
+    assert "no cgroup" not in machine.run("pgbatonctl", "check", "-f", "json", ok=None)
+
+
+TUNING = """[Service]
+Environment=WALG_S3_PREFIX=s3://b LISTEN_ADDRESS=a WATCHDOG_URL=w
+LimitNOFILE=2000:9000
+LimitCORE=4096
+LimitSTACK=16M
+Nice={nice}
+CPUSchedulingPolicy=batch
+CPUAffinity=0
+IOSchedulingClass=best-effort
+IOSchedulingPriority=6
+OOMScoreAdjust=200
+TimerSlackNSec=70000
+AmbientCapabilities=CAP_NET_BIND_SERVICE
+CapabilityBoundingSet=CAP_NET_BIND_SERVICE
+"""
+# PostgreSQL sets its umask itself.
+LOOK = """cd /proc/$1
+grep -E 'open files|core file|stack' limits
+tr '\\0' '\\n' <environ | grep -E '^(WALG|LISTEN|WATCHDOG|_PGBATON)' | sort
+grep -E 'CapAmb|Cpus_allowed_list' status
+cat oom_score_adj timerslack_ns
+ps -o ni=,cls= -p $1
+ionice -p $1
+"""
+
+
+@pytest.mark.parametrize("nice", [5, -15])
+def test_what_the_unit_sets_reaches_postgresql_as_it_reaches_a_plain_service(cluster, nice):
+    """Even if the guard is still that of the unit before."""
+    name = a_replica(cluster)
+    machine = cluster[name]
+    tuning, units = TUNING.format(nice=nice), "/etc/systemd/system"
+    machine.run("mkdir", "-p", f"{units}/pgbaton.service.d")
+    machine.run("tee", f"{units}/pgbaton.service.d/tuning.conf", typed=tuning)
+    machine.run("tee", f"{units}/plain.service",
+                typed=f"{tuning}Type=exec\nUser=postgres\nExecStart=sleep infinity\n")
+    machine.run("systemctl", "daemon-reload")
+    machine.run("systemctl", "restart", "plain")
+    wanted = machine.run("sh", "-ec", LOOK, "look", machine.service("MainPID", "plain"))
+    machine.run("systemctl", "stop", "plain")
+    assert f"{nice} B" in " ".join(wanted.split()) and "LISTEN_ADDRESS=a" in wanted
+
+    machine.run("pgbatonctl", "restart-daemon")
+    cluster.wait_until_healthy()
+    restart_postgresql(cluster, name)
+    assert machine.run("sh", "-ec", LOOK, "look", postmaster(machine)) == wanted
+    assert int(machine.run("ps", "-o", "ni=", "-p", machine.service("MainPID"))) < nice
+
+
 def test_removing_the_package_hands_over_and_purging_it_leaves_the_data(cluster):
     old = cluster.primary()
     machine = cluster[old]
@@ -237,6 +311,11 @@ def test_removing_the_package_hands_over_and_purging_it_leaves_the_data(cluster)
     assert machine.has(SETTINGS)
     other = next(name for name in NAMES if name != old)
     cluster[other].wait_for(lambda: cluster.members() and cluster.primary() != old, 20, "primary")
+    search = ("grep", "-rlF", "--devices=skip", "change-me-", "/etc", "/var/lib", "/var/log", "/run")
+    assert f"{DATA}.pgpass" in machine.run(*search)
+    machine.run("cp", f"{DATA}.pgpass", "/var/lib/postgresql/15/earlier.pgpass")
+    machine.run("tee", "/var/lib/postgresql/15/own.pgpass", typed="*:*:*:app:own\n")
     machine.run("apt-get", "purge", "--yes", "pgbaton")
+    assert machine.run(*search, ok=1) == "" and machine.has("/var/lib/postgresql/15/own.pgpass")
     assert not machine.has("/etc/pgbaton") and not machine.has("/var/lib/pgbaton")
     assert machine.has(f"{DATA}/PG_VERSION")
