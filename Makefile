@@ -235,10 +235,10 @@ e2e-backup: deps
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/pgbackrest.py
 
-# The packages, installed, upgraded and removed in new systems with systemd; and docs/quickstart.md.
+# The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
 e2e-install: deps deb rpm
 	@$(call install_packages,machines)
-	@$(PYTHON) -m pytest -q tests/e2e/install.py tests/e2e/appliance.py
+	@$(PYTHON) -m pytest -q tests/e2e/install.py tests/e2e/appliance.py tests/e2e/playbook.py
 
 # The commands of the README, each in an empty Debian 12, from a clone of what is committed.
 e2e-fresh:
@@ -366,6 +366,7 @@ install:
 	sed 's|/usr/local/|$(PREFIX)/|' conf/pgbaton.service >$(TO)/lib/systemd/system/pgbaton.service
 	install -m 644 LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md $(DOC)
 	for page in $$(find docs -name '*.md' -o -name '*.png'); do install -D -m 644 $$page $(DOC)/$$page || exit; done
+	for file in $$(find deploy/ansible -type f); do install -D -m 644 $$file $(DOC)/$$file || exit; done
 	ln -sfn examples $(DOC)/conf
 	install -m 644 $(wildcard conf/*.yaml conf/*.cfg conf/*.conf conf/*.json) $(DOC)/examples
 	docs/man/page.sh docs/man/pgbatonctl.1 build/release/pgbatonctl >$(MAN)/man1/pgbatonctl.1

@@ -29,6 +29,8 @@ ELSEWHERE = {
     r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
     r"sudo pgbatonctl restart-daemon": "install.py",
     r"sudo modprobe|echo .* sudo tee": "they change the kernel that all tests share",
+    r"ansible-playbook": "playbook.py",
+    r"\(umask 077": "test_setup_unattended.py",
     r"make bench": "it takes more than an hour",
 }
 
