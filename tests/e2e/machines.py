@@ -32,14 +32,15 @@ OWN = ("etc/patroni", "etc/pgbaton", "etc/postgresql", "var/lib/pgbaton", "var/l
 FAST = {"loop_wait": 1, "ttl": 12, "retry_timeout": 5}
 TESTER = "user=tester password=tester dbname=postgres"  # No program of a machine knows this role.
 
-# What is made in /etc and /var/lib, such as the places for the mounts, stays in this mount namespace.
+# What is made in /etc and /var/lib, such as the places for mounts, stays in this mount namespace.
 LAYERS = """
 mkdir -p "$MACHINE/layers"
 mount -t tmpfs tmpfs "$MACHINE/layers"
 for folder in etc var/lib; do
     layer="$MACHINE/layers/$folder"
     mkdir -p -m 755 "$layer/upper" "$layer/work"
-    mount -t overlay overlay -o "lowerdir=/$folder,upperdir=$layer/upper,workdir=$layer/work" "/$folder"
+    mount -t overlay overlay -o "lowerdir=/$folder,upperdir=$layer/upper,workdir=$layer/work" \\
+        "/$folder"
 done
 """
 BOOT = LAYERS + f"""

@@ -33,7 +33,8 @@ class Playbook:
         self.cluster, self.folder = cluster, folder
         self.inventory = yaml.safe_load((FOLDER / "inventory.yml").read_text())
         for name, host in self.inventory["pgbaton"]["hosts"].items():
-            host.update(ansible_host=cluster[name].init, pgbaton_address=cluster.net.addresses[name])
+            host.update(ansible_host=cluster[name].init,
+                        pgbaton_address=cluster.net.addresses[name])
         self.variables = self.inventory["pgbaton"]["vars"]
         self.variables.update(
             ansible_ssh_executable=str(folder / "enter"), ansible_ssh_transfer_method="piped",
@@ -47,7 +48,8 @@ class Playbook:
         (self.folder / "inventory.yml").write_text(yaml.safe_dump(self.inventory))
         line = next(line for line in manual.lines(manual.page("automation")) if "site.yml" in line)
         done = subprocess.run(
-            [*shlex.split(line.replace("site.yml", str(FOLDER / "site.yml"))), *more], cwd=self.folder,
+            [*shlex.split(line.replace("site.yml", str(FOLDER / "site.yml"))), *more],
+            cwd=self.folder,
             env={"PATH": "/usr/bin:/bin", "HOME": str(self.folder), "LC_ALL": "C.UTF-8",
                  "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "false"},
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
@@ -58,7 +60,8 @@ class Playbook:
         return done.stdout
 
     def processes(self):
-        return {name: (machine.service("MainPID"), machine.run("head", "-1", f"{DATA}/postmaster.pid"))
+        return {name: (machine.service("MainPID"),
+                       machine.run("head", "-1", f"{DATA}/postmaster.pid"))
                 for name, machine in self.cluster.machines.items()}
 
 
@@ -68,7 +71,8 @@ def changed(said):
 
 
 def sql(machine, query):
-    return machine.run("runuser", "-u", "postgres", "--", "env", "-C", "/", "psql", "-XAtqc", query).strip()
+    as_postgres = ("runuser", "-u", "postgres", "--", "env", "-C", "/")
+    return machine.run(*as_postgres, "psql", "-XAtqc", query).strip()
 
 
 @pytest.fixture(name="playbook", scope="module")
@@ -92,8 +96,9 @@ def test_the_first_node_begins_and_the_others_join(playbook, cluster):
         pgbaton_dcs={"synchronous_mode": "quorum", "ttl": 8})  # Others use this machine as well.
     assert changed(playbook.run("--diff")) == list(NAMES)
     assert cluster.is_healthy() and cluster.primary() == "n1"
-    cluster["n1"].wait_for(lambda: "3 of 3 voters" in cluster["n1"].run("pgbatonctl", "member", "list"),
-                           60, "three votes")
+    cluster["n1"].wait_for(
+        lambda: "3 of 3 voters" in cluster["n1"].run("pgbatonctl", "member", "list"),
+        60, "three votes")
     for machine in cluster.machines.values():
         settings = yaml.safe_load(machine.run("cat", SETTINGS))
         assert "bootstrap" not in settings and len(settings["raft"]["partner_addrs"]) == 2
@@ -118,19 +123,22 @@ def test_an_upgrade_and_a_setting_go_node_by_node_and_postgresql_runs_on(playboo
     for name, (daemon, server) in playbook.processes().items():
         assert daemon != before[name][0] and server == before[name][1]
         assert "~old" not in cluster[name].run("dpkg-query", "--show", "pgbaton")
-        cluster[name].wait_for(lambda at=name: sql(cluster[at], "SHOW work_mem") == "7MB", 20, "setting")
+        cluster[name].wait_for(
+            lambda at=name: sql(cluster[at], "SHOW work_mem") == "7MB", 20, "setting")
     assert cluster["n1"].run("pgbatonctl", "history") == history
     assert not changed(playbook.run("--check"))
 
 
 def test_a_wrong_setting_reaches_no_node(playbook):
     before = playbook.processes()
-    said = playbook.run("--extra-vars", '{"pgbaton_settings": {"log": {"level": "loud"}}}', status=2)
-    assert "log.level" in said and not changed(said) and "ok: [n3]" not in said.split("log.level", 1)[1]
+    wrong = {"pgbaton_settings": {"log": {"level": "loud"}}}
+    said = playbook.run("--extra-vars", json.dumps(wrong), status=2)
+    assert "log.level" in said and not changed(said)
+    assert "ok: [n3]" not in said.split("log.level", 1)[1]
     assert playbook.processes() == before
 
 
-def test_a_first_machine_that_has_lost_everything_joins_and_begins_no_second_cluster(playbook, cluster):
+def test_a_first_machine_that_has_lost_all_joins_and_begins_no_second_cluster(playbook, cluster):
     cluster["n1"].run("apt-get", "purge", "--yes", "pgbaton")
     cluster["n1"].run("rm", "-r", DATA)
     assert changed(playbook.run("--limit", "n1")) == ["n1"]

@@ -65,7 +65,8 @@ def test_undo_removes_a_named_password_file_only_if_the_daemon_wrote_it(machines
     passfile, settings = machine.root / "var/lib/postgresql/.pgpass", machine.root / SETTINGS
     passfile.write_text(text)
     settings.parent.mkdir(exist_ok=True)
-    settings.write_text("postgresql: {pgpass: /var/lib/postgresql/.pgpass}\nctl: {auth: 'a:hidden'}")
+    settings.write_text(
+        "postgresql: {pgpass: /var/lib/postgresql/.pgpass}\nctl: {auth: 'a:hidden'}")
     settings.with_suffix(".yaml.before-upgrade").write_text("raft: {old_password: hidden} # hidden")
     status, said = machine.run("pgbatonctl", "setup", "--undo", "--force")
     assert status == 0 and passfile.exists() == stays, said

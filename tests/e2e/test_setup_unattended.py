@@ -16,7 +16,7 @@ CODE = "root/pgbaton.code"
 
 
 def command(begin):
-    """With the addresses of this test, and a place for the code that each machine has for itself."""
+    """With the addresses of this test, and a place for the code that each machine has."""
     line = next(line for line in manual.lines(manual.page("automation")) if begin in line)
     return line.replace("10.0.0.", net.SUBNET).replace(CODE, "run/code").removeprefix("sudo ")
 
@@ -46,7 +46,8 @@ def finish(process):
 
 def wait_until_whole(machines, count=3):
     whole = ["running", *["streaming"] * (count - 1)]
-    wait_for(lambda: sorted(m["State"] for m in members(machines["n1"]).values()) == whole, "cluster")
+    wait_for(lambda: sorted(m["State"] for m in members(machines["n1"]).values()) == whole,
+             "whole cluster")
 
 
 def files(machines):
@@ -99,7 +100,8 @@ def test_a_second_run_changes_nothing_even_after_an_edit(machines):
 
     status, said = machines["n1"].run(*command("pgbatonctl setup").split(), "--mode", "async")
     assert status == 1 and "its bootstrap.dcs.synchronous_mode is not what" in said
-    status, said = machines["n2"].run(*command("join").replace(f"{net.SUBNET}1", f"{net.SUBNET}4").split())
+    elsewhere = command("join").replace(f"{net.SUBNET}1", f"{net.SUBNET}4")
+    status, said = machines["n2"].run(*elsewhere.split())
     assert status == 1 and "is not among its raft.partner_addrs" in said
     assert files(machines) == before
 
