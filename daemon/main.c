@@ -16,6 +16,7 @@
 #include "daemon/certificates.h"
 #include "daemon/daemon_uv.h"
 #include "daemon/generate_sys.h"
+#include "daemon/init_sys.h"
 #include "pgctl/os/priority_sys.h"
 #include "pgctl/os/programs_sys.h"
 
@@ -117,6 +118,7 @@ int main(int argc, char *argv[])
     log_set_journal(journal_reads_stderr());
     parse(argc, argv, &arguments);
     if (arguments.task == RUN) {
+        init_if_first_process();
         origin_note();
         priority_raise_own(); /* After the next line only root may write our files in /proc. */
     }
