@@ -1,0 +1,15 @@
+# Makes the HAProxy of compose.yaml from conf/haproxy.cfg: the nodes have names, and their addresses
+# change. A node that the name server does not know keeps its last address, and the health check
+# decides. Two nodes may swap their addresses, so for a moment both may have the same one.
+s/10\.0\.0\.([0-9]):/n\1:/
+/^defaults/a\
+    default-server resolvers containers init-addr libc,none resolve-prefer ipv4 resolve-opts allow-dup-ip
+$a\
+\
+resolvers containers\
+    parse-resolv-conf\
+    timeout resolve 1s\
+    hold nx 24d\
+    hold other 24d\
+    hold refused 24d\
+    hold timeout 24d
