@@ -10,8 +10,8 @@ x-granted: &granted
     - sh
     - -ec
     - |
-      if [ "$$(cat /proc/self/cgroup)" != 0::/ ]; then
-          echo "suspension needs a host with only cgroup v2, and a cgroup namespace for the container" >&2
+      if ! grep -qx 0::/ /proc/self/cgroup || [ ! -e /sys/fs/cgroup/cgroup.kill ]; then
+          echo "suspension needs Linux 5.14, cgroup v2 at /sys/fs/cgroup, and a cgroup namespace" >&2
           exit 1
       fi
       chown postgres /sys/fs/cgroup /sys/fs/cgroup/cgroup.procs

@@ -391,9 +391,11 @@ def test_with_a_cgroup_the_primary_sits_out_a_silent_network(cluster):
         return json.loads(cluster.inside(name, "curl", "-s", "127.0.0.1:8008/patroni").stdout)["state"]
 
     assert not guard(cluster.whole()[0])["can_freeze"]
+    assert "PostgreSQL has no cgroup" in cluster.inside("n1", "pgbatonctl", "check", check=False).stdout
     cluster.inside("n1", "pgbatonctl", "edit-config", "--force", "-s", f"retry_timeout={PATIENCE}")
     cluster.host.compose("down", f"--timeout={PATIENCE}")
-    cluster.host.compose("-f", "compose.yaml", "-f", "deploy/container/suspension.yaml", "up", "-d")
+    cluster.host.compose("up", "-d", "haproxy")  # It has to find nodes that come after it.
+    cluster.host.compose("-f", "compose.yaml", "-f", "deploy/container/suspension.yaml", "up", "-d", *NAMES)
     primary = cluster.whole()[0]
     assert guard(primary)["can_freeze"]
     assert re.search(r"FF +pgbaton-guard", cluster.inside(primary, "ps", "-eo", "cls,comm").stdout)
