@@ -94,7 +94,8 @@ class Host:
         self.run("podman", "volume", "rm", "--all", check=False)
         (self.group / "cgroup.kill").write_text("1")
         self.process.wait()
-        wait_for(lambda: "populated 0" in (self.group / "cgroup.events").read_text(), "end of Podman")
+        wait_for(lambda: "populated 0" in (self.group / "cgroup.events").read_text(),
+                 "end of Podman")
         for folder, _, _ in os.walk(self.group, topdown=False):
             os.rmdir(folder)
 
@@ -104,13 +105,15 @@ class Host:
              *([] if online else ["--net"]), f"--wdns={ROOT}", *command],
             env=self.environment | variables, stdin=subprocess.DEVNULL, capture_output=True,
             text=True, timeout=timeout)
-        assert not check or done.returncode == 0, f"{command}: {done.stdout[-3000:]}{done.stderr[-3000:]}"
+        assert not check or done.returncode == 0, \
+            f"{command}: {done.stdout[-3000:]}{done.stderr[-3000:]}"
         return done
 
     def compose(self, *arguments, **options):
         """podman-compose 1.0 ends with 0 whatever Podman does, and only prints its status."""
         done = self.run("podman-compose", f"--project-name={PROJECT}", *arguments, **options)
-        assert not re.search(r"^exit code: [^0]", done.stdout, re.MULTILINE), done.stdout + done.stderr
+        assert not re.search(r"^exit code: [^0]", done.stdout, re.MULTILINE), \
+            done.stdout + done.stderr
         return done.stdout
 
     def build(self):
@@ -119,9 +122,11 @@ class Host:
             if not tar.exists():
                 bootstrap(FOLDER / "new.tar", "bookworm")
                 (FOLDER / "new.tar").rename(tar)
-            self.run("podman", "import", "--change=ENV=PATH=/usr/sbin:/usr/bin:/sbin:/bin", tar, BASE)
+            self.run("podman", "import", "--change=ENV=PATH=/usr/sbin:/usr/bin:/sbin:/bin",
+                     tar, BASE)
             tar.unlink()
-        self.compose("--podman-build-args=--network=host --pull=never", "build", online=True, timeout=3000)
+        self.compose("--podman-build-args=--network=host --pull=never", "build",
+                     online=True, timeout=3000)
         self.run("podman", "image", "prune", "--force", "--filter=until=24h")
 
 
@@ -132,7 +137,8 @@ class Cluster:
         self.password = None
 
     def inside(self, name, *command, **options):
-        return self.host.run("podman", "exec", "--user=postgres", f"{PROJECT}_{name}_1", *command, **options)
+        return self.host.run(
+            "podman", "exec", "--user=postgres", f"{PROJECT}_{name}_1", *command, **options)
 
     def podman(self, command, name, *options, **more):
         return self.host.run("podman", *command.split(), *options, f"{PROJECT}_{name}_1", **more)
@@ -149,11 +155,12 @@ class Cluster:
 
     def get(self, name, path):
         """Through the port that compose.yaml publishes. None without an answer."""
-        done = self.host.run("curl", "-fsS", "--max-time", "5", f"http://127.0.0.1:800{name[1]}{path}", check=False)
+        done = self.host.run(
+            "curl", "-fsS", "--max-time", "5", f"http://127.0.0.1:800{name[1]}{path}", check=False)
         return json.loads(done.stdout) if done.returncode == 0 else None
 
     def whole(self):
-        """Waits until commits wait for both replicas. Returns the primary, and then the replicas."""
+        """Waits until commits wait for both replicas. Returns the primary, and then those."""
         def names():
             members = (self.get("n1", "/cluster") or {}).get("members", [])
             members.sort(key=lambda member: member["role"])
@@ -168,7 +175,8 @@ class Cluster:
     def sql(self, query, port=PRIMARY_PORT, password=None):
         """Through HAProxy. None if it fails."""
         done = self.host.run(
-            "psql", "-XqAt", f"host=127.0.0.1 port={port} user=postgres connect_timeout=5", "-c", query,
+            "psql", "-XqAt", f"host=127.0.0.1 port={port} user=postgres connect_timeout=5",
+            "-c", query,
             check=False, PGPASSWORD=password or self.password)
         return done.stdout.strip() if done.returncode == 0 else None
 
@@ -176,15 +184,18 @@ class Cluster:
         """Waits until a row is acknowledged, and returns the address of the node that took it."""
         query = "INSERT INTO rows DEFAULT VALUES RETURNING id, host(inet_server_addr())"
         row, address = wait_for(lambda: self.sql(query), "write").split("|")
+        assert row not in self.rows, "the row that had this number is lost"
         self.rows.add(row)
         return address
 
     def assert_all_rows(self):
+        def rows(name):
+            done = self.inside(name, "psql", "-XAtc", "SELECT id FROM rows", check=False)
+            return set(done.stdout.split())
+
         self.write()
         for name in NAMES:
-            wait_for(lambda: self.rows <= set(
-                self.inside(name, "psql", "-XAtc", "SELECT id FROM rows", check=False).stdout.split()),
-                f"rows on {name}")
+            wait_for(lambda: self.rows <= rows(name), f"rows on {name}")
 
     def processes(self, name):
         """The state and the program of each, by its number."""
@@ -196,7 +207,8 @@ class Cluster:
 
     def stopped_cleanly(self, name):
         """By what the volume has."""
-        said = self.host.run("podman", "run", "--rm", "--network=none", "-v", f"{PROJECT}_{name}:/var/lib/postgresql",
+        said = self.host.run("podman", "run", "--rm", "--network=none",
+                             "-v", f"{PROJECT}_{name}:/var/lib/postgresql",
                              "pgbaton:pg15", "pg_controldata", "pgdata").stdout
         return re.search(r"cluster state: +shut down", said) is not None
 
@@ -219,7 +231,8 @@ def first_cluster(host):
         raise
     settings = yaml.safe_load(cluster.inside("n1", "cat", "/passwords/passwords.yaml").stdout)
     cluster.password = settings["postgresql"]["authentication"]["superuser"]["password"]
-    wait_for(lambda: cluster.sql("CREATE TABLE IF NOT EXISTS rows (id serial)") is not None, "table")
+    wait_for(lambda: cluster.sql("CREATE TABLE IF NOT EXISTS rows (id serial)") is not None,
+             "table")
     return cluster
 
 
@@ -242,7 +255,8 @@ def test_one_command_gives_a_cluster_without_root(cluster):
         assert users and not any(line.startswith("root") for line in users)
     for name in NAMES:
         assert cluster.processes(name)[1][1] == "pgbaton"
-        wait_for(lambda: cluster.podman("healthcheck run", name, check=False).returncode == 0, "health")
+        wait_for(lambda: cluster.podman("healthcheck run", name, check=False).returncode == 0,
+                 "health")
     assert cluster.inside("n1", "ls", "-A", "/passwords").stdout == "passwords.yaml\n"
 
 
@@ -268,7 +282,8 @@ def test_the_image_takes_its_settings_from_variables_and_has_a_health_check(host
         "POSTGRESQL_CONNECT_ADDRESS": "a:5432", "RAFT_PASSWORD": os.urandom(16).hex(),
         "SUPERUSER_PASSWORD": os.urandom(16).hex(), "REPLICATION_PASSWORD": os.urandom(16).hex()}
     host.run("podman", "run", "-d", "--name=a", "--hostname=a", "--network=none",
-             *(f"--env=PGBATON_{name}={value}" for name, value in variables.items()), "pgbaton:pg15")
+             *(f"--env=PGBATON_{name}={value}" for name, value in variables.items()),
+             "pgbaton:pg15")
 
     def is_healthy():
         return host.run("podman", "healthcheck", "run", "a", check=False).returncode == 0
@@ -331,7 +346,8 @@ def test_a_killed_daemon_or_guard_ends_no_container_and_leaves_no_zombie(cluster
     # The reaper is an orphan by now. It ends PostgreSQL, and process 1 has to collect it.
     servers, guards = numbers("postgres"), numbers("pgbaton-guard")
     cluster.inside(name, "kill", "-KILL", str(max(guards)))
-    wait_for(lambda: not (servers | guards) & set(cluster.processes(name)), "end of the old processes")
+    wait_for(lambda: not (servers | guards) & set(cluster.processes(name)),
+             "end of the old processes")
     cluster.whole()
     cluster.assert_all_rows()
     assert cluster.inspect(name)["State"]["StartedAt"] == started
@@ -388,14 +404,17 @@ def test_with_a_cgroup_the_primary_sits_out_a_silent_network(cluster):
         return cluster.get(name, "/state")["guard"]
 
     def state(name):
-        return json.loads(cluster.inside(name, "curl", "-s", "127.0.0.1:8008/patroni").stdout)["state"]
+        return json.loads(
+            cluster.inside(name, "curl", "-s", "127.0.0.1:8008/patroni").stdout)["state"]
 
     assert not guard(cluster.whole()[0])["can_freeze"]
-    assert "PostgreSQL has no cgroup" in cluster.inside("n1", "pgbatonctl", "check", check=False).stdout
+    assert "PostgreSQL has no cgroup" in cluster.inside(
+        "n1", "pgbatonctl", "check", check=False).stdout
     cluster.inside("n1", "pgbatonctl", "edit-config", "--force", "-s", f"retry_timeout={PATIENCE}")
     cluster.host.compose("down", f"--timeout={PATIENCE}")
     cluster.host.compose("up", "-d", "haproxy")  # It has to find nodes that come after it.
-    cluster.host.compose("-f", "compose.yaml", "-f", "deploy/container/suspension.yaml", "up", "-d", *NAMES)
+    cluster.host.compose(
+        "-f", "compose.yaml", "-f", "deploy/container/suspension.yaml", "up", "-d", *NAMES)
     primary = cluster.whole()[0]
     assert guard(primary)["can_freeze"]
     assert re.search(r"FF +pgbaton-guard", cluster.inside(primary, "ps", "-eo", "cls,comm").stdout)
