@@ -45,13 +45,15 @@ class Container:
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
                 ["unshare", "--net", "--pid", "--mount-proc", "--fork", "--kill-child", "sh", "-ec",
-                 f'ip link set lo up; {before} exec "$@"', "first", BUILD / "pgbaton", "pgbaton.yaml"],
+                 f'ip link set lo up; {before} exec "$@"',
+                 "first", BUILD / "pgbaton", "pgbaton.yaml"],
                 cwd=folder, stderr=log, env=clean_environment())
 
     def wait_until_up(self):
         """Returns process 1."""
         first = wait_for(lambda: children(self.process.pid), "first process")[0]
-        wait_for(lambda: ":1F48 " in pathlib.Path(f"/proc/{first}/net/tcp").read_text(), "port 8008")
+        wait_for(lambda: ":1F48 " in pathlib.Path(f"/proc/{first}/net/tcp").read_text(),
+                 "port 8008")
         return first
 
     def says(self, text):
@@ -79,7 +81,8 @@ def start(tmp_path):
 def test_orphans_are_collected(start):
     first = start().wait_until_up()
     before = children(first)
-    subprocess.run(["nsenter", "--target", str(first), "--pid", "sh", "-c", "sleep 600 &"], check=True)
+    subprocess.run(
+        ["nsenter", "--target", str(first), "--pid", "sh", "-c", "sleep 600 &"], check=True)
     [orphan] = set(children(first)) - set(before)
     os.kill(orphan, signal.SIGKILL)
     wait_for(lambda: children(first) == before, "end of the zombie")
@@ -104,7 +107,8 @@ def test_a_killed_daemon_is_replaced_and_the_next_one_gets_the_signals(start):
 
 
 def test_what_outlives_the_daemon_may_end_in_order(start, tmp_path):
-    container = start(before="(trap 'sleep 0.2; touch ended; exit' TERM; touch runs; sleep 600 & wait) &")
+    container = start(
+        before="(trap 'sleep 0.2; touch ended; exit' TERM; touch runs; sleep 600 & wait) &")
     first = container.wait_until_up()
     wait_for((tmp_path / "runs").exists, "other process")
     os.kill(first, signal.SIGINT)
