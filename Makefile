@@ -79,7 +79,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install model mutants \
-	picture quick rpm soak switchovers vm
+	picture quick rpm soak switchovers vm e2e-containers
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -244,6 +244,11 @@ e2e-install: deps deb rpm
 e2e-fresh:
 	@$(call install_packages,machines)
 	@$(PYTHON) -m pytest -q -ra tests/e2e/fresh.py
+
+# The image and compose.yaml, with Debian's Podman.
+e2e-containers:
+	@$(call install_packages,containers)
+	@$(PYTHON) -m pytest -q tests/e2e/containers.py
 
 # The guard in a virtual machine, which its watchdog may reset.
 vm:

@@ -31,6 +31,7 @@ ELSEWHERE = {
     r"sudo modprobe|echo .* sudo tee": "they change the kernel that all tests share",
     r"ansible-playbook": "playbook.py",
     r"\(umask 077": "test_setup_unattended.py",
+    r"docker |podman-compose ": "containers.py",
     r"make bench": "it takes more than an hour",
 }
 
