@@ -3,6 +3,8 @@
 Everything goes to build/bench/results.json as it is found, what the nodes logged during each run
 to build/bench/logs; a whole run also writes the table of docs/performance.md, and all its figures to
 build/bench/details.md. A scenario that fails is part of the result.
+
+With --production it measures the conditions of a large server instead; see production.py.
 """
 
 import argparse
@@ -27,6 +29,7 @@ import figures  # noqa: E402
 import floor  # noqa: E402
 import lab  # noqa: E402
 import machine  # noqa: E402
+import production  # noqa: E402
 import report  # noqa: E402
 import scenarios  # noqa: E402
 import systems  # noqa: E402
@@ -43,27 +46,46 @@ PATRONI_BUDGET_PER_RUN = 300
 
 
 def arguments():
+    small = [s.name for s in scenarios.SCENARIOS] + [diverged.NAME, IDLE]
+    large = [condition.name for condition in production.CONDITIONS]
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--runs", type=int, default=5, help="of each scenario (default 5)")
+    parser.add_argument("--production", action="store_true",
+                        help=f"the conditions of a large server, beside {systems.RELEASE} and "
+                        "Patroni at its fastest; a run takes at most 18 minutes. Only --runs, "
+                        "--only, --systems, --budget and --report apply")
+    parser.add_argument("--runs", type=int,
+                        help="of each scenario (default 5, and 1 with --production)")
     parser.add_argument("--with-patroni", action="store_true",
                         help="the same for Patroni and etcd, which are installed for it")
     parser.add_argument("--with-release", action="store_true",
                         help=f"the same for {systems.RELEASE}, which is built for it")
     parser.add_argument("--patroni-runs", type=int, default=3, help="(default 3)")
     parser.add_argument("--only", nargs="+", metavar="SCENARIO", default=[],
-                        choices=[s.name for s in scenarios.SCENARIOS] + [diverged.NAME, IDLE],
-                        help="only these, without floor and figures; the page stays as it is")
+                        help="only these, without floor and figures; the page stays as it is. "
+                        f"They are {', '.join(small)}; with --production {', '.join(large)}")
     parser.add_argument("--gigabytes", nargs="+", type=float, default=[1.0], metavar="SIZE",
                         help=f"of the database for the scenario {diverged.NAME} (default 1); "
                         "the disk needs four times as much. Only the first is for all systems")
     parser.add_argument("--systems", nargs="+", choices=list(systems.SYSTEMS), default=None)
     parser.add_argument("--budget", type=int, help="seconds for our scenarios (default "
-                        f"{BUDGET_PER_RUN} for each run)")
+                        f"{BUDGET_PER_RUN} for each run); with --production for each system "
+                        f"(default {production.BUDGET} for each run)")
     parser.add_argument("--patroni-budget", type=int, help="seconds for the scenarios of each "
                         f"setting of Patroni (default {PATRONI_BUDGET_PER_RUN} for each run)")
     parser.add_argument("--report", action="store_true",
-                        help="only write the page anew, from build/bench/results.json")
-    return parser.parse_args()
+                        help="only write the page anew, from the results in build/bench")
+    options = parser.parse_args()
+    known = large if options.production else small
+    for name in options.only:
+        if name not in known:
+            parser.error(f"--only: there is no scenario {name}; choose from {', '.join(known)}")
+    if options.production and any(name.endswith("-quorum") for name in options.systems or []):
+        parser.error("--systems: with --production the condition sets the mode; leave out -quorum")
+    if options.runs is None:
+        options.runs = 1 if options.production else 5
+    if options.runs < 1:
+        parser.error("--runs: the least is 1")
+    return options
 
 
 def save(results):
@@ -181,13 +203,27 @@ def publish(results):
     report.update(PAGE, results)
 
 
+def at_production_size(options):
+    if options.report:
+        production.publish(PAGE, json.loads(production.RESULTS.read_text()))
+        return 0
+    names = options.systems or production.SYSTEMS
+    if any(name.startswith("patroni") for name in names):
+        install_patroni()
+    page = None if options.only or options.systems else PAGE
+    budget = options.budget or production.BUDGET * options.runs
+    return production.main(names, options.only, options.runs, budget, page)
+
+
 def main():
     options = arguments()
+    # End with everything taken down when `timeout` or an operator wants so.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    if options.production:
+        return at_production_size(options)
     if options.report:
         publish(json.loads((OUT / "results.json").read_text()))
         return 0
-    # End with everything taken down when `timeout` or an operator wants so.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     if options.with_patroni:
         install_patroni()
     asked = {"pgbaton": True, "release": options.with_release, "patroni": options.with_patroni}

@@ -77,6 +77,11 @@ class Logs:
                 file.seek(offset)
                 (folder / f"{path.parent.name}.log").write_bytes(file.read())
 
+    def count(self, name, text):
+        """How many lines of a node have this text."""
+        [path] = [path for path in self.offsets if path.parent.name == name]
+        return sum(text in line for _, _, line in read(path, self.offsets[path]))
+
     def steps(self, wall, end):
         """Name of a step to milliseconds after the time `wall`.
 

@@ -3,7 +3,8 @@
     client.py LOG WRITER KIND DSN...
 
 KIND is "each": one connection string for each host, tried side by side as a good driver does;
-or "libpq": one connection string, possibly with several hosts, left to libpq.
+or "libpq": one connection string, possibly with several hosts, left to libpq; or "steady": the
+same, with a fixed number of rows a second for as long as the server keeps up.
 
 The log is that of tests/e2e/probe.py. Rows are paced, unlike there, so that a cluster on a
 small machine is idle but for them; the pace bounds how exactly a gap is known.
@@ -22,6 +23,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import probe  # noqa: E402
 
 PACE_SECONDS = 0.004
+STEADY_SECONDS = 0.02
 # After a cut link no gap is shorter than this, however fast the cluster is.
 ANSWER_SECONDS = 0.5
 INSERT = "INSERT INTO bench (writer, id) VALUES (%s, %s)"
@@ -63,7 +65,8 @@ def main():
             sent = probe.now()
             outcome = write(connection, writer, row)
             os.write(log, f"{sent:.6f} {probe.now():.6f} {outcome} {row}\n".encode())
-            time.sleep(PACE_SECONDS)
+            rest = max(0.0, sent + STEADY_SECONDS - probe.now())
+            time.sleep(rest if kind == "steady" else PACE_SECONDS)
         connection.close()
 
 

@@ -270,13 +270,16 @@ def failure_text(results):
     return "".join(f"- {name}, {what}: {error}\n" for name, what, error in results["failures"])
 
 
+def replace(path, begin, end, text):
+    before, rest = path.read_text().split(begin)
+    _, after = rest.split(end)
+    path.write_text(f"{before}{begin}\n{text}\n{end}{after}")
+
+
 def update(path, results):
     """Writes the table of the page anew, with the machine on which it was measured."""
-    before, rest = path.read_text().split(BEGIN)
-    _, after = rest.split(END)
     failures = f"\nThese failed:\n\n{failure_text(results)}" if results["failures"] else ""
-    measured = f"{summary(results)}\n{machine_text(results)}{failures}"
-    path.write_text(f"{before}{BEGIN}\n{measured}\n{END}{after}")
+    replace(path, BEGIN, END, f"{summary(results)}\n{machine_text(results)}{failures}")
 
 
 def details(results):

@@ -28,6 +28,7 @@ class BatonLab(lab.Lab):
 
     programs = ("pgbaton", "pgbaton-guard")
     settings_text = "ttl 2"
+    steady_seconds = STEADY_SECONDS
     environment = {}  # That of the tests fills all memory that a daemon or PostgreSQL allocates.
     dcs = {"synchronous_mode": "off"}
 
@@ -53,6 +54,25 @@ class BatonLab(lab.Lab):
     def settle(self):
         """Before a node is lost: waits until the cluster is as it is most of the time."""
 
+    def configure(self, quorum, start_timeout):
+        """Changes the settings of a running cluster. With None the timeout is the usual one."""
+        mode = "quorum" if quorum else "off"
+        self.patch_config({"synchronous_mode": mode, "primary_start_timeout": start_timeout})
+        self.wait_until_synchronous() if quorum else self.wait_until_asynchronous()
+
+    def wait_until_asynchronous(self):
+        query = "SHOW synchronous_standby_names"
+        self.wait_for(lambda: self.sql(None, query) == [("",)], "asynchronous commits")
+
+    def candidate(self):
+        """For a switchover."""
+        return self.replicas()[-1]
+
+    def has_failed_over(self):
+        """Was the last change of the primary anything but a switchover?"""
+        _, history = self.rest(self.wait_for_primary(), "/history")
+        return not history[-1][2].startswith("switchover")
+
 
 class QuorumLab(BatonLab):
     """The same with synchronous commits, so that a proof replaces the wait for the lease."""
@@ -71,9 +91,11 @@ class PatroniLab(BatonLab):
     """The same under Debian's Patroni, as user postgres, and an etcd on each node."""
 
     programs = ("patroni", "etcd")
+    steady_seconds = 0
 
     def __init__(self, dcs):
         self.etcd = {}
+        self.start_timeout = dcs.get("master_start_timeout")
         super().__init__(daemon=(*AS_POSTGRES, "patroni"))
         self.settings_text = ", ".join(f"{key} {value}" for key, value in dcs.items())
         hosts = [f"{node.address}:{ETCD_CLIENT_PORT}" for node in self.nodes.values()]
@@ -117,6 +139,26 @@ class PatroniLab(BatonLab):
         super().close()
         for process in self.etcd.values():
             process.wait()
+
+    def configure(self, quorum, start_timeout):
+        """Patroni 3.0 has no quorum. Its commits wait for one replica that it has chosen."""
+        timeout = start_timeout or self.start_timeout
+        self.patch_config({"synchronous_mode": quorum, "master_start_timeout": timeout})
+        self.wait_until_synchronous() if quorum else self.wait_until_asynchronous()
+
+    def wait_until_synchronous(self):
+        self.wait_until_healthy()
+        self.wait_for(self._synchronous, "a synchronous standby")
+
+    def _synchronous(self):
+        return [name for name in self.nodes if self.status(name, "/synchronous") == 200]
+
+    def candidate(self):
+        return (self._synchronous() or self.replicas())[-1]
+
+    def has_failed_over(self):
+        """Its history does not tell."""
+        return False
 
     def is_healthy(self):
         """Patroni 3.0 does not say "streaming"; PostgreSQL does."""
