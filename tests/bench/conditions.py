@@ -115,7 +115,8 @@ class Run:
 
     def limit(self, names: list[str], direction: str, megabytes: float) -> None:
         for name in names:
-            self.undo.enter_context(self.cluster.disks[name].limited(direction, megabytes))
+            self.undo.callback(self.cluster.disks[name].limit, direction, 0)
+            self.cluster.disks[name].limit(direction, megabytes)
 
     def update(self, rows: int) -> None:
         """Goes through the table `big` again and again, in an order that defeats reading ahead."""
@@ -141,26 +142,27 @@ def nothing(_: Run) -> None:
 def slow_syncs(run: Run) -> None:
     """strace delays the calls, because etcd uses no C library that could be replaced."""
     cluster = run.cluster
-    pids = [
-        pid for name in cluster.nodes for pid, program in figures.managers(cluster, name).items()
+    pids = {
+        name: pid for name in cluster.nodes
+        for pid, program in figures.managers(cluster, name).items()
         if program in ("pgbaton", "etcd")
-    ]
-    command = [
-        "strace", "-qq", "-f", "-b", "execve", "-e", "trace=fsync,fdatasync",
-        "-e", f"inject=fsync,fdatasync:delay_exit={SYNC_MS}ms",
-        *(f"--attach={pid}" for pid in pids),
-    ]
+    }
 
-    def are_slow() -> bool:
-        files = (pathlib.Path(f"/proc/{pid}/status") for pid in pids)
-        return not any(file.exists() and "TracerPid:\t0\n" in file.read_text() for file in files)
+    def are_slow(names: list[str]) -> bool:
+        files = (pathlib.Path(f"/proc/{pids[name]}/status") for name in names)
+        return not any("TracerPid:\t0\n" in file.read_text() for file in files)
 
     def check() -> None:
-        assert are_slow(), "strace has ended too early; see strace.log"
+        assert are_slow(run.replicas), "strace has ended too early; see strace.log"
 
     log = run.undo.enter_context((cluster.dir / "strace.log").open("a"))
-    run.undo.enter_context(cluster.running("client", command, stderr=log))
-    cluster.wait_for(are_slow, "strace on each daemon")
+    for pid in pids.values():  # One for each, because it may end when a process dies during a delay.
+        command = [
+            "strace", "-qq", "-f", "-b", "execve", "-e", "trace=fsync,fdatasync",
+            "-e", f"inject=fsync,fdatasync:delay_exit={SYNC_MS}ms", "-p", str(pid),
+        ]
+        run.undo.enter_context(cluster.running("client", command, stderr=log))
+    cluster.wait_for(lambda: are_slow(list(cluster.nodes)), "strace on each daemon")
     run.undo.callback(check)
 
 
@@ -201,17 +203,19 @@ def log_all_pages(run: Run) -> None:
 
 
 def fall_behind(run: Run) -> None:
-    """Replay pauses meanwhile, so that the lag does not depend on how quick the primary is."""
+    """Replay crawls meanwhile, so that the lag does not depend on how quick the primary is.
+
+    Patroni would end a pause of the replay.
+    """
     run.slow_replay(run.replicas)
-    for name in run.replicas:
-        run.cluster.sql(name, "SELECT pg_wal_replay_pause()")
+    run.limit(run.replicas, "read", REPLAY_MEGABYTES / 20)
     run.update(REPLAY_UPDATES)
     run.cluster.wait_until_replicated()
-    for name in run.replicas:
-        run.cluster.sql(name, "SELECT pg_wal_replay_resume()")
+    run.limit(run.replicas, "read", REPLAY_MEGABYTES)
     time.sleep(2)  # A daemon can see how quick the replay is.
     [(behind,)] = run.sql("SELECT min(flush_lsn - replay_lsn) FROM pg_stat_replication")
     run.found["megabytes behind"] = round(float(behind) / 1e6)
+    assert behind > 50e6, f"the replicas are only {behind} bytes behind"
 
 
 def fill_segment(run: Run) -> None:

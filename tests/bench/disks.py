@@ -57,21 +57,14 @@ class Disk:
         join = f'echo $$ >{self.group}/cgroup.procs && exec "$@"'
         node.command = ("sh", "-c", join, "sh", *node.command)
 
-    def _limit(self, direction: str, rate: int) -> None:
+    def limit(self, direction: str, megabytes: float) -> None:
+        """The node can "read" or "write" this much in a second. With 0 there is no limit."""
+        rate = int(megabytes * 2**20)
         if (self.group / "io.max").exists():
             (self.group / "io.max").write_text(f"{self.device} {direction[0]}bps={rate or 'max'}")
         else:
             file = self.group / f"blkio.throttle.{direction}_bps_device"
             file.write_text(f"{self.device} {rate}")
-
-    @contextlib.contextmanager
-    def limited(self, direction: str, megabytes: float) -> Iterator[None]:
-        """The node can "read" or "write" this much in a second, until the end of the block."""
-        self._limit(direction, int(megabytes * 2**20))
-        try:
-            yield
-        finally:
-            self._limit(direction, 0)
 
 
 def evict(path: pathlib.Path) -> None:

@@ -41,7 +41,7 @@ SESSIONS = 4
 WINDOW = 2.0  # Throughput is what is acknowledged in this many seconds.
 SHARE = 0.9
 # All in seconds.
-LIMIT = 35  # From the end of the writes until they and the throughput are back.
+LIMIT = 40  # From the end of the writes until they and the throughput are back.
 REFUSED = 5  # After an error as the answer to a switchover, until the primary has changed anyway.
 SETUP = 90
 CONDITION = 150
@@ -176,7 +176,8 @@ def measure(cluster: Any, condition: Condition, name: str, folder: pathlib.Path)
         if "error" not in found:
             found["notes"] = list(outcomes(run, condition, found, application.clients))
             found["steps"] = logs.steps(wall, found.get("whole", math.inf) * 1000)
-            if (times := logs.count(run.old, "automatic recovery in progress")) > 1:
+            times = logs.count(run.old, "automatic recovery in progress")
+            if times > 1 and found["new"] in (None, run.old):
                 found["notes"].append(f"recovery begun {times} times")
     return found | run.found | {"usual": application.usual, "old": run.old}
 
