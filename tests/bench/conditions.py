@@ -156,7 +156,7 @@ def slow_syncs(run: Run) -> None:
         assert are_slow(run.replicas), "strace has ended too early; see strace.log"
 
     log = run.undo.enter_context((cluster.dir / "strace.log").open("a"))
-    for pid in pids.values():  # One for each, because it may end when a process dies during a delay.
+    for pid in pids.values():  # One for each: it may end if a process dies during a delay.
         command = [
             "strace", "-qq", "-f", "-b", "execve", "-e", "trace=fsync,fdatasync",
             "-e", f"inject=fsync,fdatasync:delay_exit={SYNC_MS}ms", "-p", str(pid),

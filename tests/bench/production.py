@@ -48,7 +48,7 @@ CONDITION = 150
 CALM = 11  # By then a daemon has given back the memory that its start needed.
 RECOVERY = 40  # After that a new cluster is quicker.
 LEAST = 15  # No condition begins with less time than this.
-BUDGET = 345  # For one run of one system. What a system does not need goes to the next one.
+BUDGET = 350  # For one run of one system. What a system does not need goes to the next one.
 RESERVE = 0.85  # A system that needs more leaves at least this share to each that follows.
 
 
