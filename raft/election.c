@@ -10,18 +10,42 @@
  * In the term that the store had at the start, a node votes only for the candidate that already has
  * its vote. The store may have been rolled back by just one vote, and nobody could see that. This
  * rule costs nothing, because a node that campaigns after a restart asks for a higher term.
+ *
+ * Heartbeats and pre-votes need no disk, so their time-out is fixed. A vote needs two writes, one
+ * after the other: that of the candidate, and that of a voter. So its time-out follows the disks.
  */
 #include "base/assert.h"
 #include "base/number.h"
 #include "base/time.h"
 #include "raft/raft_impl.h"
 
+#define BACKOFF_MAX 4 /* The time-out of a vote is at most 16 times that of a heartbeat. */
+
+static uint64_t draw_timeout(struct raft *raft)
+{
+    return prng_between(
+        &raft->prng, raft->settings.election_min_ms, raft->settings.election_max_ms);
+}
+
 void raft_election_reset(struct raft *raft)
 {
-    const uint64_t wait_ms =
-        prng_between(&raft->prng, raft->settings.election_min_ms, raft->settings.election_max_ms);
+    raft->election_ms = time_add(raft->now_ms, draw_timeout(raft));
+}
 
-    raft->election_ms = time_add(raft->now_ms, wait_ms);
+/* A voter may have to end another write first. If its disk is slower than ours, only the doubling
+ * finds out by how much. */
+void raft_election_persisted(struct raft *raft)
+{
+    uint64_t plain_ms;
+
+    if (raft->leader != 0 || raft->hard.voted_for == 0 || raft->prevoting) {
+        return;
+    }
+    plain_ms = draw_timeout(raft);
+    raft->election_ms = time_add(
+        raft->now_ms,
+        u64_min((plain_ms + 2 * raft->write_ms) << raft->backoff, plain_ms << BACKOFF_MAX));
+    raft->backoff += raft->backoff < BACKOFF_MAX ? 1 : 0;
 }
 
 static bool may_campaign(struct raft *raft)

@@ -40,6 +40,7 @@ static bool follow(struct raft *raft, const struct raft_message *message)
     ASSERT(raft->role == RAFT_FOLLOWER);
     raft->leader_incarnation = message->from_incarnation;
     raft->leader_heard_ms = raft->now_ms;
+    raft->backoff = 0;
     raft_election_reset(raft);
     return true;
 }

@@ -16,6 +16,7 @@
 
 #define SNAPSHOT_RETRY_FACTOR 2 /* Times the leader's patience. */
 #define DISK_STALL_FACTOR     3
+#define TRANSFER_MAX_FACTOR   8
 
 /* --- Begin and end of a term --- */
 
@@ -42,6 +43,7 @@ void raft_leader_start(struct raft *raft)
     }
     raft->role = RAFT_LEADER;
     raft->leader = raft->self;
+    raft->backoff = 0;
     raft->transfer_to = 0;
     raft->heartbeat_ms = raft->now_ms;
     raft->term_start_index = raft_last_index(raft) + 1;
@@ -122,16 +124,18 @@ static void check_quorum(struct raft *raft)
 /*
  * Heartbeats do not need the disk, so a leader whose disk hangs would lead for ever
  * and never apply anything. Somebody else can; a single voter has nobody to give way to.
+ * A disk that is only slow does not hang: the next leader may have no better one.
  */
 static void check_disk(struct raft *raft)
 {
-    const uint64_t limit_ms = DISK_STALL_FACTOR * raft->settings.patience_ms;
+    const uint64_t limit_ms =
+        u64_max(DISK_STALL_FACTOR * raft->settings.patience_ms, 2 * raft->write_ms);
+    const uint64_t still_ms =
+        time_since(raft->now_ms, u64_max(raft->in_flight[0].since_ms, raft->written_ms));
 
     if (raft->in_flight_count > 0 && raft_config_voter_count(&raft->config) > 1 &&
-        raft->now_ms >= time_add(raft->in_flight[0].since_ms, limit_ms)) {
-        raft_note_add(
-            raft, RAFT_NOTE_DISK_STALLED, raft->hard.term,
-            raft->now_ms - raft->in_flight[0].since_ms);
+        still_ms >= limit_ms) {
+        raft_note_add(raft, RAFT_NOTE_DISK_STALLED, raft->hard.term, still_ms);
         raft_become_follower(raft, raft->hard.term, 0);
     }
 }
@@ -288,6 +292,10 @@ static void send_entries(
     const uint64_t last_index = raft_last_index(raft);
     uint32_t batches = 0;
 
+    if (progress->timed_index == 0 && progress->next_index <= last_index) {
+        progress->timed_index = progress->next_index;
+        progress->timed_ms = raft->now_ms;
+    }
     while (progress->next_index <= last_index && batches < RAFT_BATCHES_PER_STEP) {
         struct raft_message *message = add_append(raft, member, progress->next_index - 1);
 
@@ -394,6 +402,10 @@ static struct progress *heard(struct raft *raft, const struct raft_message *mess
         progress->match_index = message->match_index;
         raft->seen_version++;
     }
+    if (progress->timed_index != 0 && progress->match_index >= progress->timed_index) {
+        peer->write_ms = raft->now_ms - progress->timed_ms;
+        progress->timed_index = 0;
+    }
     progress->next_index = u64_max(progress->next_index, progress->match_index + 1);
     if (progress->mode == PEER_SNAPSHOT && progress->match_index >= progress->snapshot_index) {
         progress->mode = PEER_REPLICATE;
@@ -425,6 +437,7 @@ static void probe_from(struct raft *raft, struct progress *progress, uint64_t ne
     progress->mode = PEER_PROBE;
     progress->next_index = next_index;
     progress->probe_end = 0;
+    progress->timed_index = 0;
     progress->valid_round = raft->round + 1;
 }
 
@@ -501,6 +514,16 @@ enum raft_proposal_result raft_leader_propose(
     return RAFT_PROPOSAL_TAKEN;
 }
 
+/* The member ends the write that it has begun, then writes our last entries, and then its vote. If
+ * we took another entry before that, it would depose us and could not win. */
+static uint64_t time_to_transfer(struct raft *raft, const struct raft_member *member)
+{
+    const uint64_t patience_ms = raft->settings.patience_ms;
+    const uint64_t write_ms = u64_max(raft->write_ms, raft_member_peer(raft, member)->write_ms);
+
+    return u64_min(patience_ms + 3 * write_ms, TRANSFER_MAX_FACTOR * patience_ms);
+}
+
 enum raft_proposal_result raft_leader_transfer(struct raft *raft, uint64_t id)
 {
     const struct raft_member *member = raft_config_find(&raft->config, id);
@@ -515,7 +538,7 @@ enum raft_proposal_result raft_leader_transfer(struct raft *raft, uint64_t id)
         return RAFT_PROPOSAL_BUSY;
     }
     raft->transfer_to = id;
-    raft->transfer_ms = time_add(raft->now_ms, raft->settings.patience_ms);
+    raft->transfer_ms = time_add(raft->now_ms, time_to_transfer(raft, member));
     raft->heartbeat_wanted = true;
     raft_note_add(raft, RAFT_NOTE_TRANSFER_STARTED, id, raft->hard.term);
     return RAFT_PROPOSAL_TAKEN;

@@ -15,6 +15,8 @@
 #include "base/time.h"
 #include "raft/raft_impl.h"
 
+#define WRITE_MAX_FACTOR 5 /* Times the leader's patience. A write that took longer has hung. */
+
 /* --- Set-up --- */
 
 size_t raft_size(void)
@@ -475,14 +477,25 @@ static void peer_found(struct raft *raft, uint64_t id)
 
 /* --- The disk --- */
 
+static void time_write(struct raft *raft, uint64_t since_ms)
+{
+    if (since_ms >= raft->written_ms) {
+        raft->write_ms =
+            u64_min(raft->now_ms - since_ms, WRITE_MAX_FACTOR * raft->settings.patience_ms);
+    }
+    raft->written_ms = raft->now_ms;
+}
+
 static void persisted(struct raft *raft, uint64_t number)
 {
     const uint64_t durable_before = raft->durable_index;
+    const bool was_hard_durable = raft_hard_is_durable(raft);
     uint32_t done = 0;
 
     ASSERT(number > raft->persisted_number);
     ASSERT(number <= raft->persist_number);
     raft->persisted_number = number;
+    time_write(raft, raft->in_flight[0].since_ms);
     while (done < raft->in_flight_count && raft->in_flight[done].number <= number) {
         if (raft->durable_index < raft->in_flight[done].last_index) {
             raft->durable_index = raft->in_flight[done].last_index;
@@ -493,6 +506,9 @@ static void persisted(struct raft *raft, uint64_t number)
     memmove(
         raft->in_flight, &raft->in_flight[done], raft->in_flight_count * sizeof *raft->in_flight);
     ASSERT(raft->durable_index <= raft_last_index(raft));
+    if (!was_hard_durable && raft_hard_is_durable(raft)) {
+        raft_election_persisted(raft);
+    }
 
     switch (raft->role) {
     case RAFT_FOLLOWER:

@@ -64,6 +64,8 @@ struct progress {
     bool probe_sent;
     uint64_t snapshot_index;
     uint64_t snapshot_ms; /* When it was sent. */
+    uint64_t timed_index; /* The entry by which its disk is timed; 0: none ... */
+    uint64_t timed_ms;    /* ... and when that was sent. */
     uint64_t seen_version;
     uint64_t seen_ms; /* When it was last told what each member has acknowledged. */
 };
@@ -95,6 +97,7 @@ struct peer {
 
     uint64_t greeted_ms;           /* When it was last sent a HELLO; 0: never. */
     uint64_t answered_incarnation; /* Its own, when it answered our HELLO; 0: not yet. */
+    uint64_t write_ms;             /* How long it last needed to acknowledge an entry of ours. */
     enum quorum_vote vote;
     struct raft_memory memory;
     struct progress progress;
@@ -127,6 +130,7 @@ struct raft {
     uint64_t leader_incarnation; /* The one that the leader itself has named. */
     uint64_t leader_heard_ms;
     uint64_t election_ms; /* When to campaign. */
+    uint32_t backoff;     /* How often it has voted since it last knew a leader, up to a bound. */
 
     uint64_t commit_index;
     uint64_t applied_index;
@@ -140,6 +144,8 @@ struct raft {
     bool hard_changed;    /* In this step. */
     uint32_t in_flight_count;
     struct in_flight in_flight[RAFT_IN_FLIGHT_MAX];
+    uint64_t written_ms; /* When the last persist was done. */
+    uint64_t write_ms;   /* How long the last one took that did not wait for another one. */
 
     /* Leader. */
     uint64_t term_start_index; /* Of the entry that opened the term. */
@@ -224,6 +230,8 @@ struct peer *raft_member_peer(struct raft *raft, const struct raft_member *membe
 void raft_election_tick(struct raft *raft);
 uint64_t raft_election_wake_ms(const struct raft *raft);
 void raft_election_reset(struct raft *raft);
+/* The newest term and vote are on disk now, so the messages about them leave. */
+void raft_election_persisted(struct raft *raft);
 void raft_election_campaign(struct raft *raft); /* With a pre-vote, at once. */
 /* The connection to a member broke. If this member leads, the next election comes sooner. */
 void raft_election_peer_lost(struct raft *raft, uint64_t id);

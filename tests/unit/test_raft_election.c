@@ -599,6 +599,80 @@ static void test_the_first_leader_has_a_majority_of_all_that_are_listed(void **s
     raft_solo_destroy(solo);
 }
 
+/* Wins the pre-votes, and writes its vote in this time. Returns how long it then waits in vain. */
+static uint64_t wait_for_votes(struct raft_solo *solo, uint64_t write_ms)
+{
+    const uint64_t term = raft_term(solo->raft);
+    struct raft_message answer = raft_solo_message(solo, 1, RAFT_PREVOTE_ANSWER, term);
+    uint64_t asked_ms;
+
+    raft_solo_tick(solo, 700);
+    answer.round = term + 1;
+    answer.accepted = true;
+    raft_solo_receive(solo, &answer);
+    assert_int_equal(raft_term(solo->raft), term + 1);
+    raft_solo_tick(solo, write_ms);
+    raft_solo_persisted(solo);
+    asked_ms = solo->now_ms;
+    while (!raft_solo_noted(solo, RAFT_NOTE_STARTED_PREVOTE)) {
+        assert_true(solo->now_ms - asked_ms < 60000);
+        raft_solo_tick(solo, 1);
+    }
+    return solo->now_ms - asked_ms;
+}
+
+static void test_the_wait_for_votes_begins_with_what_a_write_takes(void **state)
+{
+    struct raft_solo *solo = follower();
+
+    (void)state;
+    assert_in_range(wait_for_votes(solo, 750), 500 + 1500, 700 + 1500);
+    raft_solo_destroy(solo);
+}
+
+static void test_the_wait_for_votes_doubles_up_to_a_bound_and_comes_back(void **state)
+{
+    static const uint64_t times[] = {1, 2, 4, 8, 16, 16};
+    struct raft_solo *solo = follower();
+
+    (void)state;
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        assert_in_range(wait_for_votes(solo, 0), 500 * times[i], 700 * times[i]);
+    }
+    raft_solo_tick(solo, 700); /* A pre-vote needs no disk, so it is repeated as often as ever. */
+    assert_true(raft_solo_noted(solo, RAFT_NOTE_STARTED_PREVOTE));
+    hear_leader(solo);
+    assert_in_range(wait_for_votes(solo, 0), 500, 700);
+    raft_solo_destroy(solo);
+}
+
+/* A write has up to three syncs, here of 150 ms, 250 ms and a second. */
+static void test_slow_disks_form_a_cluster_and_replace_its_leader(void **state)
+{
+    static const uint64_t writes_ms[] = {450, 750, 3000};
+
+    (void)state;
+    for (uint64_t seed = 0; seed < 12; seed++) {
+        struct raft_cluster *cluster = raft_cluster_create(seed % 2 == 0 ? 3 : 5, seed);
+        struct raft_cluster_node *leader;
+        uint64_t term;
+
+        cluster->weather.disk_min_ms = cluster->weather.disk_max_ms = writes_ms[seed % 3];
+        raft_cluster_start_all(cluster);
+        leader = raft_cluster_run_to_leader(cluster, 60000);
+        assert_non_null(leader);
+        raft_cluster_run(cluster, 10000);
+        term = raft_term(leader->raft);
+        raft_cluster_crash(leader);
+        leader = raft_cluster_run_to_leader(cluster, 60000);
+        assert_non_null(leader);
+        /* At the first try, unless three of five split the votes. */
+        assert_in_range(raft_term(leader->raft), term + 1, term + 1 + seed % 2);
+        assert_int_equal(raft_cluster_notes(cluster, RAFT_NOTE_DISK_STALLED), 0);
+        raft_cluster_destroy(cluster);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -624,6 +698,9 @@ int main(void)
         cmocka_unit_test(test_a_learner_never_campaigns),
         cmocka_unit_test(test_who_is_told_to_campaigns_at_once),
         cmocka_unit_test(test_no_new_term_while_the_disk_has_not_the_last),
+        cmocka_unit_test(test_the_wait_for_votes_begins_with_what_a_write_takes),
+        cmocka_unit_test(test_the_wait_for_votes_doubles_up_to_a_bound_and_comes_back),
+        cmocka_unit_test(test_slow_disks_form_a_cluster_and_replace_its_leader),
         cmocka_unit_test(test_a_single_voter_elects_itself),
         cmocka_unit_test(test_a_returning_node_does_not_disturb),
         cmocka_unit_test(test_a_node_that_alone_misses_the_leader_does_not_disturb),

@@ -279,6 +279,52 @@ static void test_it_steps_down_when_its_disk_hangs(void **state)
     raft_solo_destroy(solo);
 }
 
+/* Member 2 answers the heartbeats meanwhile. */
+static void lead_for(struct raft_solo *solo, uint64_t span_ms)
+{
+    for (uint64_t i = 0; i < span_ms / 100; i++) {
+        raft_solo_tick(solo, 100);
+        raft_solo_acknowledge(solo, 2, 3);
+    }
+}
+
+static void test_a_disk_that_moves_does_not_hang(void **state)
+{
+    struct raft_solo *solo = leader();
+    const uint64_t first = solo->persist_number;
+
+    (void)state;
+    assert_int_equal(propose(solo, 1), RAFT_PROPOSAL_TAKEN);
+    lead_for(solo, 2500);
+    raft_solo_feed(
+        solo, (struct raft_event){.kind = RAFT_EVENT_PERSISTED, .persist_number = first});
+    lead_for(solo, 4900);
+    assert_int_equal(raft_role(solo->raft), RAFT_LEADER);
+    lead_for(solo, 100); /* Twice as long as the last write. */
+    assert_int_equal(raft_role(solo->raft), RAFT_FOLLOWER);
+    raft_solo_destroy(solo);
+}
+
+static void test_a_hand_over_waits_for_the_slow_disk_of_the_next_leader(void **state)
+{
+    struct raft_solo *solo = leader();
+
+    (void)state;
+    raft_solo_persisted(solo);
+    raft_solo_acknowledge(solo, 1, 4);
+    assert_int_equal(propose(solo, 1), RAFT_PROPOSAL_TAKEN);
+    raft_solo_persisted(solo);
+    lead_for(solo, 800);
+    raft_solo_acknowledge(solo, 1, 5);
+    raft_solo_feed(
+        solo, (struct raft_event){.kind = RAFT_EVENT_TRANSFER, .member_id = raft_solo_id(1)});
+    lead_for(solo, 1000 + 3 * 800 - 100);
+    assert_int_equal(propose(solo, 1), RAFT_PROPOSAL_BUSY);
+    lead_for(solo, 100);
+    assert_int_equal(propose(solo, 1), RAFT_PROPOSAL_TAKEN);
+    raft_solo_destroy(solo);
+}
+
 static void test_a_stuck_disk_costs_the_leadership_and_nothing_else(void **state)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 4);
@@ -599,6 +645,8 @@ int main(void)
         cmocka_unit_test(test_what_is_decided_is_told_at_once),
         cmocka_unit_test(test_it_steps_down_when_a_majority_is_silent),
         cmocka_unit_test(test_it_steps_down_when_its_disk_hangs),
+        cmocka_unit_test(test_a_disk_that_moves_does_not_hang),
+        cmocka_unit_test(test_a_hand_over_waits_for_the_slow_disk_of_the_next_leader),
         cmocka_unit_test(test_a_stuck_disk_costs_the_leadership_and_nothing_else),
         cmocka_unit_test(test_leadership_is_handed_over),
         cmocka_unit_test(test_a_hand_over_that_fails_is_given_up),
