@@ -16,7 +16,7 @@
 #define ASK_EVERY_MS    250
 #define ASK_PATIENCE_MS 20000
 
-static uint64_t ask_id(const struct command *command)
+uint64_t asks_id(const struct command *command)
 {
     return command->kind == COMMAND_REQUEST_SET ? command->request.id : command->id;
 }
@@ -26,7 +26,7 @@ void asks_add(struct ha *ha, const struct command *command)
     const char *old_member = config_is_too_large_for(ha, command);
     struct ha_ask *ask = NULL;
 
-    ASSERT(ask_id(command) != 0);
+    ASSERT(asks_id(command) != 0);
     if (old_member != NULL) { /* It may be the leader, which would not even answer. */
         char text[CLUSTER_NAME_SIZE + 100];
 
@@ -34,17 +34,17 @@ void asks_add(struct ha *ha, const struct command *command)
             text, sizeof text,
             "member \"%.63s\" takes a configuration of at most %u bytes; upgrade it first",
             old_member, CLUSTER_SMALL_CONFIG_SIZE - 1);
-        asks_reply(ha, ask_id(command), 400, text);
+        asks_reply(ha, asks_id(command), 400, text);
         return;
     }
     for (uint32_t i = 0; i < HA_ASKS_MAX && ask == NULL; i++) {
         ask = ha->asks[i].id == 0 ? &ha->asks[i] : NULL;
     }
     if (ask == NULL || command->config_size >= CLUSTER_CONFIG_SIZE) {
-        asks_reply(ha, ask_id(command), 503, "too many requests at a time");
+        asks_reply(ha, asks_id(command), 503, "too many requests at a time");
         return;
     }
-    ask->id = ask_id(command);
+    ask->id = asks_id(command);
     ask->since_ms = ha->now_ms;
     ask->next_send_ms = ha->now_ms;
     ask->was_sent = false;
@@ -192,11 +192,22 @@ static void propose(struct ha *ha, const struct command *command)
     }
 }
 
+/* A leader loses no entry, so a second one would only give slow disks more to write. */
+static bool is_in_log(const struct ha *ha, const struct command *command)
+{
+    for (uint32_t i = 0; i < ha->log.tail_count; i++) {
+        if (ha->log.tail[i].kind == command->kind && ha->log.tail[i].ask_id == asks_id(command)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* True if it was proposed or is void by now; false with a reason if it must not be. */
 static bool lead(struct ha *ha, const struct command *command, const char **reason)
 {
     ASSERT(ha->raft.leader);
-    if (cluster_outcome(&ha->cluster, ask_id(command)) != NULL) {
+    if (cluster_outcome(&ha->cluster, asks_id(command)) != NULL) {
         return true; /* It is done. The node that asks again has not applied that yet. */
     }
     *reason = why_not(ha, command);
@@ -210,6 +221,9 @@ static bool lead(struct ha *ha, const struct command *command, const char **reas
             ha->raft.membership_settled) {
             ha->update->remove_member = command->node;
         }
+        return true;
+    }
+    if (is_in_log(ha, command)) {
         return true;
     }
     if (replaces_pending(ha, command)) {
@@ -296,7 +310,7 @@ static void send(struct ha *ha, struct ha_ask *ask)
 {
     const char *reason;
 
-    ASSERT(ask->id != 0 && ask->id == ask_id(&ask->command));
+    ASSERT(ask->id != 0 && ask->id == asks_id(&ask->command));
     ask->next_send_ms = ha->now_ms + ASK_EVERY_MS;
     if (ask->command.kind == COMMAND_REQUEST_SET && ha->cluster.request.id == ask->id) {
         return; /* Decided, and under way. */

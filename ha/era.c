@@ -11,7 +11,8 @@
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 
-/* An election has ended by then, even if a node that lacks its vote had to wait before it voted. */
+/* A vote has begun by then, even if a node that lacks its own had to wait before it voted. A new
+ * term shows that a majority can vote, so on slow disks the time counts anew from each one. */
 #define STUCK_MS 10000
 
 /* An era begins only if no member has heard a primary for this long. A member allows for half of it
@@ -151,6 +152,11 @@ static bool is_stuck(const struct ha *ha)
 {
     return ha->alone.stuck_ms != 0 &&
            (era_find_awaited(ha) != 0 || time_since(ha->now_ms, ha->alone.stuck_ms) >= STUCK_MS);
+}
+
+bool era_is_electing(const struct ha *ha)
+{
+    return ha->alone.stuck_ms != 0 && ha->alone.has_voted;
 }
 
 /* The new era counts its members by their marks. */
@@ -393,6 +399,20 @@ static void join_era(struct ha *ha)
     }
 }
 
+static void watch_elections(struct ha *ha)
+{
+    struct ha_alone *alone = &ha->alone;
+    const bool is_new_term = alone->term != 0 && alone->term != ha->raft.term;
+
+    alone->term = ha->raft.term;
+    alone->has_voted = ha->raft.leader_id == 0 && (alone->has_voted || is_new_term);
+    if (has_leader(ha) || !ha->raft.member || !holds_for_majority(ha, runs)) {
+        alone->stuck_ms = 0;
+    } else if (alone->stuck_ms == 0 || is_new_term) {
+        alone->stuck_ms = ha->now_ms;
+    }
+}
+
 void era_tick(struct ha *ha)
 {
     const uint64_t primary = find_heard_primary(ha);
@@ -407,10 +427,6 @@ void era_tick(struct ha *ha)
         alone->has_asked = false;
     }
     ask_members(ha);
-    if (has_leader(ha) || !ha->raft.member || !holds_for_majority(ha, runs)) {
-        alone->stuck_ms = 0;
-    } else if (alone->stuck_ms == 0) {
-        alone->stuck_ms = ha->now_ms;
-    }
+    watch_elections(ha);
     join_era(ha);
 }

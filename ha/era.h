@@ -21,7 +21,9 @@ struct ha_alone {
         era_needs; /* So many other members must start over before that era decides anything. */
     uint64_t primary_ms; /* When it last heard a node lead or serve; 0: never ... */
     uint64_t primary;    /* ... and which one. */
-    uint64_t stuck_ms;   /* Since when it hears a majority and no leader; 0: it does not. */
+    uint64_t stuck_ms;   /* Since when it hears a majority and no leader in this term; 0: no. */
+    uint64_t term;       /* Of Raft, in the last step. */
+    bool has_voted;      /* A new term has begun since it last had a leader. */
     uint64_t kept_ms;    /* Since when a new era has kept it as a member; 0: none has. */
 };
 
@@ -37,6 +39,8 @@ bool era_majority_answers(const struct ha *ha);
 uint64_t era_find_own_awaited(const struct ha *ha);
 /* The same by the longest log that is heard. A node that left early still counts taken votes. */
 uint64_t era_find_awaited(const struct ha *ha);
+/* True if a majority of the members runs and has begun to vote, so it waits only for its disks. */
+bool era_is_electing(const struct ha *ha);
 /* True if a majority of the members runs, and only a failover can give them a leader. */
 bool era_needs_failover(const struct ha *ha);
 

@@ -93,6 +93,7 @@ void ha_log_appended(struct ha *ha, uint64_t index, uint64_t term, const struct 
     ha->log.appended_index = index;
     if (command != NULL) {
         entry->kind = command->kind;
+        entry->ask_id = asks_id(command);
         entry->epoch = command_epoch(command);
         entry->ttl_ms = command->ttl_ms;
         entry->server =
@@ -231,6 +232,7 @@ void ha_apply(struct ha *ha, uint64_t index, uint64_t term, const struct command
     ha->log.applied_index = index;
     drop_applied(ha, index);
     if (command == NULL) {
+        ha->log.raft_entry_ms = ha->now_ms;
         return;
     }
     if (command->kind == COMMAND_NONE) {
@@ -286,6 +288,7 @@ void ha_restore(struct ha *ha, uint64_t index, uint64_t term, const struct clust
 
 static void receive(struct ha *ha, const struct ha_message *message)
 {
+    outage_hear(ha);
     switch (message->kind) {
     case HA_MESSAGE_RENEW:
         rounds_receive(ha, message);
@@ -295,6 +298,7 @@ static void receive(struct ha *ha, const struct ha_message *message)
         return;
     case HA_MESSAGE_STATUS:
         status_receive(ha, message);
+        rounds_hear_status(ha, message);
         return;
     case HA_MESSAGE_FORWARD:
         asks_forwarded(ha, message);
@@ -401,7 +405,8 @@ static uint64_t next_wake(const struct ha *ha)
      * statuses set the pace. */
     const uint64_t look_ms = ha_is_moving(ha) || is_busy(ha) ? 20 : ha_ttl(ha) / 8;
 
-    return u64_min(u64_min(ha->now_ms + look_ms, ha->told.wake_ms), rounds_wake(ha));
+    return u64_min(
+        u64_min(ha->now_ms + look_ms, ha->told.wake_ms), u64_min(rounds_wake(ha), outage_wake(ha)));
 }
 
 void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *update)
@@ -439,12 +444,12 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     era_tick(ha);
     rounds_tick(ha);
     suspension_tick(ha);
-    outage_watch(ha);
     hold_tick(ha);
     postgres_tick(ha);
     stall_tick(ha);
     cause_tick(ha);
     status_tick(ha); /* Before the leader looks: its own status is one of those it counts. */
+    outage_tick(ha);
     if (ha->raft.leader) {
         leader_tick(ha);
         upkeep_tick(ha);

@@ -43,6 +43,7 @@ struct ha_tail_entry {
     uint64_t index;
     uint64_t term;
     enum command_kind kind;
+    uint64_t ask_id; /* Of the request from outside that it stands for; 0: none. */
     uint64_t epoch;
     uint64_t ttl_ms;
     uint64_t server; /* MEMBER_SET: a member that is not a witness; 0: none. */
@@ -137,6 +138,7 @@ struct ha_log {
     uint64_t phase_index;    /* The entry that made the present epoch and phase. */
     uint64_t phase_since_ms; /* When the newest grant, revoke or SERVING was applied here. */
     uint64_t granted_ms;     /* When the newest GRANT or HANDOVER was applied here. */
+    uint64_t raft_entry_ms;  /* The same for a new membership, or the first entry of a leader. */
 };
 
 /* What the rounds have told; see rounds.c and suspicion.c. */
@@ -146,6 +148,7 @@ struct ha_rounds {
     uint64_t seen_number;
     uint64_t seen_ms;
     uint64_t heard_ms;       /* When the last grantee was heard last, with whatever round. */
+    uint64_t writing_ms;     /* When a grantee last said that its grant waits for its disk. */
     uint64_t looked_seen_ms; /* Since this completed round, PostgreSQL was looked at ... */
     uint32_t idle_looks;     /* ... this often after it had got anything. */
     bool upstream_ended;     /* Its WAL receiver has lost the connection since that round. */
@@ -547,6 +550,7 @@ bool rounds_lease_stands(const struct ha *ha);
 
 /* suspicion.c: what the silence of the primary means. */
 bool rounds_suspect(const struct ha *ha);
+void rounds_hear_status(struct ha *ha, const struct ha_message *message);
 /* If a proof can replace the wait for the lease, a primary that has completed no round for this
  * time may have a successor. */
 uint64_t rounds_soon(const struct ha *ha);
@@ -703,6 +707,7 @@ enum choose_why_not request_judge(
     const struct ha *ha, const struct cluster_request *request, char *why, size_t size);
 
 /* asks.c */
+uint64_t asks_id(const struct command *command);
 void asks_add(struct ha *ha, const struct command *command);
 void asks_forwarded(struct ha *ha, const struct ha_message *message);
 void asks_refused(struct ha *ha, const struct ha_message *message);

@@ -14,9 +14,33 @@
 /* The first look sees what came before it. */
 #define IDLE_LOOKS 3
 
+/* The disk of a grantee hangs if it has not written the grant so long after a majority has. */
+#define WRITE_MS 5000
+
 uint64_t rounds_silent_ms(const struct ha *ha)
 {
     return time_since(ha->now_ms, u64_max(ha->rounds.seen_ms, ha->start_ms));
+}
+
+/* A grantee sends no round before the grant is on its own disk, which may be the slowest one. */
+void rounds_hear_status(struct ha *ha, const struct ha_message *message)
+{
+    const struct cluster_grant *last = &ha->cluster.last;
+
+    if (ha->cluster.phase == CLUSTER_GRANTED && message->from == last->node &&
+        message->status.applied_index < last->grant_index &&
+        message->status.log_index >= last->grant_index &&
+        time_since(ha->now_ms, ha->log.granted_ms) < WRITE_MS) {
+        ha->rounds.writing_ms = ha->now_ms;
+    }
+}
+
+/* The part of the silence that neither the network of this node nor a slow disk explains. */
+static uint64_t unexplained_ms(const struct ha *ha)
+{
+    return u64_min(
+        rounds_silent_ms(ha),
+        time_since(ha->now_ms, u64_max(outage_end_ms(ha), ha->rounds.writing_ms)));
 }
 
 /* The primary has missed some rounds, so PostgreSQL is looked at more often from now on. */
@@ -56,7 +80,7 @@ bool rounds_ceased(const struct ha *ha)
 uint64_t rounds_next_doubt_ms(const struct ha *ha)
 {
     const uint64_t spans_ms[] = {some_missed_ms(ha), rounds_soon(ha), late_ms(ha)};
-    const uint64_t silent_ms = rounds_silent_ms(ha);
+    const uint64_t silent_ms = unexplained_ms(ha);
 
     for (size_t i = 0; cluster_grantee(&ha->cluster) != 0 && i < ARRAY_SIZE(spans_ms); i++) {
         if (silent_ms < spans_ms[i]) {
@@ -109,7 +133,7 @@ bool rounds_suspect(const struct ha *ha)
 {
     const uint64_t patience_ms = may_suspect_soon(ha) ? rounds_soon(ha) : late_ms(ha);
 
-    return cluster_grantee(&ha->cluster) != 0 && rounds_silent_ms(ha) >= patience_ms;
+    return cluster_grantee(&ha->cluster) != 0 && unexplained_ms(ha) >= patience_ms;
 }
 
 uint64_t rounds_wait_left(const struct ha *ha)

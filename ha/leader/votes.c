@@ -95,6 +95,7 @@ struct roll {
     uint32_t staying; /* Of the members. */
     uint32_t joined;  /* They stay, and answer with the store that the membership names. */
     uint32_t staying_voters;
+    uint32_t renewing_voters; /* They stay, and have the epoch on disk, which a lease needs. */
     uint32_t reliable_voters; /* They stay, or wait for their release. */
     bool has_lost_vote;       /* A member has had a vote, and has none now. */
     bool is_urged;            /* A node waits for its release, and lingers no more. */
@@ -138,6 +139,8 @@ static void count_voter(const struct ha *ha, uint64_t node, struct roll *roll)
 
     roll->voters++;
     roll->staying_voters += stays(ha, node);
+    roll->renewing_voters +=
+        stays(ha, node) && ha_known_status(ha, node)->log_epoch >= ha->cluster.epoch;
     roll->reliable_voters += is_reliable;
     if (node != ha->self && (!is_reliable || roll->first_to_lose == 0)) {
         roll->first_to_lose = node;
@@ -256,7 +259,7 @@ void votes_tick(struct ha *ha, bool may_change)
     ASSERT(ha->raft.leader && ha->raft.membership_settled);
     tell_again(ha);
     if (serves && roll.asking != 0 && !takes &&
-        (roll.staying_voters * 2 > roll.voters || !may_take)) {
+        (roll.renewing_voters * 2 > roll.voters || !may_take)) {
         release(ha, roll.asking);
     } else if (!may_change && serves && (takes || next_voter != 0)) {
         lease_holder_hurry(&ha->holder); /* Rule 25 waits for the answer of a new voter. */

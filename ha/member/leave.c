@@ -157,10 +157,13 @@ static bool is_held(const struct ha *ha)
             time_since(ha->now_ms, ha->leave.asked_ms) < SHUTDOWN_MS);
 }
 
-/* A node that takes over needs this vote until it serves, so that time does not count. */
+/* A node that takes over needs this vote until it serves, so that time does not count. On slow
+ * disks the leadership and the votes move for seconds, so each of these steps counts as progress.
+ */
 static bool waits_in_vain(const struct ha *ha)
 {
-    const uint64_t since_ms = u64_max(ha->leave.held_ms, ha->log.phase_since_ms);
+    const uint64_t since_ms =
+        u64_max(ha->leave.held_ms, u64_max(ha->log.phase_since_ms, ha->log.raft_entry_ms));
 
     return time_since(ha->now_ms, ha->leave.held_ms) >= PATIENCE_MS ||
            (ha->cluster.phase != CLUSTER_GRANTED && time_since(ha->now_ms, since_ms) >= RELEASE_MS);
