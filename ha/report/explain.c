@@ -69,6 +69,10 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
         return "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME
                " recover\" on the node with the newest data";
     }
+    if (era_is_electing(ha)) {
+        return "a majority of the voters is connected, and is electing a leader: if this lasts, "
+               "look at the disks of their raft.data_dir, because each vote waits for one";
+    }
     if (ha->cluster.epoch == 0 && ha_some_epoch_served(ha)) {
         return "no majority of the voters is connected, so this node cannot list the members "
                "yet: " REGAIN_MAJORITY;
@@ -147,6 +151,8 @@ void explain_cluster(const struct ha *ha, uint64_t now_ms, char *sentence, size_
         text_add(&text, "no node is primary yet: ");
         if (has_leader) {
             explain_change(ha, &text);
+        } else if (era_is_electing(ha)) {
+            text_add(&text, "the voters are electing a leader");
         } else {
             text_add(&text, "this node has not heard a majority of the voters so far");
         }
