@@ -238,6 +238,8 @@ static void report_sync(struct tally *tally)
         [SIM_CASE_SHUTDOWN] = "a majority starts after a shutdown",
         [SIM_CASE_ERA_FAILOVER] = "a failover without a quorum",
         [SIM_CASE_ERA_KEEPS] = "recover keeps a node",
+        [SIM_CASE_SLOW_DISK] = "service comes back on slow disks",
+        [SIM_CASE_SHORT_OUTAGE] = "all links are down for about a second",
     };
 
     for (int change = 0; change < SIM_CHANGES; change++) {

@@ -17,6 +17,7 @@
 #define SWITCHOVER_US   (40 * SECOND)
 #define COMMITS_US      (20 * SECOND)
 #define LAG_RECORDS     200
+#define SHORT_CHANCE    50
 #define FORECAST_CHANCE 50
 #define MAJORITY_CHANCE 60
 #define ALONE_CHANCE    20 /* Percent. */
@@ -444,12 +445,17 @@ void end_check(struct world *world)
         alone_check(world);
     }
     await_whole(world, "after the faults");
+    coverage->cases[SIM_CASE_SLOW_DISK] += world->swarm.slow_disk_mask != 0;
     if (count_standbys(world) == 0) {
         return;
     }
     await_commits(world);
     if (find_serving(world)->pg.has_freezer) {
-        sim_suspension_sit_out(find_serving(world));
+        if (prng_chance(&world->prng, SHORT_CHANCE)) {
+            sim_suspension_sit_out_short(find_serving(world));
+        } else {
+            sim_suspension_sit_out(find_serving(world));
+        }
         await_whole(world, "after the outage");
     }
     switch_over(world);

@@ -134,6 +134,20 @@ static const struct cluster_grant *find_grant(const struct world *world, uint64_
     return NULL;
 }
 
+/* The nodes that are left hear each other, however long their election takes. */
+static void check_no_outage(struct world *world, uint64_t lost_us)
+{
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        const struct sim_node *node = &world->nodes[i];
+
+        CHECK(
+            node,
+            !sim_is_awake(node) || time_since(clock_ms(node), node->ha->outage.over_ms) * 1020 >=
+                                       world->now_us - lost_us,
+            "takes the loss of the primary for an outage of all links");
+    }
+}
+
 static void lose_primary(struct sim_node *primary, uint32_t stuck, const struct forecast *forecast)
 {
     struct world *world = primary->world;
@@ -141,6 +155,7 @@ static void lose_primary(struct sim_node *primary, uint32_t stuck, const struct 
     const uint64_t end_lsn = pg_model_lsn(primary->pg.wal.count);
     const uint64_t end_us =
         world->now_us + 4 * cluster_ttl_max(&primary->ha->cluster) * 1000 + 10 * SECOND;
+    const uint64_t lost_us = world->now_us;
     const struct cluster_grant *grant = NULL;
 
     trace(world, primary, "*** is lost, after the forecast: %s", forecast->text);
@@ -153,6 +168,9 @@ static void lose_primary(struct sim_node *primary, uint32_t stuck, const struct 
         primary, (grant == NULL ? 0 : grant->node) == forecast->successor,
         "FORECAST: it was \"%s\", and %s took over", forecast->text,
         grant == NULL ? "no node" : grant->name);
+    if (grant != NULL) {
+        check_no_outage(world, lost_us);
+    }
     /* That synchronous commits are not lost is checked at every change. */
     CHECK(
         primary,

@@ -624,6 +624,24 @@ static const struct pg_model_ops pg_ops = {
 
 /* --- Disk --- */
 
+/* As raft/store_uv.c does it: all that has come during one transaction goes into the next one. It
+ * syncs the pages, the root and the mark. */
+static uint64_t plan_slow_write(struct sim_node *node)
+{
+    struct world *world = node->world;
+
+    if (node->disk.writes == NULL || world->now_us >= node->batch_us) {
+        node->batch_us = u64_max(world->now_us, node->disk.writes == NULL ? 0 : node->batch_end_us);
+        node->batch_end_us = node->batch_us;
+        for (uint32_t i = 0; i < 3; i++) {
+            node->batch_end_us += prng_between(
+                &world->prng, u64_max(world->swarm.slow_sync_us / 2, SECOND / 10),
+                world->swarm.slow_sync_us);
+        }
+    }
+    return node->batch_end_us;
+}
+
 static void submit(struct store *store, const struct raft *raft, const struct raft_persist *persist)
 {
     struct sim_node *node = container_of(store, struct sim_node, store);
@@ -632,7 +650,10 @@ static void submit(struct store *store, const struct raft *raft, const struct ra
     const uint64_t span_us =
         prng_between(&world->prng, world->swarm.disk_min_us, world->swarm.disk_max_us);
 
-    disk_submit(&node->disk, raft, persist, world->now_us + slow * span_us);
+    disk_submit(
+        &node->disk, raft, persist,
+        (world->swarm.slow_disk_mask >> node->number & 1) != 0 ? plan_slow_write(node)
+                                                               : world->now_us + slow * span_us);
 }
 
 static const struct store_ops store_ops = {.submit = submit};
@@ -705,7 +726,6 @@ static void fill_ha_settings(struct sim_node *node, struct ha_settings *settings
     settings->sync_priority = world->swarm.sync_priority[node->number];
     settings->has_pooler = (world->swarm.pooler_mask >> node->number & 1) != 0;
     settings->hold_patience_ms = 5000;
-    settings->election_ms = 5 * world->swarm.heartbeat_ms;
     settings->initial_config = world->first_config;
     CHECK(
         node, read_dynamic(world->first_config, &settings->initial_dynamic),

@@ -11,7 +11,7 @@
 #define PATIENCE_MS   1000 /* No leader waits less for a node that it hears. */
 
 #define RETRY_TIMEOUT_MS 10000
-#define OUTAGE_LEAST_US  (3 * SECOND) /* No node has had a leader for two election timeouts. */
+#define OUTAGE_LEAST_US  (3 * SECOND)
 #define OUTAGE_MOST_US   (7 * SECOND)
 #define RECONNECT_US     SECOND
 #define RESUME_US        (4 * SECOND)
@@ -33,16 +33,22 @@ void sim_suspension_draw(struct swarm *swarm, uint64_t seed)
     swarm->fault_weight[SIM_FAULT_WALL_CLOCK] += prng_chance(&prng, 70) ? 0 : 5;
 }
 
-void sim_outage(struct world *world, uint64_t span_us)
+/* The links come back one by one, within `spread_us` after the span. */
+static void cut_all_links(struct world *world, uint64_t span_us, uint64_t spread_us)
 {
     for (uint32_t i = 0; i < world->node_count; i++) {
         for (uint32_t j = 0; j < i; j++) {
-            const uint64_t link_us = span_us + prng_between(&world->prng, 0, RECONNECT_US);
+            const uint64_t link_us = span_us + prng_between(&world->prng, 0, spread_us);
 
             net_block(world, i, j, link_us);
             net_block(world, j, i, link_us);
         }
     }
+}
+
+void sim_outage(struct world *world, uint64_t span_us)
+{
+    cut_all_links(world, span_us, RECONNECT_US);
 }
 
 void sim_set_wall_clock(struct sim_node *node, uint64_t wall_ms)
@@ -191,4 +197,29 @@ void sim_suspension_sit_out(struct sim_node *primary)
     CHECK(
         primary, primary->pg.start_id == start_id && pg_model_can_acknowledge(&primary->pg),
         "NEEDLESS DEMOTION: it has not survived an outage of all links");
+}
+
+void sim_suspension_sit_out_short(struct sim_node *primary)
+{
+    struct world *world = primary->world;
+    const uint64_t epoch = ha_cluster(primary->ha)->epoch;
+    const uint64_t ttl_us = ha_ttl(primary->ha) * 1000;
+    const uint64_t span_us = prng_between(&world->prng, ttl_us / 4, ttl_us / 4 + SECOND);
+    const uint64_t spread_us = u64_min(span_us, RECONNECT_US) * 2 / 3;
+    const uint64_t end_us = world->now_us + span_us + spread_us + RESUME_US;
+
+    if (world->swarm.retry_timeout_ms != RETRY_TIMEOUT_MS || !is_at_rest(primary)) {
+        return;
+    }
+    world->swarm.pg.fail_freeze = 0;
+    coverage->cases[SIM_CASE_SHORT_OUTAGE]++;
+    trace(world, NULL, "*** all links are down for only %.3f s", (double)span_us / 1e6);
+    cut_all_links(world, span_us, spread_us);
+    while (world->now_us < end_us) {
+        world_run_to(world, u64_min(world->now_us + SECOND / 20, net_heals_us(world)));
+        net_heal(world);
+    }
+    CHECK(
+        primary, ha_log_epoch(primary->ha) == epoch && pg_model_can_acknowledge(&primary->pg),
+        "NEEDLESS DEMOTION: a short outage of all links has ended its epoch");
 }

@@ -172,4 +172,9 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
     swarm->keeps_primary = prng_chance(&prng, 25);
     sim_suspension_draw(swarm, seed);
     swarm->fault_weight[SIM_FAULT_ORDERLY] = (uint32_t)ONE_OF(&prng, 0, 0, 0, 3, 15);
+    if (prng_chance(&prng, 10)) {
+        swarm->slow_disk_mask =
+            prng_chance(&prng, 50) ? 31 : 1U << prng_between(&prng, 0, swarm->node_count - 1);
+        swarm->slow_sync_us = ONE_OF(&prng, 100, 150, 250, 400) * 1000;
+    }
 }

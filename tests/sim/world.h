@@ -129,6 +129,8 @@ enum sim_case {
     SIM_CASE_SHUTDOWN,
     SIM_CASE_ERA_FAILOVER,
     SIM_CASE_ERA_KEEPS,
+    SIM_CASE_SLOW_DISK,
+    SIM_CASE_SHORT_OUTAGE,
     SIM_CASES,
 };
 
@@ -168,8 +170,10 @@ struct swarm {
     uint64_t delay_max_us;
     uint64_t disk_min_us;
     uint64_t disk_max_us;
-    uint64_t client_us; /* Between commits. */
-    uint32_t drift_ppm; /* Clocks drift by at most this much. */
+    uint32_t slow_disk_mask; /* Nodes whose disks are slow to the end of the run. */
+    uint64_t slow_sync_us;   /* A sync takes up to this time there. */
+    uint64_t client_us;      /* Between commits. */
+    uint32_t drift_ppm;      /* Clocks drift by at most this much. */
     uint32_t snapshot_entries;
     uint32_t pooler_mask;    /* Nodes with a PgBouncer, ... */
     uint64_t transaction_ms; /* ... whose clients need so long to come to an end. */
@@ -250,6 +254,8 @@ struct sim_node {
     struct disk old_disk;   /* As it was some time ago. */
     uint64_t disk_slow_us;  /* Until. */
     uint64_t disk_stuck_us; /* Until. */
+    uint64_t batch_us;      /* When a slow disk begins its newest transaction ... */
+    uint64_t batch_end_us;  /* ... and when it ends it. */
     bool disk_fails;        /* The next write. */
     bool rotten;            /* A checksum of the store does not fit any more. */
     bool damaged;           /* Its store was lost; not a voter again yet. */
@@ -544,6 +550,8 @@ void sim_suspension_see_status(struct sim_node *node, const struct ha_status *st
 void sim_suspension_see_proposed(struct sim_node *node, const struct command *command);
 /* In a cluster that is well, all links fail for some seconds. The primary has to survive that. */
 void sim_suspension_sit_out(struct sim_node *primary);
+/* The same for about a second. Then not even the epoch may change. */
+void sim_suspension_sit_out_short(struct sim_node *primary);
 
 /* --- end.c --- */
 
