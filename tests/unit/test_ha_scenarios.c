@@ -281,6 +281,7 @@ static uint32_t count_statuses(struct ha_settings *settings, uint32_t steps, boo
         const struct ha_event event = {
             .kind = HA_EVENT_SETTINGS, .now_ms = lab->now_ms += 1, .settings = settings};
 
+        node->ha->rounds.seen_ms = lab->now_ms; /* A node that misses rounds sends more. */
         *padding ^= 0xff;
         settings->tags[0] = new_tags && i == steps - 1 ? 'x' : settings->tags[0];
         ha_step(node->ha, &event, &node->update);
