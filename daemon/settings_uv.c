@@ -116,7 +116,6 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
         conf->tags.replicatefrom == NULL ? "" : conf->tags.replicatefrom);
     settings->has_pooler = conf->pgbouncer.hosts != NULL && conf->pgbouncer.hosts->count > 0;
     settings->hold_patience_ms = (uint64_t)conf->pgbouncer.pause_timeout_ms;
-    settings->election_ms = ELECTION_MIN_BEATS * (uint64_t)conf->raft.heartbeat_ms;
     settings->kill_budget_ms =
         conf->guard.kill_budget_ms == CONF_UNSET ? 0 : (uint64_t)conf->guard.kill_budget_ms;
     settings->initial_config = daemon->initial_config;

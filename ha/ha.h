@@ -87,7 +87,6 @@ struct ha_settings {
                                        */
     bool has_pooler;                  /* There is a PgBouncer beside this node. */
     uint64_t hold_patience_ms; /* A planned stop waits this long until clients are held back. */
-    uint64_t election_ms;      /* The shortest election timeout of Raft. */
     uint64_t kill_budget_ms;   /* The fence begins this long before the lease ends; 0: by ttl. */
     struct ha_dynamic initial_dynamic; /* From initial_config, with defaults. */
     char tags[HA_TAGS_SIZE];
