@@ -11,12 +11,12 @@ from lab import ROOT, TTL, Lab, now
 sys.path.append(str(ROOT / "tests/jepsen"))
 from hardware import Hardware  # noqa: E402
 
-SYNC_SECONDS = 0.25
+SYNC_SECONDS = 0.2  # Two writes of two syncs each outlast the plain time-out of an election.
 OUTAGE_SECONDS = 1
 STEADY_SECONDS = 30 * TTL  # Only then three missed rounds are enough for a suspicion.
 
 
-def test_syncs_of_a_quarter_of_a_second_only_slow_a_failover():
+def test_slow_syncs_only_slow_a_failover():
     with Lab() as lab:
         for node in lab.nodes.values():
             node.hardware = Hardware(node)

@@ -411,18 +411,19 @@ static void test_ha_looks_again_when_its_own_proposal_has_moved_the_log(void **s
     assert_int_equal(lab.steps, steps + 2);
 }
 
-/* What is asked for is never decided, and proposed again and again, until nothing has room. */
+/* What is asked for is never decided. The requests get smaller, until nothing has room. */
 static void stop_disk_and_fill_log(void)
 {
-    static const size_t sizes[HA_ASKS_MAX] = {CLUSTER_CONFIG_SIZE - 1, 8000, 1500, 50};
     static char text[CLUSTER_CONFIG_SIZE - 1];
 
     memset(text, ' ', sizeof text);
     lab.disk_stuck = true;
-    for (uint64_t i = 0; i < HA_ASKS_MAX; i++) {
-        ask_for_config(i + 1, text, sizes[i]);
+    for (uint64_t i = 0; i < 16; i++) {
+        ask_for_config(i + 1, text, sizeof text >> (i == 0 ? 0 : i - 1));
+        if ((i + 1) % HA_ASKS_MAX == 0) {
+            run(21000); /* The requests are given up, and their entries stay. */
+        }
     }
-    run(9000);
     assert_true(ha()->raft.leader);
 }
 
