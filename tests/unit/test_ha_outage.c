@@ -68,6 +68,18 @@ static void test_silence_counts_from_the_end_of_an_outage(void **state)
     lab_until(lab, is_revoked, 2 * TTL_MS);
 }
 
+static void test_after_an_outage_the_leader_waits_for_a_primary_that_may_be_suspended(void **state)
+{
+    (void)state;
+    start(0);
+    lab_node(lab, PRIMARY)->pg.facts.freeze.possible = true;
+    lab_run(lab, TTL_MS);
+    cut_all(3000);
+    lab_run(lab, 1900);
+    assert_false(is_revoked(lab));
+    lab_until(lab, is_revoked, 200);
+}
+
 static void test_a_lost_primary_is_revoked_after_three_missed_rounds(void **state)
 {
     (void)state;
@@ -109,6 +121,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_short_outage_of_all_links_changes_no_epoch),
         cmocka_unit_test(test_silence_counts_from_the_end_of_an_outage),
+        cmocka_unit_test(test_after_an_outage_the_leader_waits_for_a_primary_that_may_be_suspended),
         cmocka_unit_test(test_a_lost_primary_is_revoked_after_three_missed_rounds),
         cmocka_unit_test(test_a_long_election_is_no_outage),
         cmocka_unit_test(test_links_that_keep_failing_keep_no_lost_primary),
