@@ -449,7 +449,9 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     stall_tick(ha);
     cause_tick(ha);
     status_tick(ha); /* Before the leader looks: its own status is one of those it counts. */
-    outage_tick(ha);
+    if (outage_take_call(ha)) {
+        status_tell(ha, 0);
+    }
     if (ha->raft.leader) {
         leader_tick(ha);
         upkeep_tick(ha);

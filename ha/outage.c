@@ -30,12 +30,13 @@ uint64_t outage_wake(const struct ha *ha)
                                                                                        : TIME_NEVER;
 }
 
-void outage_tick(struct ha *ha)
+bool outage_take_call(struct ha *ha)
 {
-    if (ha->now_ms >= outage_wake(ha)) {
-        ha->outage.called_ms = ha->now_ms;
-        status_tell(ha, 0);
+    if (ha->now_ms < outage_wake(ha)) {
+        return false;
     }
+    ha->outage.called_ms = ha->now_ms;
+    return true;
 }
 
 /* For how long the present outage has lasted; 0: there is none. */

@@ -27,8 +27,8 @@ bool outage_may_suspend(const struct ha *ha);
 /* Call it for each message, before the message changes anything. */
 void outage_hear(struct ha *ha);
 
-/* Call it in each step. The next one is due at outage_wake(). */
-void outage_tick(struct ha *ha);
+/* True if all nodes are to get a status now. Ask in each step, and again at outage_wake(). */
+bool outage_take_call(struct ha *ha);
 uint64_t outage_wake(const struct ha *ha);
 
 /* When the last outage ended. That is now while one lasts, and 0 if there was none. */

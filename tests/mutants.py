@@ -1045,7 +1045,7 @@ MUTANTS = [
     ("outage-short", "only a long outage is one", "ha/outage.c",
      "(expects_calls ? 5 : 2)", "(expects_calls ? 1 : 2)"),
     ("outage-calls", "the nodes do not call each other, so a lost primary looks like an outage",
-     "ha/outage.c", "        status_tell(ha, 0);\n", ""),
+     "ha/ha.c", "        status_tell(ha, 0);\n", ""),
     ("outage-for-ever", "links that keep failing keep a lost primary", "ha/outage.c",
      "silent_before_ms >= ha_ttl(ha) + ha->dynamic.retry_timeout_ms) {", "false) {"),
     ("suspension-heard", "the leader hears a suspended primary and grants another node",
