@@ -446,6 +446,7 @@ int daemon_main(const char *conf_path, char *const argv[])
     daemon = calloc(1, sizeof *daemon);
     ASSERT(daemon != NULL);
     (void)signal(SIGPIPE, SIG_IGN);
+    (void)signal(SIGCHLD, SIG_DFL); /* If it were ignored, children would leave no exit code. */
     limit_raise_files();
     daemon->conf_path = conf_path;
     rc = uv_loop_init(&daemon->loop);

@@ -52,12 +52,12 @@ static bool change_session(pid_t pid, int from, int to)
 /* False with errno. */
 static bool go_first(pid_t pid, int nice)
 {
-    if (sched_setscheduler(pid, RAISED_POLICY, &no_param) == -1 ||
-        setpriority(PRIO_PROCESS, (id_t)pid, nice) == -1) {
+    if (sched_setscheduler(pid, RAISED_POLICY, &no_param) == -1) {
         return false;
     }
     (void)change_session(pid, 0, nice); /* Later it would be too late. */
-    return true;
+    /* This comes last, because priority_restore() on another thread goes by it. */
+    return setpriority(PRIO_PROCESS, (id_t)pid, nice) == 0;
 }
 
 void priority_raise_own(void)
@@ -71,6 +71,13 @@ void priority_raise_own(void)
     nice = RAISED_NICE + (origin.nice < 0 ? origin.nice : 0);
     if (setpriority(PRIO_PROCESS, (id_t)gettid(), nice) == -1 || !go_first(gettid(), nice)) {
         log_info("could not take a higher priority: %s", strerror(errno));
+    }
+}
+
+void priority_raise_thread(void)
+{
+    if (has(getpid(), RAISED_POLICY, RAISED_NICE) && !priority_has_own()) {
+        (void)go_first(gettid()); /* It has the rights of the first thread. */
     }
 }
 

@@ -17,6 +17,10 @@ void priority_raise_own(void);
 /* True if that has succeeded. */
 bool priority_has_own(void);
 
+/* The calling thread gets the priority that the first thread has taken. The two share locks, such
+ * as that of the heap, and the first one would else wait until this one has a processor. */
+void priority_raise_thread(void);
+
 /*
  * The same for another process. False if nothing has changed: the calling thread has no such
  * priority itself, `pid` is 0 or gone, or the process does not have the usual priority.

@@ -1,5 +1,7 @@
 /*
  * Happy path: spawn, read both pipes, exit, read what is left in them, close the handles, done.
+ * A thread starts the program, and another one waits for its end. uv_spawn() would let the loop
+ * wait until the new process has had a processor and the disk has given the program.
  *
  * If the program cannot be started, done comes through the timer with RUN_NOT_STARTED. At the
  * deadline the group gets SIGTERM, then SIGKILL. After the exit the end of the pipes is not
@@ -18,12 +20,14 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "pgctl/os/aside_uv.h"
 #include "pgctl/os/proc_sys.h"
+#include "pgctl/os/spawn_sys.h"
 
 #define KILL_MS      1000
 #define LINE_SIZE    512
 #define REST_BYTES   ((size_t)1024 * 1024) /* More than a pipe's buffer. */
-#define HANDLE_COUNT 3                     /* Two pipes and a timer. spawn() adds the process. */
+#define HANDLE_COUNT 3                     /* Two pipes and a timer. */
 
 /* Keeps the newest RUN_OUTPUT_SIZE - 1 bytes. */
 struct capture {
@@ -35,7 +39,10 @@ struct capture {
 };
 
 struct run {
-    uv_process_t process;
+    pid_t pid;          /* 0: it is not started yet. */
+    int pending_signal; /* It gets this one as soon as it is. */
+    uint64_t limit_ms;  /* Of a limit on standstill; 0: it has none. */
+    uint32_t work;      /* See proc_hash_work(). */
     uv_timer_t timer;
     struct capture out;
     struct capture err;
@@ -218,9 +225,6 @@ static void on_handle_closed(uv_handle_t *handle)
 
 static void finish(struct run *run)
 {
-    if (run->process.data != NULL) {
-        uv_close((uv_handle_t *)&run->process, on_handle_closed);
-    }
     uv_close((uv_handle_t *)&run->timer, on_handle_closed);
     uv_close((uv_handle_t *)&run->out.pipe, on_handle_closed);
     uv_close((uv_handle_t *)&run->err.pipe, on_handle_closed);
@@ -238,23 +242,35 @@ static void start_timer(struct run *run, uv_timer_cb callback, uint64_t span_ms)
     ASSERT(rc == 0); /* It refuses only a timer that is being closed. */
 }
 
+static void signal_group(struct run *run, int signal_number)
+{
+    run->pending_signal = signal_number;
+    if (run->pid != 0) {
+        (void)kill(-run->pid, signal_number); /* ESRCH: it is gone, and its exit on the way. */
+    }
+}
+
 static void on_kill_time(uv_timer_t *timer)
 {
-    struct run *run = timer->data;
-
-    (void)kill(-run->process.pid, SIGKILL); /* ESRCH: it is gone, and its exit on the way. */
+    signal_group(timer->data, SIGKILL);
 }
 
 static void terminate(struct run *run)
 {
-    (void)kill(-run->process.pid, SIGTERM);
+    signal_group(run, SIGTERM);
     start_timer(run, on_kill_time, KILL_MS);
 }
 
 static void on_limit(uv_timer_t *timer)
 {
     struct run *run = timer->data;
+    const uint32_t work = run->limit_ms != 0 ? proc_hash_work(run->pid) : run->work;
 
+    if (work != run->work) {
+        run->work = work;
+        start_timer(run, on_limit, run->limit_ms);
+        return;
+    }
     run->timed_out = true;
     terminate(run);
 }
@@ -344,12 +360,19 @@ static void read_rest(struct capture *capture)
     }
 }
 
-static void on_exited(uv_process_t *process, int64_t exit_status, int term_signal)
+static void work_await(void *context)
 {
-    struct run *run = process->data;
+    const struct run *run = context;
+
+    spawn_await(run->pid);
+}
+
+static void on_exited(void *context)
+{
+    struct run *run = context;
 
     run->exited = true;
-    run->exit_code = term_signal != 0 ? 128 + term_signal : (int)exit_status;
+    run->exit_code = spawn_reap(run->pid);
     read_rest(&run->out);
     read_rest(&run->err);
     finish(run);
@@ -389,7 +412,15 @@ static bool overridden(const struct run_spec *spec, uint32_t first, const char *
     return false;
 }
 
-/* The daemon's environment without its own settings, and the pairs of `spec`. Heap array. */
+static char *copy_string(const char *string)
+{
+    char *copy = strdup(string);
+
+    ASSERT(copy != NULL);
+    return copy;
+}
+
+/* The daemon's environment without its own settings, and the pairs of `spec`. All on the heap. */
 static char **make_environment(const struct run_spec *spec)
 {
     size_t count = 0;
@@ -406,12 +437,12 @@ static char **make_environment(const struct run_spec *spec)
             text_starts_with(environ[i], "PATRONI_") || text_starts_with(environ[i], "PGBATON_");
 
         if (!is_ours && !overridden(spec, 0, environ[i])) {
-            merged[used++] = environ[i];
+            merged[used++] = copy_string(environ[i]);
         }
     }
     for (uint32_t i = 0; i < spec->env_count; i++) {
         if (!overridden(spec, i + 1, spec->env[i])) {
-            merged[used++] = spec->env[i];
+            merged[used++] = copy_string(spec->env[i]);
         }
     }
     return merged;
@@ -439,56 +470,103 @@ static int open_pipe(struct capture *capture, const struct proc_user *user, int 
     return rc;
 }
 
-static int spawn(struct run *run, uv_loop_t *loop, const struct run_spec *spec, int out, int err)
+/* What the thread needs to start the program. */
+struct launch {
+    struct run *run;
+    struct spawn spawn;
+    struct proc_user user;
+    char *args[RUN_ARGS_MAX + 1];
+    char **env;
+    int ends[2]; /* The program's ends of the pipes; -1: it has none. */
+    int cause;   /* See spawn_start(). */
+    pid_t pid;
+};
+
+static void free_launch(struct launch *launch)
 {
-    char *args[RUN_ARGS_MAX + 1]; /* libuv wants them writable, and does not write. */
-    uv_stdio_container_t stdio[3] = {
-        {.flags = UV_IGNORE,     .data.fd = -1 },
-        {.flags = UV_INHERIT_FD, .data.fd = out},
-        {.flags = UV_INHERIT_FD, .data.fd = err},
-    };
-    uv_process_options_t options = {
-        .exit_cb = on_exited,
-        .file = spec->args[0],
-        .args = args,
-        .flags = UV_PROCESS_DETACHED, /* A group of its own, that can be killed as a whole. */
-        .stdio_count = 3,
-        .stdio = stdio,
-    };
-    uint64_t kept;
-    int rc;
-
-    memcpy(args, spec->args, sizeof args);
-    options.env = make_environment(spec);
-    kept = proc_keep_capabilities();
-    /* libuv could change the user too, and would take the groups away. */
-    if (spec->user != NULL) {
-        proc_become(spec->user);
-    }
-    rc = uv_spawn(loop, &run->process, &options);
-    if (spec->user != NULL) {
-        proc_be_root();
-    }
-    proc_lend_capabilities(kept);
-    free(options.env);
-    run->process.data = run;
-    run->handles_open++;
-    return rc;
-}
-
-static int spawn_with_pipes(struct run *run, uv_loop_t *loop, const struct run_spec *spec)
-{
-    int ends[2] = {-1, -1};
-    int rc = open_pipe(&run->out, spec->user, &ends[0]);
-
-    rc = rc != 0 ? rc : open_pipe(&run->err, spec->user, &ends[1]);
-    rc = rc != 0 ? rc : spawn(run, loop, spec, ends[0], ends[1]);
-    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
-        if (ends[i] != -1) {
-            (void)close(ends[i]); /* Only the program writes. */
+    for (size_t i = 0; i < ARRAY_SIZE(launch->ends); i++) {
+        if (launch->ends[i] != -1) {
+            (void)close(launch->ends[i]); /* Only the program writes. */
         }
     }
-    return rc;
+    for (size_t i = 0; launch->args[i] != NULL; i++) {
+        free(launch->args[i]);
+    }
+    for (size_t i = 0; launch->env != NULL && launch->env[i] != NULL; i++) {
+        free(launch->env[i]);
+    }
+    free(launch->env);
+    free(launch);
+}
+
+static void refuse(struct run *run, const char *program, int rc)
+{
+    (void)snprintf(
+        run->err.data, sizeof run->err.data, "could not start \"%s\": %s",
+        program != NULL ? program : "", uv_strerror(rc));
+    run->err.length = strlen(run->err.data);
+    run->exited = true;
+    start_timer(run, on_not_started, 0);
+}
+
+static void work_launch(void *context)
+{
+    struct launch *launch = context;
+
+    launch->cause = spawn_start(&launch->spawn, &launch->pid);
+}
+
+static void on_launched(void *context)
+{
+    struct launch *launch = context;
+    struct run *run = launch->run;
+
+    if (launch->cause != 0) {
+        refuse(run, launch->args[0], uv_translate_sys_error(launch->cause));
+        free_launch(launch);
+        return;
+    }
+    run->pid = launch->pid;
+    if (run->pending_signal != 0) {
+        signal_group(run, run->pending_signal);
+    }
+    if (launch->ends[0] != -1) {
+        listen_to(&run->out);
+        listen_to(&run->err);
+    }
+    free_launch(launch);
+    aside_start(run->timer.loop, work_await, on_exited, run);
+}
+
+static int begin_launch(struct run *run, const struct run_spec *spec)
+{
+    struct launch *launch = malloc(sizeof *launch);
+    int rc = 0;
+
+    ASSERT(launch != NULL);
+    *launch = (struct launch){.run = run, .ends[0] = -1, .ends[1] = -1};
+    if (!spec->inherits_output) {
+        rc = open_pipe(&run->out, spec->user, &launch->ends[0]);
+        rc = rc != 0 ? rc : open_pipe(&run->err, spec->user, &launch->ends[1]);
+    }
+    if (rc != 0) {
+        free_launch(launch);
+        return rc;
+    }
+    for (uint32_t i = 0; i < spec->arg_count; i++) {
+        launch->args[i] = copy_string(spec->args[i]);
+    }
+    launch->env = make_environment(spec);
+    launch->user = spec->user != NULL ? *spec->user : launch->user;
+    launch->spawn = (struct spawn){
+        .args = launch->args,
+        .env = launch->env,
+        .user = spec->user != NULL ? &launch->user : NULL,
+        .out_fd = spec->inherits_output ? STDOUT_FILENO : launch->ends[0],
+        .err_fd = spec->inherits_output ? STDERR_FILENO : launch->ends[1],
+    };
+    aside_start(run->timer.loop, work_launch, on_launched, launch);
+    return 0;
 }
 
 struct run *run_start(
@@ -507,28 +585,11 @@ struct run *run_start(
     rc = uv_timer_init(loop, &run->timer);
     ASSERT(rc == 0);
     run->timer.data = run;
-    if (spec->overflow || spec->arg_count == 0) {
-        rc = UV_E2BIG;
-    } else if (spec->inherits_output) {
-        rc = spawn(run, loop, spec, STDOUT_FILENO, STDERR_FILENO);
-    } else {
-        rc = spawn_with_pipes(run, loop, spec);
-    }
+    rc = spec->overflow || spec->arg_count == 0 ? UV_E2BIG : begin_launch(run, spec);
     if (rc != 0) {
-        const int length = snprintf(
-            run->err.data, sizeof run->err.data, "could not start \"%s\": %s",
-            spec->arg_count > 0 && spec->args[0] != NULL ? spec->args[0] : "", uv_strerror(rc));
-
-        run->err.length = length > 0 ? (size_t)length : 0;
-        run->exited = true;
-        start_timer(run, on_not_started, 0);
-        return run;
-    }
-    if (!spec->inherits_output) {
-        listen_to(&run->out);
-        listen_to(&run->err);
-    }
-    if (spec->limit_ms > 0) {
+        refuse(run, spec->args[0], rc);
+    } else if (spec->limit_ms > 0) {
+        run->limit_ms = spec->limits_standstill ? spec->limit_ms : 0;
         start_timer(run, on_limit, spec->limit_ms);
     }
     return run;
@@ -537,6 +598,7 @@ struct run *run_start(
 void run_limit(struct run *run, uint64_t limit_ms)
 {
     if (!run->exited && !run->killed) {
+        run->limit_ms = 0;
         start_timer(run, on_limit, limit_ms);
     }
 }

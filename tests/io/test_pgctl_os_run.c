@@ -1,6 +1,7 @@
 /* run_uv.c with real programs. */
 #include "pgctl/os/run_uv.h"
 
+#include <fcntl.h>
 #include <linux/capability.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,6 +10,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/text.h"
 #include "tests/lib/test.h"
 
@@ -296,6 +299,55 @@ static void test_a_script_can_open_its_output_by_name(void **state)
     }
 }
 
+static void test_a_limit_on_standstill_spares_a_program_that_works(void **state)
+{
+    static struct run_spec spec;
+
+    (void)state;
+    run_spec_init(&spec);
+    spec.limit_ms = 1000;
+    spec.limits_standstill = true;
+    run_spec_shell(&spec, "for i in $(seq 15); do echo $i; sleep 0.1; done; exec sleep 1000 #");
+    finish(start(&spec), false);
+    assert_true(text_ends_with(outcome.output, "14\n15\n"));
+    assert_true(outcome.result.timed_out);
+}
+
+/* Whoever opens a file with a lease waits for its holder, as for a disk that hangs. The kernel ends
+ * that wait after 45 s. The script has no "#!", which is tested along the way. */
+static void test_the_loop_does_not_wait_until_a_program_can_be_read(void **state)
+{
+    static const char script[] = "echo \"$1\"\n";
+    static struct run_spec spec;
+    const uint64_t until_ms = clock_boot_ms() + 40000;
+    char dir[TEST_PATH_SIZE];
+    char path[TEST_PATH_SIZE];
+    struct run *run;
+    struct err err;
+    int fd;
+
+    (void)state;
+    test_dir_make(dir);
+    test_path(path, dir, "program");
+    test_ok(file_replace(path, script, strlen(script), 0700, &err), &err);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    assert_true(signal(SIGIO, SIG_IGN) != SIG_ERR);
+    assert_int_equal(fcntl(fd, F_SETLEASE, F_WRLCK), 0);
+    run_spec_init(&spec);
+    run_spec_arg(&spec, "%s", path);
+    run_spec_arg(&spec, "at last");
+    run = start(&spec);
+    do {
+        (void)uv_run(&loop, UV_RUN_NOWAIT);
+        assert_true(clock_boot_ms() < until_ms);
+    } while (fcntl(fd, F_GETLEASE) == F_WRLCK);
+    assert_int_equal(fcntl(fd, F_SETLEASE, F_UNLCK), 0);
+    assert_int_equal(close(fd), 0);
+    finish(run, false);
+    assert_string_equal(outcome.output, "at last\n");
+    test_dir_remove(dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +361,8 @@ int main(void)
         cmocka_unit_test(test_lines_come_as_they_are_written),
         cmocka_unit_test(test_of_long_output_the_end_is_kept),
         cmocka_unit_test(test_a_program_that_takes_too_long_is_ended),
+        cmocka_unit_test(test_a_limit_on_standstill_spares_a_program_that_works),
+        cmocka_unit_test(test_the_loop_does_not_wait_until_a_program_can_be_read),
         cmocka_unit_test(test_the_first_error_explains_a_failure),
         cmocka_unit_test(test_who_ignores_sigterm_is_killed_with_its_children),
         cmocka_unit_test(test_a_descendant_that_keeps_the_pipe_is_not_waited_for),

@@ -8,6 +8,8 @@
 #include "base/log.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/os/aside_uv.h"
+#include "pgctl/os/priority_sys.h"
 
 struct job *job_new(struct local *local, job_work *work, job_next *next)
 {
@@ -52,11 +54,17 @@ static void job_free(struct job *job)
     free(job);
 }
 
-static void do_work(uv_work_t *request)
+static void work(void *context)
 {
-    struct job *job = request->data;
+    struct job *job = context;
 
     job->status = job->err.status != STATUS_OK ? job->err.status : job->work(job, &job->err);
+}
+
+static void do_work(uv_work_t *request)
+{
+    priority_raise_thread();
+    work(request->data);
 }
 
 static void after_work(uv_work_t *request, int uv_status);
@@ -125,12 +133,11 @@ void job_submit(struct job *job)
     local->job_last = job;
 }
 
-static void after_work_aside(uv_work_t *request, int uv_status)
+static void after_work_aside(void *context)
 {
-    struct job *job = request->data;
+    struct job *job = context;
     struct local *local = job->local;
 
-    ASSERT(uv_status == 0);
     go_on(local, job);
     job_free(job);
     local_unhold(local);
@@ -138,11 +145,8 @@ static void after_work_aside(uv_work_t *request, int uv_status)
 
 void job_submit_aside(struct job *job)
 {
-    int rc;
-
     local_hold(job->local);
-    rc = uv_queue_work(job->local->loop, &job->request, do_work, after_work_aside);
-    ASSERT(rc == 0);
+    aside_start(job->local->loop, work, after_work_aside, job);
 }
 
 void job_submit_action(struct job *job)

@@ -1,0 +1,108 @@
+/*
+ * posix_spawn() copies no memory. A fork() would keep the other threads from their pages for as
+ * long as it takes.
+ */
+#include "pgctl/os/spawn_sys.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+
+static int prepare_files(const struct spawn *spawn, posix_spawn_file_actions_t *files)
+{
+    int rc = posix_spawn_file_actions_adddup2(files, spawn->out_fd, STDOUT_FILENO);
+
+    rc = rc != 0 ? rc : posix_spawn_file_actions_adddup2(files, spawn->err_fd, STDERR_FILENO);
+    return rc != 0
+               ? rc
+               : posix_spawn_file_actions_addopen(files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+}
+
+/* None of these calls refuses a valid argument. */
+static void prepare_process(posix_spawnattr_t *process)
+{
+    sigset_t signals;
+
+    (void)posix_spawnattr_init(process);
+    (void)sigemptyset(&signals);
+    (void)posix_spawnattr_setsigmask(process, &signals);
+    (void)sigfillset(&signals);
+    (void)posix_spawnattr_setsigdefault(process, &signals);
+    (void)posix_spawnattr_setflags(
+        process, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+}
+
+/* A wrapper of one of PostgreSQL's programs may be a script without "#!". A shell runs it. */
+static int start_by_shell(
+    const struct spawn *spawn, const posix_spawn_file_actions_t *files,
+    const posix_spawnattr_t *process, pid_t *pid)
+{
+    char shell[] = "/bin/sh";
+    char option[] = "-c";
+    char command[] = "exec \"$0\" \"$@\"";
+    char *const first[] = {shell, option, command};
+    size_t count = 0;
+    char **args;
+    int rc;
+
+    while (spawn->args[count] != NULL) {
+        count++;
+    }
+    args = calloc(ARRAY_SIZE(first) + count + 1, sizeof *args);
+    ASSERT(args != NULL);
+    memcpy(args, first, sizeof first);
+    memcpy(&args[ARRAY_SIZE(first)], spawn->args, count * sizeof *args);
+    rc = posix_spawn(pid, shell, files, process, args, spawn->env);
+    free(args);
+    return rc;
+}
+
+int spawn_start(const struct spawn *spawn, pid_t *pid)
+{
+    const uint64_t kept = proc_keep_capabilities();
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t process;
+    int rc;
+
+    (void)posix_spawn_file_actions_init(&files); /* It only fills in the struct. */
+    prepare_process(&process);
+    rc = prepare_files(spawn, &files);
+    if (spawn->user != NULL) {
+        proc_become(spawn->user);
+    }
+    rc =
+        rc != 0 ? rc : posix_spawnp(pid, spawn->args[0], &files, &process, spawn->args, spawn->env);
+    rc = rc != ENOEXEC ? rc : start_by_shell(spawn, &files, &process, pid);
+    if (spawn->user != NULL) {
+        proc_be_root();
+    }
+    proc_lend_capabilities(kept);
+    (void)posix_spawnattr_destroy(&process);
+    (void)posix_spawn_file_actions_destroy(&files);
+    return rc;
+}
+
+void spawn_await(pid_t pid)
+{
+    siginfo_t info;
+
+    while (waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT) == -1) {
+        ASSERT(errno == EINTR); /* Nobody else reaps it. */
+    }
+}
+
+int spawn_reap(pid_t pid)
+{
+    int how = 0;
+    const pid_t reaped = waitpid(pid, &how, WNOHANG);
+
+    ASSERT(reaped == pid);
+    return WIFSIGNALED(how) ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
+}
