@@ -108,7 +108,7 @@ struct local_awaits {
     X(missing) X(monitors) X(mute) X(own_sessions) X(priority) X(probe) X(promotion) X(receiver) \
     X(records) X(recovery) X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) \
     X(sessions) X(sighting) X(signals) X(slot_keeping) X(steps) X(stop) X(sync_names) X(tail) \
-    X(unconfirmed) X(warm) X(watcher)
+    X(unconfirmed) X(warm) X(watcher) X(children)
 /* clang-format on */
 #define LOCAL_STATE(name) const size_t name##_state_bytes = sizeof(struct name)
 #define X(name)           extern const size_t name##_state_bytes;

@@ -418,7 +418,7 @@ void local_close(struct local *local)
     if (local->checks != NULL && local->checks->run != NULL) {
         run_kill(local->checks->run);
     }
-    (void)local_restore_priority(local); /* The next daemon does the rest. */
+    local_restore_priority(local);
     watch_close(local);
     local_guard_close(local);
     uv_close((uv_handle_t *)&local->flush, on_timer_closed);

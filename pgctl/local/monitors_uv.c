@@ -29,6 +29,7 @@
 #include "pgctl/local/monitor/unconfirmed_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
@@ -85,6 +86,7 @@ static const struct monitor table[] = {
     {.run = dynamic_copy_watch, .forget = dynamic_copy_forget, .waits = IN_HASTE | BUSY,
      .every_ms = LOCAL_TICK_MS},
 
+    {.moment = MONITOR_EACH_TICK, .run = children_tick, .forget = children_forget},
     {.moment = MONITOR_EACH_TICK, .run = watch_show_replay},
     {.moment = MONITOR_EACH_TICK, .run = missing_watch_start},
     {.moment = MONITOR_EACH_TICK, .run = probe_tick, .forget = probe_forget},

@@ -43,6 +43,7 @@
 #include "pgctl/local/monitors_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
@@ -58,6 +59,7 @@ struct sighting {
     bool adopts_foreign;    /* The server that the guard was asked to take over is a foreign one. */
     int32_t streaming_pid;  /* The receiver that says that it streams; 0: none does. */
     uint64_t streaming_ms;  /* Since when. */
+    bool ask_running;       /* postmaster.pid is being read. */
 };
 LOCAL_STATE(sighting);
 
@@ -192,7 +194,8 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     local->watcher->failed = true;
     local->watcher->query_running = false;
     local->facts.sql_ok = false;
-    local->facts.in_production = files_is_in_production(&local->files);
+    /* The disk of a primary may hang, and this is the loop that renews its lease. */
+    local->facts.in_production = local->facts.writable || files_is_in_production(&local->files);
     /* Log-ins that wait for a lock may have all connections. Other answers have passed the lock. */
     if ((is_up_without_us(failure) || refuses_options(err->text)) &&
         !(local->up.is_locked && failure == SQL_FAILURE_TOO_MANY)) {
@@ -337,12 +340,12 @@ static void enforce_cut(struct local *local)
     const bool is_primary = local->facts.sql_ok && !local->facts.in_recovery;
     pid_t receiver;
 
-    /* A primary has none, and may have a thousand children to look at. In a pause it is left to its
-     * users, even if they recover it from another server. */
+    /* A primary has none. In a pause it is left to its users, even if they recover it from another
+     * server. */
     if (!local->cut || is_primary || local->is_free || local->status.server_pid == 0) {
         return;
     }
-    receiver = proc_find_child((pid_t)local->status.server_pid, "walreceiver", NULL);
+    receiver = children_find(local, "walreceiver", NULL);
     if (receiver != 0) {
         log_warning("a WAL receiver runs although there is no upstream, pid=%ld", (long)receiver);
         (void)proc_signal(receiver, SIGTERM);
@@ -359,17 +362,10 @@ static void note_former_port(struct local *local)
         port != wanted && local->pg.connect_address.port == wanted ? port : 0;
 }
 
-static bool may_connect(struct local *local)
+static bool may_connect(const struct local *local, enum files_server server)
 {
     const bool overdue = time_since(clock_boot_ms(), local->watcher->tried_ms) >= LOCAL_TICK_MS;
-    enum files_server server;
 
-    /* Sessions set what only some versions know. */
-    if (local->data_version == 0) {
-        return false;
-    }
-    server = files_ask_server(&local->files, (pid_t)local->status.server_pid, &local->socket);
-    note_former_port(local);
     switch (server) {
     case FILES_SERVER_READY:
         return overdue || !local->watch_refused;
@@ -416,17 +412,8 @@ static bool stays_away(const struct local *local)
            time_since(clock_boot_ms(), local->watcher->left_ms) < AWAY_MS;
 }
 
-static void tend_server(struct local *local)
+static void tend_session(struct local *local)
 {
-    monitors_run(local, MONITOR_EACH_TICK);
-    if (local->up.is_locked && !local->busy) {
-        watch_leave_locked(local);
-        mute_watch(local);
-        watch_judge_again(local);
-    }
-    if (!local->watch_up && !may_connect(local)) {
-        return;
-    }
     if (local->facts.run == PG_RUN_UP && !local->busy) {
         enforce_cut(local);
     }
@@ -447,6 +434,56 @@ static void tend_server(struct local *local)
         local->watcher->failed = false;
         local->watcher->tried_ms = clock_boot_ms();
         sql_reconnect(local->watch);
+    }
+}
+
+struct ask_server_args {
+    pid_t pid;
+    enum files_server server;
+    struct files_socket socket;
+};
+
+static enum status work_ask_server(struct job *job, struct err *err)
+{
+    struct ask_server_args *args = job_args(job, sizeof *args);
+
+    (void)err;
+    args->server = files_ask_server(&job->files, args->pid, &args->socket);
+    return STATUS_OK;
+}
+
+static void after_ask_server(struct local *local, struct job *job)
+{
+    const struct ask_server_args *args = job_args(job, sizeof *args);
+
+    local->sighting->ask_running = false;
+    if (local->closing || args->pid != (pid_t)local->status.server_pid ||
+        local->facts.freeze.is_frozen || local->watch_up) {
+        return;
+    }
+    local->socket = args->socket;
+    note_former_port(local);
+    if (may_connect(local, args->server)) {
+        tend_session(local);
+    }
+}
+
+static void tend_server(struct local *local)
+{
+    monitors_run(local, MONITOR_EACH_TICK);
+    if (local->up.is_locked && !local->busy) {
+        watch_leave_locked(local);
+        mute_watch(local);
+        watch_judge_again(local);
+    }
+    if (local->watch_up) {
+        tend_session(local);
+    } else if (local->data_version != 0 && !local->sighting->ask_running) {
+        /* Sessions set what only some versions know. */
+        local->sighting->ask_running = true;
+        job_submit_aside(JOB_NEW(
+            local, work_ask_server, after_ask_server,
+            (struct ask_server_args){.pid = (pid_t)local->status.server_pid}));
     }
 }
 

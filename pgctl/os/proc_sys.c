@@ -20,9 +20,11 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "pgctl/format/wal.h"
 
+#define PID_TEXT_BYTES          8 /* With the blank behind it. */
 #define STAT_LIMIT_BYTES        ((size_t)4 * 1024)
 #define CHILDREN_LIMIT_BYTES    ((size_t)256 * 1024)
 #define CONNECTIONS_LIMIT_BYTES ((size_t)4 * 1024 * 1024)
@@ -45,18 +47,49 @@ static char *read_children(pid_t pid)
     return list;
 }
 
-static bool read_title(pid_t pid, char title[PROC_TITLE_SIZE])
+pid_t *proc_list_children(pid_t parent, uint32_t most, uint32_t *count)
+{
+    /* The kernel makes only as much of the list as is read. */
+    const size_t limit = (size_t)u64_min((uint64_t)most * PID_TEXT_BYTES, CHILDREN_LIMIT_BYTES);
+    char path[64];
+    char *list = NULL;
+    size_t length = 0;
+    struct err err;
+    pid_t *pids;
+
+    (void)snprintf(path, sizeof path, "/proc/%ld/task/%ld/children", (long)parent, (long)parent);
+    if (file_read_alloc(path, limit, &list, &length, &err) == STATUS_INVALID) {
+        return NULL;
+    }
+    pids = calloc(length / 2 + 1, sizeof *pids);
+    ASSERT(pids != NULL);
+    *count = 0;
+    for (char *rest = list; list != NULL && (pids[*count] = (pid_t)strtol(rest, &rest, 10)) != 0;) {
+        (*count)++;
+    }
+    free(list);
+    if (*count > most) {
+        free(pids);
+        return NULL;
+    }
+    return pids;
+}
+
+/* It allocates nothing: a thread that waits for a processor must not have the lock of the heap. */
+bool proc_read_title(pid_t pid, char title[PROC_TITLE_SIZE])
 {
     char path[64];
-    char *line = NULL;
-    struct err err;
-    bool found;
+    ssize_t length = -1;
+    int fd;
 
     (void)snprintf(path, sizeof path, "/proc/%ld/cmdline", (long)pid);
-    found = file_read_alloc(path, CHILDREN_LIMIT_BYTES, &line, NULL, &err) == STATUS_OK;
-    text_copy_cut(title, PROC_TITLE_SIZE, found ? line : "");
-    free(line);
-    return found;
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd != -1) {
+        length = read(fd, title, PROC_TITLE_SIZE - 1);
+        (void)close(fd); /* Was only read. */
+    }
+    title[length > 0 ? length : 0] = '\0';
+    return length != -1;
 }
 
 /* The letter for its state, as ps shows it; 0: there is no such process. */
@@ -103,7 +136,7 @@ bool proc_is_asleep(pid_t pid)
  * of the other kinds only a WAL sender has. A title that did not fit may have lost that. An
  * autovacuum worker shows the name of its database, which somebody chose, too.
  */
-static bool is_kind(const char *title, const char *kind)
+bool proc_title_is_kind(const char *title, const char *kind)
 {
     const bool has_client = text_equal(kind, "walsender");
     const size_t length = strlen(kind);
@@ -124,6 +157,18 @@ static bool is_kind(const char *title, const char *kind)
         found++;
     }
     return false;
+}
+
+bool proc_title_is_session(const char *title)
+{
+    const char *last = title;
+
+    /* The name of a cluster may have brackets, too. */
+    for (const char *at = title; (at = strstr(at, ": ")) != NULL; at++) {
+        last = at;
+    }
+    return text_starts_with(title, TITLE_PREFIX) && strpbrk(last, "([") != NULL &&
+           !proc_title_is_kind(title, "walsender");
 }
 
 /* What follows the name of the cluster in a title. PostgreSQL writes a byte that is not ASCII as
@@ -174,7 +219,7 @@ static pid_t next_of_kind(const char **list, const char *kind, char title[PROC_T
             break;
         }
         *list = rest + strspn(rest, " ");
-        if (read_title((pid_t)pid, title) && is_kind(title, kind)) {
+        if (proc_read_title((pid_t)pid, title) && proc_title_is_kind(title, kind)) {
             return (pid_t)pid;
         }
     }
@@ -195,19 +240,6 @@ pid_t proc_find_child(pid_t parent, const char *kind, char title[PROC_TITLE_SIZE
     return found;
 }
 
-void proc_each_child(pid_t parent, const char *kind, proc_visit *visit, void *context)
-{
-    char *list = read_children(parent);
-    const char *at = list;
-    char title[PROC_TITLE_SIZE];
-    pid_t pid;
-
-    while (list != NULL && (pid = next_of_kind(&at, kind, title)) != 0) {
-        visit(context, pid, title);
-    }
-    free(list);
-}
-
 void proc_each_newest(pid_t parent, uint32_t count, proc_visit_pid *visit, void *context)
 {
     char *list = read_children(parent);
@@ -224,15 +256,13 @@ void proc_each_newest(pid_t parent, uint32_t count, proc_visit_pid *visit, void 
     free(list);
 }
 
-bool proc_is_stream(pid_t pid, const char *user)
+bool proc_title_is_stream(const char *title, const char *user)
 {
-    char title[PROC_TITLE_SIZE];
     char sender[PROC_TITLE_SIZE];
 
     (void)snprintf(sender, sizeof sender, ": walsender %s ", user == NULL ? "" : user);
-    return read_title(pid, title) &&
-           (is_kind(title, "walreceiver") ||
-            (is_kind(title, "walsender") && strstr(title, sender) != NULL));
+    return proc_title_is_kind(title, "walreceiver") ||
+           (proc_title_is_kind(title, "walsender") && strstr(title, sender) != NULL);
 }
 
 void proc_add_unsent(char *list, uint16_t port, uint32_t *hash)
@@ -524,13 +554,13 @@ bool proc_read_session(pid_t pid, const char *cluster, struct proc_session *sess
     char leader_title[PROC_TITLE_SIZE];
     const char *client;
 
-    if (!read_title(pid, title) || !text_starts_with(title, TITLE_PREFIX)) {
+    if (!proc_read_title(pid, title) || !text_starts_with(title, TITLE_PREFIX)) {
         return false;
     }
     *session = (struct proc_session){.pid = pid};
     client = find_client(title, cluster);
     if (client != NULL && text_starts_with(client, worker) && strpbrk(client, "([") == NULL &&
-        read_title((pid_t)strtol(&client[strlen(worker)], NULL, 10), leader_title) &&
+        proc_read_title((pid_t)strtol(&client[strlen(worker)], NULL, 10), leader_title) &&
         find_client(leader_title, cluster) != NULL) {
         client = find_client(leader_title, cluster);
     }
@@ -711,7 +741,7 @@ static bool is_of_server(pid_t pid, const char *program)
     char target[PATH_MAX];
     const char *name;
 
-    if (read_title(pid, title) && text_starts_with(title, TITLE_PREFIX)) {
+    if (proc_read_title(pid, title) && text_starts_with(title, TITLE_PREFIX)) {
         return true;
     }
     name = proc_read_link(pid, "exe", target) ? strrchr(target, '/') : NULL;
@@ -818,8 +848,8 @@ bool proc_is_postmaster(pid_t pid, const char *dir, const char *program)
     const char *name = proc_read_link(pid, "exe", target) ? strrchr(target, '/') : NULL;
 
     return name != NULL && (text_equal(&name[1], program) || text_equal(&name[1], "postgres")) &&
-           read_title(pid, title) && !text_starts_with(title, TITLE_PREFIX) && runs_in(pid, dir) &&
-           proc_is_near(pid);
+           proc_read_title(pid, title) && !text_starts_with(title, TITLE_PREFIX) &&
+           runs_in(pid, dir) && proc_is_near(pid);
 }
 
 struct found {

@@ -1,6 +1,7 @@
 /*
  * pgctl/os/proc_sys.h - the processes of PostgreSQL as the kernel shows them. The daemon uses this
- * when it cannot ask by SQL.
+ * when it cannot ask by SQL. What looks at all children of a postmaster is for worker threads; the
+ * loop has pgctl/local/service/children_uv.h.
  */
 #ifndef PGBATON_PGCTL_PROC_SYS_H
 #define PGBATON_PGCTL_PROC_SYS_H
@@ -28,6 +29,17 @@
  * "walsender" that does not stream.
  */
 pid_t proc_find_child(pid_t parent, const char *kind, char title[PROC_TITLE_SIZE]);
+
+/* The parts of that. The first one is false if there is no such process. */
+bool proc_read_title(pid_t pid, char title[PROC_TITLE_SIZE]);
+bool proc_title_is_kind(const char *title, const char *kind);
+
+/* True for the process of a client that is no WAL sender. */
+bool proc_title_is_session(const char *title);
+
+/* The pids of the children, the oldest first; the caller frees them. NULL if there are more than
+ * `most`: that costs no more than `most` children would. */
+pid_t *proc_list_children(pid_t parent, uint32_t most, uint32_t *count);
 
 /*
  * Sends SIGTERM to all sessions of clients below this postmaster, but not to those of the role
@@ -74,11 +86,7 @@ void proc_each_newest(pid_t parent, uint32_t count, proc_visit_pid *visit, void 
 
 /* True for a WAL receiver, and for a WAL sender whose client calls itself `user`. That client may
  * not have shown a password yet. */
-bool proc_is_stream(pid_t pid, const char *user);
-
-/* Calls `visit` for every child of this kind. */
-typedef void proc_visit(void *context, pid_t pid, const char *title);
-void proc_each_child(pid_t parent, const char *kind, proc_visit *visit, void *context);
+bool proc_title_is_stream(const char *title, const char *user);
 
 /*
  * Reads the link "exe" or "cwd" of a process. The result is the path at the time when the file or

@@ -23,6 +23,7 @@
 
 #include "base/clock_sys.h"
 #include "base/text.h"
+#include "pgctl/os/census_sys.h"
 #include "tests/lib/test.h"
 
 #define PATIENCE_MS 60000
@@ -214,6 +215,7 @@ static void test_the_newest_children_are_found_and_streams_among_them(void **sta
 {
     struct world *world = *state;
     const char *program = copy_program(world, "postgres");
+    char title[PROC_TITLE_SIZE];
     pid_t receiver;
     pid_t last = 0;
 
@@ -224,11 +226,48 @@ static void test_the_newest_children_are_found_and_streams_among_them(void **sta
     assert_int_equal(last, world->pid);
     proc_each_newest(getpid(), UINT32_MAX, note_pid, &last);
     assert_int_equal(last, receiver);
-    assert_true(proc_is_stream(receiver, "repl"));
-    assert_true(proc_is_stream(world->pid, "repl"));
-    assert_false(proc_is_stream(world->pid, "rep"));
+    assert_true(proc_read_title(receiver, title));
+    assert_true(proc_title_is_stream(title, "repl"));
+    assert_true(proc_read_title(world->pid, title));
+    assert_true(proc_title_is_stream(title, "repl"));
+    assert_false(proc_title_is_stream(title, "rep"));
     end_child(world);
     world->pid = receiver;
+}
+
+static void test_a_census_tells_sessions_from_the_rest_and_keeps_to_its_limit(void **state)
+{
+    static const char *const titles[] = {
+        "postgres: demo (eu): startup recovering 000000010000000000000003",
+        "postgres: demo (eu): walreceiver x: y [local] idle",
+        "postgres: demo (eu): walsender repl ::1(4711) streaming 0/30",
+        "postgres: tenant db ::1(4711) idle",
+    };
+    struct world *world = *state;
+    const char *program = copy_program(world, "postgres");
+    struct census census = {.parent = 0};
+    pid_t pids[ARRAY_SIZE(titles)];
+    char title[PROC_TITLE_SIZE];
+
+    for (size_t i = 0; i < ARRAY_SIZE(titles); i++) {
+        start(world, program, titles[i], world->data_dir);
+        pids[i] = world->pid;
+    }
+    assert_false(census_take(&census, getpid(), 3));
+    assert_int_equal(census.parent, 0);
+    assert_true(census_take(&census, getpid(), 4));
+    assert_int_equal(census.session_count, 2);
+    assert_int_equal(census.sessions[0], pids[1]);
+    assert_int_equal(census.sessions[1], pids[3]);
+    assert_int_equal(census_find(&census, "startup", title), pids[0]);
+    assert_string_equal(title, titles[0]);
+    assert_int_equal(census_find(&census, "walsender", NULL), pids[2]);
+    assert_int_equal(census_find(&census, "walreceiver", NULL), 0);
+    census_free(&census);
+    for (size_t i = 0; i < ARRAY_SIZE(titles); i++) {
+        world->pid = pids[i];
+        end_child(world);
+    }
 }
 
 static void test_others_are_left_alone(void **state)
@@ -557,7 +596,7 @@ static clock_t read_lists(uint32_t count, uint32_t *hash)
     return spent;
 }
 
-/* The daemon's loop waits for it, while the server stops. */
+/* The daemon reads it several times a second while the server stops. */
 static void test_twenty_times_the_connections_take_about_twenty_times_as_long_to_read(void **state)
 {
     uint32_t in_one = 0;
@@ -672,6 +711,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(test_every_process_of_a_server_is_ended_whatever_became_of_its_program),
         TEST(test_the_newest_children_are_found_and_streams_among_them),
+        TEST(test_a_census_tells_sessions_from_the_rest_and_keeps_to_its_limit),
         TEST(test_others_are_left_alone),
         TEST(test_a_process_is_known_by_what_it_has_inherited),
         TEST(test_a_directory_is_known_by_itself_and_not_by_its_path),

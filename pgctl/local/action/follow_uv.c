@@ -21,6 +21,7 @@
 #include "pgctl/local/monitor/mute_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
 #include "pgctl/local/service/check_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
@@ -38,6 +39,7 @@
 /* The last CUT. */
 struct follow {
     pid_t cut_receiver; /* The one that ran when the last CUT began. */
+    uint64_t looked_ms; /* The next look for a receiver has to be newer than this. */
 };
 LOCAL_STATE(follow);
 
@@ -149,17 +151,15 @@ static void look_for_receiver(struct local *local);
  * The startup process may be busy with restore_command and have read its settings before: then
  * it could still ask for a receiver. Without a child it has seen the reload before it asks.
  */
-static bool is_quiet(struct local *local)
+static bool is_quiet(const struct census *census)
 {
-    const pid_t server = (pid_t)local->status.server_pid;
-    const pid_t receiver = proc_find_child(server, "walreceiver", NULL);
-    pid_t startup;
+    const pid_t receiver = census_find(census, "walreceiver", NULL);
+    const pid_t startup = census_find(census, "startup", NULL);
 
     if (receiver != 0) {
         (void)proc_signal(receiver, SIGTERM); /* A reload alone need not end it. */
         return false;
     }
-    startup = proc_find_child(server, "startup", NULL);
     return startup == 0 || !proc_has_children(startup);
 }
 
@@ -222,8 +222,7 @@ static void finish_cut(struct local *local)
 static bool kill_what_hangs(const struct local *local)
 {
     const pid_t server = (pid_t)local->status.server_pid;
-    const pid_t pid =
-        proc_is_stopped(server) ? server : proc_find_child(server, "walreceiver", NULL);
+    const pid_t pid = proc_is_stopped(server) ? server : children_find(local, "walreceiver", NULL);
 
     /* A receiver that ends, and comes back again and again, has another pid by now. */
     return (pid == server || pid == local->follow->cut_receiver) && !proc_waits_for_disk(pid) &&
@@ -242,12 +241,18 @@ static void look_for_receiver(struct local *local)
     const uint32_t wanted = watch_is_up(local)    ? CUT_QUIET
                             : local->up.is_locked ? CUT_QUIET_LOCKED
                                                   : CUT_QUIET_BLIND;
+    const struct census *census;
 
     if (local->status.server_pid == 0) {
         on_cut_done(local);
         return;
     }
-    local->attempt = is_quiet(local) ? local->attempt + 1 : 0;
+    /* Only a look that has begun after the one before can show that nothing has come since. */
+    census = children_census(local, local->follow->looked_ms);
+    if (census != NULL) {
+        local->follow->looked_ms = clock_boot_ms();
+        local->attempt = is_quiet(census) ? local->attempt + 1 : 0;
+    }
     if (local->attempt >= wanted) {
         finish_cut(local);
     } else if (time_since(clock_boot_ms(), local->step_ms) > CUT_LIMIT_MS) {
@@ -264,11 +269,12 @@ static void on_settings(struct local *local, const struct sql_result *result)
     const bool in_effect = result->failure == SQL_FAILURE_NONE && result->row_count == 1 &&
                            text_equal(sql_cell(result, 0, 0), "t");
 
-    (void)is_quiet(local); /* Ends the receiver meanwhile. */
+    (void)is_quiet(children_census(local, 0)); /* Ends the receiver meanwhile. */
     watch_note_failure(local, result->failure);
     watch_leave_locked(local);
     if (in_effect || !watch_is_up(local)) {
         local->attempt = 0;
+        local->follow->looked_ms = clock_boot_ms();
         look_for_receiver(local);
     } else if (time_since(clock_boot_ms(), local->step_ms) > CUT_LIMIT_MS) {
         give_up_cut(
@@ -294,9 +300,9 @@ static void after_cut_files(struct local *local, struct job *job)
 {
     (void)job;
     local->step_ms = clock_boot_ms();
-    local->follow->cut_receiver =
-        proc_find_child((pid_t)local->status.server_pid, "walreceiver", NULL);
+    local->follow->cut_receiver = children_find(local, "walreceiver", NULL);
     edits_reload(local);
+    local->follow->looked_ms = clock_boot_ms();
     if (watch_is_up(local)) {
         ask_settings(local);
     } else {

@@ -35,6 +35,7 @@
 #include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
@@ -317,7 +318,7 @@ static bool is_new_primary(const struct local *local)
  * the archiver would look for their files once a minute. */
 static void wake_archiver(const struct local *local)
 {
-    const pid_t archiver = proc_find_child((pid_t)local->status.server_pid, "archiver", NULL);
+    const pid_t archiver = children_find(local, "archiver", NULL);
 
     if (archiver != 0) {
         (void)proc_signal(archiver, SIGUSR1); /* It may have ended. */
@@ -394,7 +395,7 @@ static bool ends_too_early(struct local *local, const char *replayed_text)
  * for wal_retrieve_retry_interval. And somebody may have stopped it with a signal. */
 static void wake_replay(const struct local *local)
 {
-    const pid_t startup = proc_find_child((pid_t)local->status.server_pid, "startup", NULL);
+    const pid_t startup = children_find(local, "startup", NULL);
 
     (void)proc_signal(startup, SIGHUP); /* It may be done. */
     (void)proc_signal(startup, SIGCONT);

@@ -16,6 +16,7 @@
 #include "pgctl/local/action/stop_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
@@ -114,7 +115,7 @@ void readers_end(struct local *local)
 
     if (stop->mode == GUARD_STOP_FAST && (stop->knows_senders || !sessions_have_no_titles(local)) &&
         time_since(clock_boot_ms(), stop->asked_ms) >= READERS_MS) {
-        proc_each_child((pid_t)local->status.server_pid, "walsender", end_reader, stop);
+        children_each(local, "walsender", end_reader, stop);
         stop->has_ended_readers = true;
     }
 }

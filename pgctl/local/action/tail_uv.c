@@ -22,6 +22,7 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/os/proc_sys.h"
@@ -198,9 +199,8 @@ static void take(struct local *local, const struct tail_message *message)
 /* While it has a receiver, the startup process waits for that one. Without one it sleeps. */
 static void wake_replay(struct local *local)
 {
-    const pid_t server = (pid_t)local->status.server_pid;
-    const pid_t receiver = proc_find_child(server, "walreceiver", NULL);
-    const pid_t startup = proc_find_child(server, "startup", NULL);
+    const pid_t receiver = children_find(local, "walreceiver", NULL);
+    const pid_t startup = children_find(local, "startup", NULL);
 
     local->tail->woken_ms = clock_boot_ms();
     if (receiver != 0) {
@@ -225,8 +225,7 @@ static const char *why_give_up(struct local *local)
     }
     if (tail->looked_ms != local->query_ms) {
         tail->looked_ms = local->query_ms;
-        tail->idle_looks +=
-            proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
+        tail->idle_looks += proc_is_asleep(children_find(local, "startup", NULL));
     }
     return still_ms >= (tail->idle_looks >= IDLE_LOOKS ? IDLE_MS : STANDSTILL_MS)
                ? "replay does not go on"

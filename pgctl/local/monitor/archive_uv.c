@@ -27,6 +27,7 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/hosts_uv.h"
@@ -249,7 +250,7 @@ static void end_hung_restore(struct local *local)
     const pid_t server = (pid_t)local->status.server_pid;
     const bool may_run = is_done_with_archive(local) ||
                          (local->facts.restores_wal && !local->facts.receiver_running);
-    const pid_t command = may_run ? proc_first_child(proc_find_child(server, "startup", NULL)) : 0;
+    const pid_t command = may_run ? proc_first_child(children_find(local, "startup", NULL)) : 0;
 
     if (command != local->archive->restore.pid) {
         local->archive->restore = (struct told){.pid = command, .since_ms = clock_boot_ms()};

@@ -31,6 +31,7 @@
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
@@ -139,7 +140,7 @@ static bool stands_still(const struct local *local)
     }
     if (promote_is_under_way(local) && local->run == NULL &&
         time_since(now_ms, local->step_ms) >= PROMOTION_MS) {
-        return proc_is_asleep(proc_find_child((pid_t)local->status.server_pid, "startup", NULL));
+        return proc_is_asleep(children_find(local, "startup", NULL));
     }
     return !local->facts.sql_ok && !local->watch_refused && local->query_ms != 0 &&
            time_since(now_ms, local->watcher->answered_ms) >= SILENT_MS &&

@@ -26,6 +26,7 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/hosts_uv.h"
 #include "pgctl/local/service/record_uv.h"
@@ -384,7 +385,7 @@ void missing_watch_start(struct local *local)
     if (local->facts.run != PG_RUN_STARTING || !local->following || !local->control_known) {
         return;
     }
-    startup = proc_find_child((pid_t)local->status.server_pid, "startup", title);
+    startup = children_find(local, "startup", title);
     need = find_need(local);
     /* "waiting for <segment>" says that it has nothing to replay, whatever it does. */
     if (startup == 0 || need != missing->lsn ||

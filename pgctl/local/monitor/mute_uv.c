@@ -31,6 +31,7 @@
 #include "pgctl/local/monitor/missing_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
@@ -52,7 +53,7 @@ LOCAL_STATE(mute);
 
 static pid_t find_startup(const struct local *local, char title[PROC_TITLE_SIZE])
 {
-    return proc_find_child((pid_t)local->status.server_pid, "startup", title);
+    return children_find(local, "startup", title);
 }
 
 bool mute_has_no_titles(const struct local *local)
@@ -68,7 +69,7 @@ bool mute_gets_wal(const struct local *local)
 {
     char title[PROC_TITLE_SIZE];
     char segment[PROC_SEGMENT_SIZE];
-    const pid_t receiver = proc_find_child((pid_t)local->status.server_pid, "walreceiver", title);
+    const pid_t receiver = children_find(local, "walreceiver", title);
 
     return mute_has_no_titles(local) ? proc_find_open_wal(receiver, segment)
                                      : strstr(title, "streaming") != NULL;
@@ -160,7 +161,7 @@ static bool read_stream(struct local *local, uint64_t *received_lsn)
 {
     static const char streaming[] = "streaming ";
     char title[PROC_TITLE_SIZE];
-    const pid_t pid = proc_find_child((pid_t)local->status.server_pid, "walreceiver", title);
+    const pid_t pid = children_find(local, "walreceiver", title);
     const char *at = pid == 0 ? NULL : strstr(title, streaming);
 
     local->up.memory.receiver_pid = pid;
@@ -273,7 +274,7 @@ void mute_take_end(struct local *local)
  * is replayed would only slow that down. */
 static void watch_files(struct local *local)
 {
-    const pid_t startup = proc_find_child((pid_t)local->status.server_pid, "startup", NULL);
+    const pid_t startup = children_find(local, "startup", NULL);
     struct pg_position position = {0};
     /* Without titles the segment is known only when its WAL is measured. */
     const bool is_known =

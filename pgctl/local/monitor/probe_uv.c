@@ -31,6 +31,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
@@ -426,16 +427,9 @@ static void grant_time_to_catch_up(struct local *local)
     }
 }
 
-/* This looks at all processes, so it does so only while something has not come back. */
-static void watch_disk(struct local *local)
+static void note_disk(struct local *local, bool waits)
 {
-    struct probe *probe = local->probe;
     struct pg_facts *facts = &local->facts;
-    const bool has_cause = probe->sql != NULL || facts->unfit == PG_UNFIT_SILENT ||
-                           facts->wal_stood_ms > 0 || !facts->sql_ok;
-    const bool waits =
-        has_cause && proc_disk_stands_still(
-                         (pid_t)local->status.server_pid, &probe->disk_pid, &probe->disk_switches);
 
     if (waits != facts->waits_for_disk) {
         if (!waits && facts->unfit == PG_UNFIT_SILENT) {
@@ -443,6 +437,67 @@ static void watch_disk(struct local *local)
         }
         facts->waits_for_disk = waits;
         local_flush(local);
+    }
+}
+
+static bool has_not_come_back(const struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+
+    return local->probe->sql != NULL || facts->unfit == PG_UNFIT_SILENT ||
+           facts->wal_stood_ms > 0 || !facts->sql_ok;
+}
+
+struct disk_args {
+    pid_t server;
+    pid_t pid; /* See proc_disk_stands_still(). */
+    uint64_t switches;
+    bool waits;
+};
+
+static enum status work_disk(struct job *job, struct err *err)
+{
+    struct disk_args *args = job_args(job, sizeof *args);
+
+    (void)err;
+    args->waits = proc_disk_stands_still(args->server, &args->pid, &args->switches);
+    return STATUS_OK;
+}
+
+static void after_disk(struct local *local, struct job *job)
+{
+    const struct disk_args *args = job_args(job, sizeof *args);
+    struct probe *probe = local->probe;
+
+    probe->disk_running = false;
+    if (local->facts.run == PG_RUN_UP && args->server == (pid_t)local->status.server_pid) {
+        probe->disk_pid = args->pid;
+        probe->disk_switches = args->switches;
+        note_disk(local, args->waits && has_not_come_back(local));
+    }
+}
+
+/* This looks at all processes, so it does so only while something has not come back. */
+static void watch_disk(struct local *local)
+{
+    struct probe *probe = local->probe;
+
+    if (!has_not_come_back(local)) {
+        note_disk(local, false);
+        return;
+    }
+    if (probe->sql != NULL) {
+        children_want_sessions(local); /* is_blocked() asks next. */
+    }
+    if (!probe->disk_running) {
+        probe->disk_running = true;
+        job_submit_aside(JOB_NEW(
+            local, work_disk, after_disk,
+            (struct disk_args){
+                .server = (pid_t)local->status.server_pid,
+                .pid = probe->disk_pid,
+                .switches = probe->disk_switches,
+            }));
     }
 }
 
@@ -482,6 +537,7 @@ void probe_forget(struct local *local)
         .look_running = probe->look_running,
         .look_ms = probe->look_ms,
         .sync_running = probe->sync_running,
+        .disk_running = probe->disk_running,
         .ended_ms = clock_boot_ms(),
     };
     local->facts.unfit = PG_FIT;

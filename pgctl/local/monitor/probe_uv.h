@@ -29,6 +29,7 @@ struct probe {
     uint64_t stalled_ms; /* Since when it does not move; 0: nothing waits. */
     uint64_t stuck_ms;   /* The same while a process tries to flush it. */
     /* See facts.waits_for_disk. */
+    bool disk_running;
     pid_t disk_pid;
     uint64_t disk_switches;
     bool is_blocked;     /* The log-in waits for a lock, which is no fault of the server. */

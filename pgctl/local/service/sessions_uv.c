@@ -27,6 +27,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/sql/blockers.h"
@@ -180,8 +181,7 @@ static bool is_superusers_work(const struct local *local, const struct proc_sess
 
 static struct proc_sessions list_sessions(const struct local *local)
 {
-    const struct proc_sessions all =
-        proc_list_sessions((pid_t)local->status.server_pid, local->conf->scope);
+    const struct proc_sessions all = children_list_sessions(local);
 
     for (uint32_t i = 0; i < all.count && sessions_have_no_titles(local); i++) {
         all.items[i].activity[0] = '\0';
@@ -324,10 +324,7 @@ static void signal_all(
             some.count, (int)strcspn(some.items[0].client, " "), some.items[0].client);
     }
     local->sessions->ended = obstacle->only_cancel ? 0 : first;
-    for (uint32_t i = 0; i < some.count; i++) {
-        /* It may have ended by itself. */
-        (void)proc_signal(some.items[i].pid, obstacle->only_cancel ? SIGINT : SIGTERM);
-    }
+    children_signal(local, some, obstacle->only_cancel ? SIGINT : SIGTERM, obstacle->holds_change);
 }
 
 /* Sends the signals unless `why_not` forbids it, and frees the list. */
@@ -349,24 +346,57 @@ static bool finish(
     return ends;
 }
 
+static int compare_pids(const void *a, const void *b)
+{
+    return ((const struct proc_session *)a)->pid - ((const struct proc_session *)b)->pid;
+}
+
+/* The loop reads only a few titles, and takes the rest from the list of all sessions. The result is
+ * empty if that list does not have them yet. */
+static struct proc_sessions read_sessions(
+    const struct local *local, const pid_t pids[], uint32_t count)
+{
+    struct proc_sessions some = {.items = calloc(count + 1, sizeof *some.items)};
+    struct proc_sessions all = {.count = 0};
+    uint32_t reads = 0;
+
+    ASSERT(some.items != NULL);
+    if (count > CHILDREN_FEW) {
+        all = list_sessions(local);
+        qsort(all.items, all.count, sizeof *all.items, compare_pids);
+    }
+    for (uint32_t i = 0; i < count && reads <= CHILDREN_FEW; i++) {
+        struct proc_session *session = &some.items[some.count];
+        const struct proc_session *listed = NULL;
+
+        session->pid = pids[i];
+        if (all.count > 0) {
+            listed = bsearch(session, all.items, all.count, sizeof *all.items, compare_pids);
+        }
+        if (listed != NULL) {
+            some.items[some.count++] = *listed;
+        } else if (++reads <= CHILDREN_FEW) {
+            some.count += proc_read_session(pids[i], local->conf->scope, session);
+        }
+    }
+    free(all.items);
+    some.count = reads <= CHILDREN_FEW ? some.count : 0;
+    return some;
+}
+
 bool sessions_end(
     struct local *local, const pid_t pids[], uint32_t count, const struct obstacle *obstacle)
 {
-    struct proc_sessions some = {.items = calloc(count + 1, sizeof *some.items)};
+    const struct proc_sessions some = read_sessions(local, pids, count);
     const char *why_not = why_all_stay(local, obstacle);
     const struct proc_session *named = NULL;
 
-    ASSERT(some.items != NULL);
-    for (uint32_t i = 0; i < count; i++) {
-        struct proc_session *session = &some.items[some.count];
+    for (uint32_t i = 0; i < some.count; i++) {
+        struct proc_session *session = &some.items[i];
 
-        if (!proc_read_session(pids[i], local->conf->scope, session)) {
-            continue;
-        }
         if (sessions_have_no_titles(local)) {
             session->activity[0] = '\0';
         }
-        some.count++;
         named = named == NULL ? session : named;
         if (why_not == NULL && !obstacle->holds_change && !is_ordinary(local, session)) {
             named = session;
