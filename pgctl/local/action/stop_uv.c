@@ -39,6 +39,7 @@
 #include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/check_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/hosts_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
@@ -138,13 +139,12 @@ static void hash_work(void *context, pid_t pid, const char *title)
  */
 static void note_movement(struct local *local)
 {
-    const pid_t server = (pid_t)local->status.server_pid;
     /* Without titles the kernel tells whether they read WAL or start a command. */
     const bool no_titles = sessions_have_no_titles(local);
-    uint32_t progress = proc_hash_unsent(server, local_port(local));
+    uint32_t progress = children_hash_stop(local);
 
-    proc_each_child(server, "walsender", no_titles ? hash_work : hash_sender, &progress);
-    proc_each_child(server, "archiver", no_titles ? hash_work : hash_title, &progress);
+    children_each(local, "walsender", no_titles ? hash_work : hash_sender, &progress);
+    children_each(local, "archiver", no_titles ? hash_work : hash_title, &progress);
     if (progress != local->stop->progress) {
         local->stop->progress = progress;
         local->stop->moved_ms = clock_boot_ms();
@@ -178,7 +178,7 @@ static void end_if_behind(void *context, pid_t pid, const char *title)
 static void end_hung_senders(struct local *local)
 {
     if (!is_shut_down(local) && stands_still(local, STUCK_MS) && !sessions_have_no_titles(local)) {
-        proc_each_child((pid_t)local->status.server_pid, "walsender", end_if_behind, local);
+        children_each(local, "walsender", end_if_behind, local);
         local->stop->moved_ms = clock_boot_ms();
     }
 }
@@ -187,8 +187,7 @@ static void end_hung_senders(struct local *local)
  * never tells it to end. In every other stop the writer has got this signal already. */
 static void end_forgotten_writer(const struct local *local)
 {
-    const pid_t writer =
-        proc_find_child((pid_t)local->status.server_pid, "background writer", NULL);
+    const pid_t writer = children_find(local, "background writer", NULL);
 
     (void)proc_signal(writer, SIGTERM); /* Most often it is gone. */
 }
@@ -197,17 +196,14 @@ static void end_forgotten_writer(const struct local *local)
  * checkpoint from being begun, and nobody is served meanwhile. */
 static bool waits_for_session(struct local *local)
 {
-    const pid_t first =
-        is_shut_down(local)
-            ? 0
-            : proc_end_clients((pid_t)local->status.server_pid, local->conf->scope, "");
+    const pid_t first = is_shut_down(local) ? 0 : children_end_sessions(local);
 
     return sessions_is_deaf(&local->held->told, first);
 }
 
 static bool is_stuck(const struct local *local)
 {
-    const pid_t archiver = proc_find_child((pid_t)local->status.server_pid, "archiver", NULL);
+    const pid_t archiver = children_find(local, "archiver", NULL);
     const bool archives = archiver != 0 && proc_has_children(archiver);
 
     return is_shut_down(local) && stands_still(local, archives ? STUCK_ARCHIVER_MS : STUCK_MS);

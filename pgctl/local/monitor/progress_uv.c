@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/os/proc_sys.h"
@@ -53,9 +54,8 @@ void watch_show_replay(struct local *local)
 {
     char title[PROC_TITLE_SIZE];
     char segment[PROC_SEGMENT_SIZE];
-    const pid_t startup = local->facts.run == PG_RUN_STARTING
-                              ? proc_find_child((pid_t)local->status.server_pid, "startup", title)
-                              : 0;
+    const pid_t startup =
+        local->facts.run == PG_RUN_STARTING ? children_find(local, "startup", title) : 0;
     const char *what;
 
     if (startup == 0) {

@@ -28,6 +28,7 @@
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
@@ -307,7 +308,6 @@ void replay_watch(struct local *local)
  */
 void replay_end_logins(struct local *local)
 {
-    const pid_t server = (pid_t)local->status.server_pid;
     const struct obstacle obstacle = {
         .who = "log-ins that wait for the catalogue",
         .what = REPLAY,
@@ -320,7 +320,7 @@ void replay_end_logins(struct local *local)
         return;
     }
     local->replay->logins_ms = clock_boot_ms();
-    if (proc_find_child(server, "startup", title) != 0 && text_ends_with(title, " waiting")) {
+    if (children_find(local, "startup", title) != 0 && text_ends_with(title, " waiting")) {
         sessions_end_logins(local, "startup waiting", &obstacle);
         sessions_end_logins(local, "authentication waiting", &obstacle);
     }
@@ -348,7 +348,7 @@ static bool sleeps_in_segment(const struct local *local, pid_t startup)
 static bool waits_for_clients(const struct local *local)
 {
     char title[PROC_TITLE_SIZE];
-    const pid_t startup = proc_find_child((pid_t)local->status.server_pid, "startup", title);
+    const pid_t startup = children_find(local, "startup", title);
 
     if (mute_has_no_titles(local) ? sleeps_in_segment(local, startup)
                                   : text_ends_with(title, " waiting")) {

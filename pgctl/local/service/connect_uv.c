@@ -22,6 +22,7 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/let_in_uv.h"
 #include "pgctl/os/proc_sys.h"
@@ -284,7 +285,7 @@ void watch_note_trouble(struct local *local, const char *what, const char *why)
 static bool may_be_locked(const struct local *local, enum sql_failure failure)
 {
     return failure == SQL_FAILURE_TIMEOUT && local->cut && !local->facts.writable_start &&
-           proc_find_child((pid_t)local->status.server_pid, "startup", NULL) != 0;
+           children_find(local, "startup", NULL) != 0;
 }
 
 void watch_note_failure(struct local *local, enum sql_failure failure)
