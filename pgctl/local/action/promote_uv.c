@@ -126,6 +126,16 @@ static bool lacks_locks(struct local *local, const struct sql_result *result)
     return true;
 }
 
+/* The limits of a small query would give up a promotion because its disk is slow. So what flushes
+ * WAL has as much time as the commit of a primary that serves. */
+#define NO_STATEMENT_TIMEOUT "SET LOCAL statement_timeout = 0; "
+
+static uint32_t flush_limit_ms(const struct local *local, uint32_t flushes)
+{
+    return (uint32_t)u64_max(
+        (uint64_t)local->dynamic.primary_probe_timeout_ms, (uint64_t)flushes * LOCAL_QUERY_MS);
+}
+
 static void ask_marker(struct local *local);
 
 static void on_marked(struct local *local, const struct sql_result *result)
@@ -154,15 +164,16 @@ static void on_marked(struct local *local, const struct sql_result *result)
  */
 static void emit_marker(struct local *local, bool commits, sql_next *next)
 {
-    char query[200];
+    char query[240];
 
     (void)snprintf(
         query, sizeof query,
+        NO_STATEMENT_TIMEOUT
         "SELECT pg_catalog.pg_logical_emit_message(%s, 'pgbaton'::pg_catalog.text,"
         " 'epoch=%" PRIu64 "'::pg_catalog.text)%s",
         commits ? "true" : "false", local->action.epoch,
         commits ? "" : "; SELECT pg_catalog.pg_switch_wal()");
-    step_sql(local, local->watch, query, LOCAL_QUERY_MS, next);
+    step_sql(local, local->watch, query, flush_limit_ms(local, 1), next);
 }
 
 /* What makes this server refuse a commit is in the data, so every other node would refuse it too.
@@ -274,11 +285,12 @@ void action_write_marker(struct local *local)
     }
     (void)snprintf(
         query, sizeof query,
+        NO_STATEMENT_TIMEOUT
         "SELECT pg_catalog.count(*) FROM (SELECT pg_catalog.pg_logical_emit_message(false,"
         " 'pgbaton'::pg_catalog.text, 'gap'::pg_catalog.text), pg_catalog.pg_switch_wal()"
         " FROM pg_catalog.generate_series(1, %" PRIu32 ")) AS skipped",
         count);
-    step_sql(local, local->watch, query, count * LOCAL_QUERY_MS, on_skipped);
+    step_sql(local, local->watch, query, flush_limit_ms(local, count), on_skipped);
 }
 
 /* --- The archive. --- */

@@ -153,6 +153,7 @@ static void keep_lost(struct local *local)
 static void connect_to_source(struct local *local)
 {
     step_tell(local, "it waits for a checkpoint of the primary, to be rewound");
+    local->step_ms = clock_boot_ms(); /* The steps before may have read much WAL. */
     step_connect_there(local, action_rewind_user(local), step_next);
 }
 

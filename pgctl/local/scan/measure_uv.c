@@ -39,8 +39,9 @@ LOCAL_STATE(measure);
 /* Reading WAL goes at some 500 MB/s; whoever has more than this to replay needs not know. */
 #define SCAN_LIMIT_MS 20000
 
-/* But a rewind needs the end for its report, and no client waits for it. */
-#define REWIND_LIMIT_MS 600000
+/* But a rewind needs the end for its report, and no client waits for it. So there the search is
+ * given up only if it reads nothing for this long. */
+#define REWIND_STANDSTILL_MS 300000
 
 /* Some record begins in so many bytes, unless the last one is huge. */
 #define NEAR_BYTES 65536
@@ -252,7 +253,8 @@ static void scan(struct local *local)
     wal_segment_print(measure->start.timeline, lsn, measure->shape, first);
     wal_segment_print(measure->start.timeline, measure->end_lsn - 1, measure->shape, last);
     pg_lsn_print(lsn, start);
-    local_spec(local, &spec, rewinds ? REWIND_LIMIT_MS : SCAN_LIMIT_MS);
+    local_spec(local, &spec, rewinds ? REWIND_STANDSTILL_MS : SCAN_LIMIT_MS);
+    spec.limits_standstill = rewinds;
     local_program(local, NULL, "pg_waldump", &spec);
     run_spec_arg(&spec, "--path=%s/pg_wal", local->files.data_dir);
     run_spec_arg(&spec, "--start=%s", start);
