@@ -11,7 +11,7 @@
 #include "cli/waiting.h"
 
 #define POLL_SECONDS 0.5
-#define STREAM_MS    300000 /* It may have much WAL to replay first. */
+#define STILL_MS     300000 /* It may have much WAL to replay first, so only standstill counts. */
 #define NAMES_SIZE   2048
 
 /* The replicas in their order, and then the leader. A witness has nothing to restart, and says so
@@ -52,12 +52,12 @@ bool rolling_streams(struct ctl *ctl, const struct node *member)
 
 static int wait_until_it_streams(struct ctl *ctl, const struct node *member, bool *pending)
 {
-    const uint64_t deadline_ms = time_add(clock_boot_ms(), STREAM_MS);
     struct waiting waiting;
 
     waiting_begin(&waiting, ctl, member);
     while (!streams(ctl, member, pending)) {
-        if (clock_boot_ms() >= deadline_ms || !prompt_pause(POLL_SECONDS)) {
+        if (time_since(clock_boot_ms(), waiting.moved_ms) >= STILL_MS ||
+            !prompt_pause(POLL_SECONDS)) {
             (void)printf(
                 "Failed: member %s does not stream from the primary since its restart\n",
                 member_field(member, "name"));

@@ -1,11 +1,13 @@
 #include "cli/waiting.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/clock_sys.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "cli/member.h"
+#include "pgctl/position.h"
 
 #define EVERY_MS 5000
 
@@ -13,10 +15,29 @@ void waiting_begin(struct waiting *waiting, struct ctl *ctl, const struct node *
 {
     *waiting = (struct waiting){
         .ctl = ctl, .member = member_field(member, "name"), .asked_ms = clock_boot_ms()};
+    waiting->moved_ms = waiting->asked_ms;
+}
+
+void waiting_note_progress(struct waiting *waiting, const struct node *member, uint64_t now_ms)
+{
+    static const char word[] = "recovering ";
+    const char *title = strstr(member_field(member, "progress"), word);
+    char segment[sizeof waiting->segment] = "";
+    uint64_t lsn = 0;
+
+    if (pg_lsn_parse(member_field(member, "replay_lsn"), &lsn) && lsn > waiting->place) {
+        waiting->place = lsn;
+        waiting->moved_ms = now_ms;
+    }
+    text_copy_cut(segment, sizeof segment, title != NULL ? &title[strlen(word)] : "");
+    if (strcmp(segment, waiting->segment) > 0) {
+        text_copy_cut(waiting->segment, sizeof waiting->segment, segment);
+        waiting->moved_ms = now_ms;
+    }
 }
 
 /* What `list` says of the member, or else its state. */
-static void find_reason(const struct waiting *waiting, char *reason, size_t size)
+static void find_reason(struct waiting *waiting, char *reason, size_t size)
 {
     struct node *cluster = NULL;
     const struct node *member;
@@ -28,6 +49,7 @@ static void find_reason(const struct waiting *waiting, char *reason, size_t size
         return;
     }
     member = member_find(cluster, waiting->member);
+    waiting_note_progress(waiting, member, clock_boot_ms());
     problem = member == NULL ? "it is not a member any more" : member_field(member, "problem");
     if (problem[0] != '\0') {
         text_copy_cut(reason, size, problem);
