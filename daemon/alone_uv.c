@@ -54,7 +54,7 @@ bool alone_was_lately(const struct daemon *daemon)
     return then_ms <= now_ms && now_ms - then_ms < HA_ALONE_MS;
 }
 
-static void write_note(uv_work_t *work)
+static void work_note(uv_work_t *work)
 {
     struct alone_note *alone = container_of(work, struct alone_note, work);
     char note[NOTE_SIZE];
@@ -94,6 +94,6 @@ void alone_keep_note(struct daemon *daemon)
     }
     alone->due_ms = clock_boot_ms() + NOTE_EVERY_MS;
     alone->is_writing = true;
-    rc = uv_queue_work(&daemon->loop, &alone->work, write_note, on_written);
+    rc = uv_queue_work(&daemon->loop, &alone->work, work_note, on_written);
     ASSERT(rc == 0); /* It refuses only a missing work function. */
 }

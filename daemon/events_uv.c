@@ -75,7 +75,7 @@ static void load(struct events *events)
     events->recorder.store.is_unsaved = false;
 }
 
-static void write_file(uv_work_t *work)
+static void work_write(uv_work_t *work)
 {
     struct events *events = container_of(work, struct events, work);
 
@@ -122,7 +122,7 @@ static void save(struct events *events, uint64_t now_ms)
     /* A promotion needs the disk more, unless it takes long. */
     if (now_ms >= events->save_ms + (cluster->phase == CLUSTER_GRANTED ? SAVE_AFTER_MS : 0)) {
         prepare_file(events);
-        rc = uv_queue_work(&events->daemon->loop, &events->work, write_file, on_written);
+        rc = uv_queue_work(&events->daemon->loop, &events->work, work_write, on_written);
         ASSERT(rc == 0); /* It refuses only a missing work function. */
     }
 }
@@ -307,7 +307,7 @@ void events_release(struct daemon *daemon)
     act_set_sink(NULL, NULL);
     if (events != NULL && events->recorder.store.is_unsaved) {
         prepare_file(events);
-        write_file(&events->work);
+        work_write(&events->work);
         on_written(&events->work, 0);
     }
     free(events);

@@ -9,7 +9,7 @@
 
 #define LOOK_EVERY_MS 60000
 
-static void look(uv_work_t *work)
+static void work_look(uv_work_t *work)
 {
     struct machine_watch *watch = container_of(work, struct machine_watch, work);
 
@@ -38,7 +38,7 @@ static void on_timer(uv_timer_t *timer)
     }
     machine_find_places(&daemon->conf.conf, &daemon->effective->postgresql, &watch->places);
     watch->is_looking = true;
-    rc = uv_queue_work(&daemon->loop, &watch->work, look, on_looked);
+    rc = uv_queue_work(&daemon->loop, &watch->work, work_look, on_looked);
     ASSERT(rc == 0); /* It refuses only a missing work function. */
 }
 

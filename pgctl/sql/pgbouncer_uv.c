@@ -121,7 +121,7 @@ static void print_databases(const struct pgbouncer *pgbouncer, struct text *text
     }
 }
 
-static void write_file(uv_work_t *work)
+static void work_write(uv_work_t *work)
 {
     struct write *write = container_of(work, struct write, work);
 
@@ -201,7 +201,7 @@ static bool keep_file(struct pgbouncer *pgbouncer)
         write->number = pgbouncer->wanted_number;
         write->is_running = true;
         write->since_ms = clock_boot_ms();
-        rc = uv_queue_work(pgbouncer->loop, &write->work, write_file, on_written);
+        rc = uv_queue_work(pgbouncer->loop, &write->work, work_write, on_written);
         ASSERT(rc == 0); /* It refuses only a missing work function. */
         try_again_later(pgbouncer, AGAIN_MS);
     }
