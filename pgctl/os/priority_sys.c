@@ -14,6 +14,7 @@
 
 /* Together these two show who has raised a priority. So nobody has to remember it. */
 #define RAISED_NICE   (-10) /* Ten times the share of an ordinary process, and no more than that. */
+#define URGENT_NICE   (-20) /* Ninety times. */
 #define RAISED_POLICY (SCHED_OTHER | SCHED_RESET_ON_FORK)
 
 static const struct sched_param no_param;
@@ -74,16 +75,34 @@ void priority_raise_own(void)
     }
 }
 
+static bool is_own(pid_t pid)
+{
+    return has(pid, RAISED_POLICY, RAISED_NICE) || has(pid, RAISED_POLICY, URGENT_NICE);
+}
+
 void priority_raise_thread(void)
 {
-    if (has(getpid(), RAISED_POLICY, RAISED_NICE) && !priority_has_own()) {
-        (void)go_first(gettid()); /* It has the rights of the first thread. */
+    /* It has the rights of the first thread. */
+    if (is_own(getpid())) {
+        (void)sched_setscheduler(0, RAISED_POLICY, &no_param);
+        (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, (id_t)getpid()));
     }
 }
 
 bool priority_has_own(void)
 {
-    return has(gettid(), RAISED_POLICY, RAISED_NICE);
+    return is_own(gettid());
+}
+
+bool priority_set_urgent(bool is_urgent)
+{
+    const int nice = is_urgent ? URGENT_NICE : RAISED_NICE;
+
+    if (!priority_has_own()) {
+        return true;
+    }
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), nice); /* RLIMIT_NICE may allow less. */
+    return change_session(gettid(), is_urgent ? RAISED_NICE : URGENT_NICE, nice);
 }
 
 bool priority_raise(pid_t pid)

@@ -21,9 +21,15 @@ bool priority_has_own(void);
  * as that of the heap, and the first one would else wait until this one has a processor. */
 void priority_raise_thread(void);
 
+/* Gives a thread that has it the highest ordinary priority, or takes that back. With two thousand
+ * processes that all want to run, it would else get a hundredth of a processor. False: call it
+ * again in a tenth of a second. */
+bool priority_set_urgent(bool is_urgent);
+
 /*
- * The same for another process. False if nothing has changed: the calling thread has no such
- * priority itself, `pid` is 0 or gone, or the process does not have the usual priority.
+ * Raises another process as priority_raise_own() does. False if nothing has changed: the calling
+ * thread has no such priority itself, `pid` is 0 or gone, or the process does not have the usual
+ * priority.
  */
 bool priority_raise(pid_t pid);
 

@@ -20,6 +20,7 @@ WAITS = set("""
 # They call one of the above, but neither wait for a disk nor grow.
 HARMLESS = set("""
     census_take memory_trim priority_raise priority_raise_own priority_raise_thread priority_restore
+    priority_set_urgent
     proc_find_open_wal proc_first_child proc_has_children proc_hash_work proc_is_asleep
     proc_is_stopped proc_listens proc_memory_bytes proc_read_link proc_read_session
     proc_waits_for_disk proc_waits_for_event

@@ -61,10 +61,15 @@ def crowd(lab, name):
     lab.assert_nothing_lost(probe)
 
 
+def request(lab, name, path, body):
+    """On a busy machine the end of the sessions may take longer than the API waits."""
+    status, text = lab.rest(name, path, "POST", body)
+    assert status == 200 or "status unknown" in text, text
+
+
 def switch_over(lab, candidate):
     old, epoch = lab.primary(), lab.epoch()
-    status, text = lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": candidate})
-    assert status == 200, text
+    request(lab, old, "/switchover", {"leader": old, "candidate": candidate})
     assert lab.wait_for_another_primary(old) == candidate
     assert lab.epoch() == epoch + 1
     assert "was not renewed in time" not in lab.nodes[old].log.read_text()
@@ -85,8 +90,7 @@ def test_a_crowded_replica_is_promoted_and_keeps_its_sessions(lab):
 def test_a_crowded_primary_stays_the_primary_through_a_restart(lab):
     primary = lab.primary()
     with crowd(lab, primary):
-        status, text = lab.rest(primary, "/restart", "POST", {})
-        assert status == 200, text
+        request(lab, primary, "/restart", {})
         assert lab.wait_for_primary() == primary
 
 

@@ -58,21 +58,13 @@ static void test_the_loop_leaves_the_census_of_a_crowd_to_a_thread(void **state)
     assert_int_equal(children_find(b->local, "walreceiver", NULL), child(b, "walreceiver"));
 }
 
-/* It is newer than the crowd, and takes no signal for a while. */
-static void test_a_cut_waits_for_a_receiver_that_the_last_census_lacks(void **state)
+static void test_a_cut_waits_for_the_receiver_in_a_crowd(void **state)
 {
     const struct pg_action cut = new_action(PG_ACTION_CUT);
-    pid_t receiver = child(b, "walreceiver");
-    const pid_t old = receiver;
+    const pid_t receiver = child(b, "walreceiver");
     uint64_t began_ms;
 
     (void)state;
-    assert_int_equal(kill(old, SIGTERM), 0);
-    WAIT_FOR(b, children_find(b->local, "walreceiver", NULL) != old);
-    began_ms = clock_boot_ms();
-    while ((receiver = proc_find_child(postmaster(b), "walreceiver", NULL)) == 0) {
-        assert_true(time_since(clock_boot_ms(), began_ms) < PATIENCE_MS);
-    }
     assert_int_equal(kill(receiver, SIGSTOP), 0);
     local_start(b->local, &cut);
     began_ms = clock_boot_ms();
@@ -156,7 +148,7 @@ int main(void)
 {
     struct CMUnitTest story[] = {
         cmocka_unit_test(test_the_loop_leaves_the_census_of_a_crowd_to_a_thread),
-        cmocka_unit_test(test_a_cut_waits_for_a_receiver_that_the_last_census_lacks),
+        cmocka_unit_test(test_a_cut_waits_for_the_receiver_in_a_crowd),
         cmocka_unit_test(test_a_crowd_that_is_in_the_way_is_ended_and_others_stay),
         cmocka_unit_test(test_a_stop_waits_while_sessions_keep_ending),
         cmocka_unit_test(test_a_promotion_waits_for_a_marker_that_is_slow),

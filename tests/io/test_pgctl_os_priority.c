@@ -1,5 +1,6 @@
 #include "pgctl/os/priority_sys.h"
 
+#include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -31,6 +32,31 @@ static void test_the_daemon_goes_first_and_what_it_starts_does_not(void **state)
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_int_equal(status, 0);
+}
+
+static void *read_nice(void *nice)
+{
+    priority_raise_thread();
+    *(int *)nice = getpriority(PRIO_PROCESS, (id_t)gettid());
+    return NULL;
+}
+
+static void test_threads_share_the_priority_of_the_daemon_even_while_it_is_urgent(void **state)
+{
+    (void)state;
+    if (geteuid() != 0) {
+        skip();
+    }
+    for (int wanted = -20; wanted <= -10; wanted += 10) {
+        pthread_t thread;
+        int nice = 0;
+
+        assert_true(priority_set_urgent(wanted == -20));
+        assert_true(priority_has_own());
+        assert_int_equal(pthread_create(&thread, NULL, read_nice, &nice), 0);
+        assert_int_equal(pthread_join(thread, NULL), 0);
+        assert_int_equal(nice, wanted);
+    }
 }
 
 /* Like a process of PostgreSQL. It ends with this program. */
@@ -101,6 +127,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_daemon_goes_first_and_what_it_starts_does_not),
+        cmocka_unit_test(test_threads_share_the_priority_of_the_daemon_even_while_it_is_urgent),
         cmocka_unit_test(test_a_process_is_raised_and_restored_with_its_session),
         cmocka_unit_test(test_a_priority_that_somebody_else_has_set_stays),
     };

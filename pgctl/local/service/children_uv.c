@@ -14,10 +14,12 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/os/priority_sys.h"
 
-#define STALE_MS      3000  /* The pids of an older look may belong to other processes by now. */
-#define WANTED_MS     12000 /* The slowest of those who list sessions ask every five seconds. */
-#define LIST_EVERY_MS 250
+#define STALE_MS       3000  /* The pids of an older look may belong to other processes by now. */
+#define WANTED_MS      12000 /* The slowest of those who list sessions ask every five seconds. */
+#define LIST_EVERY_MS  250
+#define COUNT_EVERY_MS 100 /* While nobody asks. */
 
 /* What a thread finds out again and again about a server that stops. */
 struct errand {
@@ -32,6 +34,7 @@ struct children {
     struct census census;
     bool are_many;
     bool is_counting;
+    bool is_urgent;              /* See priority_set_urgent(). */
     struct proc_sessions listed; /* Only of many sessions, and only while somebody wants them. */
     uint64_t listed_ms;
     uint64_t wanted_ms;
@@ -312,8 +315,9 @@ static void after_errand(struct local *local, struct job *job)
     args->errand->result = args->server == args->errand->server ? args->result : 0;
 }
 
-/* Begins the next errand. False if the last result shows no standstill: fewer sessions are left
- * than ever before, or the thread is late. */
+/* Begins the next errand. False if the last result shows no standstill: the thread is late, or
+ * fewer sessions are left than ever before. While many end, the errand would only take the daemon's
+ * share of the processors. */
 static bool run_errand(const struct local *local, struct errand *errand, job_work *work)
 {
     const struct census *census = children_census(local, 0);
@@ -326,7 +330,7 @@ static bool run_errand(const struct local *local, struct errand *errand, job_wor
     }
     have_ended = census != NULL && census->session_count < errand->fewest;
     errand->fewest = have_ended ? census->session_count : errand->fewest;
-    if (!errand->is_running) {
+    if (!errand->is_running && !(have_ended && local->children->are_many)) {
         errand->is_running = true;
         errand->begun_ms = now_ms;
         job_submit_aside(with_scope(JOB_NEW(
@@ -352,15 +356,24 @@ uint32_t children_hash_stop(const struct local *local)
 
 /* --- The life of this state. --- */
 
+/* Not in peace: anybody who reaches the daemon's ports can keep it busy. */
+static void set_urgent(struct children *children, bool is_urgent)
+{
+    if (is_urgent != children->is_urgent && priority_set_urgent(is_urgent)) {
+        children->is_urgent = is_urgent;
+    }
+}
+
 void children_tick(struct local *local)
 {
     struct children *children = local->children;
     const uint64_t now_ms = clock_boot_ms();
 
     /* A few may be many at the next question, and that one needs a census. */
-    if (children->are_many || time_since(now_ms, children->census.begun_ms) >= LOCAL_TICK_MS / 2) {
+    if (time_since(now_ms, children->census.begun_ms) >= COUNT_EVERY_MS) {
         (void)count(local);
     }
+    set_urgent(children, children->are_many && (local->busy || local->closely));
     if (children->are_many && children->wanted_ms != 0 &&
         time_since(now_ms, children->wanted_ms) < WANTED_MS) {
         list_again(local);
@@ -371,6 +384,7 @@ void children_tick(struct local *local)
 
 void children_forget(struct local *local)
 {
+    set_urgent(local->children, false);
     census_free(&local->children->census);
     forget_list(local->children);
 }
