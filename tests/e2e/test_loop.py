@@ -56,7 +56,7 @@ EXCEPTIONS = {
     ("pgbouncer_uv.c", "proc_find_socket_owner"): ONE_NAME,
     ("priority_uv.c", "proc_each_newest"): NO_LEASE,
     ("start_uv.c", "stat"): ONE_NAME,
-    ("stop_uv.c", "proc_each_newest"): "the lease is lost, and nothing is more urgent than the kill",
+    ("stop_uv.c", "proc_each_newest"): "the lease is lost, and the kill is most urgent",
     ("store_uv.c", "file_make_dirs"): NO_LEASE,
     ("store_uv.c", "files_check_listed_volume"): NO_LEASE,
     ("store_uv.c", "files_check_store_volume"): NO_LEASE,
