@@ -15,6 +15,7 @@
 #include "ha/rules/choose.h"
 #include "ha/rules/flaws.h"
 #include "ha/rules/lease.h"
+#include "ha/rules/replay.h"
 #include "ha/rules/silence.h"
 #include "ha/rules/turn.h"
 
@@ -212,6 +213,7 @@ struct ha_standby {
 struct ha_grant {
     uint64_t sync_awaited_epoch; /* The promotion waits for the rule of this grant ... */
     uint64_t sync_awaited_ms;    /* ... since then. */
+    uint64_t race_epoch;         /* It recovers in place only because that seemed quicker. */
     uint64_t ready_epoch;
     struct pg_position ready_at;
     uint64_t refused_epoch;
@@ -376,6 +378,7 @@ struct ha {
     struct ha_supply supply;
     struct ha_damage damage;
     struct ha_cause cause;
+    struct replay_pace pace;
     struct ha_stall replay_stall;
     struct ha_stall log_stall;
     struct ha_stall grantee_stall;
@@ -533,7 +536,9 @@ uint64_t leader_time_to_start(const struct ha *ha);
 const char *leader_why_stay(const struct ha *ha, uint64_t successor);
 /* Why the primary of the newest grant could not serve; NULL if it gave no such reason. */
 const char *leader_why_unfit(const struct ha *ha);
-/* True if its recovery would take longer than that time. */
+/* How long its crash recovery will probably take. */
+uint64_t leader_recovery_ms(const struct ha_stopped *stopped);
+/* True if its recovery would take longer than leader_time_to_start(), and a standby is quicker. */
 bool leader_start_takes_too_long(const struct ha *ha, const struct ha_stopped *stopped);
 
 /* invariants.c: asserts what holds at the end of each step. */
@@ -600,6 +605,8 @@ void stall_tick(struct ha *ha);
 bool stall_holds_grantee(const struct ha *ha);
 /* True if this standby has replayed nothing for some seconds, although WAL waits. */
 bool stall_holds_replay(const struct ha *ha);
+/* For how long, if nothing holds it that a promotion would end; else 0. */
+uint64_t stall_replay_stood_ms(const struct ha *ha);
 /* A sentence for people; "" if it has not stood still for long. */
 const char *stall_explain_log(const struct ha *ha);
 const char *stall_explain_replay(const struct ha *ha);
