@@ -11,9 +11,6 @@
  * maximum_lag_on_failover says. */
 #define CATCH_UP_BYTES (UINT64_C(16) << 20)
 
-/* With recovery_min_apply_delay, say. PostgreSQL replays some 20 MB in a second. */
-#define REPLAYS_LONG_BYTES (UINT64_C(64) << 20)
-
 /*
  * The lag's reference: the newest that anybody knows of the WAL of the last epoch that served. What
  * was granted after it and never served is no reason to lose more. The state remembers what the
@@ -253,9 +250,9 @@ static void add(
     /* Rule 41: a shutdown loses nothing, in any mode. */
     candidate->unproven |= input->moment == CHOOSE_REVOKED && cluster_was_shut_down(cluster) &&
                            !ha->dynamic.standby_cluster && choose_lag(input, candidate) > 0;
+    candidate->replay_ms = replay_left_ms(status);
     candidate->replays_long =
-        status->in_recovery && (status->replay_stands ||
-                                status->position.lsn >= status->replayed_lsn + REPLAYS_LONG_BYTES);
+        status->in_recovery && (status->replay_stands || candidate->replay_ms >= REPLAY_LONG_MS);
     candidate->lacks_slots = status->slots_unready;
     candidate->priority = status->failover_priority;
 }

@@ -6,8 +6,10 @@
 #include "ha/ha_impl.h"
 #include "ha/request.h"
 
-#define REPLAY_BYTES_PER_MS 20000 /* Of crash recovery on a slow disk: 20 MB/s. */
-#define START_LEAST_MS      2000  /* Even if nothing is started in place. */
+#define START_LEAST_MS 2000 /* Even if nothing is started in place. */
+
+/* A recovery also syncs the data directory and writes a checkpoint, which a promotion does not. */
+#define RECOVERY_LEAST_MS 2000
 
 uint64_t leader_time_to_start(const struct ha *ha)
 {
@@ -24,10 +26,42 @@ const char *leader_why_unfit(const struct ha *ha)
                : NULL;
 }
 
+/* The rate of a standby says little here: this machine has the pages in its cache. */
+static uint64_t redo_ms(const struct ha_stopped *stopped)
+{
+    return stopped->redo_bytes / (REPLAY_ASSUMED_RATE / 1000);
+}
+
+uint64_t leader_recovery_ms(const struct ha_stopped *stopped)
+{
+    return RECOVERY_LEAST_MS + redo_ms(stopped);
+}
+
+static bool is_quicker(const struct ha *ha, const struct ha_stopped *stopped, uint64_t replay_ms)
+{
+    return stopped->end_final && leader_why_unfit(ha) == NULL &&
+           leader_recovery_ms(stopped) < replay_ms;
+}
+
+/* False if no standby could take over. */
+static bool is_quickest(const struct ha *ha, const struct ha_stopped *stopped)
+{
+    struct choose_input input;
+    uint64_t least_ms = UINT64_MAX;
+
+    candidates_find(ha, CHOOSE_STOPPED, &input);
+    for (uint32_t i = 0; i < input.count; i++) {
+        if (candidates_may_complete(&input, &input.candidates[i])) {
+            least_ms = u64_min(least_ms, input.candidates[i].replay_ms);
+        }
+    }
+    return least_ms != UINT64_MAX && is_quicker(ha, stopped, least_ms);
+}
+
 bool leader_start_takes_too_long(const struct ha *ha, const struct ha_stopped *stopped)
 {
     return stopped->epoch == ha->cluster.last.epoch && stopped->end_final &&
-           stopped->redo_bytes / REPLAY_BYTES_PER_MS > leader_time_to_start(ha);
+           redo_ms(stopped) > leader_time_to_start(ha) && !is_quickest(ha, stopped);
 }
 
 /* True if the settings allow a start on the same node, and its recovery fits into that time. */
@@ -62,6 +96,10 @@ const char *leader_why_stay(const struct ha *ha, uint64_t successor)
     if (old->stopped.stay == HA_STAY_NO_REASON && successor != 0 &&
         ha_known_status(ha, successor)->slots_unready && leader_why_unfit(ha) == NULL) {
         return describe_stay(HA_STAY_SLOT);
+    }
+    if (old->stopped.stay == HA_STAY_NO_REASON && successor != 0 &&
+        is_quicker(ha, &old->stopped, replay_left_ms(ha_known_status(ha, successor)))) {
+        return "a replica would need longer for its replay";
     }
     return describe_stay(old->stopped.stay);
 }

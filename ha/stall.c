@@ -3,6 +3,7 @@
  * standby. Neither fails, so nothing else would tell people before a failover needs them. The
  * leader also watches the log of a new primary.
  */
+#include "base/number.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
 
@@ -36,6 +37,7 @@ void stall_tick(struct ha *ha)
                          !facts->mute && !facts->replay_idle &&
                          facts->received_lsn > facts->replayed_lsn;
 
+    replay_measure(&ha->pace, facts, ha->now_ms);
     watch(&ha->replay_stall, facts->replayed_lsn, replays, ha->now_ms);
     watch(
         &ha->log_stall, ha->log.durable_index, ha->log.appended_index > ha->log.durable_index,
@@ -51,6 +53,14 @@ bool stall_holds_grantee(const struct ha *ha)
 bool stall_holds_replay(const struct ha *ha)
 {
     return time_has_lasted(ha->replay_stall.since_ms, REPLAY_MS, ha->now_ms);
+}
+
+uint64_t stall_replay_stood_ms(const struct ha *ha)
+{
+    const uint64_t stood_ms =
+        time_since(ha->now_ms, u64_max(ha->replay_stall.since_ms, ha->pace.held_ms));
+
+    return stall_holds_replay(ha) && stood_ms >= REPLAY_MS ? stood_ms : 0;
 }
 
 const char *stall_explain_log(const struct ha *ha)

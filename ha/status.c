@@ -139,6 +139,9 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->unmade_slots = facts->unmade_slots;
     status->unarchived = facts->writable ? facts->unarchived : (struct pg_position){0};
     status->replay_stands = stall_holds_replay(ha);
+    status->replay_held = replay_is_held(facts);
+    status->replay_rate = ha->pace.rate;
+    status->replay_stood_ms = stall_replay_stood_ms(ha);
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
     status->stream_refused = facts->stream_refused;

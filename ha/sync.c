@@ -121,8 +121,13 @@ static bool never_takes_over(const struct ha_status *status)
     return status->nofailover || status->watchdog_failed;
 }
 
+static bool replays_long(const struct ha_status *status)
+{
+    return replay_left_ms(status) >= REPLAY_LONG_MS;
+}
+
 /* True if commits should rather wait for `a`. Total, so that every leader chooses the same. */
-static bool is_better(const struct ha *ha, uint64_t a, uint64_t b)
+static bool is_better(const struct ha *ha, uint64_t a, uint64_t b, bool serves)
 {
     const struct ha_status *one = ha_known_status(ha, a);
     const struct ha_status *other = ha_known_status(ha, b);
@@ -144,6 +149,10 @@ static bool is_better(const struct ha *ha, uint64_t a, uint64_t b)
     /* With synchronous_commit: remote_apply nothing would be acknowledged. */
     if (one->replay_paused != other->replay_paused) {
         return other->replay_paused;
+    }
+    /* It connects to a new primary only when it has replayed what it has. */
+    if (!serves && replays_long(one) != replays_long(other)) {
+        return replays_long(other);
     }
     if (one->sync_priority != other->sync_priority) {
         return one->sync_priority > other->sync_priority;
@@ -168,7 +177,7 @@ static uint32_t find_standbys(
         if (node == 0 || !can_be_waited_for(ha, node, primary, serves, any)) {
             continue;
         }
-        for (; at > 0 && is_better(ha, node, nodes[at - 1]); at--) {
+        for (; at > 0 && is_better(ha, node, nodes[at - 1], serves); at--) {
             nodes[at] = nodes[at - 1];
         }
         nodes[at] = node;

@@ -234,8 +234,9 @@ struct pg_facts {
     /* Replay is paused because a parameter such as max_connections is lower than on the primary.
      * The server has to be started again. It cannot be promoted, and ends if replay is resumed. */
     bool replay_blocked;
-    bool replay_idle;    /* All WAL on this node is replayed, and the server waits for more. */
-    bool replay_delayed; /* It is held back by recovery_min_apply_delay. */
+    bool replay_idle;      /* All WAL on this node is replayed, and the server waits for more. */
+    bool replay_delayed;   /* It is held back by recovery_min_apply_delay. */
+    bool replay_conflicts; /* It waits for a query. */
     /* The server that is followed has removed WAL that this standby needs next, and the archive
      * does not have it either. */
     bool wal_missing;
@@ -306,6 +307,8 @@ struct pg_facts {
     char preparing[PG_TEXT_SIZE];
     uint64_t progress_ms; /* When one of these two last changed. */
     bool may_stop;        /* PREPARE_STOP has found nothing against the stop, and goes on. */
+    /* When a start or a promotion was last seen at work, even if no position moved; 0: never. */
+    uint64_t worked_ms;
 
     /* Guard. */
     bool guard_ok;

@@ -119,14 +119,16 @@ static bool somebody_streams(const struct ha *ha)
     return false;
 }
 
-/* A standby that may take over gets the rest of the WAL from the primary's daemon; see tail.c. */
-static bool somebody_fetches(const struct ha *ha)
+/* A standby that may take over gets the rest of the WAL from the primary's daemon; see tail.c. It
+ * first replays what it has, and counts only if that takes less than `within_ms`. */
+static bool somebody_fetches(const struct ha *ha, uint64_t within_ms)
 {
     struct choose_input input;
 
     find_successors(ha, 0, &input);
     for (uint32_t i = 0; i < input.count; i++) {
         if (candidates_may_complete(&input, &input.candidates[i]) &&
+            input.candidates[i].replay_ms < within_ms &&
             ha_known_status(ha, input.candidates[i].node)->may_fetch) {
             return true;
         }
@@ -368,6 +370,15 @@ static enum files compare_files(const struct ha *ha)
     return told * 2 > voters ? FILES_NEWEST : FILES_UNKNOWN;
 }
 
+/* A standby that only lacks the last WAL may serve long before the one that has it. */
+static bool awaits_quicker(const struct ha *ha, uint64_t successor, uint64_t since_ms)
+{
+    const uint64_t left_ms = replay_left_ms(ha_known_status(ha, successor));
+
+    return successor != request_named(ha) && since_ms < END_PATIENCE_MS &&
+           somebody_fetches(ha, time_since(left_ms, END_PATIENCE_MS));
+}
+
 static void after_death(struct ha *ha, const struct ha_stopped *stopped)
 {
     const bool has_lost_wal = ha_known_status(ha, ha->cluster.last.node)->lost_wal;
@@ -395,12 +406,15 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     /* Only this node can bring its last WAL into the archive of a cluster that is demoted. */
     const bool stays = why_stay != NULL || (in_place && ha_is_changing_kind(ha));
     const uint64_t complete = named != 0 || stays ? named : successor;
+    /* Nobody waits for a standby that still replays when a start in place would be over. */
+    const uint64_t fetch_ms =
+        in_place && leader_why_unfit(ha) == NULL ? leader_recovery_ms(stopped) : TIME_NEVER;
     /* A start in place needs to know the end as well. */
-    const uint64_t patience_ms =
-        (in_place && files == FILES_UNKNOWN) || (stopped->end_final && somebody_fetches(ha))
-            ? END_PATIENCE_MS
-        : somebody_streams(ha) ? CATCH_UP_MS
-                               : CATCH_UP_LEAST_MS;
+    const uint64_t patience_ms = (in_place && files == FILES_UNKNOWN) ||
+                                         (stopped->end_final && somebody_fetches(ha, fetch_ms))
+                                     ? END_PATIENCE_MS
+                                 : somebody_streams(ha) ? CATCH_UP_MS
+                                                        : CATCH_UP_LEAST_MS;
     char reason[CLUSTER_REASON_SIZE];
     char why[END_SIZE];
 
@@ -409,7 +423,9 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         leader_revoke(ha, "PostgreSQL of the grantee died before it served");
     } else if (complete != 0 && !is_outrun) {
         (void)snprintf(reason, sizeof reason, "%s; a standby has all WAL", why);
-        hand_over(ha, complete, stopped, reason);
+        if (!awaits_quicker(ha, complete, since_ms)) {
+            hand_over(ha, complete, stopped, reason);
+        }
     } else if (ha_known_status(ha, ha->cluster.last.node)->was_reset) {
         leader_revoke(ha, "somebody has run pg_resetwal on the last primary");
     } else if (files == FILES_OLD) {

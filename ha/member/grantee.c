@@ -136,15 +136,6 @@ struct pg_action grantee_action(const struct ha *ha, enum pg_action_kind kind)
     };
 }
 
-/* A promotion that hangs, a replay that leads nowhere: somebody else shall try. A restart may have
- * been given another time; see local.c. */
-static bool takes_too_long(const struct ha *ha)
-{
-    return !(ha->restart.wanted && ha->restart.timeout_ms != 0) &&
-           time_since(ha->now_ms, ha->log.granted_ms) > ha_time_to_prepare(ha) &&
-           !postgres_needs_bootstrap(ha);
-}
-
 /* Its control file or pg_controldata cannot be read: the disk, the programs or a limit is at fault,
  * and nothing would start either. Somebody else shall try. */
 static bool cannot_measure(const struct ha *ha)
@@ -205,11 +196,7 @@ static void prepare(struct ha *ha)
         ha->grant.refused_epoch == epoch) {
         return;
     }
-    if (takes_too_long(ha)) {
-        postgres_give_up_grant(ha, epoch, "it did not become writable in time");
-        return;
-    }
-    if (!action_may_start(ha)) {
+    if (overdue_gives_up(ha) || !action_may_start(ha)) {
         return;
     }
     if (facts->run == PG_RUN_STOPPED && facts->data == PG_DATA_VALID && !postgres_is_measured(ha)) {
@@ -259,6 +246,7 @@ static void prepare(struct ha *ha)
         return;
     }
     if (facts->run == PG_RUN_STOPPED) {
+        overdue_note_start(ha);
         action_start(ha, grantee_action(ha, PG_ACTION_START_PRIMARY), ha->cluster.last.reason);
     } else if (
         facts->run == PG_RUN_UP && facts->sql_ok &&

@@ -244,8 +244,7 @@ static void give_up_restart(struct ha *ha)
 {
     end_restart(ha, 503, "postgres is still starting");
     if (ha_is_mine(ha) && ha->cluster.phase == CLUSTER_GRANTED) {
-        postgres_give_up_grant(
-            ha, ha->cluster.epoch, "PostgreSQL did not start within the time limit of the restart");
+        overdue_give_way(ha, "PostgreSQL did not start within the time limit of the restart");
     }
 }
 

@@ -73,6 +73,14 @@ bool stay_is_by_hand(const struct ha *ha);
 /* Why the primary that has ended on this node should start here again. */
 enum ha_stay stay_find(const struct ha *ha);
 
+/* overdue.c: a grantee that does not serve yet. */
+/* Call this when the grantee starts PostgreSQL as a primary. */
+void overdue_note_start(struct ha *ha);
+/* Gives the grant up if its work stands still or a better way is ready, and returns true then. */
+MUST_CHECK bool overdue_gives_up(struct ha *ha);
+/* The same when another time than primary_start_timeout is over, and only for a better way. */
+void overdue_give_way(struct ha *ha, const char *why);
+
 /* unfit.c: a primary that lives and cannot serve. */
 enum unfit_remedy {
     UNFIT_BEAR, /* Leave it as it is. It is fit, or a stop would not help. */

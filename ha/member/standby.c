@@ -249,6 +249,7 @@ static void carry_out(struct ha *ha, enum rejoin_plan plan, const struct pg_upst
 static void rejoin(struct ha *ha, enum rejoin_server server, const struct pg_upstream *primary)
 {
     const struct pg_facts *facts = &ha->facts;
+    const uint64_t moved_ms = u64_max(facts->progress_ms, facts->worked_ms);
     struct rejoin_input input = {
         .cluster = &ha->cluster,
         .primary = primary,
@@ -262,8 +263,7 @@ static void rejoin(struct ha *ha, enum rejoin_server server, const struct pg_ups
         .follows.is_current = upstream_is_followed(ha, primary),
         .follows.for_ms = time_since(ha->now_ms, ha->done.followed_ms),
         .follows.was_restarted = ha->standby.sought_epoch == primary->epoch,
-        .follows.idle_ms =
-            time_since(ha->now_ms, u64_max(facts->progress_ms, ha->log.phase_since_ms)),
+        .follows.idle_ms = time_since(ha->now_ms, u64_max(moved_ms, ha->log.phase_since_ms)),
         .rewind.is_allowed = ha->dynamic.use_pg_rewind,
         .rewind.is_done = ha->done.rewound_epoch == ha->cluster.epoch,
         .rewind.has_failed = has_rewind_failed(ha),

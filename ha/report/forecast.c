@@ -38,6 +38,7 @@ static void list_candidates(const struct choose_input *input, struct forecast *f
                 .node = candidate->node,
                 .lsn = has_end ? candidate->position.lsn : 0,
                 .lag_bytes = has_end ? choose_lag(input, candidate) : 0,
+                .replay_ms = candidate->replay_ms,
                 .why_not = candidate->why_not == CHOOSE_ELIGIBLE
                                ? NULL
                                : choose_why_not_text(candidate->why_not),
@@ -154,6 +155,10 @@ static void weigh_risks(
     if (best != NULL && best->pledged && !forecast->synchronous) {
         forecast->bytes_at_risk = choose_lag(input, best);
     }
+    if (forecast->successor != 0) {
+        forecast->replay_bytes = replay_left_bytes(ha_known_status(ha, forecast->successor));
+        forecast->replay_ms = replay_left_ms(ha_known_status(ha, forecast->successor));
+    }
     if (primary != NULL) {
         text_copy_cut(forecast->slot, sizeof forecast->slot, primary->lone_slot);
         if (primary->unarchived.timeline != 0 && primary->position.lsn > primary->unarchived.lsn) {
@@ -175,6 +180,11 @@ static void add_cost(const struct ha *ha, const struct forecast *forecast, struc
         text_add(out, ", and the commits in the last ");
         amount_add_bytes(out, forecast->bytes_at_risk);
         text_add(out, " of WAL may be lost.");
+    }
+    if (forecast->replay_ms >= REPLAY_LONG_MS) {
+        text_add(out, " It first has to replay ");
+        replay_describe(forecast->replay_bytes, forecast->replay_ms, out);
+        text_add(out, ".");
     }
     if (forecast->slot[0] != '\0') {
         text_addf(out, " The logical slot \"%s\" is lost.", forecast->slot);

@@ -22,6 +22,7 @@ struct forecast_candidate {
     uint64_t node;
     uint64_t lsn;        /* Where its WAL ends; 0: not known. */
     uint64_t lag_bytes;  /* What it lacks of the WAL of the last primary, if `lsn` is known. */
+    uint64_t replay_ms;  /* How long it would replay before its promotion. */
     const char *why_not; /* It follows the name; NULL: the node may take over. */
 };
 
@@ -33,6 +34,8 @@ struct forecast {
     uint64_t successor;     /* 0: none. */
     bool synchronous;       /* The successor has every commit that a client was told of. */
     uint64_t bytes_at_risk; /* With such commits. Without a successor: what the best node lacks. */
+    uint64_t replay_bytes;  /* What the successor has to replay before its promotion, ... */
+    uint64_t replay_ms;     /* ... and how long that takes. */
     bool slots_at_risk;
     char slot[PG_NAME_SIZE];   /* One of these slots; "" if the name is not known. */
     uint64_t unarchived_bytes; /* WAL that the archive lacks. The successor archives what it has. */

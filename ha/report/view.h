@@ -8,6 +8,7 @@
 #define PGBATON_HA_VIEW_H
 
 #include "ha/report/forecast.h"
+#include "ha/rules/replay.h"
 #include "ha/state/cluster.h"
 #include "ha/state/message.h"
 

@@ -167,6 +167,9 @@ static bool is_better(
     if (a->lacks_slots != b->lacks_slots) {
         return b->lacks_slots;
     }
+    if (a->replays_long && a->replay_ms != b->replay_ms) {
+        return a->replay_ms < b->replay_ms;
+    }
     if (a->priority != b->priority) {
         return a->priority > b->priority;
     }

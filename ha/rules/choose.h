@@ -6,9 +6,10 @@
  * now or for later, and every text that a person reads. candidates.c turns the reports of the
  * members into candidates, and everything here depends only on these.
  *
- * Nodes are compared by (epoch of the newest marker in their WAL, LSN), then by whether they have
- * the logical slots, and then by failover_priority. Timelines are not compared, because two nodes
- * that were promoted apart from each other can take the same one (rule 9).
+ * Nodes are compared by (epoch of the newest marker in their WAL, LSN), then by whether they are
+ * ready, whether they have the logical slots, and by failover_priority. Of those that are not
+ * ready, the one that is ready first goes before the priority. Timelines are not compared, because
+ * two nodes that were promoted apart from each other can take the same one (rule 9).
  */
 #ifndef PGBATON_HA_CHOOSE_H
 #define PGBATON_HA_CHOOSE_H
@@ -104,6 +105,7 @@ struct choose_candidate {
     struct pg_position position;
     uint64_t shared_lsn; /* Up to here its WAL and that of the last primary are the same. */
     bool replays_long;   /* It has all this WAL, and would need seconds or minutes to replay it. */
+    uint64_t replay_ms;  /* See replay_left_ms(). */
     bool lacks_slots;    /* Subscribers of a logical slot could not go on there. */
     int32_t priority;
     enum choose_why_not why_not; /* Result. */

@@ -146,14 +146,17 @@ struct ha_status {
     bool receiver_running;
     bool streaming;
     bool replay_paused;
-    bool replay_stands;    /* For some seconds, although WAL waits. */
-    bool restores_wal;     /* A restore_command is in effect. */
-    bool commits_alone;    /* As in struct pg_facts. */
-    bool was_primary;      /* Before the first epoch: my data directory was last a primary's. */
-    bool restored;         /* See pg_record. */
-    bool may_have_more;    /* I am being copied, or replay has not found the end of my WAL. */
-    bool wants_clone;      /* The primary has removed WAL that I need, and I wait for my turn. */
-    uint64_t marker_epoch; /* The newest epoch whose first commit is in my WAL. */
+    bool replay_stands;       /* For some seconds, although WAL waits. */
+    bool replay_held;         /* See replay_is_held(). */
+    uint64_t replay_rate;     /* Bytes in a second; 0: not known. */
+    uint64_t replay_stood_ms; /* For how long it stands, if it is not held. */
+    bool restores_wal;        /* A restore_command is in effect. */
+    bool commits_alone;       /* As in struct pg_facts. */
+    bool was_primary;         /* Before the first epoch: my data directory was last a primary's. */
+    bool restored;            /* See pg_record. */
+    bool may_have_more;       /* I am being copied, or replay has not found the end of my WAL. */
+    bool wants_clone;         /* The primary has removed WAL that I need, and I wait for my turn. */
+    uint64_t marker_epoch;    /* The newest epoch whose first commit is in my WAL. */
     uint64_t follows_epoch;
     char progress[PG_TEXT_SIZE];
     uint64_t progressed_ago_ms;

@@ -60,6 +60,9 @@
     X(LATER, BOOL, "torn", torn)                                                          \
     X(AT_ONCE, BOOL, "more", may_have_more)                                               \
     X(LATER, BOOL, "replay_stands", replay_stands)                                        \
+    X(LATER, BOOL, "replay.held", replay_held)                                            \
+    X(LATER, UINT, "replay.rate", replay_rate)                                            \
+    X(LATER, UINT, "replay.stood", replay_stood_ms)                                       \
     X(AT_ONCE, BOOL, "new_pause", wants_new_pause)                                        \
     X(LATER, BOOL, "no_pause", guard_refuses_pause)                                       \
     X(AT_ONCE, UINT, "ready", ready_epoch)                                                \

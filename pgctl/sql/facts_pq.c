@@ -350,6 +350,19 @@ static bool startup_waits(const struct reader *reader, const char *event)
     return waits != NULL && text_equal(waits, event);
 }
 
+static bool startup_waits_for_query(const struct reader *reader)
+{
+    static const char *const events[] = {
+        "relation", "virtualxid", "BufferPin", "RecoveryConflictSnapshot",
+        "RecoveryConflictTablespace"};
+    bool waits = false;
+
+    for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
+        waits = waits || startup_waits(reader, events[i]);
+    }
+    return waits;
+}
+
 static void read_positions(struct reader *reader, struct pg_facts *facts)
 {
     const uint64_t flushed = read_lsn(reader, COLUMN_FLUSH_LSN);
@@ -363,6 +376,7 @@ static void read_positions(struct reader *reader, struct pg_facts *facts)
         facts->in_recovery && (startup_waits(reader, "RecoveryRetrieveRetryInterval") ||
                                startup_waits(reader, "RecoveryWalStream"));
     facts->replay_delayed = facts->in_recovery && startup_waits(reader, "RecoveryApplyDelay");
+    facts->replay_conflicts = facts->in_recovery && startup_waits_for_query(reader);
     facts->position.timeline = read_timeline(reader);
     /* What is received can be behind what is replayed: streaming starts at a whole segment. */
     facts->position.lsn = !facts->in_recovery                         ? flushed

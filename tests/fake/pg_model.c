@@ -12,6 +12,8 @@
 #include "tests/lib/chance.h"
 
 #define REPLAY_EVERY_MS    10
+#define REPLAY_SLOW_MS     1000
+#define WORK_LOOK_MS       250
 #define POLL_START_MS      20
 #define POLL_CLOSE_MS      100
 #define POLL_MS            1000
@@ -347,6 +349,10 @@ static void poll(struct pg_model *model)
         query(model);
     } else {
         model->facts.sql_ok = false;
+    }
+    if (model->server == PG_MODEL_STARTING && model->writable_start &&
+        model->now_ms >= model->facts.worked_ms + WORK_LOOK_MS) {
+        model->facts.worked_ms = model->now_ms;
     }
     see_fitness(model);
     model->poll_ms = model->now_ms + (model->server == PG_MODEL_STARTING ? POLL_START_MS
@@ -698,13 +704,15 @@ static void change_server(struct pg_model *model)
 
 static void replay(struct pg_model *model)
 {
+    const bool is_slow = model->now_ms < model->replay_slow_ms;
+
     if (model->now_ms < model->replay_ms) {
         return;
     }
-    model->replay_ms = model->now_ms + REPLAY_EVERY_MS;
+    model->replay_ms = model->now_ms + (is_slow ? REPLAY_SLOW_MS : REPLAY_EVERY_MS);
     if (model->now_ms >= model->replay_stuck_ms) {
-        model->replayed =
-            u64_min(model->wal.count, model->replayed + model->weather->replay_records);
+        model->replayed = u64_min(
+            model->wal.count, model->replayed + (is_slow ? 1 : model->weather->replay_records));
     }
 }
 
@@ -1294,7 +1302,8 @@ static void step_fetch(struct pg_model *model)
         from->facts.wal_end.timeline != model->action.end.timeline ||
         pg_model_lsn(from->wal.count) != model->action.end.lsn ||
         model->server != PG_MODEL_RECOVERY || model->now_ms < model->replay_stuck_ms ||
-        model->now_ms < model->sql_stuck_ms || prng_chance(&model->prng, 30)) {
+        model->now_ms < model->replay_slow_ms || model->now_ms < model->sql_stuck_ms ||
+        prng_chance(&model->prng, 30)) {
         fail(model, "no answer has come");
         return;
     }
@@ -2033,7 +2042,7 @@ void pg_model_crash_node(struct pg_model *model, uint64_t now_ms)
         server_gone(model, false);
     }
     begin_guard(model);
-    model->sql_stuck_ms = model->replay_stuck_ms = 0;
+    model->sql_stuck_ms = model->replay_stuck_ms = model->replay_slow_ms = 0;
 }
 
 void pg_model_crash_server(struct pg_model *model, uint64_t now_ms)
@@ -2103,6 +2112,11 @@ void pg_model_stick_sql(struct pg_model *model, uint64_t until_ms)
 void pg_model_stick_replay(struct pg_model *model, uint64_t until_ms)
 {
     model->replay_stuck_ms = until_ms;
+}
+
+void pg_model_slow_replay(struct pg_model *model, uint64_t until_ms)
+{
+    model->replay_slow_ms = until_ms;
 }
 
 void pg_model_spoil(struct pg_model *model, enum pg_model_defect defect, uint64_t until_ms)

@@ -146,6 +146,7 @@ struct pg_model {
     bool checkpoint_written; /* SHUTTING. */
     uint64_t replay_ms;
     uint64_t replay_stuck_ms;             /* Until. */
+    uint64_t replay_slow_ms;              /* Until. */
     uint64_t sql_stuck_ms;                /* Until. */
     uint64_t defect_ms[PG_MODEL_DEFECTS]; /* Until. */
     enum pg_unfit unfit;                  /* This server lives and cannot serve ... */
@@ -274,6 +275,8 @@ void pg_model_reload_sync(struct pg_model *model);
 void pg_model_empty_sync_names(struct pg_model *model);
 void pg_model_stick_sql(struct pg_model *model, uint64_t until_ms);
 void pg_model_stick_replay(struct pg_model *model, uint64_t until_ms);
+/* A standby replays one record in a second. */
+void pg_model_slow_replay(struct pg_model *model, uint64_t until_ms);
 void pg_model_spoil(struct pg_model *model, enum pg_model_defect defect, uint64_t until_ms);
 /* The server lives, but nobody can log in. Open sessions continue. */
 void pg_model_make_unfit(struct pg_model *model, enum pg_unfit unfit, uint64_t until_ms);

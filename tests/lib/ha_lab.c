@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
@@ -108,7 +109,8 @@ static void set_stopped(struct lab *lab, struct lab_pg *pg, bool cleanly, bool a
 {
     struct pg_facts *facts = &pg->facts;
     const bool primary =
-        (facts->run == PG_RUN_UP || facts->run == PG_RUN_STOPPING) && !facts->in_recovery;
+        ((facts->run == PG_RUN_UP || facts->run == PG_RUN_STOPPING) && !facts->in_recovery) ||
+        (facts->run == PG_RUN_STARTING && facts->writable_start);
 
     if (facts->run == PG_RUN_STOPPED) {
         return;
@@ -395,6 +397,24 @@ static void guard_acts(struct lab *lab, struct lab_node *node)
     pg->facts.guard_epoch = pg->armed_epoch;
 }
 
+static void replay(const struct lab *lab, struct lab_pg *pg)
+{
+    struct pg_facts *facts = &pg->facts;
+    const bool is_held = facts->replay_paused && pg->action.kind != PG_ACTION_PROMOTE;
+    const uint64_t bytes = is_held ? 0 : pg->replay_rate * (lab->now_ms - pg->replayed_ms) / 1000;
+
+    pg->replayed_ms = lab->now_ms;
+    if (pg->replay_rate != 0 && facts->in_recovery && facts->replayed_lsn != 0) {
+        facts->replayed_lsn = u64_min(pg->lsn, facts->replayed_lsn + bytes);
+        facts->replay_idle = facts->replay_idle && facts->replayed_lsn == pg->lsn;
+    } else {
+        facts->replayed_lsn = facts->in_recovery ? pg->lsn - pg->unreplayed_bytes : 0;
+    }
+    if (facts->run == PG_RUN_STARTING && facts->writable_start && !pg->recovery_stands) {
+        facts->worked_ms = lab->now_ms;
+    }
+}
+
 static void stream(struct lab *lab, struct lab_node *node)
 {
     struct lab_pg *pg = &node->pg;
@@ -436,7 +456,7 @@ static void stream(struct lab *lab, struct lab_node *node)
     facts->received_lsn = facts->replay_delayed ? 0 : facts->received_lsn;
     facts->replay_idle =
         facts->in_recovery && !streams && !facts->replay_delayed && pg->unreplayed_bytes == 0;
-    facts->replayed_lsn = facts->in_recovery ? pg->lsn - pg->unreplayed_bytes : 0;
+    replay(lab, pg);
 }
 
 /* As pg_stat_replication of this node shows them. */
@@ -653,6 +673,9 @@ static void begin_action(struct lab *lab, struct lab_node *node, const struct pg
     }
     if (action->kind == PG_ACTION_PROMOTE && pg->promote_ms != 0) {
         pg->action_ends_ms = lab->now_ms + pg->promote_ms;
+    } else if (action->kind == PG_ACTION_START_PRIMARY && pg->recovery_ms != 0) {
+        pg->action_ends_ms = lab->now_ms + pg->recovery_ms;
+        pg->facts.run = PG_RUN_STARTING;
     } else if (action->kind == PG_ACTION_PREPARE_STOP && pg->prepare_ms != 0) {
         pg->action_ends_ms = lab->now_ms + pg->prepare_ms;
     } else if (action->kind == PG_ACTION_STOP && action->stop == PG_STOP_FAST && pg->stop_ms != 0) {
@@ -765,6 +788,10 @@ static void end_action(struct lab *lab, struct lab_node *node)
     struct pg_action_done done;
 
     if (pg->action.kind == PG_ACTION_NONE || lab->now_ms < pg->action_ends_ms) {
+        return;
+    }
+    if (pg->action.kind == PG_ACTION_PROMOTE && pg->replay_rate != 0 && pg->facts.in_recovery &&
+        pg->facts.replayed_lsn < pg->lsn) {
         return;
     }
     done = (struct pg_action_done){.id = pg->action.id, .kind = pg->action.kind};

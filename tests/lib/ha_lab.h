@@ -98,6 +98,10 @@ struct lab_pg {
     uint64_t promote_ms;       /* How long a promotion takes; 0: as usual. */
     uint64_t prepare_ms;       /* The same for the work before a stop ... */
     uint64_t stop_ms;          /* ... and of a fast stop. */
+    uint64_t recovery_ms;      /* ... and of a start as the primary. */
+    bool recovery_stands;      /* Meanwhile it shows no work. */
+    uint64_t replay_rate;      /* Bytes in a second; 0: it replays at once. */
+    uint64_t replayed_ms;      /* When it last replayed. */
 };
 
 struct lab_node {

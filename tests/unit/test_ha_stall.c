@@ -52,8 +52,11 @@ static void test_replay_that_stands_counts_soon_and_is_told_late(void **state)
     assert_true(stall_holds_replay(ha));
     assert_string_equal(stall_explain_replay(ha), "");
     pass(ha, 60000);
+    assert_in_range(stall_replay_stood_ms(ha), 63000, 64000);
     assert_non_null(strstr(stall_explain_replay(ha), "replay stands still"));
     ha->facts.replay_delayed = true;
+    pass(ha, 1000);
+    assert_int_equal(stall_replay_stood_ms(ha), 0);
     assert_string_equal(stall_explain_replay(ha), "");
 }
 

@@ -5,12 +5,24 @@
 
 #include "base/clock_sys.h"
 #include "base/text.h"
+#include "base/time.h"
+#include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
 #include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/os/proc_sys.h"
+
+#define LOOK_MS 250
+
+/* What the last look at the processes of a recovery has seen. */
+struct progress {
+    uint64_t looked_ms;
+    uint32_t hash; /* Of what they had read and written. */
+    bool was_awake;
+};
+LOCAL_STATE(progress);
 
 static void on_settings(void *owner, const struct sql_result *result)
 {
@@ -49,8 +61,47 @@ void watch_ask_settings(struct local *local)
     (void)watch_ask(local, query, on_settings);
 }
 
+static bool is_awake(pid_t pid)
+{
+    return pid != 0 && !proc_is_asleep(pid) && !proc_is_stopped(pid);
+}
+
+/*
+ * No position moves while PostgreSQL syncs the data directory, resets unlogged tables, or writes
+ * the checkpoint that ends a recovery. But a process computes, waits for the disk, reads or writes.
+ * A standby that only waits for WAL also wakes up and reads now and then. So one look is not
+ * enough, and reading counts only in a crash recovery.
+ */
+static void watch_work(struct local *local)
+{
+    struct progress *progress = local->progress;
+    struct pg_facts *facts = &local->facts;
+    const pid_t server = (pid_t)local->status.server_pid;
+    const bool starts = facts->run == PG_RUN_STARTING;
+    const bool recovers = starts && facts->writable_start;
+    const struct progress before = *progress;
+    pid_t startup;
+    pid_t checkpointer;
+
+    if (!(starts || (promote_is_under_way(local) && facts->in_recovery)) ||
+        time_since(clock_boot_ms(), progress->looked_ms) < LOOK_MS) {
+        return;
+    }
+    startup = proc_find_child(server, "startup", NULL);
+    checkpointer = recovers ? proc_find_child(server, "checkpointer", NULL) : 0;
+    *progress = (struct progress){
+        .looked_ms = clock_boot_ms(),
+        .hash = recovers ? proc_hash_work(startup) * 31 + proc_hash_work(checkpointer) : 0,
+        .was_awake = is_awake(startup) || is_awake(checkpointer),
+    };
+    if (progress->hash != before.hash || (progress->was_awake && before.was_awake)) {
+        facts->worked_ms = progress->looked_ms;
+        local_flush(local);
+    }
+}
+
 /* Replay at the start has no other voice than its process title, or the segment that it reads. */
-void watch_show_replay(struct local *local)
+static void show_title(struct local *local)
 {
     char title[PROC_TITLE_SIZE];
     char segment[PROC_SEGMENT_SIZE];
@@ -69,7 +120,13 @@ void watch_show_replay(struct local *local)
     what = strstr(title, "startup");
     if (what != NULL && !text_equal(what, local->facts.progress)) {
         text_copy_cut(local->facts.progress, sizeof local->facts.progress, what);
-        local->facts.progress_ms = clock_boot_ms();
+        local->facts.progress_ms = local->facts.worked_ms = clock_boot_ms();
         local_flush(local);
     }
+}
+
+void watch_show_replay(struct local *local)
+{
+    show_title(local);
+    watch_work(local);
 }

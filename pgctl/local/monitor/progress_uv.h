@@ -8,7 +8,8 @@
 
 /* Keeps the facts about parameters that wait for a restart. */
 void watch_ask_settings(struct local *local);
-/* While the server starts, facts.progress tells how far replay has come. */
+/* While the server starts, facts.progress tells how far replay has come. This also keeps
+ * facts.worked_ms. */
 void watch_show_replay(struct local *local);
 
 #endif

@@ -1,0 +1,121 @@
+/*
+ * A grantee that does not serve yet: when it gives its grant up.
+ *
+ * A crash recovery or the replay before a promotion may take an hour. To end it and begin again
+ * never makes it shorter. So after primary_start_timeout it is given up only if it stands still, or
+ * if another node is ready.
+ *
+ * A start in place that was only chosen as the quicker way (in_place.c) has less time. If that
+ * estimate was wrong, it gives way as soon as a standby with all WAL is ready.
+ */
+#include "base/number.h"
+#include "base/time.h"
+#include "ha/member/member.h"
+
+/* A standby that replays gets ready while this node goes on, so we lose nothing by waiting. One
+ * that is held gets no further before its promotion. */
+static bool is_ready(const struct ha *ha, const struct choose_candidate *candidate)
+{
+    return candidate->replay_ms < REPLAY_LONG_MS ||
+           (ha_known_status(ha, candidate->node)->replay_held &&
+            candidate->replay_ms < ha_time_to_prepare(ha));
+}
+
+/* The node that would be chosen if this one gave up now; NULL: there is none. */
+static const struct choose_candidate *find_next(const struct ha *ha, struct choose_input *input)
+{
+    uint64_t node;
+
+    candidates_foresee(ha, input);
+    node = choose_primary(input);
+    for (uint32_t i = 0; i < input->count; i++) {
+        if (input->candidates[i].node == node) {
+            return &input->candidates[i];
+        }
+    }
+    return NULL;
+}
+
+static bool another_is_ready(const struct ha *ha)
+{
+    struct choose_input input;
+    const struct choose_candidate *next = find_next(ha, &input);
+
+    return next != NULL && (next->node == input.named || is_ready(ha, next));
+}
+
+/* A server that has ended would begin its work again, perhaps for ever. */
+static bool stands_still(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const uint64_t moved_ms = u64_max(facts->worked_ms, ha->pace.moved_ms);
+
+    return (facts->run != PG_RUN_STARTING && facts->run != PG_RUN_UP) ||
+           time_since(ha->now_ms, moved_ms) > ha_time_to_prepare(ha);
+}
+
+static bool recovers(const struct ha *ha)
+{
+    return ha->facts.run == PG_RUN_STARTING && ha->facts.writable_start;
+}
+
+void overdue_note_start(struct ha *ha)
+{
+    const struct ha_stopped *stopped = &ha->stopped;
+
+    if (stopped->epoch == ha->cluster.served.epoch && stopped->end_final && !stopped->planned &&
+        stopped->stay == HA_STAY_NO_REASON && !ha->facts.shut_down_cleanly &&
+        request_named(ha) != ha->self) {
+        ha->grant.race_epoch = ha->cluster.epoch;
+    }
+}
+
+static bool has_lost_race(const struct ha *ha, uint64_t granted_for_ms)
+{
+    struct choose_input input;
+    const struct choose_candidate *next;
+
+    if (ha->grant.race_epoch != ha->cluster.epoch || !recovers(ha) || ha->dynamic.pause ||
+        granted_for_ms <= 2 * leader_recovery_ms(&ha->stopped)) {
+        return false;
+    }
+    next = find_next(ha, &input);
+    return next != NULL && next->replay_ms < REPLAY_LONG_MS && !next->lacks_slots &&
+           choose_lag(&input, next) == 0;
+}
+
+/* Otherwise the recovery would go on until the fence, and the next primary would wait for that. */
+static void give_up(struct ha *ha, const char *why)
+{
+    postgres_give_up_grant(ha, ha->cluster.epoch, why);
+    if (recovers(ha)) {
+        action_stop_server(ha, PG_STOP_KILL, why);
+    }
+}
+
+void overdue_give_way(struct ha *ha, const char *why)
+{
+    if (another_is_ready(ha)) {
+        give_up(ha, why);
+    }
+}
+
+bool overdue_gives_up(struct ha *ha)
+{
+    const uint64_t granted_for_ms = time_since(ha->now_ms, ha->log.granted_ms);
+    /* A restart may have been given another time; see local.c. */
+    const bool is_late = granted_for_ms > ha_time_to_prepare(ha) &&
+                         !(ha->restart.wanted && ha->restart.timeout_ms != 0) &&
+                         !postgres_needs_bootstrap(ha);
+
+    if (has_lost_race(ha, granted_for_ms)) {
+        give_up(ha, "its recovery takes long, and a replica with all WAL is ready");
+        /* If it has written anything by now, the leader is to wait for its pledge. */
+        ha->grant.tries_again = true;
+    } else if (is_late && stands_still(ha)) {
+        give_up(ha, "it did not become writable in time, and makes no progress");
+    } else if (is_late) {
+        overdue_give_way(ha, "it did not become writable in time, and another node is ready");
+    }
+    return ha->grant.failed_epoch == ha->cluster.epoch;
+}
