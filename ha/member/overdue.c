@@ -49,14 +49,19 @@ static bool stands_still(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const uint64_t moved_ms = u64_max(facts->worked_ms, ha->pace.moved_ms);
+    const bool starts =
+        ha->action.kind == PG_ACTION_START_PRIMARY || ha->action.kind == PG_ACTION_START_STANDBY;
 
-    return (facts->run != PG_RUN_STARTING && facts->run != PG_RUN_UP) ||
+    return !(starts || facts->run == PG_RUN_STARTING || facts->run == PG_RUN_UP) ||
            time_since(ha->now_ms, moved_ms) > ha_time_to_prepare(ha);
 }
 
+/* Before the server starts, the daemon reads its WAL. */
 static bool recovers(const struct ha *ha)
 {
-    return ha->facts.run == PG_RUN_STARTING && ha->facts.writable_start;
+    return ha->facts.run == PG_RUN_STOPPED
+               ? ha->action.kind == PG_ACTION_START_PRIMARY
+               : ha->facts.run == PG_RUN_STARTING && ha->facts.writable_start;
 }
 
 void overdue_note_start(struct ha *ha)
@@ -108,7 +113,7 @@ bool overdue_gives_up(struct ha *ha)
                          !(ha->restart.wanted && ha->restart.timeout_ms != 0) &&
                          !postgres_needs_bootstrap(ha);
 
-    if (has_lost_race(ha, granted_for_ms)) {
+    if (!is_late && has_lost_race(ha, granted_for_ms)) {
         give_up(ha, "its recovery takes long, and a replica with all WAL is ready");
         /* If it has written anything by now, the leader is to wait for its pledge. */
         ha->grant.tries_again = true;

@@ -184,6 +184,19 @@ static void test_a_long_recovery_without_a_successor_goes_on(void **state)
     assert_one_grant_since_the_first();
 }
 
+static void test_the_search_of_the_wal_before_a_recovery_is_progress_too(void **state)
+{
+    (void)state;
+    crash_without_a_successor(3 * START_MS);
+    lab_run(lab, 200);
+    pg_of(PRIMARY)->facts.run = PG_RUN_STOPPED;
+    for (uint64_t i = 0; i < 2 * START_MS / 1000; i++) {
+        pg_of(PRIMARY)->facts.worked_ms = lab->now_ms;
+        lab_run(lab, 1000);
+    }
+    assert_one_grant_since_the_first();
+}
+
 static void test_it_gives_way_as_soon_as_there_is_one(void **state)
 {
     (void)state;
@@ -263,6 +276,7 @@ int main(void)
         cmocka_unit_test(test_it_does_not_give_way_so_soon_if_something_would_be_lost),
         cmocka_unit_test(test_what_a_recovery_has_written_before_it_gave_way_is_kept),
         cmocka_unit_test(test_a_long_recovery_without_a_successor_goes_on),
+        cmocka_unit_test(test_the_search_of_the_wal_before_a_recovery_is_progress_too),
         cmocka_unit_test(test_it_gives_way_as_soon_as_there_is_one),
         cmocka_unit_test(test_a_recovery_that_stands_still_is_begun_again),
         cmocka_unit_test(test_a_replica_whose_replay_is_held_is_not_waited_for),

@@ -34,6 +34,7 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/check_uv.h"
@@ -51,6 +52,8 @@
  */
 #define STANDBY_WAIT_MS 1500
 #define STANDSTILL_MS   100 /* It waits for more WAL; or its disk is slow, and nothing is lost. */
+
+#define SEARCH_POLL_MS 250
 
 #define RENEW_POLL_MS 20
 #define RENEW_MS      5000
@@ -489,6 +492,18 @@ static void write_files(struct local *local)
 
 /* --- 1. What is known. --- */
 
+/* After a crash the search reads all WAL since the checkpoint. It has a time limit of its own. */
+static void show_search(struct local *local)
+{
+    if (local->awaits.measured != NULL && local->measure->run != NULL) {
+        local->facts.worked_ms = clock_boot_ms();
+        local_flush(local);
+    }
+    if (local->awaits.measured != NULL) {
+        step_poll(local, SEARCH_POLL_MS, show_search);
+    }
+}
+
 static void begin_start(struct local *local)
 {
     if (local->facts.data != PG_DATA_VALID) {
@@ -513,6 +528,7 @@ static void begin_start(struct local *local)
         local_fail(
             local, "it has had no checkpoint since its promotion, so it replays as a standby");
     } else if (local->control_known) {
+        step_poll(local, SEARCH_POLL_MS, show_search);
         measure_confirm(local, write_files);
     } else {
         local->awaits.measured = write_files;
