@@ -72,13 +72,16 @@ static json_t *make_foreseen(const struct show *show, const struct forecast_cand
     const bool is_chosen = one->node == show->view->forecast.successor;
     const char *text = is_chosen ? "takes over" : "may take over";
     struct event_candidate candidate = {.lsn = one->lsn, .lag_bytes = one->lag_bytes};
+    json_t *item;
 
     text_copy_cut(candidate.name, sizeof candidate.name, show_name(show, one->node));
     if (one->why_not != NULL) {
         text = one->why_not;
         text_copy_cut(candidate.why_not, sizeof candidate.why_not, text);
     }
-    return make_candidate(&candidate, is_chosen, text);
+    item = make_candidate(&candidate, is_chosen, text);
+    put(item, "replay_ms", number_if(one->lsn != 0, one->replay_ms));
+    return item;
 }
 
 json_t *events_make_forecast(const struct show *show)
@@ -98,6 +101,9 @@ json_t *events_make_forecast(const struct show *show)
     put(root, "help", string(forecast->help == NULL ? "" : forecast->help));
     put(root, "synchronous", json_boolean(forecast->synchronous));
     put(root, "bytes_at_risk", integer(forecast->bytes_at_risk));
+    put(root, "replay_bytes", integer(forecast->replay_bytes));
+    put(root, "replay_ms", integer(forecast->replay_ms));
+    put(root, "slow_replay", json_boolean(forecast->replay_ms >= REPLAY_LONG_MS));
     put(root, "slots_at_risk", json_boolean(forecast->slots_at_risk));
     put(root, "slot", string(forecast->slot));
     put(root, "unarchived_bytes", integer(forecast->unarchived_bytes));

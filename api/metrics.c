@@ -376,6 +376,18 @@ static struct value bytes_at_risk(const struct show *show)
     return of(show->view->forecast.bytes_at_risk);
 }
 
+static struct value failover_replay(const struct show *show)
+{
+    return of_ms(show->view->forecast.replay_ms);
+}
+
+static struct value replay_left(const struct show *show)
+{
+    const struct ha_member_view *self = show_self(show);
+
+    return of_ms(self == NULL ? 0 : replay_left_ms(&self->status));
+}
+
 static struct value slots_at_risk(const struct show *show)
 {
     return of_flag(show->view->forecast.slots_at_risk);
@@ -473,6 +485,8 @@ static const struct metric own[] = {
     GAUGE(failover_possible, "1 if a node would take over now, else 0.", failover_possible),
     GAUGE(failover_bytes_at_risk, "WAL of commits that a failover would lose now.", bytes_at_risk),
     GAUGE(failover_slots_at_risk, "1 if a failover would lose a slot now, else 0.", slots_at_risk),
+    GAUGE(failover_replay_seconds, "How long the successor would replay first.", failover_replay),
+    GAUGE(replay_seconds, "How long this node would replay before a promotion.", replay_left),
     GAUGE(unarchived_bytes, "WAL of the primary that the archive lacks.", unarchived),
     GAUGE(nodes_may_fail, "This many more voters may fail, and a majority is left.", may_fail),
     GAUGE(losses_certain, "Losses of commits that nobody has acknowledged.", certain),

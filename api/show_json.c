@@ -350,6 +350,27 @@ static void put_positions(
     }
 }
 
+/* Only for a replica that is not ready. One that never takes over may be delayed on purpose. */
+static void put_slow_replay(json_t *item, const struct ha_status *status)
+{
+    const uint64_t left_ms = replay_left_ms(status);
+    char sentence[PG_TEXT_SIZE];
+    struct text text;
+    json_t *replay;
+
+    if (left_ms < REPLAY_LONG_MS || status->nofailover) {
+        return;
+    }
+    text_init(&text, sentence, sizeof sentence);
+    text_add(&text, "before a promotion it has to replay ");
+    replay_describe(replay_left_bytes(status), left_ms, &text);
+    replay = new_object();
+    put_number(replay, "bytes", replay_left_bytes(status));
+    put_number(replay, "ms", left_ms);
+    put_text(replay, "text", sentence);
+    put(item, "slow_replay", replay);
+}
+
 /* The member from which it streams. */
 static void put_upstream(json_t *item, const struct ha_view *view, uint64_t id)
 {
@@ -423,6 +444,9 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     }
     if (member->fresh && status->preparing[0] != '\0') {
         put_text(item, "preparing", status->preparing);
+    }
+    if (member->known && member->fresh) {
+        put_slow_replay(item, status);
     }
     put_if(item, "no_synchronous_replica", member->waits_for_none);
     put_last_suspension(item, show, status);

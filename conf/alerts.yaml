@@ -86,6 +86,13 @@ groups:
         annotations:
           summary: "{{ $labels.name }} is {{ $value | humanize1024 }}B behind the primary."
 
+      - alert: PromotionWouldBeSlow
+        expr: pgbaton_replay_seconds > 30 and patroni_failover_priority > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} would have to replay for {{ $value | humanizeDuration }} before it could take over."
+
       - alert: NoSynchronousReplica
         expr: pgbaton_no_synchronous_replica == 1
         for: 1m

@@ -1,7 +1,7 @@
 // What would happen if the primary were lost now. The daemon computes it, and this only shows it.
 
 import { html, sentence, sign } from "./dom.js";
-import { bytes } from "./format.js";
+import { bytes, duration } from "./format.js";
 
 /** @import { Forecast } from "./views.js" */
 /** @import { Level } from "./dom.js" */
@@ -25,6 +25,7 @@ function figures(forecast) {
         figure("takes over", successor ?? "nobody", !successor),
         figure("WAL at risk", successor && atRisk !== null ? bytes(atRisk) : "–", Boolean(successor && atRisk)),
         figure("nodes may fail", `${forecast.nodes_may_fail} of ${forecast.voters}`, forecast.nodes_may_fail === 0),
+        forecast.slow_replay && figure("replays first", duration(forecast.replay_ms), true),
         forecast.slots_at_risk && figure("logical slots", "at risk", true),
         Boolean(unarchived) && figure("not archived", bytes(unarchived ?? 0), true));
 }

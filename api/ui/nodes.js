@@ -78,8 +78,11 @@ function wire(member, hasLeader) {
     /* For a member that is not heard, the view has the whole WAL as its lag. */
     if (hasLeader && member.state !== "unknown" && typeof lag === "number" && (flows || lag > 0)) {
         texts.push(lag === 0 ? "no lag" : `${bytes(lag)} behind`);
-        if (typeof replayLag === "number" && replayLag - lag >= 1024 * 1024) {
+        if (typeof replayLag === "number" && (replayLag - lag >= 1024 * 1024 || member.slow_replay)) {
             texts.push(`replay ${bytes(replayLag)}`);
+        }
+        if (member.slow_replay) {
+            texts.push(`needs ${duration(member.slow_replay.ms)}`);
         }
     }
     return html("div", `wire ${style}`, html("span", "mode", mode), html("span", "lag", texts.join("\n")));

@@ -12,6 +12,7 @@
  * @property {string} [upstream]
  * @property {number | "unknown"} [lag]
  * @property {number | "unknown"} [replay_lag]
+ * @property {{bytes: number, ms: number, text: string}} [slow_replay]
  * @property {string} [problem]
  * @property {string} [progress]
  * @property {boolean} [pending_restart]
@@ -29,6 +30,8 @@
  * @property {string | null} reason
  * @property {string | null} help
  * @property {number | null} bytes_at_risk
+ * @property {number} replay_ms
+ * @property {boolean} slow_replay
  * @property {boolean} slots_at_risk
  * @property {number | null} unarchived_bytes
  * @property {number} voters

@@ -6,6 +6,7 @@
 #include "base/words.h"
 #include "cli/check/check_machine.h"
 #include "cli/member.h"
+#include "cli/output/outlook.h"
 
 /* A commit of the Raft store is one sync of the disk. */
 #define SLOW_COMMIT_MS 200
@@ -30,6 +31,7 @@ static void check_entry(struct check *check, const struct check_member *member, 
 {
     const char *state = member_field(member->entry, "state");
     const char *problem = member_field(member->entry, "problem");
+    const char *replay = member_field(tree_child(member->entry, "slow_replay"), "text");
     const bool serves = is_well(member->entry) && !text_starts_with(problem, WORDS_COMMITS_WAIT);
 
     if (problem[0] != '\0') {
@@ -51,6 +53,10 @@ static void check_entry(struct check *check, const struct check_member *member, 
             check, CHECK_WARNING, "member", member->name, "%s, %s",
             member_field(member->entry, "role"), state);
         check_help(check, "ask again later; `" CTL_NAME " list -w 2` shows how it goes on");
+    }
+    if (replay[0] != '\0') {
+        check_add(check, CHECK_WARNING, "replay", member->name, "%s", replay);
+        check_help(check, OUTLOOK_REPLAY_HELP);
     }
     if (member_flag(member->entry, "pending_restart")) {
         check_add(

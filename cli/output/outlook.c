@@ -25,7 +25,7 @@ bool outlook_is_usual(const struct node *cluster)
 
     return (members != NULL && members->count < 3) ||
            (member_field(forecast, "successor")[0] != '\0' &&
-            !member_flag(forecast, "slots_at_risk"));
+            !member_flag(forecast, "slots_at_risk") && !member_flag(forecast, "slow_replay"));
 }
 
 void outlook_add_footer(const struct node *cluster, bool with_forecast, struct text *out)

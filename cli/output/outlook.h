@@ -13,8 +13,12 @@
 /* What helps against a loss that nobody has acknowledged. */
 #define OUTLOOK_LOSS_HELP "see `" CTL_NAME " lost`, and then run `" CTL_NAME " lost --acknowledge`"
 
-/* True if the forecast is that of a healthy cluster: a node takes over and keeps the slots, or
- * there are too few members for any failover. */
+/* What helps against a replica that is behind in replay. */
+#define OUTLOOK_REPLAY_HELP \
+    "look for a paused or delayed replay, long queries, or a slow disk on the replica"
+
+/* True if the forecast is that of a healthy cluster: a node takes over at once and keeps the
+ * slots, or there are too few members for any failover. */
 bool outlook_is_usual(const struct node *cluster);
 
 /* Adds the lines below the table of members. */

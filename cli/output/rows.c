@@ -674,6 +674,7 @@ static void add_member_lines(const struct node *member, struct text *out)
     const char *problem = member_field(member, "problem");
     const char *progress = member_field(member, "progress");
     const char *suspension = member_field(member, "last_suspension");
+    const char *replay = member_field(tree_child(member, "slow_replay"), "text");
     const char *restart_at = member_field(tree_child(member, "scheduled_restart"), "schedule");
     bool pending = false;
 
@@ -684,6 +685,9 @@ static void add_member_lines(const struct node *member, struct text *out)
     }
     if (tree_child(member, "preparing") != NULL) {
         text_addf(out, " %s: prepares its stop: %s\n", name, member_field(member, "preparing"));
+    }
+    if (replay[0] != '\0') {
+        text_addf(out, " %s: %s\n", name, replay);
     }
     if (suspension[0] != '\0') {
         text_addf(out, " %s: %s\n", name, suspension);

@@ -52,6 +52,9 @@ CASES = [
     ({"n2 patroni_postgres_streaming": 0}, 16, ["ReplicaDoesNotFollow n2"]),
     ({"n2 patroni_postgres_streaming": 0, "n2 patroni_postgres_in_archive_recovery": 1}, 16, []),
     ({"n3 patroni_xlog_replayed_location": 8e9}, 16, ["ReplicaIsBehind n3"]),
+    ({"n3 pgbaton_replay_seconds": 44, "patroni_failover_priority": 1}, 12,
+     ["PromotionWouldBeSlow n3"]),
+    ({"n3 pgbaton_replay_seconds": 44}, 12, []),  # It has the tag nofailover.
     ({"n1 pgbaton_no_synchronous_replica": 1}, 12, ["NoSynchronousReplica n1"]),
     ({"n1 pgbaton_unconfirmed_commits": 4}, 12, ["CommitsDidNotWait n1"]),
     ({"pgbaton_round_age_seconds": 0.9}, 12, ["LeaseIsRenewedSlowly n1"]),

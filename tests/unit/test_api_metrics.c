@@ -70,6 +70,8 @@ static const struct sample samples[] = {
     {"pgbaton_failover_possible",            "0",              "0",              "0"         },
     {"pgbaton_failover_bytes_at_risk",       "0",              "0",              "0"         },
     {"pgbaton_failover_slots_at_risk",       "0",              "0",              "0"         },
+    {"pgbaton_failover_replay_seconds",      "0",              "0",              "0"         },
+    {"pgbaton_replay_seconds",               "0",              "0",              "0"         },
     {"pgbaton_unarchived_bytes",             "0",              "0",              "0"         },
     {"pgbaton_nodes_may_fail",               "0",              "0",              "0"         },
     {"pgbaton_losses_certain",               "0",              "0",              "0"         },
@@ -291,11 +293,13 @@ static void test_the_forecast_is_shown(void **state)
     node.view.forecast.slots_at_risk = true;
     node.view.forecast.unarchived_bytes = 900;
     node.view.forecast.nodes_may_fail = 2;
+    node.view.forecast.replay_ms = 44500;
     assert_non_null(strstr(print_node(), "failover_possible{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "bytes_at_risk{scope=\"demo\",name=\"n1\"} 700\n"));
     assert_non_null(strstr(output, "slots_at_risk{scope=\"demo\",name=\"n1\"} 1\n"));
     assert_non_null(strstr(output, "unarchived_bytes{scope=\"demo\",name=\"n1\"} 900\n"));
     assert_non_null(strstr(output, "nodes_may_fail{scope=\"demo\",name=\"n1\"} 2\n"));
+    assert_non_null(strstr(output, "failover_replay_seconds{scope=\"demo\",name=\"n1\"} 44.500\n"));
     node.view.forecast.state = FORECAST_NONE;
     assert_non_null(strstr(print_node(), "failover_possible{scope=\"demo\",name=\"n1\"} 0\n"));
 }
