@@ -234,6 +234,8 @@ static void report_sync(struct tally *tally)
         [SIM_CASE_NOSYNC] = "a standby with nosync is left out",
         [SIM_CASE_PRIORITY] = "a standby with a lower sync_priority is left out",
         [SIM_CASE_LAG] = "a standby past maximum_lag_on_syncnode is left out",
+        [SIM_CASE_RECOVERY_LASTS] = "a long recovery goes on beside slow replicas",
+        [SIM_CASE_RECOVERY_LOSES] = "slow replicas catch up during a long recovery",
         [SIM_CASE_QUICK] = "a primary is suspected before ttl/2",
         [SIM_CASE_SHUTDOWN] = "a majority starts after a shutdown",
         [SIM_CASE_ERA_FAILOVER] = "a failover without a quorum",

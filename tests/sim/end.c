@@ -10,6 +10,7 @@
 #include "ha/report/view.h"
 #include "tests/lib/chance.h"
 #include "tests/sim/forecast.h"
+#include "tests/sim/replay.h"
 #include "tests/sim/world.h"
 
 #define RECOVERY_US     (150 * SECOND)
@@ -19,6 +20,7 @@
 #define LAG_RECORDS     200
 #define SHORT_CHANCE    50
 #define FORECAST_CHANCE 50
+#define REPLAY_CHANCE   25
 #define MAJORITY_CHANCE 60
 #define ALONE_CHANCE    20 /* Percent. */
 
@@ -477,5 +479,9 @@ void end_check(struct world *world)
     } else if (prng_chance(&world->prng, FORECAST_CHANCE)) {
         sim_forecast_check(find_serving(world));
         await_whole(world, "after the forecast");
+    }
+    if (prng_chance(&world->prng, REPLAY_CHANCE) && find_serving(world) != NULL) {
+        sim_replay_check(find_serving(world));
+        await_whole(world, "after the slow replay");
     }
 }

@@ -829,7 +829,11 @@ static void inject(struct world *world, enum sim_fault fault)
         pg_model_stick_sql(&node->pg, now_ms + span(world) / 1000);
         return;
     case SIM_FAULT_PG_REPLAY_STUCK:
-        pg_model_stick_replay(&node->pg, now_ms + span(world) / 1000);
+        if (now_ms % 3 == 0) {
+            pg_model_slow_replay(&node->pg, now_ms + 4 * span(world) / 1000);
+        } else {
+            pg_model_stick_replay(&node->pg, now_ms + span(world) / 1000);
+        }
         return;
     case SIM_FAULT_PG_NO_START:
         if (runs) {
@@ -1051,6 +1055,7 @@ static void make_well(struct sim_node *node)
     pg_model_stick_sql(&node->pg, 0);
     pg_model_make_unfit(&node->pg, PG_FIT, 0);
     pg_model_stick_replay(&node->pg, 0);
+    pg_model_slow_replay(&node->pg, 0);
     pg_model_pause_guard(&node->pg, 0);
     for (int i = 0; i < PG_MODEL_DEFECTS; i++) {
         pg_model_spoil(&node->pg, (enum pg_model_defect)i, 0);
