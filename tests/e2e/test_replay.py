@@ -71,8 +71,9 @@ def test_a_killed_backend_does_not_move_the_primary_to_replicas_that_are_behind_
 def find_child(lab, name, kind):
     """0 if the node has no such process of PostgreSQL."""
     postmaster = lab.node(name).postmaster()
+    children = pathlib.Path(f"/proc/{postmaster}/task/{postmaster}/children")
     with contextlib.suppress(OSError):
-        for pid in pathlib.Path(f"/proc/{postmaster}/task/{postmaster}/children").read_text().split():
+        for pid in children.read_text().split():
             if f": {kind}" in pathlib.Path(f"/proc/{pid}/cmdline").read_text():
                 return int(pid)
     return 0

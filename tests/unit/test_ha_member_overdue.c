@@ -43,7 +43,7 @@ static void crash(uint64_t recovery_ms)
 {
     pg_of(PRIMARY)->recovery_ms = recovery_ms;
     lab_postgres_dies(lab, PRIMARY);
-    lab_run(lab, 5 * LAB_STEP_MS);
+    lab_run(lab, 50);
 }
 
 static uint64_t serves_within(uint64_t span_ms)
@@ -78,6 +78,7 @@ static void test_a_replica_takes_over_if_the_recovery_would_take_longer(void **s
     pg_of(PRIMARY)->facts.redo_bytes = 600000000;
     crash(30000);
     assert_int_equal(serves_within(21000), 3);
+    assert_one_grant_since_the_first();
 }
 
 static void test_one_replica_that_is_ready_is_enough(void **state)
