@@ -27,7 +27,7 @@
 /* A message, each byte of it escaped, and room for what stands around it. */
 #define LINE_SIZE         (2 * LOG_MESSAGE_SIZE + STATIC_FIELDS_SIZE + 1024)
 #define BUFFER_BYTES      65536
-#define STACK_BYTES       65536
+#define STACK_BYTES       262144 /* arm64 refuses less than 128 KiB. */
 #define CRITICAL_FLUSH_MS 500
 
 struct batch {
