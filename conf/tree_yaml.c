@@ -684,11 +684,15 @@ static int write_text(void *data, unsigned char *buffer, size_t size)
 
 static bool emit_scalar(yaml_emitter_t *emitter, const char *text, yaml_scalar_style_t style)
 {
+    /* It copies the text, but says so with `const` only since version 0.2.3. */
+    const union {
+        const char *text;
+        yaml_char_t *bytes;
+    } value = {text};
     yaml_event_t event;
 
     return yaml_scalar_event_initialize(
-               &event, NULL, NULL, (const yaml_char_t *)text, (int)strlen(text), 1, 1, style) !=
-               0 &&
+               &event, NULL, NULL, value.bytes, (int)strlen(text), 1, 1, style) != 0 &&
            yaml_emitter_emit(emitter, &event) != 0;
 }
 

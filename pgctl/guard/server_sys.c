@@ -14,9 +14,9 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -266,7 +266,8 @@ bool server_read_start(struct server *server, enum status *result, struct err *e
 enum status server_adopt(struct server *server, pid_t pid, struct err *err)
 {
     ASSERT(server->pid == 0);
-    server->pid_fd = pidfd_open(pid, 0);
+    /* Before 2.36 glibc has no functions for the calls of a pidfd. */
+    server->pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
     if (server->pid_fd == -1) {
         return ERR(err, IO, "could not watch process %d: %s", (int)pid, strerror(errno));
     }
@@ -292,7 +293,7 @@ void server_signal(const struct server *server, enum guard_stop_mode mode)
     }
     /* A failure means that it is gone, which is reported by other ways. */
     if (server->adopted) {
-        (void)pidfd_send_signal(server->pid_fd, signals[mode], NULL, 0);
+        (void)syscall(SYS_pidfd_send_signal, server->pid_fd, signals[mode], NULL, 0);
     } else {
         (void)kill(server->pid, signals[mode]);
     }

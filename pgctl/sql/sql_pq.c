@@ -322,8 +322,10 @@ static bool take_part(struct sql_pq *pq, PGresult *part)
 #ifdef LIBPQ_HAS_CHUNK_MODE
     case PGRES_TUPLES_CHUNK:
 #endif
+#ifdef LIBPQ_HAS_PIPELINING
     case PGRES_PIPELINE_SYNC:
     case PGRES_PIPELINE_ABORTED:
+#endif
         break;
     }
     UNREACHABLE();
