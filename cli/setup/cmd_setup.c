@@ -153,6 +153,7 @@ static enum status choose_places(
 {
     char bin_dir[PLACE_PATH_SIZE];
     char data_dir[2 * PLACE_PATH_SIZE];
+    char databases_file[2 * PLACE_PATH_SIZE];
     struct place_user user;
     uint32_t major = 0;
     enum status status = place_find_user(&user, err);
@@ -165,6 +166,8 @@ static enum status choose_places(
     }
     (void)snprintf(
         data_dir, sizeof data_dir, "%s/%u/%s", user.home, (unsigned)major, choice->scope);
+    (void)snprintf(databases_file, sizeof databases_file, "%s/databases.ini", user.home);
+    plan->databases_file = tree_text(&ctl->tree, databases_file);
     plan->bin_dir = tree_text(&ctl->tree, bin_dir);
     plan->data_dir = choice->data_dir != NULL ? choice->data_dir : tree_text(&ctl->tree, data_dir);
     return STATUS_OK;

@@ -186,7 +186,7 @@ struct node *plan_first(struct tree *tree, const struct plan *plan)
     }
     if (plan->has_pgbouncers) {
         put(tree, root, "pgbouncer.hosts", "/var/run/postgresql");
-        put(tree, root, "pgbouncer.databases_file", PLAN_DATABASES_FILE);
+        put(tree, root, "pgbouncer.databases_file", plan->databases_file);
     }
     return tree_full(tree) ? NULL : root;
 }

@@ -15,9 +15,6 @@
 #define PLAN_NODES_MAX    16
 #define PLAN_ADDRESS_SIZE 46
 
-/* Where the daemon tells PgBouncer the address of the primary. */
-#define PLAN_DATABASES_FILE "/var/lib/postgresql/databases.ini"
-
 struct plan_node {
     char name[CONF_NAME_MAX];
     char address[PLAN_ADDRESS_SIZE]; /* Of IPv4 or IPv6, as the system prints it. */
@@ -39,8 +36,9 @@ struct plan {
     uint32_t node_count;
     uint32_t self; /* The node on this machine. */
     bool is_synchronous;
-    const char *vip;     /* NULL: none. */
-    bool has_pgbouncers; /* One on each node with a PostgreSQL. */
+    const char *vip;            /* NULL: none. */
+    bool has_pgbouncers;        /* One on each node with a PostgreSQL. */
+    const char *databases_file; /* There the daemon tells PgBouncer the address of the primary. */
     const char *data_dir;
     const char *bin_dir;
     const char *raft_password;

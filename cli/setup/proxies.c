@@ -115,9 +115,9 @@ void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
         "; PgBouncer before the cluster. Clients connect to port 6432. The file /etc/pgbouncer/\n"
         "; userlist.txt has a line for each role: \"name\" \"password\".\n");
     if (plan->has_pgbouncers) {
-        text_add(
-            out, "; The daemon writes the section [databases].\n"
-                 "%include " PLAN_DATABASES_FILE "\n");
+        text_addf(
+            out, "; The daemon writes the section [databases].\n%%include %s\n",
+            plan->databases_file);
     } else if (plan->vip != NULL) {
         text_addf(
             out, "[databases]\n* = host=%.*s port=5432\n", (int)strcspn(plan->vip, "/"), plan->vip);

@@ -70,9 +70,10 @@ static void test_pgbouncer_leads_to_the_vip_or_to_haproxy(void **state)
     proxies_add_pgbouncer(&plan, &text);
     assert_non_null(strstr(bytes, "\n* = host=127.0.0.1 port=5000\n"));
     plan.has_pgbouncers = true;
+    plan.databases_file = "/var/lib/pgsql/databases.ini";
     text_init(&text, bytes, sizeof bytes);
     proxies_add_pgbouncer(&plan, &text);
-    assert_non_null(strstr(bytes, "\n%include " PLAN_DATABASES_FILE "\n"));
+    assert_non_null(strstr(bytes, "\n%include /var/lib/pgsql/databases.ini\n"));
     assert_null(strstr(bytes, "\n[databases]"));
 }
 

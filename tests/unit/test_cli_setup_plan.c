@@ -15,6 +15,7 @@ static struct plan example(void)
         .is_synchronous = true,
         .vip = "10.0.0.100/24",
         .has_pgbouncers = true,
+        .databases_file = "/var/lib/pgsql/databases.ini",
         .data_dir = "/data",
         .bin_dir = "/usr/lib/postgresql/15/bin",
         .raft_password = "k3mzp7wq9xw2vtnc",
@@ -69,7 +70,7 @@ static void test_another_node_differs_only_where_it_must(void **state)
     assert_text(root, "raft.password", "k3mzp7wq9xw2vtnc");
     assert_text(root, "postgresql.connect_address", "10.0.0.2:5432");
     assert_text(root, "postgresql.listen", "*:5432");
-    assert_text(root, "pgbouncer.databases_file", PLAN_DATABASES_FILE);
+    assert_text(root, "pgbouncer.databases_file", "/var/lib/pgsql/databases.ini");
     partners = tree_get(root, "raft.partner_addrs");
     assert_int_equal(partners->count, 2);
     assert_string_equal(partners->first->text, "10.0.0.1:2222");
