@@ -161,6 +161,15 @@ static CURLcode set_security(CURL *curl, const struct client_settings *settings)
     return code;
 }
 
+static CURLcode allow_only_http(CURL *curl)
+{
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
+    return curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+    return curl_easy_setopt(curl, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#endif
+}
+
 static CURLcode set_transfer(CURL *curl, struct exchange *exchange, char *message)
 {
     CURLcode code = curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, message);
@@ -168,7 +177,7 @@ static CURLcode set_transfer(CURL *curl, struct exchange *exchange, char *messag
     code = code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     /* Nodes are asked directly: a proxy meant for the web does not know them. */
     code = code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    code = code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+    code = code != CURLE_OK ? code : allow_only_http(curl);
     code = code != CURLE_OK
                ? code
                : curl_easy_setopt(curl, CURLOPT_USERAGENT, CTL_NAME "/" PRODUCT_VERSION);
