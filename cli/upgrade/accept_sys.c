@@ -16,7 +16,10 @@
 #define CONF_BYTES  ((size_t)1 << 20)
 #define UNKNOWN_MAX 200 /* Each line is found in a run of its own. */
 
-/* `output` becomes the value, or else what PostgreSQL has said. */
+/*
+ * `output` becomes the value, or else what PostgreSQL has said. Without -D it does not know where
+ * the files are that the configuration does not name, such as pg_hosts.conf since version 19.
+ */
 static bool ask(const struct upgrade *upgrade, const char *name, char output[OUTPUT_SIZE])
 {
     char program[UPGRADE_FILE_SIZE];
@@ -31,7 +34,7 @@ static bool ask(const struct upgrade *upgrade, const char *name, char output[OUT
     (void)snprintf(data, sizeof data, "--data_directory=%s", upgrade->new_data);
     if (run_program(
             (const char *const[]){
-                program, "-C", name, config, data, "--lc_messages=C",
+                program, "-C", name, "-D", upgrade->new_data, config, data, "--lc_messages=C",
                 "--log_line_prefix=", "--log_min_messages=warning", NULL},
             output, OUTPUT_SIZE) != 0) {
         return false;
