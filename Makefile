@@ -79,7 +79,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install model mutants \
-	picture quick rpm soak switchovers vm e2e-containers
+	picture portable quick rpm soak switchovers vm e2e-containers
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -89,7 +89,8 @@ endif
 PACKAGES = libuv lmdb libpq gnutls jansson libcurl yaml-0.1 \
 	$(shell $(PKG_CONFIG) --exists msgpack-c && echo msgpack-c || echo msgpack)
 CODE_FLAGS := -fno-omit-frame-pointer -fno-common -fstack-protector-strong
-HARDENING  := -fstack-clash-protection -fcf-protection -fPIE -ftrivial-auto-var-init=zero
+HARDENING  := -fstack-clash-protection -fcf-protection -mbranch-protection=standard -fPIE \
+	-ftrivial-auto-var-init=zero
 
 # One line for each: the flags this compiler knows out of a list, and where the libraries are.
 $(OUT)/flags-$(notdir $(lastword $(CC))).mk: tests/lint/warnings.txt Makefile
@@ -104,6 +105,8 @@ $(OUT)/flags-$(notdir $(lastword $(CC))).mk: tests/lint/warnings.txt Makefile
 	{ \
 		printf 'WARN :='; probe $$(sed 's/#.*//' tests/lint/warnings.txt); \
 		printf 'HARD :='; probe $(HARDENING); \
+		printf 'FORTIFY := '; $(CC) -Werror -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -include features.h \
+			-fsyntax-only -x c /dev/null 2>/dev/null && echo 3 || echo 2; \
 		printf 'PKG_CFLAGS := %s\n' "$$($(PKG_CONFIG) --cflags $(PACKAGES))"; \
 		printf 'PKG_LIBS := %s\n' "$$($(PKG_CONFIG) --libs $(PACKAGES))"; \
 		printf 'TEST_LIBS := %s\n' "$$($(PKG_CONFIG) --libs cmocka 2>/dev/null)"; \
@@ -112,8 +115,10 @@ $(OUT)/flags-$(notdir $(lastword $(CC))).mk: tests/lint/warnings.txt Makefile
 	@mv $@.new $@
 
 # -Werror in every mode but that of a release: a newer compiler must not break a build from source.
+# The flags of an rpm bring their own _FORTIFY_SOURCE.
 CFLAGS_debug   := -O1 -Werror
-CFLAGS_release := -O2 -D_FORTIFY_SOURCE=3 $(HARD)
+CFLAGS_release := -O2 $(HARD) \
+	$(if $(findstring _FORTIFY_SOURCE,$(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=$(FORTIFY))
 CFLAGS_asan    := -O1 -Werror -fsanitize=address,undefined -fno-sanitize-recover=all
 CFLAGS_tsan    := -O1 -Werror -fsanitize=thread
 CFLAGS_cov     := -O0 -Werror --coverage
@@ -250,6 +255,11 @@ e2e-containers:
 	@$(call install_packages,containers)
 	@$(PYTHON) -m pytest -q tests/e2e/containers.py
 
+# arm64, old libraries, Debian 13, and PostgreSQL 13 to 19; or some of it: make portable PARTS="rhel9 pg19"
+portable: deps
+	@$(call install_packages,arm64 machines portable)
+	@tests/portable/run.sh $(PARTS)
+
 # The guard in a virtual machine, which its watchdog may reset.
 vm:
 	@$(call install_packages,vm)
@@ -363,6 +373,7 @@ clean:
 install: TO = $(DESTDIR)$(PREFIX)
 install: DOC = $(TO)/share/doc/pgbaton
 install: MAN = $(TO)/share/man
+install: HELP_FROM ?= build/release
 install:
 	@$(MAKE) --no-print-directory MODE=release OUT=build/release all
 	install -d $(TO)/bin $(TO)/lib/systemd/system $(DOC)/examples $(MAN)/man1 $(MAN)/man8 \
@@ -374,12 +385,12 @@ install:
 	for file in $$(find deploy/ansible -type f); do install -D -m 644 $$file $(DOC)/$$file || exit; done
 	ln -sfn examples $(DOC)/conf
 	install -m 644 $(wildcard conf/*.yaml conf/*.cfg conf/*.conf conf/*.json) $(DOC)/examples
-	docs/man/page.sh docs/man/pgbatonctl.1 build/release/pgbatonctl >$(MAN)/man1/pgbatonctl.1
-	docs/man/page.sh docs/man/pgbaton.8 build/release/pgbaton >$(MAN)/man8/pgbaton.8
-	docs/man/page.sh docs/man/pgbaton-guard.8 build/release/pgbaton-guard >$(MAN)/man8/pgbaton-guard.8
+	docs/man/page.sh docs/man/pgbatonctl.1 $(HELP_FROM)/pgbatonctl >$(MAN)/man1/pgbatonctl.1
+	docs/man/page.sh docs/man/pgbaton.8 $(HELP_FROM)/pgbaton >$(MAN)/man8/pgbaton.8
+	docs/man/page.sh docs/man/pgbaton-guard.8 $(HELP_FROM)/pgbaton-guard >$(MAN)/man8/pgbaton-guard.8
 	install -m 644 cli/completion.bash $(TO)/share/bash-completion/completions/pgbatonctl
 
-# Make a Debian package, build/deb/pgbaton_VERSION_ARCH.deb.
+# Make a Debian package, build/deb/pgbaton_VERSION_ARCH.deb; for arm64: make deb DEB_ARCH=arm64
 deb:
 	@$(call install_packages,build deb)
 	@debian/build.sh
@@ -411,7 +422,7 @@ $(foreach source,$(shell grep -l '^EMBED' $(SRC)),$(eval $(OUT)/$(source:.c=.o):
 define archive
 	@mkdir -p $(@D)
 	@rm -f $@
-	$(call say,AR) ar rcs $@ $(filter %.o,$^)
+	$(call say,AR) $(AR) rcs $@ $(filter %.o,$^)
 endef
 
 $(OUT)/libpgbaton.a: $(LIB_SRC:%.c=$(OUT)/%.o)

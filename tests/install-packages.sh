@@ -2,7 +2,8 @@
 # Usage: install-packages.sh LIST...
 #
 # Installs the Debian packages that the files name, one a line, and this machine lacks. Quick when
-# there is nothing to do, and then no package server is asked.
+# there is nothing to do, and then no package server is asked. It removes nothing: if a package
+# conflicts with one of this machine, as a cross compiler does with gcc-multilib, it fails.
 #
 # The demo and the tests start the servers they need themselves. So no service starts because of
 # this script, now or at the next boot, and PostgreSQL makes no cluster. The settings that prevent
@@ -72,4 +73,4 @@ echo 'create_main_cluster = false' >"$no_cluster"
 
 apt-get update -qq
 # shellcheck disable=SC2086 # A list of names, to be split.
-apt-get install -y -q --no-install-recommends $missing
+apt-get install -y -q --no-remove --no-install-recommends $missing

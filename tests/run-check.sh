@@ -25,7 +25,7 @@ export LC_ALL=C.UTF-8 PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
 make_() { echo "$MAKE --no-print-directory -j$cores $*"; }
 
 versions() {
-    for major in 13 18; do # The oldest and the newest version that is supported.
+    for major in 13 18; do # The oldest version, and the newest one that conda-forge has.
         postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
         if [ -n "$postgres" ]; then
             pytest_step "e2e-$major" 900 env "PG=$postgres" \
@@ -66,6 +66,18 @@ unit() {
     counted unit 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 unit)
 }
 
+# One build shows both that the code fits arm64 and that it links with -flto. `make portable` does more.
+arm64() {
+    run arm64-root 900 tests/portable/arm64-root.sh
+    if [ "$code" -ne 0 ]; then
+        skip arm64 "there are no tools or libraries for arm64: $(tail -n 1 "$log")"
+        return
+    fi
+    step arm64-build 1800 tests/portable/build.sh arm64
+    pytest_step arm64-start 300 env "PGBATON_BUILD=$PWD/build/portable/arm64/bin" \
+        "$python" -m pytest -q -ra tests/e2e/other_build.py -k a_daemon_starts
+}
+
 rest() {
     step purity 300 $(make_ CC=gcc OUT=build/check/gcc purity)
     step layers 300 $(make_ CC=gcc OUT=build/check/gcc layers)
@@ -75,6 +87,7 @@ rest() {
     counted linters 1800 $(make_ CC=gcc OUT=build/check/gcc lint)
     pytest_step linter-tests 900 "$python" -m pytest -q -ra tests/lint
     counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=1000)
+    arm64
 }
 
 lint() {
