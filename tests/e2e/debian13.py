@@ -10,17 +10,18 @@ FOR_THE_LAB = "haproxy iproute2 iptables procps python3-psycopg2 python3-pytest 
 def test_the_package_is_built_and_its_cluster_fails_over(tmp_path, monkeypatch):
     mirror = subprocess.check_output([fresh.ROOT / "tests/portable/mirror.sh"], text=True).strip()
     subprocess.run(
-        ["nice", "mmdebstrap", "--variant=minbase", "--dpkgopt=force-unsafe-io",
+        ["mmdebstrap", "--variant=minbase", "--dpkgopt=force-unsafe-io",
          "--include=git,make,sudo", "trixie", tmp_path / "debian", mirror],
         check=True, timeout=1800)
     monkeypatch.setattr(fresh, "empty_debian", lambda: tmp_path / "debian")
     system = fresh.System(tmp_path / "system")
     try:
         assert system.run("cat /etc/debian_version").startswith("13.")
-        said = system.type("nice make deb")
+        system.type("tests/install-packages.sh packages/build.txt packages/deb.txt")
+        said = system.type("nice -n 5 make deb")
         assert [line for line in said.splitlines() if "[-W" in line] == [], "the compiler warns"
         system.type(f"echo postgresql {FOR_THE_LAB} | xargs -n 1 >/tmp/lab.txt; "
-                    "nice tests/install-packages.sh /tmp/lab.txt")
+                    "tests/install-packages.sh /tmp/lab.txt")
         system.type("sudo apt-get install --yes --no-install-recommends ./build/deb/pgbaton_*.deb")
         print(system.type("sudo PGBATON_BUILD=/usr/bin PG=/usr/lib/postgresql/17 "
                           "python3 -m pytest -q tests/e2e/other_build.py"))
