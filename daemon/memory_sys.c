@@ -10,6 +10,8 @@
 #include <malloc.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -66,21 +68,33 @@ static bool read_mapping(const char *line, struct mapping *mapping)
     return true;
 }
 
+/* Whether this is the line "Name: 12 kB", with a size that is zero, or with one that is not. */
+static bool has_size(const char *line, const char *name, bool is_zero)
+{
+    const size_t length = strlen(name);
+
+    return strncmp(line, name, length) == 0 && (strtoul(&line[length], NULL, 10) == 0) == is_zero;
+}
+
 /*
  * A page that is as it stands in the file comes back from there when it is touched. A mapping
- * with a page of its own - relocated, or patched by a debugger - is left alone. So no list of
- * libraries is needed: what is in use is back within a turn of the loop.
+ * with a page of its own - relocated, or patched by a debugger - is left alone, even if that
+ * page is in the swap. So no list of libraries is needed: what is in use is back within a turn of
+ * the loop.
  */
 static void drop_file_pages(FILE *maps)
 {
     struct mapping mapping = {0};
     char line[512];
-    unsigned long anonymous_kb;
 
     while (fgets(line, sizeof line, maps) != NULL) {
-        if (!read_mapping(line, &mapping) && mapping.is_file &&
-            /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers. */
-            sscanf(line, "Anonymous: %lu kB", &anonymous_kb) == 1 && anonymous_kb == 0) {
+        if (read_mapping(line, &mapping) || !mapping.is_file) {
+            continue;
+        }
+        /* qemu-user says 0 for everything, also for what is relocated. */
+        if (has_size(line, "Rss:", true) || has_size(line, "Anonymous:", false)) {
+            mapping.is_file = false;
+        } else if (has_size(line, "Swap:", true)) { /* It comes after the two others. */
             /* NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel tells addresses as numbers. */
             (void)madvise((void *)mapping.start, mapping.end - mapping.start, MADV_DONTNEED);
         }
