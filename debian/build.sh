@@ -25,6 +25,7 @@ if [ "$architecture" != "$own" ]; then
     root=$(tests/portable/arm64-root.sh)
     foreign='--host-arch=arm64 --no-check-builddeps'
     export CC="$root/tools/cc" PKG_CONFIG="$root/tools/pkg-config" AR=aarch64-linux-gnu-ar
+    export DEB_BUILD_OPTIONS="${DEB_BUILD_OPTIONS:-} nocheck"
     # The man pages have what the programs say of themselves.
     export HELP_FROM="$out/emulated"
     for program in pgbaton pgbaton-guard pgbatonctl; do

@@ -68,7 +68,7 @@ unit() {
 
 # One build shows both that the code fits arm64 and that it links with -flto. `make portable` does more.
 arm64() {
-    run arm64-root 900 tests/portable/arm64-root.sh
+    run arm64-tools 900 tests/portable/emulate.sh build/portable # Without programs it only fetches.
     if [ "$code" -ne 0 ]; then
         skip arm64 "there are no tools or libraries for arm64: $(tail -n 1 "$log")"
         return

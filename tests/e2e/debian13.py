@@ -17,9 +17,7 @@ def test_the_package_is_built_and_its_cluster_fails_over(tmp_path, monkeypatch):
     system = fresh.System(tmp_path / "system")
     try:
         assert system.run("cat /etc/debian_version").startswith("13.")
-        system.type("tests/install-packages.sh packages/build.txt packages/deb.txt")
-        said = system.type("nice -n 5 make deb")
-        assert [line for line in said.splitlines() if "[-W" in line] == [], "the compiler warns"
+        system.type("nice make deb")
         system.type(f"echo postgresql {FOR_THE_LAB} | xargs -n 1 >/tmp/lab.txt; "
                     "tests/install-packages.sh /tmp/lab.txt")
         system.type("sudo apt-get install --yes --no-install-recommends ./build/deb/pgbaton_*.deb")

@@ -39,6 +39,8 @@ with_old_libraries() {
     done
     patchelf --set-interpreter "$glibc/ld-linux-x86-64.so.2" --force-rpath --set-rpath "$glibc:$root/lib" \
         "$out/bin/pgbaton" "$out/bin/pgbatonctl"
+    # The compiler of conda-forge gives every program such a path, and a static one cannot start with it.
+    patchelf --remove-rpath "$out/bin/pgbaton-guard"
 }
 
 # The flags of redhat-rpm-config. Its files of specs are missing here: two of them add -fPIE and -pie,

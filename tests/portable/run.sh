@@ -5,7 +5,7 @@
 # runs all parts. It ends like run-check.sh, and the output of each step is in build/portable/logs.
 # What this machine cannot get is a failure, because the install page says that it is tested.
 set -u
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../.." || exit
 
 MAKE=${MAKE:-make}
 python=${PYTHON:-/usr/bin/python3}
@@ -55,7 +55,9 @@ version() {
     fi
 }
 
-for part in ${*:-$known}; do
+# shellcheck disable=SC2086 # A list of names, to be split.
+[ $# -gt 0 ] || set -- $known
+for part in "$@"; do
     case $part in
     arm64 | rhel9 | ubuntu22) system "$part" ;;
     arm64-unit) counted "$part" 3600 nice tests/portable/arm64-unit.sh ;;

@@ -46,7 +46,6 @@ for package in "$apt"/archives/*.deb; do
 done
 rm -r "$apt"
 [ -e "$root/lib" ] || ln -s usr/lib "$root/lib" # Since Debian 13 all of it is below /usr.
-find "$root/lib/" "$root/usr/lib" -type l -lname '/*' | while read -r link; do
-    target=$(readlink "$link")
-    ln -sfn "$root${target#"$root"}" "$link"
+find "$root" -type l -lname '/*' | while read -r link; do
+    ln -sfn "$root$(readlink "$link")" "$link"
 done
