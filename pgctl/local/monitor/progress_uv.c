@@ -76,7 +76,6 @@ static void watch_work(struct local *local)
 {
     struct progress *progress = local->progress;
     struct pg_facts *facts = &local->facts;
-    const pid_t server = (pid_t)local->status.server_pid;
     const bool starts = facts->run == PG_RUN_STARTING;
     const bool recovers = starts && facts->writable_start;
     const struct progress before = *progress;
@@ -87,8 +86,8 @@ static void watch_work(struct local *local)
         time_since(clock_boot_ms(), progress->looked_ms) < LOOK_MS) {
         return;
     }
-    startup = proc_find_child(server, "startup", NULL);
-    checkpointer = recovers ? proc_find_child(server, "checkpointer", NULL) : 0;
+    startup = children_find(local, "startup", NULL);
+    checkpointer = recovers ? children_find(local, "checkpointer", NULL) : 0;
     *progress = (struct progress){
         .looked_ms = clock_boot_ms(),
         .hash = recovers ? proc_hash_work(startup) * 31 + proc_hash_work(checkpointer) : 0,
