@@ -23,8 +23,8 @@
 #define OUTPUT_SIZE   65536
 #define OPTION_SIZE   (UPGRADE_PATH_SIZE + 32)
 #define TIMELINE_STEP 1000
-#define RUN_WORDS_MAX 15  /* As many as run_program() takes. */
-#define STOP_TRIES    600 /* A minute. */
+#define RUN_WORDS_MAX 15    /* As many as run_program() takes. */
+#define STOP_TRIES    36000 /* An hour, because a stop has a checkpoint. */
 
 /* --- Programs --- */
 
@@ -423,7 +423,8 @@ static enum status stop(const char *programs, const char *dir, struct err *err)
     return !may_run(dir)
                ? STATUS_OK
                : run(programs,
-                     (const char *const[]){"pg_ctl", "stop", "--mode=fast", "--silent", data, NULL},
+                     (const char *const[]){
+                         "pg_ctl", "stop", "--mode=fast", "--timeout=3600", "--silent", data, NULL},
                      output, err);
 }
 
