@@ -47,6 +47,8 @@ EXCEPTIONS = {
     ("events_uv.c", "file_read_alloc"): NO_LEASE,
     ("guard_client_uv.c", "socket_path_open"): "there is no guard whose deadline could be renewed",
     ("guard_client_uv.c", "uv_spawn"): "there is no guard whose deadline could be renewed",
+    ("initdb_uv.c", "file_name_beside"): NOT_SERVING,
+    ("local_uv.c", "file_name_beside"): NO_LEASE,
     ("local_uv.c", "files_are_covered"): ONE_NAME,
     ("local_uv.c", "files_find_config"): NO_LEASE,
     ("local_uv.c", "files_find_owner"): NO_LEASE,
