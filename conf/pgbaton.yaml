@@ -174,6 +174,8 @@ bootstrap:
     #primary_stop_timeout: 0
     # The old name of primary_stop_timeout. (0..86400; reload)
     #master_stop_timeout: 0
+    # Before a switchover the candidate reads what the primary has cached, for at most this long. Clients are served meanwhile. 0 turns it off. (0..3600; default 30; reload)
+    #prewarm_timeout: 30
     # There is no race: the leader chooses the next primary. (no effect)
     #primary_race_backoff: 0
     # With on and quorum a commit waits until replicas have it, and a failover loses none. With on it waits for chosen replicas, with quorum for the quickest. (off|on|quorum; default off; reload)
