@@ -893,9 +893,9 @@ static void on_tablespaces(struct local *local, const struct sql_result *result)
         const char *location = sql_cell(result, i, 1);
 
         if (location != NULL && location[0] == '/') { /* Else it is in the data directory. */
-            text_copy_cut(plan->version_dir, sizeof plan->version_dir, sql_cell(result, i, 0));
             text_copy_cut(tablespace->source, sizeof tablespace->source, location);
             map_location(local, tablespace);
+            text_copy_cut(plan->version_dir, sizeof plan->version_dir, sql_cell(result, i, 0));
             plan->tablespace_count++;
         }
     }
