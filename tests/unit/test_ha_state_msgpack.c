@@ -68,7 +68,11 @@ static void some_text(char *text, size_t size)
 
 static struct pg_position some_position(void)
 {
-    return (struct pg_position){.timeline = some_u32(), .lsn = some_u64()};
+    static struct pg_position position; /* Its padding is zero, and the tests compare bytes. */
+
+    position.timeline = some_u32();
+    position.lsn = some_u64();
+    return position;
 }
 
 static void some_member(struct cluster_member *member)
