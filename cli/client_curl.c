@@ -336,9 +336,10 @@ static const char *hint(CURLcode code, const char *url)
 
 /* Runs what was set up; tells whether a failure came before or after the request was sent. */
 static enum status perform(
-    CURL *curl, const char *url, const struct exchange *exchange, const char *message,
-    struct err *err)
+    CURL *curl, const struct client_request *request, const struct exchange *exchange,
+    const char *message, struct err *err)
 {
+    const char *url = request->url;
     const CURLcode code = curl_easy_perform(curl);
     long sent_bytes = 0;
 
@@ -352,7 +353,10 @@ static enum status perform(
     if (curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent_bytes) == CURLE_OK && sent_bytes > 0) {
         return ERR(
             err, TIMEOUT, "%s: no answer: %s%s", url,
-            message[0] != '\0' ? message : curl_easy_strerror(code), hint(code, url));
+            message[0] != '\0' ? message : curl_easy_strerror(code),
+            text_equal(request->method, "GET")
+                ? hint(code, url)
+                : "; it may have been carried out, so look at `" CTL_NAME " list`");
     }
     return ERR(
         err, IO, "%s: %s%s", url, message[0] != '\0' ? message : curl_easy_strerror(code),
@@ -394,7 +398,7 @@ static enum status call(
         status = ERR(err, IO, "%s: %s", request->url, curl_easy_strerror(code));
         goto out;
     }
-    status = perform(curl, request->url, &exchange, message, err);
+    status = perform(curl, request, &exchange, message, err);
 
 out:
     curl_slist_free_all(known);

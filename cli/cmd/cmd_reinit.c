@@ -391,7 +391,8 @@ static int flush_switchover(struct ctl *ctl, const struct node *cluster)
     struct err err;
     int status = CTL_OK;
 
-    if (tree_get(cluster, "scheduled_switchover") == NULL) {
+    if (tree_get(cluster, "scheduled_switchover") == NULL &&
+        tree_child(member_find_leader(cluster), "preparing") == NULL) {
         (void)printf("No scheduled switchover for cluster %s\n", member_field(cluster, "scope"));
         return CTL_OK;
     }

@@ -326,6 +326,10 @@ static int report(struct ctl *ctl, const struct change *change, struct client_an
         text_addf(&ctl->text, " %s\n", body);
         return ctl_print(ctl);
     }
+    if (text_starts_with(body, "Switchover called off")) {
+        (void)printf("%s\n", body);
+        return CTL_FAILED;
+    }
     (void)printf(
         "%s %s: %ld, %s\n", name,
         strstr(body, "status unknown") != NULL ? "result unknown, details" : "failed, details",

@@ -975,6 +975,12 @@ def test_flush_forgets_schedules(cluster):
     refused(cluster.ctl("flush", "demo", "switchover"), "Failed: 409")
 
 
+def test_flush_calls_off_a_switchover_that_is_prepared(cluster):
+    cluster.view["members"][0]["preparing"] = "the primary makes checkpoint 1"
+    cluster["n1"].answers["DELETE /switchover"] = (200, "Switchover called off")
+    assert "Success: Switchover called off" in well(cluster.ctl("flush", "demo", "switchover"))
+
+
 def test_pause_and_resume_change_the_configuration(cluster):
     cluster["n1"].answers["PATCH /config"] = (200, {})
     assert "management is paused" in well(cluster.ctl("pause"))

@@ -159,7 +159,7 @@ def test_ctrl_c_leaves_the_primary_as_it_was(lab):
             assert "prepares its stop" in lab.ctl("list").stdout
             terminal.answer("", CTRL_C)
             terminal.see("Switchover called off: the primary has not changed")
-            assert terminal.end() == -signal.SIGINT
+            assert terminal.end() == -signal.SIGINT and "failed" not in terminal.screen
         lab.wait_for(lambda: 'action="call off" done' in log(), "the end of the preparation")
         session.cursor().execute("CREATE TABLE goes_on ()")
     assert (lab.primary(), lab.epoch()) == (old, epoch) and not ran.exists()
