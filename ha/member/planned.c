@@ -128,13 +128,11 @@ void planned_prepare(struct ha *ha, const char *why)
 
 void planned_call_off(struct ha *ha)
 {
-    if (request_is_due(ha)) {
-        return; /* Its candidate may be back in a moment. */
+    /* A candidate that only lags may be fit again in a moment. */
+    if (ha->action.kind == PG_ACTION_PREPARE_STOP && (!request_is_due(ha) || is_for_nobody(ha))) {
+        call_off(ha, "the stop is not wanted any more, or its candidate is gone");
     }
-    if (ha->action.kind == PG_ACTION_PREPARE_STOP) {
-        call_off(ha, "nobody wants the stop any more");
-    }
-    if (ha->actions.failed_kind == PG_ACTION_PREPARE_STOP) {
+    if (!request_is_due(ha) && ha->actions.failed_kind == PG_ACTION_PREPARE_STOP) {
         ha->actions.failed_kind = PG_ACTION_NONE; /* That says nothing against the next request. */
     }
 }

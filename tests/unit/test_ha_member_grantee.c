@@ -192,6 +192,18 @@ static void test_a_withdrawn_switchover_ends_its_preparation(void **state)
     assert_false(is_prepared(lab));
 }
 
+static void test_a_lost_candidate_ends_its_preparation(void **state)
+{
+    (void)state;
+    pg()->prepare_ms = 60000;
+    text_copy_cut(pg()->facts.preparing, sizeof pg()->facts.preparing, "a checkpoint");
+    lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
+    lab_until(lab, is_prepared, 100);
+    lab_power_off(lab, CANDIDATE);
+    assert_serves_for(2 * (uint64_t)TTL_MS);
+    assert_false(is_prepared(lab));
+}
+
 static void test_the_node_that_was_prepared_takes_over(void **state)
 {
     (void)state;
@@ -492,6 +504,7 @@ int main(void)
         TEST(test_a_switchover_that_is_withdrawn_stops_nothing),
         TEST(test_a_preparation_has_as_long_as_it_moves_on),
         TEST(test_a_withdrawn_switchover_ends_its_preparation),
+        TEST(test_a_lost_candidate_ends_its_preparation),
         TEST(test_the_node_that_was_prepared_takes_over),
         TEST(test_no_failover_waits_for_a_cache),
         TEST(test_a_primary_stops_only_when_its_wal_gets_to_the_candidate),
