@@ -37,6 +37,9 @@ static enum status read_password(const char *path, char **text, struct err *err)
     }
     length -= text_ends_with(*text, "\r\n") ? 2 : text_ends_with(*text, "\n") ? 1 : 0;
     (*text)[length] = '\0';
+    if (strpbrk(*text, "\r\n") != NULL) {
+        return ERR(err, INVALID, "file \"%s\" has more than one line", path);
+    }
     return length == 0 ? ERR(err, INVALID, "file \"%s\" is empty", path) : STATUS_OK;
 }
 

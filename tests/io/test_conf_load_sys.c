@@ -509,7 +509,6 @@ static void test_the_file_of_a_password_loses_one_line_break_and_a_variable_wins
     } cases[] = {
         {" null ", "raft: {password_file: %s}",               "",                              " null ", 0},
         {"x\r\n",  "raft: {password_file: %s, password: ''}", "",                              "x",      0},
-        {"x\n\n",  "raft: {password_file: %s}",               "",                              "x\n",    1},
         {"x",      "raft: {password_file: , password: y}",    "",                              "y",      0},
         {"x",      "raft: {password_file: %s, password: y}",  "",                              "y",      1},
         {"",       "raft: {password_file: %s}",               "PATRONI_RAFT_PASSWORD=y",       "y",      0},
@@ -534,6 +533,9 @@ static void test_a_bad_file_of_a_password_is_named(void **state)
     settings_assert_error(
         world->settings, "pgbaton.yaml:1: restapi.authentication.password_file: ");
     settings_assert_error(world->settings, "/secret\": No such file");
+    write_file(world, "secret", "one\n\n");
+    assert_int_equal(load_with_secret(world, "", "PGBATON_CTL_PASSWORD_FILE=%s"), STATUS_INVALID);
+    settings_assert_error(world->settings, "/secret\" has more than one line");
     write_file(world, "secret", "\n");
     assert_int_equal(load_with_secret(world, "", "PGBATON_CTL_PASSWORD_FILE=%s"), STATUS_INVALID);
     settings_assert_error(world->settings, "/secret\" is empty");
