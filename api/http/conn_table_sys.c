@@ -66,6 +66,9 @@ void conn_shut(struct conn *conn)
     }
     conn->state = CONN_CLOSED;
     https_session_close(conn->tls);
+    /* close() alone leaves it in the set while a child that is being started has the socket too.
+     * This fails only if it never got in. */
+    (void)epoll_ctl(conns->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
     (void)close(conn->fd);
     unlink_from(&conns->all, conn);
     link_first(&conns->closed, conn);

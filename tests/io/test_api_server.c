@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -503,6 +504,40 @@ static void test_who_hangs_up_in_the_middle_is_forgotten(void **state)
     call("GET /primary");
     assert_int_equal(answer.code, 200);
     assert_int_equal(node.ask_count, 0);
+}
+
+/* Until it runs its program, a process that another thread starts has all our sockets. Only the
+ * sanitizer is sure to notice an event for a connection that was freed. */
+static void test_a_socket_that_a_child_still_has_brings_no_more_events(void **state)
+{
+    const struct linger reset = {.l_onoff = 1};
+    int ends[2];
+    pid_t child;
+    char byte;
+    int fd;
+
+    (void)state;
+    open_server();
+    fd = dial();
+    say(fd, "GET /pri");
+    call("GET /primary");
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    child = fork();
+    if (child == 0) {
+        (void)close(fd);
+        (void)close(ends[0]);
+        _exit(write(ends[1], "", 1) == 1 && read(ends[1], &byte, 1) == 0 ? 0 : 1);
+    }
+    assert_int_equal(read(ends[0], &byte, 1), 1);
+    assert_int_equal(shutdown(fd, SHUT_WR), 0);
+    call("GET /primary");
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+    (void)close(fd);
+    call("GET /primary");
+    assert_int_equal(answer.code, 200);
+    (void)close(ends[0]);
+    (void)close(ends[1]);
+    assert_int_equal(waitpid(child, NULL, 0), child);
 }
 
 static void test_headers_without_end_are_cut_off(void **state)
@@ -1704,6 +1739,7 @@ int main(void)
         TEST(test_the_server_says_what_it_is_and_what_it_was_told_to_say),
         TEST(test_garbage_is_refused_and_the_server_lives),
         TEST(test_who_hangs_up_in_the_middle_is_forgotten),
+        TEST(test_a_socket_that_a_child_still_has_brings_no_more_events),
         TEST(test_headers_without_end_are_cut_off),
         TEST(test_a_head_may_fill_its_limit_and_no_more),
         TEST(test_a_body_that_is_too_large_is_told_so),
