@@ -148,6 +148,17 @@ static void check_no_outage(struct world *world, uint64_t lost_us)
     }
 }
 
+/* The leader waits only a moment for the pledges beyond a majority, and no forecast knows disks. */
+static bool may_pledge_late(const struct world *world, uint64_t id)
+{
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        if (world->nodes[i].id == id) {
+            return (world->swarm.slow_disk_mask >> i & 1) != 0;
+        }
+    }
+    return false;
+}
+
 static void lose_primary(struct sim_node *primary, uint32_t stuck, const struct forecast *forecast)
 {
     struct world *world = primary->world;
@@ -163,6 +174,10 @@ static void lose_primary(struct sim_node *primary, uint32_t stuck, const struct 
     while (grant == NULL && world->now_us < end_us) {
         run(world, stuck, SECOND / 50);
         grant = find_grant(world, epoch);
+    }
+    if (grant != NULL && grant->node != forecast->successor &&
+        may_pledge_late(world, forecast->successor)) {
+        return;
     }
     CHECK(
         primary, (grant == NULL ? 0 : grant->node) == forecast->successor,
