@@ -20,7 +20,8 @@ TABLES = ("buffered", "cached", "unread")
 
 @contextlib.contextmanager
 def stopped(lab, name, backend_type):
-    (pid,), = lab.sql(name, "SELECT pid FROM pg_stat_activity WHERE backend_type = %s", backend_type)
+    query = "SELECT pid FROM pg_stat_activity WHERE backend_type = %s"
+    pid = lab.sql(name, query, backend_type)[0][0]
     os.kill(pid, signal.SIGSTOP)
     try:
         yield
@@ -60,7 +61,7 @@ def evict(path):
 
 
 def make_cold_candidate(lab):
-    """The primary has one table only in its buffers, one only in the kernel's cache, one nowhere."""
+    """The primary has one table only in its buffers, one only in the kernel, and one nowhere."""
     first = lab.primary()
     for table in TABLES:
         lab.sql(first, f"CREATE TABLE IF NOT EXISTS {table} WITH (autovacuum_enabled = off) AS"
@@ -72,7 +73,7 @@ def make_cold_candidate(lab):
     lab.sql(old, "CHECKPOINT")
     lab.wait_until_replicated(replayed=True)
     lab.sql(candidate, "CHECKPOINT")
-    paths = {table: lab.sql(old, "SELECT pg_relation_filepath(%s)", table)[0][0] for table in TABLES}
+    paths = {name: lab.sql(old, "SELECT pg_relation_filepath(%s)", name)[0][0] for name in TABLES}
     for name in (old, candidate):
         for path in paths.values():
             evict(lab.nodes[name].data / path)
@@ -172,8 +173,9 @@ def test_with_an_archive_the_stop_has_little_of_a_segment_left_to_send():
     with Lab() as lab, ThreadPoolExecutor() as pool:
         for node in lab.nodes.values():
             gate = node.home / "gate"
+            wait = f"timeout 60 sh -c 'while [ -e {gate} ]; do sleep 0.1; done'"
             node.change_settings({"postgresql": {
-                "before_stop": f"touch {gate}; timeout 60 sh -c 'while [ -e {gate} ]; do sleep 0.1; done'",
+                "before_stop": f"touch {gate}; {wait}",
                 "parameters": {"archive_mode": "on", "archive_command": "true"}}})
         lab.start()
         lab.wait_until_healthy()
