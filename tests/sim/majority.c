@@ -167,8 +167,9 @@ static void shut_down(struct world *world)
     while (!is_majority(world, find_running(world))) {
         struct sim_node *node = draw(world, find_off(world));
 
-        has_all = has_all || (!node->witness && node->pg.wal.count >= last->pg.wal.count &&
-                              (voters > 1 || node == last));
+        has_all = has_all ||
+                  (!node->witness && node->pg.wal.count >= last->pg.wal.count &&
+                   pg_model_same_history(&node->pg, &last->pg) && (voters > 1 || node == last));
         start(node);
     }
     if (has_all) {
