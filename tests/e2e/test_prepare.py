@@ -112,6 +112,16 @@ def test_the_primary_serves_while_the_candidate_replays(lab):
     assert lab.sql(candidate, "SELECT count(*) FROM behind") == [(50001,)]
 
 
+def test_the_primary_serves_while_another_replica_gets_its_wal(lab):
+    old, (candidate, other) = lab.primary(), lab.replicas()
+    with ThreadPoolExecutor() as pool:
+        with stopped(lab, other, "walreceiver"):
+            done = pool.submit(switch_over, lab, old, candidate)
+            lab.wait_for(lambda: "another replica" in preparing(lab, old), "the wait for it")
+            lab.sql(old, "CREATE TABLE meanwhile ()")
+        done.result()
+
+
 @pytest.mark.long
 def test_a_replay_that_is_paused_does_not_hold_up_a_switchover_for_ever(lab):
     old, candidate = lab.primary(), lab.replicas()[0]

@@ -36,17 +36,18 @@
 struct catch_up {
     local_step *next;
     bool fills;
-    uint64_t segment;     /* The number of the one that is filled; 0: that has not begun. */
-    uint64_t piece_bytes; /* 0: the last commit was an empty one. */
-    uint64_t empty_ms;    /* An empty one gets to the successor in this time. */
-    uint64_t commit_lsn;  /* The last commit ends here; 0: that is not known yet. */
-    uint64_t commit_ms;   /* When it was begun ... */
-    uint64_t arrived_ms;  /* ... and when the successor had it; 0: not yet. */
-    uint64_t flushed_lsn; /* Of the successor ... */
-    uint64_t flushed_ms;  /* ... and when it got there. */
-    uint64_t least_bytes; /* The least that it had to replay ... */
-    uint64_t nearer_ms;   /* ... and when that was. */
-    uint64_t vain_action; /* In this action its replay did not catch up. */
+    uint64_t segment;      /* The number of the one that is filled; 0: that has not begun. */
+    uint64_t piece_bytes;  /* 0: the last commit was an empty one. */
+    uint64_t empty_ms;     /* An empty one gets to the successor in this time. */
+    uint64_t commit_lsn;   /* The last commit ends here; 0: that is not known yet. */
+    uint64_t commit_ms;    /* When it was begun ... */
+    uint64_t arrived_ms;   /* ... and when the successor had it; 0: not yet. */
+    uint64_t flushed_lsn;  /* Of the standby that it waits for ... */
+    uint64_t flushed_ms;   /* ... and when it got there. */
+    uint64_t least_bytes;  /* The least that it had to replay ... */
+    uint64_t nearer_ms;    /* ... and when that was. */
+    uint64_t vain_action;  /* In this action its replay did not catch up. */
+    uint64_t stood_action; /* In this action a standby has got no WAL. */
 };
 LOCAL_STATE(catch_up);
 
@@ -54,6 +55,7 @@ struct places {
     uint64_t own_lsn;
     uint64_t flushed_lsn;
     uint64_t replayed_lsn;
+    uint64_t slowest_lsn; /* Every standby that streams has flushed this. */
     bool archives;
 };
 
@@ -61,24 +63,33 @@ struct places {
     "SELECT p.application_name, pg_current_wal_flush_lsn(), s.flush_lsn, s.replay_lsn," \
     " current_setting('archive_mode') <> 'off' FROM pg_stat_get_wal_senders() s"        \
     " JOIN pg_stat_get_activity(NULL) p USING (pid) WHERE p.datid IS NULL"              \
-    " AND p.application_name IS NOT NULL AND s.flush_lsn IS NOT NULL AND s.replay_lsn IS NOT NULL"
+    " AND s.state = 'streaming' AND p.application_name IS NOT NULL"                     \
+    " AND s.flush_lsn IS NOT NULL AND s.replay_lsn IS NOT NULL"
 
 static bool read_places(
     const struct local *local, const struct sql_result *result, struct places *places)
 {
+    bool has_successor = false;
+    uint64_t lsn;
+
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning("it is not known how far the successor is: %s", result->text);
         return false;
     }
+    *places = (struct places){.slowest_lsn = UINT64_MAX};
     for (uint32_t row = 0; row < result->row_count; row++) {
+        if (!pg_lsn_parse(sql_cell(result, row, 2), &lsn)) {
+            return false;
+        }
+        places->slowest_lsn = u64_min(places->slowest_lsn, lsn);
         if (standby_name_is_of(sql_cell(result, row, 0), local->action.successor.name)) {
+            places->flushed_lsn = lsn;
             places->archives = text_equal(sql_cell(result, row, 4), "t");
-            return pg_lsn_parse(sql_cell(result, row, 1), &places->own_lsn) &&
-                   pg_lsn_parse(sql_cell(result, row, 2), &places->flushed_lsn) &&
-                   pg_lsn_parse(sql_cell(result, row, 3), &places->replayed_lsn);
+            has_successor = pg_lsn_parse(sql_cell(result, row, 1), &places->own_lsn) &&
+                            pg_lsn_parse(sql_cell(result, row, 3), &places->replayed_lsn);
         }
     }
-    return false;
+    return has_successor;
 }
 
 static void end(struct local *local)
@@ -115,6 +126,23 @@ static void commit_empty(struct local *local)
     commit(local, 0);
 }
 
+static void await_arrival(struct local *local, uint64_t flushed_lsn)
+{
+    struct catch_up *catch_up = local->catch_up;
+
+    if (flushed_lsn != catch_up->flushed_lsn) {
+        catch_up->flushed_lsn = flushed_lsn;
+        catch_up->flushed_ms = clock_boot_ms();
+    }
+    if (time_since(clock_boot_ms(), u64_max(catch_up->commit_ms, catch_up->flushed_ms)) <
+        STANDSTILL_MS) {
+        step_poll(local, LOCAL_POLL_MS, look);
+    } else {
+        catch_up->stood_action = local->action.id;
+        end(local);
+    }
+}
+
 /* How much WAL is missing up to a good place for the stop. */
 static uint64_t find_unfilled(const struct local *local, const struct places *places)
 {
@@ -141,6 +169,13 @@ static void fill(struct local *local, const struct places *places)
         catch_up->segment = places->own_lsn / local->control.segment_bytes;
     }
     bytes = find_unfilled(local, places);
+    /* The stop waits until every standby has all WAL, and nobody can write then. */
+    if (bytes == 0 && places->slowest_lsn < catch_up->commit_lsn &&
+        catch_up->stood_action != local->action.id) {
+        step_tell_preparing(local, "%s", "another replica gets the last WAL");
+        await_arrival(local, places->slowest_lsn);
+        return;
+    }
     if (bytes == 0) {
         end(local);
         return;
@@ -179,22 +214,6 @@ static void await_replay(struct local *local, const struct places *places)
     commit_empty(local);
 }
 
-static void await_arrival(struct local *local, const struct places *places)
-{
-    struct catch_up *catch_up = local->catch_up;
-
-    if (places->flushed_lsn > catch_up->flushed_lsn) {
-        catch_up->flushed_lsn = places->flushed_lsn;
-        catch_up->flushed_ms = clock_boot_ms();
-    }
-    if (time_since(clock_boot_ms(), u64_max(catch_up->commit_ms, catch_up->flushed_ms)) <
-        STANDSTILL_MS) {
-        step_poll(local, LOCAL_POLL_MS, look);
-    } else {
-        end(local);
-    }
-}
-
 static void on_places(struct local *local, const struct sql_result *result)
 {
     struct catch_up *catch_up = local->catch_up;
@@ -207,7 +226,7 @@ static void on_places(struct local *local, const struct sql_result *result)
     catch_up->commit_lsn = catch_up->commit_lsn != 0 ? catch_up->commit_lsn : places.own_lsn;
     time_watch(&catch_up->arrived_ms, places.flushed_lsn >= catch_up->commit_lsn, clock_boot_ms());
     if (catch_up->arrived_ms == 0) {
-        await_arrival(local, &places);
+        await_arrival(local, places.flushed_lsn);
     } else if (
         places.replayed_lsn < catch_up->commit_lsn && catch_up->vain_action != local->action.id) {
         if (time_has_lasted(catch_up->arrived_ms, MOMENT_MS, clock_boot_ms())) {
@@ -224,10 +243,15 @@ static void on_places(struct local *local, const struct sql_result *result)
 
 static void begin(struct local *local, bool fills, local_step *next)
 {
-    const uint64_t vain_action = local->catch_up->vain_action;
+    const struct catch_up before = *local->catch_up;
 
     *local->catch_up = (struct catch_up){
-        .next = next, .fills = fills, .least_bytes = UINT64_MAX, .vain_action = vain_action};
+        .next = next,
+        .fills = fills,
+        .least_bytes = UINT64_MAX,
+        .vain_action = before.vain_action,
+        .stood_action = before.stood_action,
+    };
     if (local->action.successor.node == 0 || !local->facts.writable) {
         next(local);
     } else {

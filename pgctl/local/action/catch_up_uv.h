@@ -13,7 +13,8 @@
 /* Waits until the successor replays a commit within a moment, or comes no nearer to that. */
 void catch_up_replay(struct local *local, local_step *next);
 
-/* The same, and then it fills the WAL segment if the change would have to send much of it. */
+/* The same, and then it fills the WAL segment if the change would have to send much of it. It also
+ * waits until the other standbys have this WAL, as long as they get on. */
 void catch_up_segment(struct local *local, local_step *next);
 
 #endif
