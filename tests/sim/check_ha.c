@@ -1078,7 +1078,9 @@ void check_fenced(struct sim_node *node, uint64_t epoch)
     if (node->up) {
         check_upgraded(node, epoch);
     }
-    if (!should_serve(node, epoch, since_us)) {
+    /* A daemon that is being stopped does not wait for a thaw, even after a jump of its clock. */
+    if (!should_serve(node, epoch, since_us) ||
+        (node->ha->leaving && node->ha->facts.freeze.is_frozen)) {
         return;
     }
     config = raft_config(node->raft);
