@@ -425,6 +425,9 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     put_text(item, "role", member_role(show, member));
     put_text(item, "state", member_state(member));
     put_text(item, "api_url", member->member.api_url);
+    if (member->member.site[0] != '\0') {
+        put_text(item, "site", member->member.site);
+    }
     if (member->member.pg_host[0] != '\0') {
         put_text(item, "host", member->member.pg_host);
         put_number(item, "port", member->member.pg_port);

@@ -278,6 +278,7 @@ struct conf {
     const struct node *root;
     const char *scope;
     const char *name;
+    const char *site;
     bool witness;
     struct conf_log log;
     struct conf_restapi restapi;

@@ -56,6 +56,8 @@
       "There is no external store whose paths would need it.")                                     \
     X("name", "NAME", TEXT, name, "", NULL, "n1", RESTART,                                         \
       "The name of this node. No other node of the cluster has it.")                               \
+    X("site", "SITE", TEXT, site, "", NULL, "dc1", RELOAD,                                         \
+      "The data centre or zone of this node. Clones and failovers prefer nodes of the same site.") \
     X("witness", "WITNESS", BOOL, witness, "", "false", NULL, RESTART,                             \
       "A witness votes and runs no PostgreSQL. It has no section postgresql.")                     \
     X("thread_pool_size", "THREAD_POOL_SIZE", COUNT, root, "", "5", NULL, IGNORED,                 \

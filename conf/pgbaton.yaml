@@ -11,6 +11,8 @@ scope: demo
 #namespace: /service
 # The name of this node. No other node of the cluster has it. (restart)
 name: n1
+# The data centre or zone of this node. Clones and failovers prefer nodes of the same site. (reload)
+#site: dc1
 # A witness votes and runs no PostgreSQL. It has no section postgresql. (default false; restart)
 #witness: false
 # One thread does all the work. (no effect)

@@ -90,6 +90,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     member->id = settings->self;
     member->witness = conf->witness;
     text_copy_cut(member->name, sizeof member->name, conf->name);
+    text_copy_cut(member->site, sizeof member->site, conf->site == NULL ? "" : conf->site);
     value_print_address(&conf->restapi.connect_address, address);
     (void)snprintf(
         member->api_url, sizeof member->api_url, "%s://%.108s/patroni",

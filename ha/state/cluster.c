@@ -403,7 +403,8 @@ bool cluster_same_member(const struct cluster_member *a, const struct cluster_me
     return a->data_dir_id == b->data_dir_id && a->witness == b->witness &&
            a->pg_port == b->pg_port && a->level == b->level && a->has_voted == b->has_voted &&
            a->absent_wall_ms == b->absent_wall_ms && text_equal(a->name, b->name) &&
-           text_equal(a->pg_host, b->pg_host) && text_equal(a->api_url, b->api_url);
+           text_equal(a->site, b->site) && text_equal(a->pg_host, b->pg_host) &&
+           text_equal(a->api_url, b->api_url);
 }
 
 uint64_t cluster_ttl_max(const struct cluster *cluster)

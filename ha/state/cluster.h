@@ -49,6 +49,7 @@ struct cluster_member {
     uint32_t level;          /* The CLUSTER_LEVEL that it has reported. */
     uint64_t absent_wall_ms; /* Since when the leader does not hear it; 0: it does. */
     char name[CLUSTER_NAME_SIZE];
+    char site[CLUSTER_NAME_SIZE]; /* "": it has none. */
     char pg_host[CLUSTER_HOST_SIZE];
     char api_url[CLUSTER_URL_SIZE]; /* http[s]://connect_address/patroni */
 };

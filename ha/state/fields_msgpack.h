@@ -75,7 +75,7 @@ struct field {
         FIELD_BOOL(key "voted", type, member.has_voted),                                           \
         FIELD_UINT(key "absent", type, member.absent_wall_ms),                                     \
         FIELD_TEXT(key "name", type, member.name), FIELD_TEXT(key "host", type, member.pg_host),   \
-        FIELD_TEXT(key "api", type, member.api_url)
+        FIELD_TEXT(key "api", type, member.api_url), FIELD_TEXT(key "site", type, member.site)
 #define FIELDS_REQUEST(key, type, member)                                                 \
     FIELD_ENUM(                                                                           \
         key "kind", type, member.kind, FIELD_UP_TO(CLUSTER_REQUEST_FAILOVER),             \

@@ -85,6 +85,7 @@ static void some_member(struct cluster_member *member)
     member->level = some_u32();
     member->absent_wall_ms = some_u64();
     some_text(member->name, sizeof member->name);
+    some_text(member->site, sizeof member->site);
     some_text(member->pg_host, sizeof member->pg_host);
     some_text(member->api_url, sizeof member->api_url);
 }
@@ -408,6 +409,7 @@ static size_t count_lost(const void *in, const void *out, size_t size)
 static void end_member(struct cluster_member *member)
 {
     END_TEXT(member->name);
+    END_TEXT(member->site);
     END_TEXT(member->pg_host);
     END_TEXT(member->api_url);
 }
