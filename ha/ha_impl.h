@@ -497,6 +497,8 @@ bool ha_is_voter(const struct ha *ha, uint64_t node);
 bool ha_votes_when_whole(const struct ha *ha, const struct ha_raft_member *member);
 /* The number of these members. */
 uint32_t ha_count_whole(const struct ha *ha);
+/* True if the loss of this site takes the node with it. NULL stands for no site. */
+bool ha_is_lost_with(const struct ha *ha, const char *site, uint64_t node);
 /* The node with this id that is heard with another store than the membership names; NULL: none. */
 const struct ha_stranger *ha_find_stranger(const struct ha *ha, uint64_t node);
 /* True if it is connected with its store, and its daemon is not being stopped. */

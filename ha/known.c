@@ -209,6 +209,13 @@ bool ha_votes_when_whole(const struct ha *ha, const struct ha_raft_member *membe
     return member->voter || (known != NULL && known->has_voted);
 }
 
+bool ha_is_lost_with(const struct ha *ha, const char *site, uint64_t node)
+{
+    const struct cluster_member *member = site == NULL ? NULL : cluster_find(&ha->cluster, node);
+
+    return member != NULL && text_equal(member->site, site);
+}
+
 uint32_t ha_count_whole(const struct ha *ha)
 {
     uint32_t count = 0;

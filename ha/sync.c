@@ -567,8 +567,10 @@ static bool has_all_of_shutdown(const struct ha *ha, struct end end)
     return cluster_was_shut_down(cluster) && cluster->last.served && has_all_of(end, last);
 }
 
+/* The members of the site `lost` tell nothing. */
 static bool is_proven(
-    const struct ha *ha, end_finder *find, const struct cluster_sync *rule, struct end end)
+    const struct ha *ha, end_finder *find, const char *lost, const struct cluster_sync *rule,
+    struct end end)
 {
     struct end other;
     uint32_t count = 0;
@@ -578,13 +580,14 @@ static bool is_proven(
         return true;
     }
     if (find(ha, rule->owner, rule->data_dir_id, &other) && has_all_of(end, other) &&
-        !was_rolled_back(ha, rule->owner, other)) {
+        !ha_is_lost_with(ha, lost, rule->owner) && !was_rolled_back(ha, rule->owner, other)) {
         return true; /* The primary itself had all that it acknowledged. */
     }
     for (uint32_t i = 0; i < rule->count; i++) {
         const struct cluster_standby *standby = &rule->standbys[i];
 
-        if (find(ha, standby->node, standby->data_dir_id, &other)) {
+        if (!ha_is_lost_with(ha, lost, standby->node) &&
+            find(ha, standby->node, standby->data_dir_id, &other)) {
             if (standby->node == rule->owner ? !has_all_of(end, other) : is_behind(end, other)) {
                 return false;
             }
@@ -595,7 +598,7 @@ static bool is_proven(
     return count + rule->wanted > rule->count && !lacks_bypassed(ha, end);
 }
 
-static bool has_everything(const struct ha *ha, end_finder *find, uint64_t node)
+static bool has_everything(const struct ha *ha, end_finder *find, const char *lost, uint64_t node)
 {
     const struct cluster *cluster = &ha->cluster;
     const struct ha_status *status = ha_fresh_status(ha, node);
@@ -605,7 +608,7 @@ static bool has_everything(const struct ha *ha, end_finder *find, uint64_t node)
         return cluster->sync_count == 0;
     }
     for (uint32_t i = 0; i < cluster->sync_count; i++) {
-        if (cluster->sync[i].wanted > 0 && !is_proven(ha, find, &cluster->sync[i], end)) {
+        if (cluster->sync[i].wanted > 0 && !is_proven(ha, find, lost, &cluster->sync[i], end)) {
             return false;
         }
     }
@@ -614,12 +617,30 @@ static bool has_everything(const struct ha *ha, end_finder *find, uint64_t node)
 
 bool sync_has_everything(const struct ha *ha, uint64_t node)
 {
-    return has_everything(ha, find_end, node);
+    return has_everything(ha, find_end, NULL, node);
 }
 
 bool sync_would_have_everything(const struct ha *ha, uint64_t node)
 {
-    return has_everything(ha, foresee_end, node);
+    return has_everything(ha, foresee_end, NULL, node);
+}
+
+bool sync_has_everything_without(const struct ha *ha, const char *site, uint64_t node)
+{
+    return has_everything(ha, foresee_end, site, node);
+}
+
+bool sync_finds_standby_without(const struct ha *ha, const char *site, uint64_t primary)
+{
+    uint64_t nodes[CLUSTER_MEMBERS_MAX];
+    const uint32_t count = find_standbys(ha, primary, false, ha->dynamic.sync_strict, nodes);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (!ha_is_lost_with(ha, site, nodes[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool sync_some_commit_alone(const struct ha *ha)
