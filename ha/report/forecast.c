@@ -1,5 +1,7 @@
 #include "ha/report/forecast.h"
 
+#include <string.h>
+
 #include "base/amount.h"
 #include "base/assert.h"
 #include "base/name.h"
@@ -10,6 +12,8 @@
 
 /* A working archive lacks the segment that is being written, and a few more under load. */
 #define BACKLOG_BYTES (UINT64_C(128) << 20)
+
+/* In this file `site` is the site that is lost. NULL: only the primary is lost. */
 
 void forecast_tell(const struct ha *ha, struct ha_status *status)
 {
@@ -47,11 +51,30 @@ static void list_candidates(const struct choose_input *input, struct forecast *f
     }
 }
 
-/* Returns how many voters beside the primary are heard, and are not being stopped. */
-static uint32_t count_voters(const struct ha *ha, struct forecast *forecast)
+static bool is_lost(const struct ha *ha, const char *site, uint64_t node)
+{
+    return site == NULL ? node == ha->cluster.last.node : ha_is_lost_with(ha, site, node);
+}
+
+/* The members of the site would pledge nothing, and so they prove nothing for the others. */
+static void lose_candidates(const struct ha *ha, const char *site, struct choose_input *input)
+{
+    for (uint32_t i = 0; i < input->count; i++) {
+        struct choose_candidate *one = &input->candidates[i];
+
+        if (is_lost(ha, site, one->node)) {
+            one->heard = false;
+            one->pledged = false;
+        } else {
+            one->unproven |= !sync_has_everything_without(ha, site, one->node);
+        }
+    }
+}
+
+/* A voter that is being stopped does not count. */
+static void count_voters(const struct ha *ha, const char *site, struct forecast *forecast)
 {
     uint32_t heard = 0;
-    uint32_t others = 0;
 
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const struct ha_raft_member *member = &ha->raft.members[i];
@@ -60,23 +83,81 @@ static uint32_t count_voters(const struct ha *ha, struct forecast *forecast)
 
         forecast->voters += member->voter ? 1 : 0;
         heard += is_heard ? 1 : 0;
-        others += is_heard && member->id != forecast->primary ? 1 : 0;
+        forecast->voters_left += is_heard && !is_lost(ha, site, member->id) ? 1 : 0;
     }
     if (heard > forecast->voters / 2) {
         forecast->nodes_may_fail = heard - (forecast->voters / 2 + 1);
     }
-    return others;
+}
+
+static bool keeps_majority(const struct forecast *forecast)
+{
+    return forecast->voters_left * 2 > forecast->voters;
+}
+
+static uint32_t count_votes_of(const struct ha *ha, const char *site)
+{
+    uint32_t votes = 0;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_raft_member *member = &ha->raft.members[i];
+
+        votes += ha_votes_when_whole(ha, member) && is_lost(ha, site, member->id) ? 1 : 0;
+    }
+    return votes;
+}
+
+/* Returns what helps. */
+static const char *explain_votes(
+    const struct ha *ha, const char *site, const struct forecast *forecast, struct text *reason)
+{
+    text_addf(
+        reason, "%u of %u %s left, which is no majority", forecast->voters_left, forecast->voters,
+        site == NULL                 ? "voters would be"
+        : forecast->voters_left == 1 ? "votes is"
+                                     : "votes are");
+    if (site != NULL && count_votes_of(ha, site) * 2 >= ha_count_whole(ha)) {
+        return "spread the votes over three sites, so that each has less than half of them; a node "
+               "without PostgreSQL is enough for a vote: `witness: true`";
+    }
+    return site == NULL && forecast->voters < 3
+               ? "add a node; one without PostgreSQL is enough: `witness: true`"
+               : "start the nodes that are down, or repair the network";
+}
+
+/* Of the replicas for which commits wait now. */
+static uint32_t count_lost_standbys(const struct ha *ha, const char *site)
+{
+    const struct cluster_sync *rule = cluster_newest_sync(&ha->cluster);
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; rule != NULL && i < rule->count; i++) {
+        const uint64_t node = rule->standbys[i].node;
+
+        count += node != rule->owner && is_lost(ha, site, node) ? 1 : 0;
+    }
+    return count;
+}
+
+/* A commit can be acknowledged although no node outside the site has it. */
+static bool confirms_alone(const struct ha *ha, const char *site)
+{
+    const uint32_t count = count_lost_standbys(ha, site);
+
+    return is_lost(ha, site, ha->cluster.last.node) && count > 0 &&
+           count >= cluster_newest_sync(&ha->cluster)->wanted;
 }
 
 /* The node that comes nearest to being chosen; NULL: there is no other node with PostgreSQL. */
-static const struct choose_candidate *find_nearest(const struct choose_input *input)
+static const struct choose_candidate *find_nearest(
+    const struct ha *ha, const char *site, const struct choose_input *input)
 {
     const struct choose_candidate *nearest = NULL;
 
     for (uint32_t i = 0; i < input->count; i++) {
         const struct choose_candidate *one = &input->candidates[i];
 
-        if (!one->witness && !one->old_primary &&
+        if (!one->witness && !is_lost(ha, site, one->node) &&
             (nearest == NULL || one->why_not > nearest->why_not ||
              (one->why_not == nearest->why_not &&
               choose_lag(input, one) < choose_lag(input, nearest)))) {
@@ -88,8 +169,8 @@ static const struct choose_candidate *find_nearest(const struct choose_input *in
 
 /* Returns what helps while the primary still serves. */
 static const char *explain_nearest(
-    const struct ha *ha, const struct choose_input *input, const struct choose_candidate *nearest,
-    struct text *reason)
+    const struct ha *ha, const char *site, const struct choose_input *input,
+    const struct choose_candidate *nearest, struct text *reason)
 {
     const char *name = ha_name(ha, nearest->node);
 
@@ -98,6 +179,16 @@ static const char *explain_nearest(
         amount_add_bytes(reason, choose_lag(input, nearest));
         text_add(reason, ", which is more than maximum_lag_on_failover");
         return "find out why the replicas lag, or raise maximum_lag_on_failover";
+    }
+    if (nearest->why_not == CHOOSE_UNPROVEN && confirms_alone(ha, site)) {
+        const bool has_all =
+            count_lost_standbys(ha, site) == cluster_newest_sync(&ha->cluster)->count;
+
+        text_addf(
+            reason, "the primary and %s are there, so %s may lack commits",
+            has_all ? "all its synchronous replicas" : "enough replicas to confirm a commit", name);
+        return "let commits wait for another site: `" CTL_NAME
+               " edit-config -s synchronous_cross_site=remote_only`";
     }
     if (nearest->why_not == CHOOSE_UNPROVEN) {
         text_addf(
@@ -112,14 +203,17 @@ static const char *explain_nearest(
 
 /* False if a node takes over. */
 static bool find_obstacle(
-    const struct ha *ha, const struct choose_input *input, uint32_t other_voters,
+    const struct ha *ha, const char *site, const struct choose_input *input,
     struct forecast *forecast)
 {
-    const struct choose_candidate *nearest = find_nearest(input);
+    const struct choose_candidate *nearest = find_nearest(ha, site, input);
     struct text reason;
 
     text_init(&reason, forecast->reason, sizeof forecast->reason);
-    if (nearest == NULL) {
+    if (nearest == NULL && site != NULL) {
+        text_add(&reason, "all nodes with PostgreSQL are there");
+        forecast->help = "add a node in another site";
+    } else if (nearest == NULL) {
         text_add(&reason, "there is no other node with PostgreSQL");
         forecast->help = "add a node";
     } else if (ha->cluster.pause_index != 0) {
@@ -128,24 +222,20 @@ static bool find_obstacle(
     } else if (forecast->voters == 1 && !ha_is_connected(ha, nearest->node)) {
         text_add(&reason, "no other node has a vote while their daemons are stopped");
         forecast->help = "start the nodes that are down";
-    } else if (other_voters * 2 <= forecast->voters) {
-        text_addf(
-            &reason, "%u of %u voters would be left, which is no majority", other_voters,
-            forecast->voters);
-        forecast->help = forecast->voters < 3
-                             ? "add a node; one without PostgreSQL is enough: `witness: true`"
-                             : "start the nodes that are down, or repair the network";
+    } else if (!keeps_majority(forecast)) {
+        forecast->help = explain_votes(ha, site, forecast, &reason);
     } else if (forecast->successor == 0) {
-        forecast->help = explain_nearest(ha, input, nearest, &reason);
+        forecast->help = explain_nearest(ha, site, input, nearest, &reason);
     }
     return reason.length > 0;
 }
 
 static void weigh_risks(
-    const struct ha *ha, const struct choose_input *input, struct forecast *forecast)
+    const struct ha *ha, const char *site, const struct choose_input *input,
+    struct forecast *forecast)
 {
     const struct ha_status *primary = ha_known_status(ha, forecast->primary);
-    const struct choose_candidate *best = find_nearest(input);
+    const struct choose_candidate *best = find_nearest(ha, site, input);
 
     for (uint32_t i = 0; i < input->count; i++) {
         best = input->candidates[i].node == forecast->successor ? &input->candidates[i] : best;
@@ -171,7 +261,7 @@ static void weigh_risks(
 static void add_cost(const struct ha *ha, const struct forecast *forecast, struct text *out)
 {
     if (ha->cluster.last.standby) {
-        text_add(out, ", and gets what it lacks from the other site.");
+        text_add(out, ", and gets what it lacks from the cluster that it follows.");
     } else if (forecast->synchronous) {
         text_add(out, ", and no commit is lost.");
     } else if (forecast->bytes_at_risk == 0) {
@@ -193,19 +283,54 @@ static void add_cost(const struct ha *ha, const struct forecast *forecast, struc
     }
 }
 
-static void describe(const struct ha *ha, struct forecast *forecast)
+/* Adds what becomes of synchronous commits, if the loss of the site leaves no replica for them. */
+static void foresee_commits(
+    const struct ha *ha, const char *site, struct forecast *forecast, struct text *out)
+{
+    const struct cluster_sync *rule = cluster_newest_sync(&ha->cluster);
+
+    if (site == NULL || forecast->successor == 0 || !sync_is_wanted(ha)) {
+        return;
+    }
+    if (!keeps_majority(forecast)) {
+        /* Nobody can decide on other replicas. */
+        forecast->commits_wait =
+            rule != NULL && rule->count - count_lost_standbys(ha, site) < rule->wanted;
+        if (forecast->commits_wait) {
+            text_addf(out, " But commits wait until a synchronous replica in %s is back.", site);
+            forecast->help = "spread the votes over three sites";
+        }
+    } else if (!sync_finds_standby_without(ha, site, forecast->successor)) {
+        forecast->commits_wait = ha->dynamic.sync_strict;
+        text_add(
+            out, forecast->commits_wait
+                     ? " But commits then wait: no replica is left that may be synchronous, and "
+                       "synchronous_mode_strict is on."
+                     : " Commits then go on without a synchronous replica.");
+        if (forecast->commits_wait) {
+            forecast->help = "run a replica that synchronous_cross_site allows outside this site, "
+                             "or turn synchronous_mode_strict off";
+        }
+    }
+    if (forecast->commits_wait) {
+        forecast->state = FORECAST_RISK;
+    }
+}
+
+static void describe(const struct ha *ha, const char *site, struct forecast *forecast)
 {
     struct text out;
 
     text_init(&out, forecast->text, sizeof forecast->text);
-    text_addf(&out, "If %s is lost now, ", ha_name(ha, forecast->primary));
+    text_addf(&out, "If %s is lost now, ", site != NULL ? site : ha_name(ha, forecast->primary));
     if (forecast->successor == 0) {
         text_addf(&out, "no node takes over: %s.", forecast->reason);
     } else {
         text_addf(&out, "%s takes over", ha_name(ha, forecast->successor));
         add_cost(ha, forecast, &out);
+        foresee_commits(ha, site, forecast, &out);
     }
-    if (forecast->unarchived_bytes >= BACKLOG_BYTES) {
+    if (site == NULL && forecast->unarchived_bytes >= BACKLOG_BYTES) {
         text_add(&out, " The archive lacks ");
         amount_add_bytes(&out, forecast->unarchived_bytes);
         text_add(&out, " of WAL, and gets only what a replica still has of it.");
@@ -222,11 +347,71 @@ static bool has_primary(const struct ha *ha)
            ha_silent_ms(ha, node) < ha_ttl(ha) && status->suspension.state != HA_SUSPENSION_FROZEN;
 }
 
-void forecast_make(const struct ha *ha, struct forecast *forecast)
+/* With failsafe_mode the primary needs no majority while all nodes with PostgreSQL answer it. */
+static bool is_failsafe(const struct ha *ha, const char *site)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const uint64_t node = ha->raft.members[i].id;
+
+        if (!ha_is_witness(ha, node) &&
+            (is_lost(ha, site, node) || ha_fresh_status(ha, node) == NULL)) {
+            return false;
+        }
+    }
+    return ha->dynamic.failsafe_mode;
+}
+
+static bool is_heard(const struct ha *ha, const char *site)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const uint64_t node = ha->raft.members[i].id;
+
+        if (is_lost(ha, site, node) && ha_fresh_status(ha, node) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The primary is not in the site. */
+static void foresee_staying(const struct ha *ha, const char *site, struct forecast *forecast)
+{
+    const char *name = ha_name(ha, forecast->primary);
+    const char *role = ha->cluster.last.standby ? "standby leader" : "primary";
+    const bool is_paused = ha->cluster.pause_index != 0;
+    struct text reason;
+    struct text out;
+
+    text_init(&out, forecast->text, sizeof forecast->text);
+    text_addf(
+        &out, is_heard(ha, site) ? "If %s is lost now, " : "No node of %s answers. Without them ",
+        site);
+    if (!keeps_majority(forecast) && !is_paused && !is_failsafe(ha, site)) {
+        text_init(&reason, forecast->reason, sizeof forecast->reason);
+        forecast->help = explain_votes(ha, site, forecast, &reason);
+        forecast->state = FORECAST_NONE;
+        text_addf(
+            &out, "%s stops being the %s, and no node takes over: %s.", name, role,
+            forecast->reason);
+        return;
+    }
+    forecast->state = FORECAST_OK;
+    forecast->successor = forecast->primary;
+    forecast->synchronous = true;
+    text_addf(&out, "%s stays the %s", name, role);
+    if (!keeps_majority(forecast)) {
+        text_addf(
+            &out, " without a majority, because %s",
+            is_paused ? "the cluster is paused" : "failsafe_mode is on");
+    }
+    text_add(&out, ".");
+    foresee_commits(ha, site, forecast, &out);
+}
+
+static void foresee(const struct ha *ha, const char *site, struct forecast *forecast)
 {
     const bool serves = has_primary(ha);
     struct choose_input input;
-    uint32_t other_voters;
     uint64_t chosen;
 
     *forecast = (struct forecast){.primary = serves ? ha->cluster.last.node : 0, .help = ""};
@@ -235,9 +420,12 @@ void forecast_make(const struct ha *ha, struct forecast *forecast)
     } else {
         candidates_foresee(ha, &input);
     }
+    if (site != NULL) {
+        lose_candidates(ha, site, &input);
+    }
     chosen = choose_primary(&input);
     list_candidates(&input, forecast);
-    other_voters = count_voters(ha, forecast);
+    count_voters(ha, site, forecast);
     if (!serves) {
         text_copy_cut(
             forecast->text, sizeof forecast->text,
@@ -245,15 +433,73 @@ void forecast_make(const struct ha *ha, struct forecast *forecast)
                                                  : "No node is primary now.");
         return;
     }
+    if (!is_lost(ha, site, forecast->primary)) {
+        forecast->count = 0;
+        foresee_staying(ha, site, forecast);
+        return;
+    }
     forecast->successor = chosen;
-    if (find_obstacle(ha, &input, other_voters, forecast)) {
+    if (find_obstacle(ha, site, &input, forecast)) {
         forecast->successor = 0;
     }
-    weigh_risks(ha, &input, forecast);
+    weigh_risks(ha, site, &input, forecast);
     forecast->state = forecast->successor == 0                            ? FORECAST_NONE
                       : forecast->synchronous && !forecast->slots_at_risk ? FORECAST_OK
                                                                           : FORECAST_RISK;
-    describe(ha, forecast);
+    describe(ha, site, forecast);
+}
+
+void forecast_make(const struct ha *ha, struct forecast *forecast)
+{
+    foresee(ha, NULL, forecast);
+}
+
+void forecast_for_site(const struct ha *ha, const char *site, struct forecast *forecast)
+{
+    ASSERT(site != NULL && site[0] != '\0');
+    foresee(ha, site, forecast);
+}
+
+/* The first name of a site that sorts behind `after`; NULL: there is none. */
+static const char *find_next_site(const struct cluster *cluster, const char *after)
+{
+    const char *next = NULL;
+
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct cluster_member *member = &cluster->members[i];
+
+        if (member->id != 0 && strcmp(member->site, after) > 0 &&
+            (next == NULL || strcmp(member->site, next) < 0)) {
+            next = member->site;
+        }
+    }
+    return next;
+}
+
+static bool has_member_outside(const struct cluster *cluster, const char *site)
+{
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        if (cluster->members[i].id != 0 && !text_equal(cluster->members[i].site, site)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void forecast_for_sites(const struct ha *ha, struct forecast_sites *all)
+{
+    all->votes = ha_count_whole(ha);
+    all->count = 0;
+    for (const char *name = find_next_site(&ha->cluster, "");
+         name != NULL && has_member_outside(&ha->cluster, name);
+         name = find_next_site(&ha->cluster, name)) {
+        struct forecast_site *site = &all->sites[all->count++];
+
+        text_copy_cut(site->name, sizeof site->name, name);
+        site->votes = count_votes_of(ha, name);
+        forecast_for_site(ha, name, &site->forecast);
+        site->confirms_alone = site->forecast.primary != 0 && confirms_alone(ha, name);
+    }
 }
 
 const char *forecast_state_name(enum forecast_state state)
