@@ -90,6 +90,7 @@ struct ha_view {
     uint64_t wal_epoch;           /* The newest epoch of which this node has WAL ... */
     uint64_t wal_end;             /* ... and where it ends; 0: not known. */
     struct forecast forecast;
+    struct forecast_sites sites;
     uint32_t member_count;
     struct ha_member_view members[CLUSTER_MEMBERS_MAX]; /* Sorted by name. */
 };
