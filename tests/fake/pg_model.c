@@ -795,6 +795,7 @@ static void connect_receiver(struct pg_model *model, const struct pg_model *from
     }
     if (common_count(&model->wal, &from->wal) < model->wal.count || model->tear != from->tear) {
         model->ops->diverged(model->owner, model->upstream.node);
+        model->split = true;
     }
     if (model->torn) {
         model->ops->torn(model->owner);

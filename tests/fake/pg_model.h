@@ -123,8 +123,10 @@ struct pg_model {
     struct pg_high_water high_water; /* The daemon's note. */
     bool notes_high_water;           /* The settings have a synchronous_mode. */
     uint64_t tear; /* The last epoch in which its tables were promoted although they were torn. */
-    bool torn;  /* It has lost WAL of its own, as its mark shows. Its tables have those changes. */
-    bool split; /* Somebody made a standby writable on the timeline of its primary. */
+    bool torn; /* It has lost WAL of its own, as its mark shows. Its tables have those changes. */
+    /* Its timeline has other WAL than elsewhere: somebody made the standby writable, or it has
+     * streamed from a twin of its timeline while its daemon was away. */
+    bool split;
     bool conninfo;
     struct pg_upstream upstream; /* With `conninfo`. */
     bool keeps_old; /* A clone runs. If it does not succeed, this record and this much WAL are back.
