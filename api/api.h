@@ -59,7 +59,8 @@ struct api_ops {
     /* ha_check_request() of ha/request.h. */
     uint32_t (*check_request)(
         void *owner, enum cluster_request_kind kind, const char *from, const char *to,
-        uint64_t scheduled_wall_ms, struct cluster_request *request, char *text, size_t size);
+        const char *site, uint64_t scheduled_wall_ms, struct cluster_request *request, char *text,
+        size_t size);
 
     /* Asks the cluster to decide a command. The reply has the id of the command. The daemon copies
      * what it needs. False: this is not possible now, and there will be no reply. */

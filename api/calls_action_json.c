@@ -63,8 +63,8 @@ static void change_primary(struct exchange *exchange, enum cluster_request_kind 
         return;
     }
     refusal.code = api->ops->check_request(
-        api->owner, change.kind, change.leader, change.candidate, change.scheduled_wall_ms,
-        &command->request, refusal.text, sizeof refusal.text);
+        api->owner, change.kind, change.leader, change.candidate, change.site,
+        change.scheduled_wall_ms, &command->request, refusal.text, sizeof refusal.text);
     if (refusal.code != 0) {
         answer_refusal(exchange, &refusal);
         return;

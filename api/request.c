@@ -51,7 +51,7 @@ static bool read_time(
 /* A list in place of a name must not count as no name, and one in place of a time not as "now". */
 static bool has_only_texts(const struct node *body, struct request_refusal *refusal)
 {
-    static const char *const keys[] = {"leader", "candidate", "member", "scheduled_at"};
+    static const char *const keys[] = {"leader", "candidate", "member", "site", "scheduled_at"};
 
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         const struct node *field = tree_child(body, keys[i]);
@@ -87,6 +87,7 @@ bool request_change_read(
         .kind = kind,
         .leader = field_text(body, "leader"),
         .candidate = field_text(body, "candidate"),
+        .site = field_text(body, "site"),
     };
     if (!read_flag(body, "without_quorum", &change->without_quorum, refusal)) {
         return false;

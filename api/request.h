@@ -24,6 +24,7 @@ struct request_change {
     enum cluster_request_kind kind;
     const char *leader;
     const char *candidate;
+    const char *site;
     uint64_t scheduled_wall_ms; /* 0: now. */
     bool without_quorum;        /* The caller confirms that the last primary is off. */
 };

@@ -480,6 +480,9 @@ static void put_scheduled(json_t *root, const struct show *show)
     if (request->to != 0) {
         put_text(scheduled, "to", show_name(show, request->to));
     }
+    if (request->site[0] != '\0') {
+        put_text(scheduled, "site", request->site);
+    }
     put(root, "scheduled_switchover", scheduled);
 }
 

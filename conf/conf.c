@@ -731,6 +731,16 @@ static void check_postgresql(
     hba_check(conf, check == CONF_CHECK_STRICT, problems);
 }
 
+static void check_site(const struct conf *conf, struct problems *problems)
+{
+    if (conf->site != NULL && (strlen(conf->site) >= CONF_NAME_MAX || has_control(conf->site))) {
+        problem_error(
+            problems, tree_get(conf->root, "site"),
+            "must be one line of 1 to %d bytes, such as dc1; until then this node has no site",
+            CONF_NAME_MAX - 1);
+    }
+}
+
 /* Before these sections were ours, a file could have them for other programs. So a node starts
  * without what is wrong in them. */
 static void check_extras(struct conf *conf, struct problems *problems)
@@ -750,6 +760,11 @@ static void check_extras(struct conf *conf, struct problems *problems)
         conf->pgbouncer.hosts = NULL;
         problem_warning(
             problems, tree_get(conf->root, "pgbouncer"), "is left out until that is corrected");
+    }
+    errors = problems->error_count;
+    check_site(conf, problems);
+    if (problems->error_count > errors) {
+        conf->site = NULL;
     }
     problems_tolerate(problems, first);
 }

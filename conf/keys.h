@@ -518,6 +518,10 @@
       "With true, commits wait for a replica if none is there. With false they do not wait.")      \
     X("synchronous_node_count", "", COUNT, synchronous_node_count, "1..15", "1", NULL, RELOAD,     \
       "This many replicas must have a commit.")                                                    \
+    X("synchronous_cross_site", "", CHOICE, synchronous_cross_site,                                \
+      "any|local_only|remote_only|prefer_local|prefer_remote|balanced", "any", NULL, RELOAD,       \
+      "Commits wait only, or first, for replicas in the site of the primary (local) or in other "  \
+      "sites (remote). With balanced the sites take turns.")                                       \
     X("strict_reads", "", BOOL, strict_reads, "", "false", NULL, RELOAD,                           \
       "With synchronous_mode a lost primary is replaced before its lease has ended, and for that " \
       "time it may still be read. With true the next primary waits.")                              \

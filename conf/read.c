@@ -432,7 +432,8 @@ static void read_key(
 static bool was_any_value_taken(const char *path)
 {
     static const char *const names[] = {
-        "vip", "vip_interface", "pgbouncer", "tags.novote", "retry_timeout"};
+        "vip",  "vip_interface",         "pgbouncer", "tags.novote", "retry_timeout",
+        "site", "synchronous_cross_site"};
     static const char *const endings[] = {
         ".sslmode", ".sslnegotiation", ".gssencmode", ".channel_binding"};
     bool found = text_starts_with(path, "pgbouncer.");

@@ -92,14 +92,14 @@ static const struct pg_lost_wal *on_lost(void *owner, uint32_t *count)
 }
 
 static uint32_t on_check_request(
-    void *owner, enum cluster_request_kind kind, const char *from, const char *to,
+    void *owner, enum cluster_request_kind kind, const char *from, const char *to, const char *site,
     uint64_t scheduled_wall_ms, struct cluster_request *request, char *text, size_t size)
 {
     const struct daemon *daemon = owner;
 
     return ha_check_request(
-        engine_ha(daemon->engine), kind, from, to, scheduled_wall_ms, clock_wall_ms(), request,
-        text, size);
+        engine_ha(daemon->engine), kind, from, to, site, scheduled_wall_ms, clock_wall_ms(),
+        request, text, size);
 }
 
 #define REASONS_SIZE 4096

@@ -139,6 +139,7 @@ static void fill_dynamic(const struct conf_effective *effective, struct ha_dynam
         .primary_probe_timeout_ms = (uint64_t)conf->primary_probe_timeout_ms,
         .sync_mode = (enum ha_sync_mode)conf->synchronous_mode,
         .sync_strict = conf->synchronous_mode_strict,
+        .cross_site = (enum sites_mode)conf->synchronous_cross_site,
         .strict_reads = conf->strict_reads,
         .sync_node_count = (uint32_t)conf->synchronous_node_count,
         .maximum_sync_lag_bytes = conf->maximum_lag_on_syncnode_bytes <= 0

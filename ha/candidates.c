@@ -203,6 +203,7 @@ static void add(
     const struct ha *ha, struct choose_input *input, uint64_t node, const struct ha_status *status)
 {
     const struct cluster *cluster = &ha->cluster;
+    const struct cluster_grant *served = cluster_last_served(cluster);
     struct choose_candidate *candidate = &input->candidates[input->count++];
     bool is_known;
 
@@ -254,6 +255,8 @@ static void add(
     candidate->replays_long =
         status->in_recovery && (status->replay_stands || candidate->replay_ms >= REPLAY_LONG_MS);
     candidate->lacks_slots = status->slots_unready;
+    candidate->is_local =
+        served != NULL && sites_are_same(ha_site(ha, served->node), status->member.site);
     candidate->priority = status->failover_priority;
 }
 
@@ -272,9 +275,22 @@ enum choose_why_not candidates_judge_again(const struct ha *ha, const struct ha_
 
 void candidates_find(const struct ha *ha, enum choose_moment moment, struct choose_input *input)
 {
+    candidates_find_asked(ha, moment, NULL, input);
+}
+
+void candidates_find_asked(
+    const struct ha *ha, enum choose_moment moment, const struct cluster_request *request,
+    struct choose_input *input)
+{
     candidates_begin(ha, moment, input);
+    if (request != NULL && request->to != 0) {
+        candidates_add(ha, input, request->to); /* It may be no member any more. */
+        return;
+    }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        candidates_add(ha, input, ha->raft.members[i].id);
+        if (request_allows(ha, request, ha->raft.members[i].id)) {
+            candidates_add(ha, input, ha->raft.members[i].id);
+        }
     }
 }
 

@@ -133,6 +133,8 @@ static void note_request(struct ha *ha, const struct cluster_request *request)
     }
     if (request->to != 0) {
         text_addf(&text, " to \"%.40s\"", ha_name(ha, request->to));
+    } else if (request->site[0] != '\0') {
+        text_addf(&text, " to the site \"%.40s\"", request->site);
     }
     if (request->scheduled_wall_ms > ha->wall_ms) {
         text_addf(

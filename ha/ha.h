@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "ha/rules/sites.h"
 #include "ha/state/cluster.h"
 #include "ha/state/message.h"
 #include "pgctl/pgctl.h"
@@ -47,6 +48,7 @@ struct ha_dynamic {
     bool sync_strict;         /* If there is no standby, commits wait for one. */
     bool strict_reads;        /* No primary begins while an older one could be read. */
     uint32_t sync_node_count; /* How many standbys must have a commit. */
+    enum sites_mode cross_site;
     uint64_t maximum_sync_lag_bytes; /* A standby that lags more is not waited for. */
     bool keeps_primary;              /* keep_primary_after_crash */
     bool failsafe_mode;

@@ -460,6 +460,8 @@ bool leader_all_know_standby(const struct ha *ha);
 /* The same for any CLUSTER_LEVEL_*. */
 bool leader_all_have_level(const struct ha *ha, uint32_t needed);
 const char *ha_name(const struct ha *ha, uint64_t node);
+/* "" if the node has no site, or is not known. */
+const char *ha_site(const struct ha *ha, uint64_t node);
 /* The shortest ttl that the log names. Rounds are sent with it. A wait uses the longest one
  * (cluster_ttl_max()). So no lease outlives a wait while the log names two values (rule 3). */
 uint64_t ha_ttl(const struct ha *ha);
@@ -648,6 +650,8 @@ bool sync_is_wanted(const struct ha *ha);
 /* True if the mode is synchronous, but the primary has no standby to wait for. So what it
  * acknowledges proves no other node. */
 bool sync_waits_for_nobody(const struct ha *ha);
+/* Replicas stream, and synchronous_cross_site allows none of them. */
+bool sync_is_kept_from_all(const struct ha *ha);
 /* True if commits wait for any of several nodes, and not for chosen ones. */
 bool sync_is_quorum(const struct ha *ha);
 /* Tells PostgreSQL of this node for which standbys its commits have to wait. */
@@ -671,6 +675,10 @@ void explain_member(
 enum choose_moment candidates_moment(const struct ha *ha);
 /* Makes the input with all members. */
 void candidates_find(const struct ha *ha, enum choose_moment moment, struct choose_input *input);
+/* Only the candidate or the site that the request names. NULL names none. */
+void candidates_find_asked(
+    const struct ha *ha, enum choose_moment moment, const struct cluster_request *request,
+    struct choose_input *input);
 /* Makes the input that the choice would have if the primary were lost now. */
 void candidates_foresee(const struct ha *ha, struct choose_input *input);
 /* Where the WAL of this standby would end then; false if it could not tell. */
@@ -698,6 +706,8 @@ void request_tick(struct ha *ha);
 bool request_is_due(const struct ha *ha);
 /* True if the time of the request had already passed before it could begin. */
 bool request_is_late(const struct ha *ha);
+/* False if the request names another candidate or site than this node's. It may be NULL. */
+bool request_allows(const struct ha *ha, const struct cluster_request *request, uint64_t node);
 /*
  * The node that an operator has named in a failover; 0: none. We follow the operator: the node may
  * lack much WAL and may be tagged nofailover. A switchover is different, because people use it to

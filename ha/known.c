@@ -77,6 +77,16 @@ const char *ha_name(const struct ha *ha, uint64_t node)
     return node == ha->self ? ha->settings.member.name : "unknown";
 }
 
+/* Its own word goes first, because an older version leaves the site out of the member table. */
+const char *ha_site(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *status = node == 0 ? NULL : ha_known_status(ha, node);
+    const struct cluster_member *member =
+        status != NULL ? &status->member : cluster_find(&ha->cluster, node);
+
+    return member == NULL ? "" : member->site;
+}
+
 uint64_t ha_ttl(const struct ha *ha)
 {
     const struct cluster *cluster = &ha->cluster;
@@ -211,9 +221,7 @@ bool ha_votes_when_whole(const struct ha *ha, const struct ha_raft_member *membe
 
 bool ha_is_lost_with(const struct ha *ha, const char *site, uint64_t node)
 {
-    const struct cluster_member *member = site == NULL ? NULL : cluster_find(&ha->cluster, node);
-
-    return member != NULL && text_equal(member->site, site);
+    return site != NULL && text_equal(ha_site(ha, node), site);
 }
 
 uint32_t ha_count_whole(const struct ha *ha)

@@ -54,6 +54,13 @@ bool request_is_late(const struct ha *ha)
     return scheduled_ms != 0 && time_since(ha->wall_ms, scheduled_ms) > LATE_MS;
 }
 
+bool request_allows(const struct ha *ha, const struct cluster_request *request, uint64_t node)
+{
+    return request == NULL ||
+           ((request->to == 0 || request->to == node) &&
+            (request->site[0] == '\0' || text_equal(request->site, ha_site(ha, node))));
+}
+
 uint64_t request_named(const struct ha *ha)
 {
     const struct cluster_request *request = &ha->cluster.request;
@@ -104,12 +111,7 @@ enum choose_why_not request_judge(
     bool has_room = true;
 
     ASSERT(request->kind != CLUSTER_REQUEST_NONE);
-    if (request->to == 0) {
-        candidates_find(ha, moment, &input);
-    } else {
-        candidates_begin(ha, moment, &input);
-        candidates_add(ha, &input, request->to);
-    }
+    candidates_find_asked(ha, moment, request, &input);
     input.named = request->kind == CLUSTER_REQUEST_FAILOVER ? request->to : 0;
     why[0] = '\0';
     for (uint32_t i = 0; i < input.count; i++) {
@@ -127,7 +129,10 @@ enum choose_why_not request_judge(
         }
     }
     if (why[0] == '\0') {
-        text_copy_cut(why, size, "there is no other member");
+        text_copy_cut(
+            why, size,
+            request->site[0] == '\0' ? "there is no other member"
+                                     : "there is no other member in that site");
     }
     return mildest;
 }

@@ -13,13 +13,13 @@ struct ha;
 
 /*
  * Returns 0 if the request can be tried. Otherwise it returns the HTTP code and writes the reason
- * into `text`. `from_name` and `to_name` may be NULL or empty. It fills `request`, except for the
- * id. The same rules decide later, when the request is carried out, whether a node may take over
- * (choose.h).
+ * into `text`. `from_name`, `to_name` and `site` may be NULL or empty, and `to_name` goes before
+ * `site`. It fills `request`, except for the id. The same rules decide later, when the request is
+ * carried out, whether a node may take over (choose.h).
  */
 uint32_t ha_check_request(
     const struct ha *ha, enum cluster_request_kind kind, const char *from_name, const char *to_name,
-    uint64_t scheduled_wall_ms, uint64_t now_wall_ms, struct cluster_request *request, char *text,
-    size_t text_size);
+    const char *site, uint64_t scheduled_wall_ms, uint64_t now_wall_ms,
+    struct cluster_request *request, char *text, size_t text_size);
 
 #endif

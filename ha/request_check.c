@@ -82,6 +82,35 @@ static uint32_t refuse_candidate(const struct ha *ha, char *text, size_t size)
     return 412;
 }
 
+static uint32_t check_site(const struct ha *ha, const char *site, char *text, size_t size)
+{
+    const char *comma = ": ";
+    struct text answer;
+
+    if (!leader_all_have_level(ha, CLUSTER_LEVEL_SITES)) {
+        return refuse(
+            text, size, 412,
+            "switchover is not possible: a member has an older version of pgbaton, which knows no "
+            "sites; upgrade it, or name a candidate");
+    }
+    text_init(&answer, text, size);
+    text_addf(&answer, "switchover is not possible: no member is in the site \"%.64s\"", site);
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct cluster_member *member = &ha->cluster.members[i];
+        const char *its = ha_site(ha, member->id);
+
+        if (text_equal(its, site)) {
+            text[0] = '\0';
+            return 0;
+        }
+        if (its[0] != '\0') {
+            text_addf(&answer, "%s%s is in %s", comma, member->name, its);
+            comma = ", ";
+        }
+    }
+    return 412;
+}
+
 static bool hears_replica(const struct ha *ha)
 {
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
@@ -107,8 +136,8 @@ static const char *what_is_missing(const struct ha *ha)
 
 uint32_t ha_check_request(
     const struct ha *ha, enum cluster_request_kind kind, const char *from_name, const char *to_name,
-    uint64_t scheduled_wall_ms, uint64_t now_wall_ms, struct cluster_request *request, char *text,
-    size_t text_size)
+    const char *site, uint64_t scheduled_wall_ms, uint64_t now_wall_ms,
+    struct cluster_request *request, char *text, size_t text_size)
 {
     const struct cluster *cluster = &ha->cluster;
     const char *from = from_name == NULL ? "" : from_name;
@@ -130,6 +159,13 @@ uint32_t ha_check_request(
     }
     if (to[0] != '\0' && new == NULL) {
         return refuse_candidate(ha, text, text_size);
+    }
+    if (to[0] == '\0' && site != NULL && site[0] != '\0') {
+        code = check_site(ha, site, text, text_size);
+        if (code != 0) {
+            return code;
+        }
+        text_copy_cut(request->site, sizeof request->site, site);
     }
     request->from = old == NULL ? 0 : old->id;
     request->to = new == NULL ? 0 : new->id;

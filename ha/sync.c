@@ -93,6 +93,11 @@ static bool keeps_up(const struct ha *ha, const struct ha_status *status, uint64
            lag <= ha->dynamic.maximum_sync_lag_bytes && !trails(ha, node, 0);
 }
 
+static bool is_in_allowed_site(const struct ha *ha, uint64_t node, uint64_t primary)
+{
+    return sites_allow(ha->dynamic.cross_site, ha_site(ha, primary), ha_site(ha, node));
+}
+
 /* `serves`: the primary runs. Else it is about to start, and whoever can follow it will. `any`: a
  * tag nosync does not matter, if the primary sees how far the node is. */
 static bool can_be_waited_for(
@@ -102,9 +107,9 @@ static bool can_be_waited_for(
     const struct ha_status *status = ha_fresh_status(ha, node);
 
     if (node == primary || member == NULL || member->witness ||
-        !finds_name(ha, primary, member->name) || status == NULL ||
-        (status->nosync && !(any && status->upstream == primary)) || status->leaving ||
-        status->data != PG_DATA_VALID || status->member.data_dir_id == 0 ||
+        !is_in_allowed_site(ha, node, primary) || !finds_name(ha, primary, member->name) ||
+        status == NULL || (status->nosync && !(any && status->upstream == primary)) ||
+        status->leaving || status->data != PG_DATA_VALID || status->member.data_dir_id == 0 ||
         status->system_identifier != ha->cluster.system_identifier) {
         return false;
     }
@@ -163,6 +168,45 @@ static bool is_better(const struct ha *ha, uint64_t a, uint64_t b, bool serves)
     return a < b;
 }
 
+/* is_better() has the reasons. */
+static bool would_hold_up_commits(const struct ha *ha, uint64_t node, bool serves)
+{
+    const struct ha_status *status = ha_known_status(ha, node);
+
+    return ha_silent_ms(ha, node) >= SILENT_MS || status->replay_paused ||
+           (ha->cluster.phase == CLUSTER_REVOKED && status->pledged_epoch != ha->cluster.epoch) ||
+           (!serves && replays_long(status));
+}
+
+/* The site counts before the tags, and within a site the order stays. But no site is worth a
+ * replica that would keep the commits waiting. */
+static void order_by_site(
+    const struct ha *ha, uint64_t primary, bool serves, uint64_t *nodes, uint32_t count)
+{
+    const char *own = ha_site(ha, primary);
+    uint64_t turns[CLUSTER_MEMBERS_MAX];
+
+    for (uint32_t i = 0; i < count && ha->dynamic.cross_site != SITES_ANY && own[0] != '\0'; i++) {
+        const uint64_t node = nodes[i];
+        uint32_t place = 0;
+        uint32_t at = i;
+        uint64_t turn;
+
+        for (uint32_t k = 0; k < i; k++) {
+            place += sites_are_same(ha_site(ha, node), ha_site(ha, nodes[k]));
+        }
+        turn = would_hold_up_commits(ha, node, serves)
+                   ? UINT64_MAX
+                   : sites_turn(ha->dynamic.cross_site, own, ha_site(ha, node), place);
+        for (; at > 0 && turn < turns[at - 1]; at--) {
+            nodes[at] = nodes[at - 1];
+            turns[at] = turns[at - 1];
+        }
+        nodes[at] = node;
+        turns[at] = turn;
+    }
+}
+
 /* The best first. */
 static uint32_t find_standbys(
     const struct ha *ha, uint64_t primary, bool serves, bool any,
@@ -183,6 +227,7 @@ static uint32_t find_standbys(
         nodes[at] = node;
         count++;
     }
+    order_by_site(ha, primary, serves, nodes, count);
     return count;
 }
 
@@ -205,7 +250,8 @@ static void wait_for_anybody(const struct ha *ha, uint64_t primary, struct clust
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct cluster_member *member = &ha->cluster.members[i];
 
-        if (member->id != 0 && member->id != primary && !member->witness) {
+        if (member->id != 0 && member->id != primary && !member->witness &&
+            is_in_allowed_site(ha, member->id, primary)) {
             add_standby(rule, member->id, member->data_dir_id);
         }
     }
@@ -253,8 +299,10 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
     }
     for (uint32_t i = 0; i < count; i++) {
         const struct ha_status *status = ha_known_status(ha, nodes[i]);
+        const bool is_preferred =
+            sites_prefer(ha->dynamic.cross_site, ha_site(ha, primary), status->member.site);
 
-        if (i < wanted || (any && !never_takes_over(status))) {
+        if (i < wanted || (any && is_preferred && !never_takes_over(status))) {
             add_standby(rule, nodes[i], status->member.data_dir_id);
         }
     }
@@ -801,6 +849,25 @@ bool sync_waits_for_nobody(const struct ha *ha)
 
     return ha->cluster.phase == CLUSTER_SERVING && newest != NULL &&
            has_standby(newest, newest->owner);
+}
+
+bool sync_is_kept_from_all(const struct ha *ha)
+{
+    bool some_streams = false;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const uint64_t node = ha->raft.members[i].id;
+        const struct ha_status *status = ha_fresh_status(ha, node);
+
+        if (status != NULL && streams(ha, status)) {
+            if (is_in_allowed_site(ha, node, ha->cluster.last.node)) {
+                return false;
+            }
+            some_streams = true;
+        }
+    }
+    return some_streams && sync_is_wanted(ha) &&
+           (ha->dynamic.sync_strict || sync_waits_for_nobody(ha));
 }
 
 bool sync_is_quorum(const struct ha *ha)

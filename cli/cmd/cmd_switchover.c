@@ -27,15 +27,48 @@ struct change {
     bool without_quorum;   /* A failover that begins a new era. */
     const char *leader;    /* As typed; NULL: not said. */
     const char *candidate; /* As typed; NULL: not said; "": anybody. */
+    const char *site;      /* As typed; NULL: not said. */
     const char *scheduled; /* As typed; NULL: not said. */
     char leader_answer[NAME_SIZE];
     char candidate_answer[NAME_SIZE];
     char scheduled_at[WHEN_SIZE]; /* "" for now. */
 };
 
+static bool is_in_site(const struct node *member, const char *site)
+{
+    return site == NULL || text_equal(member_field(member, "site"), site);
+}
+
+/* An older daemon would ignore the site, and its members show none. */
+static int check_site(const struct change *change, const struct node *cluster)
+{
+    const struct node *members = tree_child(cluster, "members");
+    char sites[QUESTION_SIZE];
+    struct text text;
+
+    text_init(&text, sites, sizeof sites);
+    for (const struct node *one = members == NULL ? NULL : members->first; one != NULL;
+         one = one->next) {
+        const char *site = member_field(one, "site");
+
+        if (site[0] != '\0' && is_in_site(one, change->site)) {
+            return CTL_OK;
+        }
+        if (site[0] != '\0') {
+            text_addf(
+                &text, "%s%s is in %s", text.length == 0 ? "" : ", ", member_field(one, "name"),
+                site);
+        }
+    }
+    return ctl_error(
+        "no member is in the site \"%s\": %s", change->site,
+        text.length == 0 ? "no settings file has the key site" : sites);
+}
+
 /* "['n2', 'n3']", and in `others` why the other members are not in this list. Returns how many are
  * in it. */
-static uint32_t list_candidates(const struct node *cluster, struct text *out, struct text *others)
+static uint32_t list_candidates(
+    const struct node *cluster, const char *site, struct text *out, struct text *others)
 {
     const struct node *members = tree_child(cluster, "members");
     const struct node *member = members == NULL ? NULL : members->first;
@@ -46,6 +79,9 @@ static uint32_t list_candidates(const struct node *cluster, struct text *out, st
         const char *name = member_field(member, "name");
         const char *why = member_why_no_candidate(member);
 
+        if (!is_in_site(member, site)) {
+            continue;
+        }
         if (why[0] == '\0') {
             text_addf(out, "%s'%s'", count++ == 0 ? "" : ", ", name);
         } else if (!member_is_leader(member)) {
@@ -134,14 +170,16 @@ static int ask_candidate(struct change *change, const struct node *cluster)
     text_init(&text, question, sizeof question);
     text_init(&others, why, sizeof why);
     text_add(&text, "Candidate ");
-    count = list_candidates(cluster, &text, &others);
+    count = list_candidates(cluster, change->site, &text, &others);
     if (count == 0 && (change->planned || change->force || why[0] == '\0')) {
         return ctl_error(
             "No candidates found to %s to: %s", change->action,
-            why[0] == '\0' ? "there is no other member" : why);
+            why[0] != '\0'         ? why
+            : change->site != NULL ? "there is no other member in that site"
+                                   : "there is no other member");
     }
-    change->candidate = change->force ? "" : change->candidate_answer;
-    if (change->force) {
+    change->candidate = change->candidate_answer;
+    if (change->force || (change->planned && change->site != NULL)) {
         return check_candidate(change, cluster);
     }
     if (why[0] != '\0') {
@@ -294,7 +332,8 @@ static int prepare(struct change *change, const struct node *cluster)
         return ctl_no_leader(cluster, "to switch over from; `failover` does not need one");
     }
     change->without_quorum = !change->planned && member_flag(cluster, "without_quorum");
-    status = change->planned ? ask_leader(change, leader) : CTL_OK;
+    status = change->site != NULL ? check_site(change, cluster) : CTL_OK;
+    status = status != CTL_OK || !change->planned ? status : ask_leader(change, leader);
     status = status != CTL_OK ? status : ask_candidate(change, cluster);
     if (status == CTL_OK && change->without_quorum) {
         tell_who_is_ahead(change, cluster);
@@ -357,6 +396,9 @@ static int send_change(struct ctl *ctl, const struct change *change)
     }
     if (change->candidate[0] != '\0') {
         ctl_put_text(ctl, body, "candidate", change->candidate);
+    }
+    if (change->planned && change->site != NULL) {
+        ctl_put_text(ctl, body, "site", change->site);
     }
     if (change->scheduled_at[0] != '\0') {
         ctl_put_text(ctl, body, "scheduled_at", change->scheduled_at);
@@ -427,6 +469,10 @@ static int parse_and_run(
         change->action = "switchover"; /* As it always was. */
         change->planned = true;
     }
+    if (change->planned && change->site != NULL && change->candidate != NULL) {
+        (void)ctl_error("--site and --candidate exclude each other; give one of them");
+        return CTL_USAGE;
+    }
     return run(ctl, call.words[0], change);
 }
 
@@ -441,6 +487,7 @@ int cmd_switchover(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE(
             "candidate", 0, &change.candidate, "MEMBER",
             "the next leader; without it the cluster chooses"),
+        OPTION_VALUE("site", 0, &change.site, "SITE", "the cluster chooses a member of this site"),
         OPTION_VALUE(
             "scheduled", 0, &change.scheduled, "TIME",
             "do it then, for example at 2026-12-24T03:00+01:00"),
@@ -456,6 +503,7 @@ int cmd_failover(struct ctl *ctl, int argc, char **argv)
     struct change change = {.action = "failover"};
     const struct options_spec specs[] = {
         OPTION_VALUE("candidate", 0, &change.candidate, "MEMBER", "the next leader"),
+        OPTION_VALUE("site", 0, &change.site, "SITE", "offer only the members of this site"),
         OPTION_VALUE("leader", 0, &change.leader, "MEMBER", NULL), /* These are in old scripts. */
         OPTION_VALUE("primary", 0, &change.leader, "MEMBER", NULL),
         OPTION_VALUE("master", 0, &change.leader, "MEMBER", NULL),

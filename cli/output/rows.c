@@ -736,6 +736,8 @@ static void add_switchover(const struct node *switchover, struct text *out)
     }
     if (to[0] != '\0') {
         text_addf(out, "%24s: %s\n", "to", to);
+    } else if (member_field(switchover, "site")[0] != '\0') {
+        text_addf(out, "%24s: %s\n", "to site", member_field(switchover, "site"));
     }
 }
 

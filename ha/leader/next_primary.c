@@ -467,6 +467,18 @@ static uint64_t find_next(const struct ha *ha, struct choose_input *input)
     const struct cluster_request *request = &ha->cluster.request;
     const uint64_t named = input->named;
 
+    /* Only in a standby cluster does a switchover come this way. */
+    if (request->site[0] != '\0' && ha->cluster.last.standby && ha->dynamic.standby_cluster &&
+        request_is_due(ha)) {
+        struct choose_input site;
+        uint64_t node;
+
+        candidates_find_asked(ha, CHOOSE_REVOKED, request, &site);
+        node = choose_primary(&site);
+        if (node != 0) {
+            return node;
+        }
+    }
     if (named != 0 && named == request_named(ha) && !ha->cluster.last.standby &&
         (request->granted_epoch != 0 || request_met_primary(ha))) {
         uint64_t node;

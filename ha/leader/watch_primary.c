@@ -60,18 +60,6 @@ static void hand_over(
     }
 }
 
-/* Finds the nodes that could take the place of the primary that has stopped or died. If `only` is
- * not 0, only that node is asked. */
-static void find_successors(const struct ha *ha, uint64_t only, struct choose_input *input)
-{
-    if (only == 0) {
-        candidates_find(ha, CHOOSE_STOPPED, input);
-    } else {
-        candidates_begin(ha, CHOOSE_STOPPED, input);
-        candidates_add(ha, input, only);
-    }
-}
-
 /* Where the WAL of another data directory ends says nothing about what the primary had. */
 static bool has_same_files(const struct ha *ha)
 {
@@ -81,21 +69,22 @@ static bool has_same_files(const struct ha *ha)
            ha_known_status(ha, last->node)->member.data_dir_id == last->data_dir_id;
 }
 
-/* A standby that has everything of it. */
-static uint64_t find_complete(const struct ha *ha, const struct ha_stopped *stopped, uint64_t only)
+/* A standby that has everything of it, among those that `only` allows. */
+static uint64_t find_complete(
+    const struct ha *ha, const struct ha_stopped *stopped, const struct cluster_request *only)
 {
     struct choose_input input;
 
-    find_successors(ha, only, &input);
+    candidates_find_asked(ha, CHOOSE_STOPPED, only, &input);
     return stopped->end_final && has_same_files(ha) ? choose_primary(&input) : 0;
 }
 
 /* One that could still get everything: it streams, or did a moment ago. */
-static bool somebody_may_complete(const struct ha *ha, uint64_t only)
+static bool somebody_may_complete(const struct ha *ha, const struct cluster_request *only)
 {
     struct choose_input input;
 
-    find_successors(ha, only, &input);
+    candidates_find_asked(ha, CHOOSE_STOPPED, only, &input);
     for (uint32_t i = 0; i < input.count; i++) {
         if (candidates_may_complete(&input, &input.candidates[i])) {
             return true;
@@ -109,7 +98,7 @@ static bool somebody_streams(const struct ha *ha)
 {
     struct choose_input input;
 
-    find_successors(ha, 0, &input);
+    candidates_find(ha, CHOOSE_STOPPED, &input);
     for (uint32_t i = 0; i < input.count; i++) {
         if (input.candidates[i].streaming &&
             candidates_may_complete(&input, &input.candidates[i])) {
@@ -125,7 +114,7 @@ static bool somebody_fetches(const struct ha *ha, uint64_t within_ms)
 {
     struct choose_input input;
 
-    find_successors(ha, 0, &input);
+    candidates_find(ha, CHOOSE_STOPPED, &input);
     for (uint32_t i = 0; i < input.count; i++) {
         if (candidates_may_complete(&input, &input.candidates[i]) &&
             input.candidates[i].replay_ms < within_ms &&
@@ -225,7 +214,8 @@ static void after_planned_stop(
     struct ha *ha, const struct ha_status *old, const struct ha_stopped *stopped)
 {
     const uint64_t since_ms = time_since(ha->now_ms, ha->leader.handover_ms);
-    const uint64_t asked_for = request_is_due(ha) ? ha->cluster.request.to : 0;
+    const struct cluster_request *asked_for = request_is_due(ha) ? &ha->cluster.request : NULL;
+    const struct cluster_request prepared = {.to = old->successor};
     const enum choose_why_not why_not = judge_again(ha);
     const bool may_stay = why_not == CHOOSE_ELIGIBLE;
     uint64_t complete = 0;
@@ -244,19 +234,19 @@ static void after_planned_stop(
         return;
     }
     /* The node that the primary has prepared may tell of its WAL a moment after another one. */
-    if (asked_for == 0 && old->successor != 0) {
-        complete = find_complete(ha, stopped, old->successor);
-        if (complete == 0 && since_ms < PREPARED_MS && somebody_may_complete(ha, old->successor)) {
+    if (prepared.to != 0 && request_allows(ha, asked_for, prepared.to)) {
+        complete = find_complete(ha, stopped, &prepared);
+        if (complete == 0 && since_ms < PREPARED_MS && somebody_may_complete(ha, &prepared)) {
             return;
         }
     }
     complete = complete != 0 ? complete : find_complete(ha, stopped, asked_for);
     if (complete == 0 && !may_stay) {
-        complete = find_complete(ha, stopped, 0); /* It goes in any case. */
+        complete = find_complete(ha, stopped, NULL); /* It goes in any case. */
     }
     if (complete != 0) {
         hand_over(ha, complete, stopped, why_handed_over(ha, old));
-    } else if (since_ms < SWITCHOVER_MS && somebody_may_complete(ha, may_stay ? asked_for : 0)) {
+    } else if (since_ms < SWITCHOVER_MS && somebody_may_complete(ha, may_stay ? asked_for : NULL)) {
         return;
     } else if (may_stay) {
         break_off(ha, stopped);
@@ -379,6 +369,21 @@ static bool awaits_quicker(const struct ha *ha, uint64_t successor, uint64_t sin
            somebody_fetches(ha, time_since(left_ms, END_PATIENCE_MS));
 }
 
+/* A standby that is to be preferred may tell of its WAL a moment after another one. */
+static bool awaits_preferred(const struct ha *ha, uint64_t successor, uint64_t since_ms)
+{
+    struct choose_input input;
+
+    candidates_find(ha, CHOOSE_STOPPED, &input);
+    for (uint32_t i = 0; i < input.count && since_ms < CATCH_UP_MS; i++) {
+        if (candidates_may_complete(&input, &input.candidates[i]) &&
+            choose_prefers(&input, &input.candidates[i], successor)) {
+            return successor != request_named(ha);
+        }
+    }
+    return false;
+}
+
 static void after_death(struct ha *ha, const struct ha_stopped *stopped)
 {
     const bool has_lost_wal = ha_known_status(ha, ha->cluster.last.node)->lost_wal;
@@ -397,8 +402,8 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
                           (ha->dynamic.primary_start_timeout_ms > 0 || ha->dynamic.keeps_primary) &&
                           !is_unwanted;
     const uint64_t named =
-        request_named(ha) == 0 ? 0 : find_complete(ha, stopped, request_named(ha));
-    const uint64_t successor = find_complete(ha, stopped, 0);
+        request_named(ha) == 0 ? 0 : find_complete(ha, stopped, &ha->cluster.request);
+    const uint64_t successor = find_complete(ha, stopped, NULL);
     /* If rule 34 forbids a start in place, a hand-over is better than a revocation. */
     const bool may_be_newest = has_kept_watch(ha) || files == FILES_NEWEST ||
                                (files == FILES_UNKNOWN && since_ms < END_PATIENCE_MS);
@@ -423,7 +428,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         leader_revoke(ha, "PostgreSQL of the grantee died before it served");
     } else if (complete != 0 && !is_outrun) {
         (void)snprintf(reason, sizeof reason, "%s; a standby has all WAL", why);
-        if (!awaits_quicker(ha, complete, since_ms)) {
+        if (!awaits_quicker(ha, complete, since_ms) && !awaits_preferred(ha, complete, since_ms)) {
             hand_over(ha, complete, stopped, reason);
         }
     } else if (ha_known_status(ha, ha->cluster.last.node)->was_reset) {
@@ -433,7 +438,8 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
             ha, has_lost_wal && !candidates_outrun(ha, ha->cluster.last.node, stopped->end)
                     ? "the last primary has less WAL than it had before"
                     : "the files of the last primary are older than those of a replica");
-    } else if (since_ms < patience_ms && (files == FILES_UNKNOWN || somebody_may_complete(ha, 0))) {
+    } else if (
+        since_ms < patience_ms && (files == FILES_UNKNOWN || somebody_may_complete(ha, NULL))) {
         return;
     } else if (
         !in_place || (leader_why_unfit(ha) != NULL && leader_hopeless_in_place(ha, stopped))) {

@@ -18,39 +18,33 @@ static bool is_prepared(const struct ha *ha)
 }
 
 /* Somebody could take over in a moment. Else all clients would wait for it, or for nothing. */
-static bool has_successor(const struct ha *ha, uint64_t only)
+static bool has_successor(const struct ha *ha)
 {
     struct choose_input input;
 
-    candidates_find(ha, CHOOSE_SERVING, &input);
-    for (uint32_t i = 0; i < input.count; i++) {
-        if ((only == 0 || only == input.candidates[i].node) &&
-            choose_judge(&input, &input.candidates[i]) == CHOOSE_ELIGIBLE) {
-            return true;
-        }
-    }
-    return false;
+    candidates_find_asked(ha, CHOOSE_SERVING, &ha->cluster.request, &input);
+    return choose_primary(&input) != 0;
 }
 
 static bool request_may_begin(const struct ha *ha)
 {
     const bool has_begun = ha->action.kind == PG_ACTION_PREPARE_STOP || is_prepared(ha);
 
-    return request_is_due(ha) && (has_begun || !request_is_late(ha)) &&
-           has_successor(ha, ha->cluster.request.to);
+    return request_is_due(ha) && (has_begun || !request_is_late(ha)) && has_successor(ha);
 }
 
 /* The node to which the leader would hand over. After the stop all that stream have the same WAL.
  * NULL: there is none, or this server goes on. */
 static const struct cluster_member *find_successor(const struct ha *ha)
 {
+    const struct cluster_request *asked = request_may_begin(ha) ? &ha->cluster.request : NULL;
     struct choose_input input;
 
-    if (ha_is_changing_kind(ha) || !(request_may_begin(ha) || ha->leaving)) {
+    if (ha_is_changing_kind(ha) || !(asked != NULL || ha->leaving)) {
         return NULL;
     }
-    candidates_find(ha, CHOOSE_SERVING, &input);
-    input.named = request_may_begin(ha) ? ha->cluster.request.to : 0;
+    candidates_find_asked(ha, CHOOSE_SERVING, asked, &input);
+    input.named = asked != NULL ? asked->to : 0;
     for (uint32_t i = 0; i < input.count; i++) {
         if (choose_judge(&input, &input.candidates[i]) == CHOOSE_ELIGIBLE) {
             input.candidates[i].position.lsn = input.last_lsn;

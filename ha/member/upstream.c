@@ -93,15 +93,22 @@ static bool may_be_copied(const struct ha *ha, uint64_t node)
     return cascade_is_source(ha, node) && ha_fresh_status(ha, node)->clonefrom;
 }
 
+static bool is_in_own_site(const struct ha *ha, uint64_t node)
+{
+    return sites_are_same(ha->settings.member.site, ha_site(ha, node));
+}
+
 bool upstream_may_choose_clone_source(const struct ha *ha)
 {
+    const bool has_site = ha->settings.member.site[0] != '\0';
     bool has_heard_all = true;
 
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct cluster_member *member = &ha->cluster.members[i];
         const struct ha_status *status = member->id == 0 ? NULL : ha_known_status(ha, member->id);
 
-        if (member->id != 0 && may_be_copied(ha, member->id)) {
+        if (member->id != 0 && may_be_copied(ha, member->id) &&
+            (!has_site || is_in_own_site(ha, member->id))) {
             return true;
         }
         if (member->id != 0 && member->id != ha->self && !member->witness &&
@@ -112,19 +119,31 @@ bool upstream_may_choose_clone_source(const struct ha *ha)
     return has_heard_all || time_since(ha->now_ms, ha->log.phase_since_ms) >= HEAR_MS;
 }
 
-/* One of the replicas that offer themselves, now this and now that; behind a failure the primary.
- */
-void upstream_choose_clone_source(const struct ha *ha, struct pg_upstream *upstream)
+static uint32_t find_offered(
+    const struct ha *ha, bool in_own_site, const struct cluster_member **offered)
 {
-    const struct cluster_member *offered[CLUSTER_MEMBERS_MAX];
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct cluster_member *member = &ha->cluster.members[i];
 
-        if (member->id != 0 && may_be_copied(ha, member->id)) {
+        if (member->id != 0 && may_be_copied(ha, member->id) &&
+            (!in_own_site || is_in_own_site(ha, member->id))) {
             offered[count++] = member;
         }
+    }
+    return count;
+}
+
+/* One of the replicas that offer themselves, now this and now that; behind a failure the primary.
+ * A source in the own site goes before all others, even if it is the primary. */
+void upstream_choose_clone_source(const struct ha *ha, struct pg_upstream *upstream)
+{
+    const struct cluster_member *offered[CLUSTER_MEMBERS_MAX];
+    uint32_t count = find_offered(ha, true, offered);
+
+    if (count == 0 && !is_in_own_site(ha, upstream->node)) {
+        count = find_offered(ha, false, offered);
     }
     if (count > 0 && ha->actions.failed_kind != PG_ACTION_CLONE &&
         !(ha->reinit.wanted && ha->reinit.from_leader)) {

@@ -354,6 +354,15 @@ static void explain_sync(const struct ha *ha, struct text *out)
         text_add(
             out, "synchronous_mode has no effect yet: install the newest version on all nodes, "
                  "and remove those that never come");
+    } else if (sync_is_kept_from_all(ha)) {
+        text_addf(
+            out,
+            "synchronous_cross_site allows no replica that is streaming, so %s: start a replica in "
+            "%s, or change that setting",
+            ha->dynamic.sync_strict ? "commits hang"
+                                    : "commits wait for no replica, and no node would take over",
+            ha->dynamic.cross_site == SITES_LOCAL_ONLY ? "the site of the primary"
+                                                       : "another site");
     } else if (sync_waits_for_nobody(ha)) {
         text_add(out, "no synchronous replica is there, so commits wait for none");
         if (!alone_has_only(ha, ha->cluster.last.node)) {

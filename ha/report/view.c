@@ -126,6 +126,7 @@ static void fill_member(
             }
         }
     }
+    text_copy_cut(view->member.site, sizeof view->member.site, ha_site(ha, id));
     view->waits_for_none = view->leader && sync_waits_for_nobody(ha);
     explain_member(ha, view, view->problem, sizeof view->problem);
 }

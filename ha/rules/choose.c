@@ -140,13 +140,11 @@ enum choose_why_not choose_judge(
     UNREACHABLE();
 }
 
-/* True if `a` is to be preferred to `b`. Total: the node id decides in the end, so that every
- * leader chooses the same from the same facts. */
-static bool is_better(
+/* True if `a` is to be preferred to `b`. Of equal nodes neither is. */
+static bool is_preferred(
     const struct choose_input *input, const struct choose_candidate *a,
     const struct choose_candidate *b)
 {
-    ASSERT(a->node != b->node); /* Else two leaders might choose differently. */
     if (a->failed != b->failed) {
         return b->failed;
     }
@@ -170,10 +168,31 @@ static bool is_better(
     if (a->replays_long && a->replay_ms != b->replay_ms) {
         return a->replay_ms < b->replay_ms;
     }
-    if (a->priority != b->priority) {
-        return a->priority > b->priority;
+    if (a->is_local != b->is_local) {
+        return a->is_local;
     }
-    return a->node < b->node;
+    return a->priority > b->priority;
+}
+
+/* Total: the node id decides in the end, so that every leader chooses the same from the same facts.
+ */
+static bool is_better(
+    const struct choose_input *input, const struct choose_candidate *a,
+    const struct choose_candidate *b)
+{
+    ASSERT(a->node != b->node); /* Else two leaders might choose differently. */
+    return is_preferred(input, a, b) || (!is_preferred(input, b, a) && a->node < b->node);
+}
+
+bool choose_prefers(
+    const struct choose_input *input, const struct choose_candidate *candidate, uint64_t node)
+{
+    for (uint32_t i = 0; i < input->count; i++) {
+        if (input->candidates[i].node == node) {
+            return is_preferred(input, candidate, &input->candidates[i]);
+        }
+    }
+    return false;
 }
 
 uint64_t choose_primary(struct choose_input *input)

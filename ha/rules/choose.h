@@ -7,9 +7,10 @@
  * members into candidates, and everything here depends only on these.
  *
  * Nodes are compared by (epoch of the newest marker in their WAL, LSN), then by whether they are
- * ready, whether they have the logical slots, and by failover_priority. Of those that are not
- * ready, the one that is ready first goes before the priority. Timelines are not compared, because
- * two nodes that were promoted apart from each other can take the same one (rule 9).
+ * ready, whether they have the logical slots, by their site, and by failover_priority. Of those
+ * that are not ready, the one that is ready first goes before the priority. Timelines are not
+ * compared, because two nodes that were promoted apart from each other can take the same one (rule
+ * 9).
  */
 #ifndef PGBATON_HA_CHOOSE_H
 #define PGBATON_HA_CHOOSE_H
@@ -107,6 +108,7 @@ struct choose_candidate {
     bool replays_long;   /* It has all this WAL, and would need seconds or minutes to replay it. */
     uint64_t replay_ms;  /* See replay_left_ms(). */
     bool lacks_slots;    /* Subscribers of a logical slot could not go on there. */
+    bool is_local;       /* It is in the site of the last primary that served. */
     int32_t priority;
     enum choose_why_not why_not; /* Result. */
 };
@@ -133,6 +135,10 @@ enum choose_why_not choose_judge(
 
 /* Returns the chosen node, or 0. It fills why_not of each candidate. */
 uint64_t choose_primary(struct choose_input *input);
+
+/* True if `candidate` goes before `node` for a better reason than its number. */
+bool choose_prefers(
+    const struct choose_input *input, const struct choose_candidate *candidate, uint64_t node);
 
 /* The bytes that `candidate` lacks. They would be lost if it were chosen. */
 uint64_t choose_lag(const struct choose_input *input, const struct choose_candidate *candidate);

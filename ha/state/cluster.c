@@ -514,6 +514,7 @@ static void end_request(struct cluster *cluster, uint32_t code, const char *text
 static void end_request_won(struct cluster *cluster, uint64_t winner)
 {
     const struct cluster_request *request = &cluster->request;
+    const struct cluster_member *member = cluster_find(cluster, winner);
     const char *done = request_done_text(request->kind);
     char line[CLUSTER_REASON_SIZE];
     struct text text;
@@ -524,7 +525,11 @@ static void end_request_won(struct cluster *cluster, uint64_t winner)
         end_request(cluster, 503, line);
         return;
     }
-    if (request->to == 0 || request->to == winner) {
+    if (request->site[0] != '\0' && (member == NULL || !text_equal(member->site, request->site))) {
+        text_addf(
+            &text, "Switched over to \"%s\" instead of a member in \"%s\"",
+            name_of(cluster, winner), request->site);
+    } else if (request->to == 0 || request->to == winner) {
         text_addf(&text, "Successfully %s to \"%s\"", done, name_of(cluster, winner));
     } else {
         /* The wish comes last: it may be cut off, the news may not. */

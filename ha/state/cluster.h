@@ -36,7 +36,8 @@
  * 8dcf003, level 1 adds COMMAND_POSITION, level 2 the rules for synchronous commits, level 3 the
  * pause, level 4 grants that are proven and those of a standby cluster, and level 5 eras. Level 6
  * adds suspended primaries, nodes that announce that they leave, and events. Level 7 adds the two
- * states of the votes, the record of a shutdown, and eras that keep members. */
+ * states of the votes, the record of a shutdown, eras that keep members, and requests for a site.
+ */
 #define CLUSTER_LEVEL 7
 
 /* What the cluster knows of one member. Raft has its own membership. */
@@ -150,13 +151,14 @@ enum cluster_request_kind {
 
 struct cluster_request {
     enum cluster_request_kind kind;
-    uint64_t id;                /* A random number. With it a repeated request does no harm. */
-    uint64_t from;              /* The node that must be primary now; 0: any. */
-    uint64_t to;                /* Candidate; 0: the best. */
-    uint64_t scheduled_wall_ms; /* 0: now. */
-    uint64_t set_wall_ms;       /* When a leader took it, and its entry in the log. ... */
-    uint64_t set_index;         /* ... Both are 0 in the snapshot of an older version. */
-    uint64_t granted_epoch;     /* Granted for it. When this epoch serves, the request ends. */
+    uint64_t id;                  /* A random number. With it a repeated request does no harm. */
+    uint64_t from;                /* The node that must be primary now; 0: any. */
+    uint64_t to;                  /* Candidate; 0: the best. */
+    char site[CLUSTER_NAME_SIZE]; /* Without a candidate: the best of this site; "": of any. */
+    uint64_t scheduled_wall_ms;   /* 0: now. */
+    uint64_t set_wall_ms;         /* When a leader took it, and its entry in the log. ... */
+    uint64_t set_index;           /* ... Both are 0 in the snapshot of an older version. */
+    uint64_t granted_epoch;       /* Granted for it. When this epoch serves, the request ends. */
 };
 
 /* How a request or a change of the configuration ended, for the caller that waits for it. */
@@ -315,6 +317,7 @@ uint32_t command_level(enum command_kind kind);
 #define CLUSTER_LEVEL_EVENTS  6
 #define CLUSTER_LEVEL_VOTES   7
 #define CLUSTER_LEVEL_WARM    7
+#define CLUSTER_LEVEL_SITES   7
 /* A version before this one takes no configuration of CLUSTER_SMALL_CONFIG_SIZE bytes or more. */
 #define CLUSTER_LEVEL_LARGE_CONFIG 6
 #define CLUSTER_SMALL_CONFIG_SIZE  49152u

@@ -81,7 +81,7 @@ struct field {
         key "kind", type, member.kind, FIELD_UP_TO(CLUSTER_REQUEST_FAILOVER),             \
         CLUSTER_REQUEST_NONE),                                                            \
         FIELD_UINT(key "id", type, member.id), FIELD_UINT(key "from", type, member.from), \
-        FIELD_UINT(key "to", type, member.to),                                            \
+        FIELD_UINT(key "to", type, member.to), FIELD_TEXT(key "site", type, member.site), \
         FIELD_UINT(key "at", type, member.scheduled_wall_ms),                             \
         FIELD_UINT(key "set", type, member.set_wall_ms),                                  \
         FIELD_UINT(key "index", type, member.set_index),                                  \

@@ -31,7 +31,7 @@ static const struct conf_dynamic *fake_dynamic(void *owner)
 }
 
 static uint32_t fake_check_request(
-    void *owner, enum cluster_request_kind kind, const char *from, const char *to,
+    void *owner, enum cluster_request_kind kind, const char *from, const char *to, const char *site,
     uint64_t scheduled_wall_ms, struct cluster_request *request, char *text, size_t size)
 {
     struct api_node *node = owner;
@@ -39,6 +39,7 @@ static uint32_t fake_check_request(
     node->checked_kind = kind;
     text_copy_cut(node->checked_from, sizeof node->checked_from, from == NULL ? "" : from);
     text_copy_cut(node->checked_to, sizeof node->checked_to, to == NULL ? "" : to);
+    text_copy_cut(node->checked_site, sizeof node->checked_site, site == NULL ? "" : site);
     node->checked_wall_ms = scheduled_wall_ms;
     text_copy_cut(text, size, node->check_text == NULL ? "" : node->check_text);
     *request = (struct cluster_request){

@@ -34,6 +34,7 @@ struct api_node {
     enum cluster_request_kind checked_kind;
     char checked_from[64];
     char checked_to[64];
+    char checked_site[64];
     uint64_t checked_wall_ms;
 
     uint32_t trusted_uid; /* The user of the test, at first. */

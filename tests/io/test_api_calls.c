@@ -264,9 +264,10 @@ static void test_a_body_is_an_object_or_is_refused(void **state)
 static void test_a_switchover_is_checked_and_then_asked_for(void **state)
 {
     (void)state;
-    call("POST", "/switchover", "{\"leader\": \"n1\", \"candidate\": \"n2\"}");
+    call("POST", "/switchover", "{\"leader\": \"n1\", \"candidate\": \"n2\", \"site\": \"dc2\"}");
     expect_asks(COMMAND_REQUEST_SET);
     assert_int_equal(node.checked_kind, CLUSTER_REQUEST_SWITCHOVER);
+    assert_string_equal(node.checked_site, "dc2");
     assert_string_equal(node.checked_from, "n1");
     assert_string_equal(node.checked_to, "n2");
     assert_int_equal(action.command.request.kind, CLUSTER_REQUEST_SWITCHOVER);

@@ -32,7 +32,7 @@ static uint32_t check(
     struct cluster_request request;
     char text[1024] = "";
     const uint32_t code = ha_check_request(
-        lab_node(lab, 1)->ha, kind, from, to, scheduled_ms, lab->now_ms, &request, text,
+        lab_node(lab, 1)->ha, kind, from, to, NULL, scheduled_ms, lab->now_ms, &request, text,
         sizeof text);
 
     assert_string_equal(text, text_wanted);
@@ -101,8 +101,8 @@ static void test_a_request_names_whom_it_found(void **state)
     (void)state;
     assert_int_equal(
         ha_check_request(
-            lab_node(lab, 3)->ha, CLUSTER_REQUEST_SWITCHOVER, "n1", "n2", lab->now_ms + HOUR_MS,
-            lab->now_ms, &request, text, sizeof text),
+            lab_node(lab, 3)->ha, CLUSTER_REQUEST_SWITCHOVER, "n1", "n2", NULL,
+            lab->now_ms + HOUR_MS, lab->now_ms, &request, text, sizeof text),
         0);
     assert_int_equal(request.kind, CLUSTER_REQUEST_SWITCHOVER);
     assert_int_equal(request.from, 1);
@@ -219,8 +219,8 @@ static void check_door(const struct obstacle *obstacle, uint64_t scheduled_ms, b
     struct cluster_request request;
     char text[1024] = "";
     const uint32_t code = ha_check_request(
-        lab_node(lab, 2)->ha, CLUSTER_REQUEST_SWITCHOVER, "n1", "n3", scheduled_ms, lab->now_ms,
-        &request, text, sizeof text);
+        lab_node(lab, 2)->ha, CLUSTER_REQUEST_SWITCHOVER, "n1", "n3", NULL, scheduled_ms,
+        lab->now_ms, &request, text, sizeof text);
 
     assert_int_equal(code, refused ? 412 : 0);
     expect_part(text, refused ? obstacle->reason : "");
@@ -396,8 +396,8 @@ static void test_a_failover_without_a_primary_goes_to_a_node_that_is_tagged(void
     assert_int_equal(lab_primary(lab), 0);
     assert_int_equal(
         ha_check_request(
-            lab_node(lab, 2)->ha, CLUSTER_REQUEST_FAILOVER, NULL, "n3", 0, lab->now_ms, &request,
-            text, sizeof text),
+            lab_node(lab, 2)->ha, CLUSTER_REQUEST_FAILOVER, NULL, "n3", NULL, 0, lab->now_ms,
+            &request, text, sizeof text),
         0);
     ask_failover(2, 3);
     lab_until(lab, third_node_serves, 2 * TTL_MS);

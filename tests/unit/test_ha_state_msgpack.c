@@ -96,6 +96,7 @@ static void some_request(struct cluster_request *request)
     request->id = some_u64();
     request->from = some_u64();
     request->to = some_u64();
+    some_text(request->site, sizeof request->site);
     request->scheduled_wall_ms = some_u64();
     request->set_wall_ms = some_u64();
     request->set_index = some_u64();
@@ -426,6 +427,7 @@ static void full_command(struct command *command)
     memset(command, 1, sizeof *command);
     command->kind = COMMAND_GRANT;
     END_TEXT(command->reason);
+    END_TEXT(command->request.site);
     END_TEXT(command->proof);
     end_member(&command->member);
     command->sync.count = CLUSTER_MEMBERS_MAX;
@@ -464,6 +466,7 @@ static void test_every_field_of_the_state_travels(void **state)
     cluster_in.config_size = CLUSTER_CONFIG_SIZE - 1;
     END_TEXT(cluster_in.revoke_reason);
     END_TEXT(cluster_in.config);
+    END_TEXT(cluster_in.request.site);
     end_grant(&cluster_in.served);
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         end_member(&cluster_in.members[i]);
