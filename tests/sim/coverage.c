@@ -242,6 +242,8 @@ static void report_sync(struct tally *tally)
         [SIM_CASE_ERA_KEEPS] = "recover keeps a node",
         [SIM_CASE_SLOW_DISK] = "service comes back on slow disks",
         [SIM_CASE_SHORT_OUTAGE] = "all links are down for about a second",
+        [SIM_CASE_CROSS_SITE] = "synchronous_cross_site passes over a standby",
+        [SIM_CASE_SITE_FORECAST] = "a site is lost after its forecast",
     };
 
     for (int change = 0; change < SIM_CHANGES; change++) {

@@ -7,8 +7,10 @@
 
 #include "base/assert.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "base/time.h"
 #include "tests/lib/chance.h"
+#include "tests/sim/sites.h"
 #include "tests/sim/world.h"
 
 #define REMOVAL_US   (21 * SECOND) /* The patience of who asked for one. */
@@ -69,6 +71,8 @@ const char *fault_name(enum sim_fault fault)
         [SIM_FAULT_TEST_COPY] = "the timeline of a test copy in the archive",
         [SIM_FAULT_OUTAGE] = "outage of all links",
         [SIM_FAULT_ORDERLY] = "orderly stops",
+        [SIM_FAULT_SITE_OFF] = "a site loses its power",
+        [SIM_FAULT_SITE_CUT] = "a site is cut off",
     };
 
     ASSERT(fault < SIM_FAULTS);
@@ -602,6 +606,8 @@ static void ask_for_primary(struct world *world, enum cluster_request_kind kind)
         kind == CLUSTER_REQUEST_SWITCHOVER ? cluster_grantee(ha_cluster(node->ha)) : 0;
     if (kind == CLUSTER_REQUEST_FAILOVER || prng_chance(&world->prng, 50)) {
         command.request.to = to->id;
+    } else {
+        text_copy_cut(command.request.site, sizeof command.request.site, sim_site_name(to));
     }
     if (kind == CLUSTER_REQUEST_FAILOVER || command.request.from != 0) {
         faults_ask(node, &command);
@@ -947,6 +953,12 @@ static void inject(struct world *world, enum sim_fault fault)
         return;
     case SIM_FAULT_OUTAGE:
         sim_outage(world, 2 * span(world));
+        return;
+    case SIM_FAULT_SITE_OFF:
+        sim_site_power_off(node, 2 * span(world));
+        return;
+    case SIM_FAULT_SITE_CUT:
+        sim_site_cut_off(node, 2 * span(world));
         return;
     case SIM_FAULTS:
         break;

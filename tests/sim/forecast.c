@@ -1,6 +1,7 @@
 /*
  * Some replicas fall behind or are switched off. When nothing moves any more, every node makes its
- * forecast. Then the primary loses its power, and the cluster has to do what was said.
+ * forecast. Then the primary or a whole site loses its power, and the cluster has to do what was
+ * said.
  */
 #include "tests/sim/forecast.h"
 
@@ -8,6 +9,7 @@
 #include "base/time.h"
 #include "ha/report/forecast.h"
 #include "tests/lib/chance.h"
+#include "tests/sim/sites.h"
 
 #define LOST_US   (3600 * SECOND)
 #define STUCK_MS  3600000
@@ -17,6 +19,7 @@
 
 #define STUCK_CHANCE 40 /* Percent, for each replica. */
 #define OFF_CHANCE   15
+#define SITE_CHANCE  70
 
 /* The WAL that is on its way to the nodes of `stuck` does not arrive. */
 static void run(struct world *world, uint32_t stuck, uint64_t span_us)
@@ -159,7 +162,9 @@ static bool may_pledge_late(const struct world *world, uint64_t id)
     return false;
 }
 
-static void lose_primary(struct sim_node *primary, uint32_t stuck, const struct forecast *forecast)
+/* `with_site`: all nodes of its site are lost with it. */
+static void lose_primary(
+    struct sim_node *primary, bool with_site, uint32_t stuck, const struct forecast *forecast)
 {
     struct world *world = primary->world;
     const uint64_t epoch = primary->ha->cluster.epoch;
@@ -171,6 +176,9 @@ static void lose_primary(struct sim_node *primary, uint32_t stuck, const struct 
 
     trace(world, primary, "*** is lost, after the forecast: %s", forecast->text);
     node_power_off(primary, LOST_US);
+    if (with_site) {
+        sim_site_power_off(primary, LOST_US);
+    }
     while (grant == NULL && world->now_us < end_us) {
         run(world, stuck, SECOND / 50);
         grant = find_grant(world, epoch);
@@ -195,6 +203,25 @@ static void lose_primary(struct sim_node *primary, uint32_t stuck, const struct 
         (unsigned long long)(end_lsn - grant->start.lsn));
 }
 
+static void lose_site(struct sim_node *primary, struct sim_node *victim, uint32_t stuck)
+{
+    struct world *world = primary->world;
+    struct forecast forecast;
+
+    forecast_for_site(primary->ha, sim_site_name(victim), &forecast);
+    coverage->cases[SIM_CASE_SITE_FORECAST]++;
+    if (sim_is_beside(primary, victim)) {
+        lose_primary(primary, true, stuck, &forecast);
+        return;
+    }
+    trace(world, victim, "*** its site is lost, after the forecast: %s", forecast.text);
+    sim_site_power_off(victim, LOST_US);
+    run(world, stuck, 4 * cluster_ttl_max(&primary->ha->cluster) * 1000 + STEADY_US);
+    CHECK(
+        primary, pg_model_can_acknowledge(&primary->pg) == (forecast.successor == primary->id),
+        "FORECAST: it was \"%s\", and the opposite has happened", forecast.text);
+}
+
 void sim_forecast_check(struct sim_node *primary)
 {
     struct world *world = primary->world;
@@ -204,9 +231,18 @@ void sim_forecast_check(struct sim_node *primary)
     run(world, stuck, prng_between(&world->prng, 0, WRITE_US));
     world->next_client_us = TIME_NEVER;
     if (await_forecast(primary, stuck, &forecast)) {
+        struct sim_node *victim =
+            prng_chance(&world->prng, 50)
+                ? primary
+                : &world->nodes[prng_between(&world->prng, 0, world->node_count - 1)];
+
         check_all_agree(world, &forecast);
-        lose_primary(primary, stuck, &forecast);
-        coverage->forecasts[forecast.state]++;
+        if (sim_site_name(victim)[0] != '\0' && prng_chance(&world->prng, SITE_CHANCE)) {
+            lose_site(primary, victim, stuck);
+        } else {
+            lose_primary(primary, false, stuck, &forecast);
+            coverage->forecasts[forecast.state]++;
+        }
     }
     restore(world);
 }

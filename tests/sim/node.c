@@ -13,6 +13,7 @@
 #include "ha/state/command_msgpack.h"
 #include "raft/note_text.h"
 #include "tests/fake/raft_trace.h"
+#include "tests/sim/sites.h"
 #include "tests/sim/world.h"
 
 #define RESTART_US (100 * 1000) /* A daemon that starts itself over. */
@@ -137,6 +138,7 @@ static bool configure(void *owner, const char *json, size_t size, struct ha_dyna
     dynamic->primary_probe_timeout_ms = node->world->swarm.primary_probe_timeout_ms;
     dynamic->keeps_primary = node->world->swarm.keeps_primary;
     dynamic->retry_timeout_ms = node->world->swarm.retry_timeout_ms;
+    dynamic->cross_site = sim_cross_site(node->world, dynamic->sync_strict);
     dynamic->strict_reads = node->world->swarm.strict_reads;
     dynamic->maximum_sync_lag_bytes = node->world->swarm.maximum_sync_lag_bytes;
     coverage->cases[SIM_CASE_COUNT] += dynamic->sync_node_count != node->dynamic.sync_node_count;
@@ -713,6 +715,7 @@ static void fill_ha_settings(struct sim_node *node, struct ha_settings *settings
     settings->member.pg_port = 5432;
     text_copy_cut(settings->member.name, sizeof settings->member.name, node->name);
     text_copy_cut(settings->member.pg_host, sizeof settings->member.pg_host, node->name);
+    text_copy_cut(settings->member.site, sizeof settings->member.site, sim_site_name(node));
     settings->witness = node->witness;
     settings->was_alone = node->alone_ms != 0 && clock_ms(node) - node->alone_ms < HA_ALONE_MS;
     settings->can_bootstrap = true;

@@ -4,6 +4,7 @@
  */
 #include "base/assert.h"
 #include "tests/lib/chance.h"
+#include "tests/sim/sites.h"
 #include "tests/sim/world.h"
 
 static uint64_t one_of(struct prng *prng, const uint64_t *values, uint32_t count)
@@ -171,6 +172,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
     }
     swarm->keeps_primary = prng_chance(&prng, 25);
     sim_suspension_draw(swarm, seed);
+    sim_sites_draw(swarm, seed);
     swarm->fault_weight[SIM_FAULT_ORDERLY] = (uint32_t)ONE_OF(&prng, 0, 0, 0, 3, 15);
     if (prng_chance(&prng, 10)) {
         swarm->slow_disk_mask =

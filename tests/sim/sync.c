@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "ha/member/member.h"
 #include "tests/lib/chance.h"
+#include "tests/sim/sites.h"
 #include "tests/sim/world.h"
 
 static bool names(const struct cluster_sync *rule, const struct sim_node *node)
@@ -137,7 +138,14 @@ static void check_rule(
         "lets commits wait for nobody, with synchronous_mode_strict");
     for (uint32_t i = 0; i < leader->world->node_count && rule->wanted > 0; i++) {
         if (i != primary->number) {
-            check_standby(leader, rule, &leader->world->nodes[i]);
+            const struct sim_node *standby = &leader->world->nodes[i];
+
+            check_standby(leader, rule, standby);
+            CHECK(
+                leader,
+                !names(rule, standby) ||
+                    sim_site_wish(leader->dynamic.cross_site, primary, standby) != SIM_WISH_NEVER,
+                "lets commits wait for %s, against synchronous_cross_site", standby->name);
         }
     }
 }
@@ -157,38 +165,65 @@ void sim_sync_see_proposed(struct sim_node *node, const struct command *command)
     }
 }
 
+static enum sim_wish find_wish(const struct sim_node *primary, const struct sim_node *node)
+{
+    return node == primary || node->witness || is_nosync(node)
+               ? SIM_WISH_NEVER
+               : sim_site_wish(primary->dynamic.cross_site, primary, node);
+}
+
+/* The site counts first, and then the priority. If the sites take turns, it counts within each. */
+static bool is_passed_over(
+    const struct sim_node *primary, const struct cluster_sync *rule, const struct sim_node *other)
+{
+    const struct world *world = primary->world;
+    const enum sim_wish wish = find_wish(primary, other);
+    const uint8_t *priorities = world->swarm.sync_priority;
+
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        const struct sim_node *named = &world->nodes[i];
+        const enum sim_wish its = find_wish(primary, named);
+        const bool compete = wish == SIM_WISH_IN_TURN ? sim_is_beside(named, other) : its == wish;
+
+        if (!names(rule, named) || its == SIM_WISH_NEVER) {
+            continue;
+        }
+        coverage->cases[SIM_CASE_PRIORITY] += compete && priorities[other->number] < priorities[i];
+        coverage->cases[SIM_CASE_CROSS_SITE] += its > wish;
+        if (compete ? priorities[other->number] > priorities[i] : wish > its) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool sim_sync_fits_settings(const struct sim_node *primary)
 {
     const struct world *world = primary->world;
     const struct ha_dynamic *dynamic = &primary->dynamic;
     const struct cluster_sync *rule = cluster_newest_sync(ha_cluster(primary->ha));
-    uint64_t lowest_named = UINT64_MAX;
-    uint64_t highest_other = 0;
     uint32_t count = 0;
+    uint32_t preferred = 0;
 
     if (rule == NULL || dynamic->sync_mode == HA_SYNC_OFF) {
         return rule == NULL && dynamic->sync_mode == HA_SYNC_OFF;
     }
     for (uint32_t i = 0; i < world->node_count; i++) {
         const struct sim_node *node = &world->nodes[i];
+        const enum sim_wish wish = find_wish(primary, node);
 
-        if (node == primary || node->witness || is_nosync(node)) {
-            continue;
+        if (wish != SIM_WISH_NEVER && !names(rule, node) && is_passed_over(primary, rule, node)) {
+            return false;
         }
-        count++;
-        if (names(rule, node)) {
-            lowest_named = u64_min(lowest_named, world->swarm.sync_priority[i]);
-        } else {
-            highest_other = u64_max(highest_other, world->swarm.sync_priority[i]);
-        }
+        count += wish != SIM_WISH_NEVER;
+        preferred += wish >= SIM_WISH_FIRST;
     }
     if (count == 0) {
         return names(rule, primary) != dynamic->sync_strict;
     }
-    coverage->cases[SIM_CASE_PRIORITY] += highest_other != 0 && highest_other < lowest_named;
-    return !names(rule, primary) && highest_other <= lowest_named &&
-           rule->wanted == u64_min(count, dynamic->sync_node_count) &&
-           rule->count == (dynamic->sync_mode == HA_SYNC_QUORUM ? count : rule->wanted) &&
+    return !names(rule, primary) && rule->wanted == u64_min(count, dynamic->sync_node_count) &&
+           rule->count ==
+               u64_max(dynamic->sync_mode == HA_SYNC_QUORUM ? preferred : 0, rule->wanted) &&
            primary->pg.sync.wanted == rule->wanted;
 }
 

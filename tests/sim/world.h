@@ -92,6 +92,8 @@ enum sim_fault {
     SIM_FAULT_TEST_COPY,   /* An archive brings a replica the timeline of a copy of the cluster. */
     SIM_FAULT_OUTAGE,      /* Of all links. They come back one by one. */
     SIM_FAULT_ORDERLY,     /* Any set of daemons is stopped in order, and stays down a while. */
+    SIM_FAULT_SITE_OFF,    /* All nodes of a site lose their power. */
+    SIM_FAULT_SITE_CUT,    /* They reach only each other. */
     SIM_FAULTS,
 };
 
@@ -133,6 +135,8 @@ enum sim_case {
     SIM_CASE_ERA_KEEPS,
     SIM_CASE_SLOW_DISK,
     SIM_CASE_SHORT_OUTAGE,
+    SIM_CASE_CROSS_SITE,
+    SIM_CASE_SITE_FORECAST,
     SIM_CASES,
 };
 
@@ -153,6 +157,8 @@ struct swarm {
     uint64_t maximum_sync_lag_bytes;
     bool nosync[SIM_NODES_MAX];
     uint8_t sync_priority[SIM_NODES_MAX];
+    uint8_t site[SIM_NODES_MAX]; /* From 1; 0: none. */
+    enum sites_mode cross_site;
     uint64_t steady_us; /* The faults begin this much later. */
     bool pauses;        /* Some changes of the configuration pause the cluster. */
     bool standbys;      /* Some make it a standby cluster, or promote it. */
