@@ -5,6 +5,7 @@
 #include "base/amount.h"
 #include "base/assert.h"
 #include "base/name.h"
+#include "base/site_help.h"
 #include "base/text.h"
 #include "ha/ha_impl.h"
 #include "ha/sync_proof.h"
@@ -51,6 +52,25 @@ static void list_candidates(const struct choose_input *input, struct forecast *f
     }
 }
 
+/* A sound node does not take over either if the cluster can decide on no failover. */
+static void judge_candidates(
+    const struct ha *ha, bool has_majority, uint64_t chosen, struct forecast *forecast)
+{
+    for (uint32_t i = 0; i < forecast->count; i++) {
+        struct forecast_candidate *one = &forecast->candidates[i];
+
+        if (one->why_not != NULL) {
+            one->text = one->why_not;
+        } else if (ha->cluster.pause_index != 0) {
+            one->text = "is ready, but does not take over while the cluster is paused";
+        } else if (!has_majority) {
+            one->text = "is ready, but cannot take over without a majority of the votes";
+        } else {
+            one->text = one->node == chosen ? "takes over" : "may take over";
+        }
+    }
+}
+
 static bool is_lost(const struct ha *ha, const char *site, uint64_t node)
 {
     return site == NULL ? node == ha->cluster.last.node : ha_is_lost_with(ha, site, node);
@@ -71,8 +91,8 @@ static void lose_candidates(const struct ha *ha, const char *site, struct choose
     }
 }
 
-/* A voter that is being stopped does not count. */
-static void count_voters(const struct ha *ha, const char *site, struct forecast *forecast)
+/* A voter that is being stopped does not count. False if no majority is heard even now. */
+static bool count_voters(const struct ha *ha, const char *site, struct forecast *forecast)
 {
     uint32_t heard = 0;
 
@@ -88,6 +108,7 @@ static void count_voters(const struct ha *ha, const char *site, struct forecast 
     if (heard > forecast->voters / 2) {
         forecast->nodes_may_fail = heard - (forecast->voters / 2 + 1);
     }
+    return heard > forecast->voters / 2;
 }
 
 static bool keeps_majority(const struct forecast *forecast)
@@ -117,8 +138,7 @@ static const char *explain_votes(
         : forecast->voters_left == 1 ? "votes is"
                                      : "votes are");
     if (site != NULL && count_votes_of(ha, site) * 2 >= ha_count_whole(ha)) {
-        return "spread the votes over three sites, so that each has less than half of them; a node "
-               "without PostgreSQL is enough for a vote: `witness: true`";
+        return SITE_HELP_VOTES;
     }
     return site == NULL && forecast->voters < 3
                ? "add a node; one without PostgreSQL is enough: `witness: true`"
@@ -187,8 +207,7 @@ static const char *explain_nearest(
         text_addf(
             reason, "the primary and %s are there, so %s may lack commits",
             has_all ? "all its synchronous replicas" : "enough replicas to confirm a commit", name);
-        return "let commits wait for another site: `" CTL_NAME
-               " edit-config -s synchronous_cross_site=remote_only`";
+        return SITE_HELP_COMMITS;
     }
     if (nearest->why_not == CHOOSE_UNPROVEN) {
         text_addf(
@@ -298,7 +317,7 @@ static void foresee_commits(
             rule != NULL && rule->count - count_lost_standbys(ha, site) < rule->wanted;
         if (forecast->commits_wait) {
             text_addf(out, " But commits wait until a synchronous replica in %s is back.", site);
-            forecast->help = "spread the votes over three sites";
+            forecast->help = SITE_HELP_VOTES;
         }
     } else if (!sync_finds_standby_without(ha, site, forecast->successor)) {
         forecast->commits_wait = ha->dynamic.sync_strict;
@@ -412,6 +431,7 @@ static void foresee(const struct ha *ha, const char *site, struct forecast *fore
 {
     const bool serves = has_primary(ha);
     struct choose_input input;
+    bool has_majority;
     uint64_t chosen;
 
     *forecast = (struct forecast){.primary = serves ? ha->cluster.last.node : 0, .help = ""};
@@ -424,8 +444,10 @@ static void foresee(const struct ha *ha, const char *site, struct forecast *fore
         lose_candidates(ha, site, &input);
     }
     chosen = choose_primary(&input);
+    has_majority = count_voters(ha, site, forecast);
     list_candidates(&input, forecast);
-    count_voters(ha, site, forecast);
+    judge_candidates(
+        ha, serves ? keeps_majority(forecast) : has_majority, serves ? chosen : 0, forecast);
     if (!serves) {
         text_copy_cut(
             forecast->text, sizeof forecast->text,

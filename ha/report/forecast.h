@@ -24,7 +24,8 @@ struct forecast_candidate {
     uint64_t lsn;        /* Where its WAL ends; 0: not known. */
     uint64_t lag_bytes;  /* What it lacks of the WAL of the last primary, if `lsn` is known. */
     uint64_t replay_ms;  /* How long it would replay before its promotion. */
-    const char *why_not; /* It follows the name; NULL: the node may take over. */
+    const char *why_not; /* It follows the name; NULL: nothing is wrong with this node. */
+    const char *text;    /* The same, or else whether it takes over. */
 };
 
 #define FORECAST_TEXT_SIZE 640

@@ -232,9 +232,28 @@ static void test_sites_are_listed_only_if_the_members_differ(void **state)
     assert_int_equal(all_sites()->sites[1].forecast.voters_left, 2);
 }
 
+static void test_no_node_is_said_to_take_over_without_a_majority(void **state)
+{
+    struct forecast forecast;
+
+    (void)state;
+    start("---", HA_SYNC_OFF);
+    lab_power_off(lab, 3);
+    lab_run(lab, 2 * lab->dynamic.ttl_ms);
+    forecast_make(lab_node(lab, 2)->ha, &forecast);
+    assert_int_equal(forecast.state, FORECAST_NONE);
+    assert_non_null(strstr(forecast.candidates[0].text, "without a majority"));
+    lab_power_off(lab, PRIMARY);
+    lab_run(lab, 2 * lab->dynamic.ttl_ms);
+    forecast_make(lab_node(lab, 2)->ha, &forecast);
+    assert_int_equal(forecast.state, FORECAST_NO_PRIMARY);
+    assert_non_null(strstr(forecast.candidates[1].text, "without a majority"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_node_is_said_to_take_over_without_a_majority),
         cmocka_unit_test(test_a_synchronous_replica_in_another_site_takes_over),
         cmocka_unit_test(test_the_successor_is_not_the_neighbour_of_the_primary),
         cmocka_unit_test(test_nobody_takes_over_if_all_synchronous_replicas_are_lost_too),
