@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "api/sites_json.h"
 #include "api/values_json.h"
 #include "base/assert.h"
 #include "base/name.h"
@@ -70,16 +71,14 @@ static json_t *make_candidate(const struct event_candidate *one, bool is_chosen,
 static json_t *make_foreseen(const struct show *show, const struct forecast_candidate *one)
 {
     const bool is_chosen = one->node == show->view->forecast.successor;
-    const char *text = is_chosen ? "takes over" : "may take over";
     struct event_candidate candidate = {.lsn = one->lsn, .lag_bytes = one->lag_bytes};
     json_t *item;
 
     text_copy_cut(candidate.name, sizeof candidate.name, show_name(show, one->node));
     if (one->why_not != NULL) {
-        text = one->why_not;
-        text_copy_cut(candidate.why_not, sizeof candidate.why_not, text);
+        text_copy_cut(candidate.why_not, sizeof candidate.why_not, one->why_not);
     }
-    item = make_candidate(&candidate, is_chosen, text);
+    item = make_candidate(&candidate, is_chosen, one->text);
     put(item, "replay_ms", number_if(one->lsn != 0, one->replay_ms));
     return item;
 }
@@ -110,6 +109,7 @@ json_t *events_make_forecast(const struct show *show)
     put(root, "voters", integer(forecast->voters));
     put(root, "nodes_may_fail", integer(forecast->nodes_may_fail));
     put(root, "candidates", candidates);
+    sites_put_forecasts(root, show);
     return root;
 }
 

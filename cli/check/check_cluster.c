@@ -6,6 +6,7 @@
 #include "base/name.h"
 #include "base/number.h"
 #include "cli/check/check_outlook.h"
+#include "cli/check/check_sites.h"
 #include "cli/member.h"
 
 /* Leases do not need the same time everywhere. People who compare logs do, and certificates. */
@@ -488,6 +489,7 @@ void check_cluster(
         }
         check_losses(check, cluster);
         check_votes(check, members, count);
+        check_sites(check, cluster);
         check_size(check, cluster, wanted);
         check_haproxy(check, members, count);
     }
