@@ -21,6 +21,7 @@
 enum shown {
     SHOWN,
     SHOWN_SHORT,  /* Only in the short table. */
+    SHOWN_IF_ANY, /* In every table, but only if a row has it. */
     SHOWN_LONG,   /* Not in the short table. */
     SHOWN_FILLED, /* The same, and only if a row has it or all columns are asked for. */
 };
@@ -36,6 +37,7 @@ static const struct column member_columns[] = {
     {"Cluster",                "Cluster",                TABLE_LEFT,  SHOWN       },
     {"Member",                 "Member",                 TABLE_LEFT,  SHOWN       },
     {"Host",                   "Host",                   TABLE_LEFT,  SHOWN       },
+    {"Site",                   "Site",                   TABLE_LEFT,  SHOWN_IF_ANY},
     {"Role",                   "Role",                   TABLE_LEFT,  SHOWN       },
     {"State",                  "State",                  TABLE_LEFT,  SHOWN       },
     {"TL",                     "TL",                     TABLE_RIGHT, SHOWN       },
@@ -335,6 +337,7 @@ static struct node *member_row(
     put(tree, row, "Cluster", NODE_STRING, member_field(cluster, "scope"));
     put_name(tree, row, member, level);
     put_host(tree, row, member, ports_matter(member->parent));
+    put(tree, row, "Site", NODE_STRING, member_field(member, "site"));
     put(tree, row, "Role", NODE_STRING, role);
     put(tree, row, "State", NODE_STRING, member_field(member, "state"));
     if (member_number(member, "timeline") != 0) {
@@ -473,6 +476,8 @@ static bool is_shown(
         return true;
     case SHOWN_SHORT:
         return is_short;
+    case SHOWN_IF_ANY:
+        return any_row_has(rows, column->key);
     case SHOWN_LONG:
         return !is_short;
     case SHOWN_FILLED:
@@ -741,6 +746,20 @@ static void add_switchover(const struct node *switchover, struct text *out)
     }
 }
 
+static void add_site_forecasts(const struct node *forecast, struct text *out)
+{
+    const struct node *sites = tree_child(forecast, "sites");
+
+    if (sites == NULL || sites->kind != NODE_LIST || member_field(forecast, "primary")[0] == '\0') {
+        return;
+    }
+    for (const struct node *site = sites->first; site != NULL; site = site->next) {
+        text_add(out, " ");
+        visible_add(out, member_field(site, "text"));
+        text_add(out, "\n");
+    }
+}
+
 void rows_footer(const struct node *cluster, bool with_forecast, struct text *out)
 {
     const char *problem = member_field(cluster, "problem");
@@ -762,4 +781,7 @@ void rows_footer(const struct node *cluster, bool with_forecast, struct text *ou
     add_ttl_change(tree_child(cluster, "ttl_change"), out);
     add_switchover(tree_child(cluster, "scheduled_switchover"), out);
     outlook_add_footer(cluster, with_forecast, out);
+    if (with_forecast) {
+        add_site_forecasts(tree_child(cluster, "forecast"), out);
+    }
 }

@@ -70,7 +70,7 @@ void rows_header(const struct node *cluster, struct text *out);
 /*
  * Adds the lines below the table: why no node is primary, why a member does not run as it should,
  * restarts that are pending or scheduled, the pause, and a scheduled switchover. Normally there are
- * none but the forecast.
+ * none but the forecasts, for the primary and for each site.
  */
 void rows_footer(const struct node *cluster, bool with_forecast, struct text *out);
 

@@ -432,9 +432,27 @@ static void test_a_long_tag_is_shown_whole(void **state)
     assert_true(text_ends_with(render(*state, json, ROWS_TSV, false), "0end}\n"));
 }
 
+static void test_sites_have_a_column_and_a_forecast_each(void **state)
+{
+    static const char placed[] =
+        "{\"scope\": \"demo\", \"members\": ["
+        "{\"name\": \"n1\", \"role\": \"leader\", \"site\": \"dc1\"}, {\"name\": \"n2\"}],"
+        " \"forecast\": {\"primary\": \"n1\", \"text\": \"If n1 is lost.\","
+        " \"sites\": [{\"text\": \"If dc1 is lost.\"}]}}";
+
+    for (enum rows_form form = ROWS_PRETTY; form <= ROWS_TSV; form++) {
+        assert_non_null(strstr(render(*state, placed, form, false), "Site"));
+        assert_non_null(strstr(render(*state, placed, form, true), "dc1"));
+        assert_null(strstr(render(*state, healthy, form, true), "Site"));
+    }
+    assert_non_null(
+        strstr(render(*state, placed, ROWS_PRETTY, false), " If n1 is lost.\n If dc1 is lost.\n"));
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_sites_have_a_column_and_a_forecast_each),
         cmocka_unit_test(test_the_table_for_people_is_short),
         cmocka_unit_test(test_ordinary_names_fit_into_80_columns),
         cmocka_unit_test(test_what_is_wrong_stands_below_the_table),
