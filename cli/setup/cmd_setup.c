@@ -123,8 +123,11 @@ static enum status find_self(struct plan *plan, struct err *err)
 
 static enum status check_nodes(const struct choice *choice, struct plan *plan, struct err *err)
 {
-    const enum status status = mark_witnesses(plan, &choice->witnesses, err);
+    enum status status = mark_witnesses(plan, &choice->witnesses, err);
 
+    if (status == STATUS_OK) {
+        status = plan_check_sites(plan, err);
+    }
     return status == STATUS_OK ? find_self(plan, err) : status;
 }
 
@@ -261,7 +264,8 @@ static bool ask_nodes(const struct choice *choice, struct plan *plan)
 
     place_own_address(proposal + 3, sizeof proposal - 3);
     (void)printf(
-        "Give the nodes as NAME=ADDRESS, with spaces between them. This machine is one of them.\n");
+        "Give the nodes as NAME=ADDRESS, with spaces between them. This machine is one of them.\n"
+        "If they are in several data centres or zones, give NAME=ADDRESS@SITE.\n");
     while (prompt_text("Nodes", proposal, answer, sizeof answer)) {
         if (read_nodes(answer, choice, plan, &err) == STATUS_OK) {
             return true;
@@ -329,6 +333,7 @@ static enum status keep_first(
     const char *const asked[] = {
         "scope",
         "name",
+        "site",
         "raft.self_addr",
         "raft.partner_addrs",
         "vip",
@@ -459,6 +464,10 @@ static int start_and_invite(
     (void)printf(
         "%s has its settings%s, in %s.\n", plan->nodes[plan->self].name, is_again ? " already" : "",
         invite_path(ctl));
+    if (!is_again && plan_waits_across_sites(plan)) {
+        (void)printf("Commits will wait for a replica in another site, so that the loss of a site "
+                     "loses none\n(synchronous_cross_site: prefer_remote).\n");
+    }
     if (invite_start(ctl) != CTL_OK) {
         return CTL_FAILED;
     }
@@ -471,7 +480,7 @@ static int start_and_invite(
 
 int cmd_setup(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "setup [OPTION]... [NAME=ADDRESS]...";
+    static const char usage[] = "setup [OPTION]... [NAME=ADDRESS[@SITE]]...";
     struct choice choice = {.scope = "ha"};
     struct plan plan = {.node_count = 0};
     bool undoes = false;

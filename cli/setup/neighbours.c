@@ -31,6 +31,7 @@ void neighbours_read_member(const struct node *member, struct plan_node *node)
 
     *node = (struct plan_node){.witness = member_is_witness(member)};
     text_copy_cut(node->name, sizeof node->name, member_field(member, "name"));
+    text_copy_cut(node->site, sizeof node->site, member_field(member, "site"));
     if (nodes_bare_host(member_field(member, "api_url"), host, sizeof host)) {
         read_host(host, node);
     }

@@ -18,31 +18,83 @@ const char *plan_host(const struct plan_node *node)
     return node->host[0] != '\0' ? node->host : node->address;
 }
 
+static bool has_plain_letters(const char *name)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+
+    return name[0] != '\0' && name[strspn(name, letters)] == '\0';
+}
+
 enum status plan_read_node(const char *text, struct plan_node *node, struct err *err)
 {
     const char *equals = strchr(text, '=');
     const size_t length = equals == NULL ? 0 : (size_t)(equals - text);
+    const char *host = equals == NULL ? "" : equals + 1;
+    const size_t host_length = strcspn(host, "@");
+    const char *at = host + host_length;
 
     *node = (struct plan_node){.witness = false};
-    if (length == 0 || length >= sizeof node->name ||
-        !text_copy(node->host, sizeof node->host, equals + 1) || node->host[0] == '\0') {
+    if (length == 0 || length >= sizeof node->name || host_length == 0 ||
+        host_length >= sizeof node->host) {
         return ERR(err, INVALID, "\"%s\" is no node; give NAME=ADDRESS, such as n1=10.0.0.1", text);
     }
+    if (*at == '@' &&
+        !(has_plain_letters(at + 1) && text_copy(node->site, sizeof node->site, at + 1))) {
+        return ERR(
+            err, INVALID,
+            "\"%s\" has no usable site after the @; use 1 to %d letters from a to z, digits and "
+            "- _ ., as in n1=10.0.0.1@dc1",
+            text, PLAN_SITE_SIZE - 1);
+    }
     memcpy(node->name, text, length);
+    memcpy(node->host, host, host_length);
     return STATUS_OK;
 }
 
 enum status plan_check_name(const char *name, struct err *err)
 {
-    static const char letters[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
-
     /* It becomes part of paths, and ".." would lead elsewhere. */
-    return name[0] != '\0' && name[0] != '.' && name[strspn(name, letters)] == '\0' &&
-                   strlen(name) < CONF_NAME_MAX
+    return has_plain_letters(name) && name[0] != '.' && strlen(name) < CONF_NAME_MAX
                ? STATUS_OK
                : ERR(err, INVALID,
                      "\"%s\" cannot be a name; use letters from a to z, digits and - _ .", name);
+}
+
+enum status plan_check_sites(const struct plan *plan, struct err *err)
+{
+    const struct plan_node *with = NULL;
+    const struct plan_node *without = NULL;
+
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        if (plan->nodes[i].site[0] != '\0') {
+            with = &plan->nodes[i];
+        } else {
+            without = &plan->nodes[i];
+        }
+    }
+    return with == NULL || without == NULL
+               ? STATUS_OK
+               : ERR(err, INVALID, "%s has a site and %s has none; give each node one: %s=%s@SITE",
+                     with->name, without->name, without->name, plan_host(without));
+}
+
+bool plan_waits_across_sites(const struct plan *plan)
+{
+    bool some_share = false;
+    bool some_differ = false;
+
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        for (uint32_t k = 0; k < i; k++) {
+            if (!plan->nodes[i].witness && !plan->nodes[k].witness) {
+                const bool is_same = text_equal(plan->nodes[i].site, plan->nodes[k].site);
+
+                some_share = some_share || is_same;
+                some_differ = some_differ || !is_same;
+            }
+        }
+    }
+    return plan->is_synchronous && some_share && some_differ;
 }
 
 /* "10.0.0.1:2222", "[fd00::1]:2222" */
@@ -60,6 +112,16 @@ static struct node *address(struct tree *tree, const char *host, const char *por
 static void put(struct tree *tree, struct node *root, const char *path, const char *value)
 {
     tree_put_path(tree, root, path, tree_string(tree, value));
+}
+
+static void put_name_and_site(struct tree *tree, struct node *root, const struct plan_node *node)
+{
+    put(tree, root, "name", node->name);
+    if (node->site[0] != '\0') {
+        put(tree, root, "site", node->site);
+    } else {
+        (void)tree_remove(root, "site");
+    }
 }
 
 static void put_truth(struct tree *tree, struct node *root, const char *path, const char *word)
@@ -122,6 +184,9 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
         put_truth(tree, root, "bootstrap.dcs.synchronous_mode", "off");
         tree_put_path(tree, root, "bootstrap.dcs.ttl", tree_scalar(tree, NODE_INT, PLAN_ASYNC_TTL));
     }
+    if (plan_waits_across_sites(plan)) {
+        put(tree, root, "bootstrap.dcs.synchronous_cross_site", "prefer_remote");
+    }
     if (initdb != NULL && encoding != NULL) {
         put(tree, encoding, "encoding", "UTF8");
         tree_append(initdb, encoding);
@@ -166,7 +231,7 @@ struct node *plan_first(struct tree *tree, const struct plan *plan)
         return NULL;
     }
     put(tree, root, "scope", plan->scope);
-    put(tree, root, "name", self->name);
+    put_name_and_site(tree, root, self);
     put(tree, root, "restapi.listen", "*:" API_PORT);
     tree_put_path(tree, root, "restapi.connect_address", address(tree, plan_host(self), API_PORT));
     tree_put_path(tree, root, "raft.self_addr", address(tree, plan_host(self), NODES_RAFT_PORT));
@@ -333,7 +398,7 @@ enum status plan_other(
     if (own == NULL) {
         return ERR(err, INVALID, "raft.self_addr is missing: these are not the settings of a node");
     }
-    put(tree, root, "name", node->name);
+    put_name_and_site(tree, root, node);
     move_both(tree, root, "restapi.listen", "restapi.connect_address", node, API_PORT);
     move(tree, root, "raft.self_addr", plan_host(node), NODES_RAFT_PORT);
     keep_moves(tree, root, own);

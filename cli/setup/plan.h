@@ -14,11 +14,13 @@
 
 #define PLAN_NODES_MAX    16
 #define PLAN_ADDRESS_SIZE 46
+#define PLAN_SITE_SIZE    64
 
 struct plan_node {
     char name[CONF_NAME_MAX];
     char address[PLAN_ADDRESS_SIZE]; /* Of IPv4 or IPv6, as the system prints it. */
     char host[CONF_HOST_MAX];        /* The name by which the settings know it; "": none. */
+    char site[PLAN_SITE_SIZE];       /* "": none. */
     bool witness;
     bool reads_only; /* It has no vote, and does not become the primary. */
     /* The cluster has its data already. So this node must never begin an empty one, not even with
@@ -52,8 +54,8 @@ struct plan {
 /* The host name of the node, or else its address. */
 const char *plan_host(const struct plan_node *node);
 
-/* Takes "NAME=ADDRESS" apart, into `name` and `host`. INVALID if it has another form. Neither part
- * is checked itself. */
+/* Takes "NAME=ADDRESS" or "NAME=ADDRESS@SITE" apart, into `name`, `host` and `site`. INVALID if it
+ * has another form. Of the parts only the site is checked itself. */
 MUST_CHECK enum status plan_read_node(const char *text, struct plan_node *node, struct err *err);
 
 /* INVALID if a new cluster or node should not have this name. Old ones may have odd names. */
@@ -62,6 +64,13 @@ MUST_CHECK enum status plan_check_name(const char *name, struct err *err);
 /* Lets Raft listen on all interfaces if raft.self_addr has a host name. On its own machine a name
  * often stands for 127.0.1.1. */
 void plan_bind(struct tree *tree, struct node *root);
+
+/* INVALID if only some nodes have a site. */
+MUST_CHECK enum status plan_check_sites(const struct plan *plan, struct err *err);
+
+/* True if commits are to wait for a replica in another site. Else a replica beside the primary
+ * could confirm them, and nobody would take over after the loss of that site. */
+bool plan_waits_across_sites(const struct plan *plan);
 
 /* The settings of the first node. NULL if the tree is full. */
 struct node *plan_first(struct tree *tree, const struct plan *plan);

@@ -12,7 +12,7 @@ static const char config[] = "{ttl: 30, loop_wait: 10, retry_timeout: 10, pause:
                              " maximum_lag_on_failover: 1048576,"
                              " postgresql: {parameters: {max_connections: 200}}}";
 static const char file[] =
-    "scope: demo\nname: b\n"
+    "scope: demo\nname: b\nsite: dc2\n"
     "restapi: {listen: '0.0.0.0:8008', connect_address: '10.0.0.2:8008'}\n"
     "etcd3: {hosts: '10.0.0.9:2379'}\n"
     "bootstrap: {dcs: {ttl: 30}, pg_hba: [host replication r all scram-sha-256],"
@@ -49,6 +49,7 @@ static void test_a_file_of_patroni_becomes_a_file_of_a_node(void **state)
     (void)state;
     assert_non_null(root);
     assert_null(tree_get(root, "etcd3"));
+    assert_text(root, "site", "dc2");
     assert_text(root, "raft.self_addr", "10.0.0.2:2222");
     partners = tree_get(root, "raft.partner_addrs");
     assert_int_equal(partners->count, 2);

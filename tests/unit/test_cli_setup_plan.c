@@ -1,5 +1,7 @@
 #include "cli/setup/plan.h"
 
+#include <string.h>
+
 #include "conf/conf.h"
 #include "tests/lib/settings.h"
 
@@ -257,9 +259,69 @@ static void test_a_new_name_is_good_for_paths_and_for_postgresql(void **state)
     }
 }
 
+static void test_a_site_follows_the_address(void **state)
+{
+    char text[128] = "n1=a@";
+    struct plan_node node;
+    struct err err;
+
+    (void)state;
+    test_ok(plan_read_node("n1=fd00::1@eu-west-1a", &node, &err), &err);
+    assert_string_equal(node.host, "fd00::1");
+    assert_string_equal(node.site, "eu-west-1a");
+    assert_int_equal(plan_read_node("n1=a@", &node, &err), STATUS_INVALID);
+    assert_int_equal(plan_read_node("n1=@dc1", &node, &err), STATUS_INVALID);
+    assert_int_equal(plan_read_node("n1=a@b@c", &node, &err), STATUS_INVALID);
+    memset(&text[strlen(text)], 'x', PLAN_SITE_SIZE - 1);
+    test_ok(plan_read_node(text, &node, &err), &err);
+    text[strlen(text)] = 'x';
+    assert_int_equal(plan_read_node(text, &node, &err), STATUS_INVALID);
+}
+
+static void test_a_node_never_gets_the_site_of_the_one_that_invites_it(void **state)
+{
+    struct settings *settings = settings_new();
+    struct plan plan = example();
+    struct node *root;
+    struct err err;
+
+    (void)state;
+    test_ok(plan_check_sites(&plan, &err), &err);
+    plan.nodes[0] = (struct plan_node){.name = "n1", .address = "10.0.0.1", .site = "dc1"};
+    plan.nodes[1] = (struct plan_node){.name = "n2", .address = "10.0.0.2", .site = "dc2"};
+    assert_int_equal(plan_check_sites(&plan, &err), STATUS_INVALID);
+    root = plan_first(&settings->tree, &plan);
+    assert_valid(settings, root);
+    assert_text(root, "site", "dc1");
+    test_ok(plan_other(&settings->tree, root, &plan.nodes[1], &err), &err);
+    assert_text(root, "site", "dc2");
+    test_ok(plan_other(&settings->tree, root, &plan.nodes[2], &err), &err);
+    assert_null(tree_get(root, "site"));
+}
+
+static void test_commits_wait_for_another_site_if_a_neighbour_could_confirm_them(void **state)
+{
+    struct settings *settings = settings_new();
+    struct plan plan = example();
+
+    (void)state;
+    assert_false(plan_waits_across_sites(&plan));
+    plan.nodes[0] = (struct plan_node){.name = "n1", .address = "10.0.0.1", .site = "dc1"};
+    plan.nodes[1] = (struct plan_node){.name = "n2", .address = "10.0.0.2", .site = "dc2"};
+    plan.nodes[2] = (struct plan_node){.name = "n3", .address = "10.0.0.3", .site = "dc1"};
+    assert_text(
+        plan_first(&settings->tree, &plan), "bootstrap.dcs.synchronous_cross_site",
+        "prefer_remote");
+    plan.nodes[2].witness = true;
+    assert_false(plan_waits_across_sites(&plan));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_site_follows_the_address),
+        cmocka_unit_test(test_a_node_never_gets_the_site_of_the_one_that_invites_it),
+        cmocka_unit_test(test_commits_wait_for_another_site_if_a_neighbour_could_confirm_them),
         cmocka_unit_test(test_a_new_name_is_good_for_paths_and_for_postgresql),
         cmocka_unit_test(test_the_first_node_has_valid_settings),
         cmocka_unit_test(test_another_node_differs_only_where_it_must),
