@@ -244,6 +244,9 @@ static enum status read_replacement(
 
     if (strchr(text, '=') != NULL) {
         status = plan_read_node(text, node, err);
+        if (node->site[0] == '\0') {
+            text_copy_cut(node->site, sizeof node->site, old->site);
+        }
     } else if (plan_host(old)[0] == '\0') {
         status = ERR(err, INVALID, "the address of %s is not known; give %s=ADDRESS", text, text);
     } else {
@@ -310,8 +313,8 @@ static int dismiss(struct ctl *ctl, const struct node *cluster, const struct nod
 
 int cmd_member(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] =
-        "member [OPTION]... list | add NAME=ADDRESS | replace NAME[=ADDRESS] | remove MEMBER";
+    static const char usage[] = "member [OPTION]... list | add NAME=ADDRESS[@SITE] | replace "
+                                "NAME[=ADDRESS[@SITE]] | remove MEMBER";
     bool force = false;
     bool is_witness = false;
     bool reads_only = false;
