@@ -1,4 +1,4 @@
-# A sample. Put the passwords into a vault.
+# A sample. Put the passwords into a vault. A host may also have a pgbaton_site, such as dc1.
 pgbaton:
   hosts:
     n1: {ansible_host: 10.0.0.1, pgbaton_address: 10.0.0.1}

@@ -119,7 +119,10 @@ def test_an_upgrade_and_a_setting_go_node_by_node_and_postgresql_runs_on(playboo
     before, history = playbook.processes(), cluster["n1"].run("pgbatonctl", "history")
     playbook.variables.update(pgbaton_package=str(find_package(PACKAGES)),
                               pgbaton_settings={"postgresql": {"parameters": {"work_mem": "7MB"}}})
+    for name, host in playbook.inventory["pgbaton"]["hosts"].items():
+        host["pgbaton_site"] = f"dc-{name}"
     assert changed(playbook.run()) == ["n2", "n3", "n1"]
+    assert yaml.safe_load(cluster["n2"].run("cat", SETTINGS))["site"] == "dc-n2"
     for name, (daemon, server) in playbook.processes().items():
         assert daemon != before[name][0] and server == before[name][1]
         assert "~old" not in cluster[name].run("dpkg-query", "--show", "pgbaton")

@@ -1,6 +1,7 @@
 # docs/automation.md explains these, and the five variables that have no default.
 pgbaton_group: pgbaton
 pgbaton_cluster: ha
+pgbaton_site: ""
 pgbaton_postgresql: 15
 pgbaton_data_dir: /var/lib/postgresql/{{ pgbaton_postgresql }}/{{ pgbaton_cluster }}
 pgbaton_pg_hba:

@@ -7,7 +7,8 @@
     mode: "0600"
     validate: pgbaton --validate-config %s
   vars:
-    pgbaton_merged: "{{ lookup('template', 'pgbaton.yaml.j2') | from_yaml | combine(pgbaton_settings, recursive=true) }}"
+    pgbaton_place: "{{ {} if pgbaton_site in ['', none] else {'site': pgbaton_site | string} }}"
+    pgbaton_merged: "{{ lookup('template', 'pgbaton.yaml.j2') | from_yaml | combine(pgbaton_place, pgbaton_settings, recursive=true) }}"
     # With that section, two empty machines of three could begin a second cluster.
     pgbaton_unwanted: "{{ ['bootstrap'] if 'partner_addrs' in pgbaton_merged.raft else [] }}"
   diff: false # They have the passwords.
