@@ -172,6 +172,11 @@ static struct value failsafe_is_active(const struct show *show)
     return of_flag(show->health->failsafe);
 }
 
+static struct value witness(const struct show *show)
+{
+    return of_flag(show->health->witness);
+}
+
 static struct value failsafe_member(const struct show *show)
 {
     return of_flag(show->failsafe_mode && !show->health->witness && show_self(show) != NULL);
@@ -480,6 +485,7 @@ static const struct metric own[] = {
     GAUGE(version, "Version, two digits for each part.", own_version),
     GAUGE(epoch, "The number of the newest grant.", epoch),
     GAUGE(members, "The number of members.", members),
+    GAUGE(witness, "1 if this node only votes and runs no PostgreSQL, else 0.", witness),
     MEMBER_GAUGE(member_heard, "1 if this node hears the one in the label member, else 0.", heard),
     GAUGE(problem, "1 if list names a problem of this node, else 0.", has_problem),
     GAUGE(failover_possible, "1 if a node would take over now, else 0.", failover_possible),

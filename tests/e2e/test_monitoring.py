@@ -112,6 +112,25 @@ def test_each_alert_has_a_severity_and_a_paragraph_that_names_it():
     assert metrics_in(rule["expr"] for rule in RULES.values()) <= METRICS
 
 
+def test_the_dashboard_tells_a_witness_from_a_node_whose_postgresql_is_down(tmp_path):
+    panels = json.loads((ROOT / "conf/grafana.json").read_text())["panels"]
+    [roles] = [panel for panel in panels if panel["title"] == "Roles"]
+    query = roles["targets"][0]["expr"].replace("$scope", "ha")
+    inputs = [{"series": f'{metric}{{scope="ha", name="{node}"}}',
+               "values": str(int((node, metric) == ("n1", "pgbaton_witness")))}
+              for metric in metrics_in([query]) for node in NODES
+              if (node, metric) != ("n3", "pgbaton_witness")]  # It has an older version.
+    colours = {role["color"]: int(value) for value, role
+               in roles["fieldConfig"]["defaults"]["mappings"][0]["options"].items()}
+    samples = [{"labels": f'{{scope="ha", name="{node}"}}', "value": colours[colour]}
+               for node, colour in zip(NODES, ("light-blue", "red", "red"))]
+    file = tmp_path / "tests.yaml"
+    file.write_text(json.dumps({"tests": [{
+        "interval": "1m", "input_series": inputs,
+        "promql_expr_test": [{"expr": query, "eval_time": "0m", "exp_samples": samples}]}]}))
+    promtool("test", "rules", file)
+
+
 def test_the_queries_of_the_dashboard_are_valid_and_ask_for_metrics_that_exist(tmp_path):
     text = (ROOT / "conf/grafana.json").read_text()
     dashboard = json.loads(text)
