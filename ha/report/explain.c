@@ -288,9 +288,9 @@ static void explain_standby(
     } else if (status->replay_paused && status->left_alone) {
         text_add(
             out, "its replay is paused: if it has a recovery target, stop it and remove that, "
-                 "because pg_wal_replay_resume() would promote it; otherwise run this function");
+                 "because `pg_wal_replay_resume()` would promote it; otherwise run this function");
     } else if (status->replay_paused) {
-        text_add(out, "its replay is paused: run SELECT pg_wal_replay_resume() there");
+        text_add(out, "its replay is paused: run `SELECT pg_wal_replay_resume()` there");
     } else if (
         should_stream(ha) && !status->streaming && !status->restores_wal && member->leader &&
         status->why_failed[0] == '\0') {
@@ -501,7 +501,7 @@ static void explain_server(
     } else if (status->left_alone && status->replay_paused && member->leader) {
         text_add(
             out, "it is the primary, and its recovery is paused, perhaps at its target: if the "
-                 "data are right, run SELECT pg_wal_replay_resume() there");
+                 "data are right, run `SELECT pg_wal_replay_resume()` there");
     } else if (
         status->left_alone && status->run == PG_RUN_UP && status->in_recovery && member->leader) {
         text_add(

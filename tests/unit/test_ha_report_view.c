@@ -430,7 +430,7 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
         {good, "does not stream from the primary; if this lasts: look at its log"                },
         {good, "does not stream from the primary; if this lasts: its WAL diverged"               },
         {good, ""                                                                                }, /* From the archive. */
-        {good, "its replay is paused: run SELECT pg_wal_replay_resume() there"                   },
+        {good, "its replay is paused: run `SELECT pg_wal_replay_resume()` there"                 },
         {good, "its watchdog is required and does not work: repair it, or set watchdog.mode: "
                "automatic"                                                         },
         {good, "its PostgreSQL does not start: no space left"                                    },
