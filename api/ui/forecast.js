@@ -1,13 +1,23 @@
-// What would happen if the primary were lost now. The daemon computes it, and this only shows it.
+// What would happen if the primary or a site were lost now. The daemon computes it, and this only shows it.
 
 import { html, sentence, sign } from "./dom.js";
-import { bytes, duration } from "./format.js";
+import { bytes, capital, duration } from "./format.js";
+import { leaderOf } from "./views.js";
 
-/** @import { Forecast } from "./views.js" */
+/** @import { Cluster, Forecast } from "./views.js" */
 /** @import { Level } from "./dom.js" */
 
 /** @type {Record<Forecast["state"], Level>} */
 const LEVELS = { ok: "good", risk: "warning", none: "wrong", no_primary: "wrong" };
+
+/* A working archive lacks the segments that are being written. The daemon has the same limit. */
+const BACKLOG_BYTES = 128 * 1024 * 1024;
+
+/** @param {{state: Forecast["state"], text: string, slow_replay?: boolean}} forecast Of the primary or a site. */
+export function answer({ state, text, slow_replay: isSlow }) {
+    const level = state === "ok" && isSlow ? "warning" : LEVELS[state];
+    return html("div", "answer", sign(level), html("p", "", ...sentence(text)));
+}
 
 /**
  * @param {string} label
@@ -18,20 +28,36 @@ function figure(label, value, isBad) {
     return html("div", isBad ? "warning" : "", html("dt", "", label), html("dd", "", value));
 }
 
-/** @param {Forecast} forecast */
-function figures(forecast) {
+/**
+ * @param {Forecast} forecast
+ * @param {boolean} isStandby The successor of a standby leader fetches what it lacks.
+ */
+function figures(forecast, isStandby) {
     const { successor, bytes_at_risk: atRisk, unarchived_bytes: unarchived } = forecast;
+    const mayLose = Boolean(successor) && !isStandby;
     return html("dl", "figures",
         figure("takes over", successor ?? "nobody", !successor),
-        figure("WAL at risk", successor && atRisk !== null ? bytes(atRisk) : "–", Boolean(successor && atRisk)),
-        figure("nodes may fail", `${forecast.nodes_may_fail} of ${forecast.voters}`, forecast.nodes_may_fail === 0),
+        figure("WAL at risk", mayLose && atRisk !== null ? bytes(atRisk) : "–", mayLose && Boolean(atRisk)),
+        figure("votes to spare", `${forecast.nodes_may_fail} of ${forecast.voters}`, forecast.nodes_may_fail === 0),
         forecast.slow_replay && figure("replays first", duration(forecast.replay_ms), true),
         forecast.slots_at_risk && figure("logical slots", "at risk", true),
-        Boolean(unarchived) && figure("not archived", bytes(unarchived ?? 0), true));
+        Boolean(unarchived) && figure("not archived", bytes(unarchived ?? 0), (unarchived ?? 0) >= BACKLOG_BYTES));
 }
 
-/** @param {Forecast | undefined} forecast */
-export function drawForecast(forecast) {
+/**
+ * The sites whose loss would stop the writes. If nobody would take over anyway, that says enough.
+ * @param {Cluster} cluster
+ * @returns {import("./problems.js").Problem[]}
+ */
+export function findSiteProblems({ forecast }) {
+    const sites = forecast?.successor ? forecast.sites ?? [] : [];
+    return sites.flatMap(({ name, text, help }) =>
+        (help ? [{ level: "warning", subject: name, text: `${text} ${capital(help)}.`, commands: [] }] : []));
+}
+
+/** @param {Cluster} cluster */
+export function drawForecast(cluster) {
+    const { forecast } = cluster;
     if (!forecast) {
         return [];
     }
@@ -40,8 +66,8 @@ export function drawForecast(forecast) {
         html("div", "", html("dt", "", candidate.name), html("dd", "", ...sentence(candidate.text))));
     return [
         html("h2", "", "Forecast"),
-        html("div", "answer", sign(LEVELS[forecast.state]), html("p", "", ...sentence(forecast.text))),
-        hasPrimary && figures(forecast),
+        answer(forecast),
+        hasPrimary && figures(forecast, leaderOf(cluster)?.role === "standby_leader"),
         candidates.length > 0 && html("dl", "lines", ...candidates),
     ];
 }

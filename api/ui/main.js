@@ -2,7 +2,7 @@
 
 import { html, part, show } from "./dom.js";
 import { drawEvents, watchEvents } from "./events.js";
-import { drawForecast } from "./forecast.js";
+import { drawForecast, findSiteProblems } from "./forecast.js";
 import { clock } from "./format.js";
 import { drawNodes } from "./nodes.js";
 import { drawPlot, watchPlot } from "./plot.js";
@@ -47,12 +47,13 @@ function announce(verdict, problems) {
 /** @param {import("./views.js").Present} now */
 function drawPresent(now) {
     const { cluster, state } = now;
-    const problems = findProblems(cluster);
+    const problems = [...findProblems(cluster), ...findSiteProblems(cluster)]
+        .sort((a, b) => Number(a.level === "busy") - Number(b.level === "busy"));
     part("views").hidden = false;
     show("scope", [cluster.scope]);
     show("source", [html("span", "live"), `seen from ${state.name} at ${clock(state.time_ms)}`]);
     show("nodes", drawNodes(now));
-    show("forecast", drawForecast(cluster.forecast));
+    show("forecast", drawForecast(cluster));
     show("problems", drawProblems(problems));
     show("work", drawWork(now));
     show("about", [`pgbaton ${state.version} · epoch ${state.epoch.number} · times are in your zone, ` +

@@ -1,10 +1,12 @@
-// The members as a tree: each one hangs on the member from which it gets its WAL.
+// The members as a tree: each one hangs on the member from which it gets its WAL. Members in several
+// sites stand in a group for each site.
 
 import { html, sign } from "./dom.js";
-import { bytes, duration } from "./format.js";
+import { answer } from "./forecast.js";
+import { bytes, counted, duration } from "./format.js";
 import { leaderOf, levelOf } from "./views.js";
 
-/** @import { Member, Present, State } from "./views.js" */
+/** @import { Cluster, Member, Present, Site, State } from "./views.js" */
 
 /** @type {Record<string, string>} */
 const ROLES = { leader: "Primary", standby_leader: "Standby leader", witness: "Witness" };
@@ -25,9 +27,12 @@ const WIRES = {
  * @param {State} state
  */
 function stateText(member, state) {
-    const heardAgoMs = state.members.find((other) => other.name === member.name)?.heard_ago_ms;
+    const { heard_ago_ms: heardAgoMs, voter } = state.members.find((other) => other.name === member.name) ?? {};
+    if (member.role === "witness" && member.state === "running") {
+        return voter ? "votes" : "has no vote";
+    }
     if (member.state !== "unknown") {
-        return member.role === "witness" ? "votes" : member.state;
+        return member.state;
     }
     return heardAgoMs === undefined ? "not heard" : `not heard for ${duration(heardAgoMs)}`;
 }
@@ -43,12 +48,21 @@ function tags(member) {
 
 /**
  * @param {Member} member
+ * @param {Cluster} cluster
+ */
+function isCascading(member, cluster) {
+    return member.state === "streaming" && Boolean(member.upstream) && member.upstream !== leaderOf(cluster)?.name;
+}
+
+/**
+ * @param {Member} member
  * @param {Present} present
  */
 function box(member, { cluster, state }) {
     const level = levelOf(member);
     const host = member.host?.includes(":") ? `[${member.host}]` : member.host;
-    const facts = [host && `${host}:${member.port}`, member.timeline && `timeline ${member.timeline}`];
+    const facts = [host && `${host}:${member.port}`, member.timeline && `timeline ${member.timeline}`,
+        cluster.forecast?.sites ? isCascading(member, cluster) && `from ${member.upstream}` : member.site];
     const kind = member === leaderOf(cluster) ? "node leader" : "node";
     return html("div", { class: `${kind} ${level}`, "data-name": member.name },
         html("div", "title",
@@ -63,10 +77,13 @@ function box(member, { cluster, state }) {
 /**
  * The line that leads to a member, with the kind of replication above it and the lag below.
  * @param {Member} member
- * @param {boolean} hasLeader Without one, no lag is known.
+ * @param {Cluster} cluster
  */
-function wire(member, hasLeader) {
-    const { lag, replay_lag: replayLag } = member;
+function wire(member, cluster) {
+    /* The member's own report may be a second older than the primary's, which looks like a lag. The
+     * forecast has both positions from one moment. */
+    const lag = cluster.forecast?.candidates.find(({ name }) => name === member.name)?.lag_bytes ?? member.lag;
+    const replayLag = member.replay_lag;
     if (member.role === "witness") {
         return html("div", "wire idle", html("span", "mode", "no data"), html("span", "lag"));
     }
@@ -76,7 +93,7 @@ function wire(member, hasLeader) {
         : WIRES[member.state] ?? ["no stream", "broken"];
     const texts = [];
     /* For a member that is not heard, the view has the whole WAL as its lag. */
-    if (hasLeader && member.state !== "unknown" && typeof lag === "number" && (flows || lag > 0)) {
+    if (leaderOf(cluster) && member.lsn !== "unknown" && typeof lag === "number" && (flows || lag > 0)) {
         texts.push(lag === 0 ? "no lag" : `${bytes(lag)} behind`);
         if (typeof replayLag === "number" && (replayLag - lag >= 1024 * 1024 || member.slow_replay)) {
             texts.push(`replay ${bytes(replayLag)}`);
@@ -100,8 +117,33 @@ function parents(replicas) {
     return (member) => (replicas.reduce(named, member) ? undefined : named(member));
 }
 
+/**
+ * The members of a site, and what would happen if it were lost.
+ * @param {Site | undefined} site Without one, the members that have no site.
+ * @param {Present} present
+ */
+function group(site, present) {
+    const { cluster } = present;
+    const leader = leaderOf(cluster);
+    const members = cluster.members.filter((member) => member.site === site?.name);
+    return members.length > 0 && html("section", { class: "site", "data-site": site?.name ?? "" },
+        html("h3", "", site?.name ?? "Without a site",
+            site && html("span", "", `${site.votes} of ${counted(cluster.forecast?.votes ?? 0, "vote")}`)),
+        leader && members.includes(leader) && box(leader, present),
+        ...members.filter((member) => member !== leader).map((member) =>
+            html("div", "branch", wire(member, cluster), box(member, present))),
+        site && site.state !== "no_primary" && answer(site));
+}
+
 /** @param {Present} present */
 export function drawNodes(present) {
+    const sites = present.cluster.forecast?.sites;
+    const drawn = sites ? [...sites, undefined].map((site) => group(site, present)) : [tree(present)];
+    return [html("h2", "", "Nodes"), ...drawn];
+}
+
+/** @param {Present} present */
+function tree(present) {
     const leader = leaderOf(present.cluster);
     const replicas = present.cluster.members.filter((member) => member !== leader);
     const parentOf = parents(replicas);
@@ -113,11 +155,11 @@ export function drawNodes(present) {
     function branches(parent) {
         const items = replicas.filter((member) => parentOf(member) === parent).map((member) =>
             html("li", "",
-                html("div", "branch", wire(member, Boolean(leader)), box(member, present)),
+                html("div", "branch", wire(member, present.cluster), box(member, present)),
                 branches(member)));
         return items.length > 0 && html("ul", "branches", ...items);
     }
 
     const root = leader ? box(leader, present) : html("div", "node vacant", "No primary");
-    return [html("h2", "", "Nodes"), html("div", "tree", root, branches(undefined))];
+    return html("div", "tree", root, branches(undefined));
 }

@@ -6,10 +6,12 @@
  * @property {string} role
  * @property {string} state
  * @property {string} api_url
+ * @property {string} [site]
  * @property {string} [host]
  * @property {number} [port]
  * @property {number} [timeline]
  * @property {string} [upstream]
+ * @property {string} [lsn]
  * @property {number | "unknown"} [lag]
  * @property {number | "unknown"} [replay_lag]
  * @property {{bytes: number, ms: number, text: string}} [slow_replay]
@@ -36,7 +38,18 @@
  * @property {number | null} unarchived_bytes
  * @property {number} voters
  * @property {number} nodes_may_fail
- * @property {{name: string, eligible: boolean, chosen: boolean, text: string}[]} candidates
+ * @property {{name: string, eligible: boolean, chosen: boolean, text: string, lag_bytes: number | null}[]} candidates
+ * @property {number} [votes] Of the whole cluster.
+ * @property {Site[]} [sites] Only if the members differ in their site.
+ */
+
+/**
+ * @typedef {object} Site What would happen if it were lost.
+ * @property {string} name
+ * @property {number} votes
+ * @property {Forecast["state"]} state
+ * @property {string} text
+ * @property {string | null} help It has one if the writes would stop.
  */
 
 /**
@@ -125,12 +138,13 @@ export function leaderOf(cluster) {
  * @returns {import("./dom.js").Level}
  */
 export function levelOf(member) {
-    if (member.state === "unknown" || (member.role !== "witness" && /stopped|crashed|failed/.test(member.state))) {
+    if (member.state === "unknown" || /stopped|crashed|failed/.test(member.state)) {
         return "wrong";
     }
     if (member.problem || member.state === "suspended") {
         return "warning";
     }
-    const isUp = ["running", "streaming", "in archive recovery"].includes(member.state);
-    return isUp || member.role === "witness" ? "good" : "busy";
+    /* A replica that only runs gets no WAL. */
+    const needsNoWal = member.role === "leader" || member.role === "witness";
+    return (needsNoWal ? ["running"] : ["streaming", "in archive recovery"]).includes(member.state) ? "good" : "busy";
 }

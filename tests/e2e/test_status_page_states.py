@@ -19,6 +19,7 @@ from lab import ROOT
 
 MB = 1 << 20
 MARKUP = "<img src=x onerror=alert(1)>"
+UNHEARD = {"lsn": "unknown", "lag": 69 * MB}  # The view has the whole WAL as its lag.
 
 
 def member(name, role="quorum_standby", state="streaming", **more):
@@ -38,6 +39,11 @@ FORECAST = {
 NOBODY = {**FORECAST, "state": "none", "successor": None, "reason": "all replicas lag too far",
           "text": "If n1 is lost now, nobody takes over.", "help": "let them catch up",
           "candidates": [{"name": name, "text": "is 45 MB behind"} for name in ("n2", "n3")]}
+SITES = {**FORECAST, "voters": 5, "votes": 5, "sites": [
+    {"name": "dc1", "votes": 2, "state": "none", "help": "let commits wait for `another` site",
+     "text": "If dc1 is lost now, no node takes over: n3 may lack commits."},
+    {"name": MARKUP, "votes": 2, "state": "ok", "help": None,
+     "text": f"If {MARKUP} is lost now, n1 stays the primary."}]}
 
 
 class Node(http.server.SimpleHTTPRequestHandler):
@@ -114,7 +120,7 @@ STATES = {
                 "forecast": NOBODY},
                "n1 is the primary, but nobody would take over",
                ["45 MB behind", "let them catch up"]),
-    "loss": ({"members": [LEADER, member("n2"), member("n3", "replica", "unknown", lag=69 * MB)],
+    "loss": ({"members": [LEADER, member("n2"), member("n3", "replica", "unknown", **UNHEARD)],
               "losses": [{"state": "certain", "text": "1,318 commits of n3 were lost."}]},
              "Commits were lost", ["pgbatonctl lost --acknowledge", "not heard for 1 min 23 s"]),
     "no_primary": ({"members": [member("n1", "replica", "unknown"), member("n2", state="running"),
@@ -130,10 +136,16 @@ STATES = {
                pending_restart_reason={"max_connections": {}}),
         member("n4", "replica", "creating replica", progress="1048576/4194304 kB (25%)"),
         member("n5", "replica", "start failed", problem="is damaged: `pgbatonctl reinit` helps"),
-        member("n6", "witness", "stopped")]},
+        member("n6", "witness", "running")]},
         "n1 is the primary, and 2 things need attention",
         ["1 GB of 4 GB", "pgbatonctl reinit shop n5", "pgbatonctl restart shop n3 --pending",
          "replay 900 MB"]),
+    "sites": ({"members": [{**LEADER, "site": "dc1"}, member("n2", site="dc1"),
+                           member("n3", "replica", site=MARKUP),
+                           member("n4", "replica", site=MARKUP, upstream="n3"),
+                           member("n5", "witness", "running")], "forecast": SITES},
+              "n1 is the primary, and 1 thing needs attention",
+              ["2 of 5 votes", "If dc1 is lost now", "Let commits wait", "from n3", "Without a site"]),
     "circle": ({"members": [LEADER, member("n2", upstream="n3"), member("n3", upstream="n2"),
                             member(MARKUP * 2, api_url="javascript:alert(1)")]},
                "All is well", [MARKUP]),
@@ -155,6 +167,18 @@ def test_the_page_names_the_worst_and_fits_each_screen(show, name):
         assert page.evaluate("document.documentElement.scrollWidth") <= size[0]
         if folder := os.environ.get("SCREENSHOTS"):
             page.screenshot(pathlib.Path(folder, f"{name}-{size[2]}.png"))
+
+
+def test_the_page_does_not_contradict_itself(show):
+    level = {**FORECAST, "unarchived_bytes": 16 * MB,
+             "candidates": [{"name": "n2", "text": "takes over", "lag_bytes": 0}]}
+    page = show(forecast=level, members=[
+        LEADER, member("n2", lag=336), member("n3", "replica", "stopped", **UNHEARD),
+        member("n4", "replica", "running"), member("n5", "witness", "stopped")])
+    assert "behind" not in page.text("#nodes")
+    assert page.count("#forecast .warning") == 0  # The archive always lacks the newest WAL.
+    assert page.count(".node.busy[data-name=n4]") == 1  # It gets no WAL.
+    assert page.count(".node.wrong[data-name=n5]") == 1 and "votes" not in page.text("#nodes")
 
 
 def test_an_update_keeps_what_the_reader_has_chosen(show):
