@@ -1,9 +1,9 @@
 """Faults at random while clients write, and then a verdict on what they saw; see `make drill`.
 
 SEED chooses the workloads, the faults, their victims and how long they last. HOURS says for how long,
-MODE is one of MODES, and NODES is their number. With FAULTS, names of faults, a run has just these,
-one after the other. What happens in between depends on the machine too, so that a seed does not
-repeat a run exactly.
+MODE is one of MODES, and NODES is their number, or "sites" (see sites.py). With FAULTS, names of
+faults, a run has just these, one after the other. What happens in between depends on the machine
+too, so that a seed does not repeat a run exactly.
 
 Each run leaves its history, its page and, if it failed, the logs of the nodes in build/drill.
 """
@@ -18,7 +18,6 @@ import re
 import shutil
 import signal
 import sys
-import threading
 import time
 
 import pytest
@@ -31,16 +30,19 @@ import faults  # noqa: E402
 import judge  # noqa: E402
 import net  # noqa: E402
 import page  # noqa: E402
+import sites  # noqa: E402
 from disk import Disk  # noqa: E402
-from for_good import LabWithGaps  # noqa: E402
+from for_good import LabWithGaps, wait_for_a_commit  # noqa: E402
 from hardware import Hardware  # noqa: E402
 from lab import PATIENCE, ROOT, WRITE_PORT, dsn  # noqa: E402
 
 HOURS = float(os.environ.get("HOURS", "0.1"))
 SEED = int(os.environ.get("SEED", "1"))
 MODE = os.environ.get("MODE", "quorum")
-NODES = int(os.environ.get("NODES", "3"))
-CHOSEN = [faults.NAMED[name] for name in os.environ.get("FAULTS", "").split()]
+NODES = os.environ.get("NODES", "3")
+HAS_SITES = NODES == "sites"
+NAMED = faults.NAMED | {fault.name: fault for fault in sites.FAULTS if HAS_SITES}
+CHOSEN = [NAMED[name] for name in os.environ.get("FAULTS", "").split()]
 
 MODES = {"async": "off", "sync": "on", "quorum": "quorum", "control": "off"}  # synchronous_mode.
 RUN_SECONDS = 60
@@ -67,6 +69,8 @@ DCS = {
     "strict_reads": STRICT_READS,
     "postgresql": {"parameters": {"max_wal_size": "128MB", "min_wal_size": "32MB"}},
 }
+if HAS_SITES:  # With the other values nobody takes over from a lost site.
+    DCS["synchronous_cross_site"] = ["prefer_remote", "remote_only"][SEED // 2 % 2]
 
 # A register does not show which writes are lost, so it says nothing if some may be.
 WORKLOADS = ["list-append", "set", "bank", *(["rw-register"] if MODE != "async" else [])]
@@ -194,18 +198,6 @@ def note_reports(lab, notes):
             notes.add("lost", "daemon", value=xids, on=report["member"], **facts)
 
 
-def wait_for_a_commit(lab):
-    """A primary whose commits wait for a node that is off does not serve."""
-    with contextlib.closing(lab.connect(None)) as connection:
-        limit = threading.Timer(PATIENCE, connection.cancel)
-        limit.start()
-        try:
-            connection.cursor().execute("CREATE TABLE served (); DROP TABLE served")
-        finally:
-            limit.cancel()
-        assert not connection.notices, f"no commit without {lab.off}: {connection.notices}"
-
-
 def episode(lab, rng, notes, kinds):
     """Faults, in a third of all cases more before all is well again, and the way back."""
     primary = lab.wait_for_primary()
@@ -305,7 +297,8 @@ def plan(rng):
     kinds = harmless if rng.random() < 0.25 else KINDS
     end = time.monotonic() + RUN_SECONDS
     while time.monotonic() < end:
-        yield kinds
+        # One at a time, because the forecast is for one site.
+        yield [rng.choice(sites.FAULTS)] if HAS_SITES else kinds
 
 
 def run(lab, path, number):
@@ -355,9 +348,12 @@ def make_disks(node):
 
 @contextlib.contextmanager
 def new_lab():
-    names = [f"n{i}" for i in range(1, NODES + 1)]
-    with LabWithGaps(names, dcs=DCS) as lab:
-        for number, node in enumerate(lab.nodes.values()):
+    if HAS_SITES:
+        lab = sites.LabWithSites(dcs=DCS)
+    else:
+        lab = LabWithGaps([f"n{i}" for i in range(1, int(NODES) + 1)], dcs=DCS)
+    with lab:
+        for number, node in enumerate(lab.all_nodes()):
             node.disks = make_disks(node)
             fast_ppm = FAST_PPM[(SEED + number) % len(FAST_PPM)]
             node.hardware = Hardware(node, uptime=1000 * number, fast_ppm=fast_ppm)

@@ -264,7 +264,7 @@ def switch_off(lab, *names):
     for name in names:
         lab.kill_node(name)
     for name in names:
-        for disk in lab.nodes[name].disks:
+        for disk in lab.node(name).disks:
             disk.lose_power()
 
 

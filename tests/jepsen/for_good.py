@@ -5,8 +5,10 @@ promised if a node dies while votes move. So stops and starts come at any time, 
 while the votes rest.
 """
 
+import contextlib
 import re
 import signal
+import threading
 import time
 
 from lab import PATIENCE, POLL_SECONDS, Lab
@@ -40,6 +42,18 @@ class LabWithGaps(Lab):
 
     def all_vote(self):
         return self.voters() == self.nodes.keys() | self.off
+
+
+def wait_for_a_commit(lab, name=None):
+    """A primary whose commits wait for a node that is off does not serve."""
+    with contextlib.closing(lab.connect(name)) as connection:
+        limit = threading.Timer(PATIENCE, connection.cancel)
+        limit.start()
+        try:
+            connection.cursor().execute("CREATE TABLE served (); DROP TABLE served")
+        finally:
+            limit.cancel()
+        assert not connection.notices, f"no commit without {lab.off}: {connection.notices}"
 
 
 def running(lab):
