@@ -15,7 +15,7 @@ CODE = ("--code-file", "/run/code")
 
 @pytest.fixture(name="machines", scope="module")
 def machines_with_a_code():
-    with empty_machines(list(SITES)) as machines:
+    with empty_machines([*SITES, "spare"]) as machines:
         for machine in machines.values():
             (machine.root / "run/code").write_text("k3mzp7wq9xw2vtnck3mzp7wq")
         yield machines
@@ -23,6 +23,12 @@ def machines_with_a_code():
 
 def said_by(machine, *words):
     return machine.run("pgbatonctl", *words)[1]
+
+
+def finish(*commands):
+    for command in commands:
+        said, _ = command.communicate(timeout=PATIENCE)
+        assert command.returncode == 0, said
 
 
 def site_lines(machine):
@@ -39,11 +45,10 @@ def test_the_views_follow_the_sites_of_setup_and_of_a_reload(machines):
     commands = [first.popen("pgbatonctl", "setup", *CODE, "--witness", "n3", *nodes)]
     commands += [machines[name].popen("pgbatonctl", "join", *CODE, f"{net.SUBNET}1")
                  for name in ("n2", "n3")]
-    for command in commands:
-        said, _ = command.communicate(timeout=PATIENCE)
-        assert command.returncode == 0, said
-    wait_for(lambda: {name: row.get("Site") for name, row in members(first).items()} == SITES, "sites")
-    wait_for(lambda: [line["State"] for line in site_lines(first)] == ["ok"] * 3, "three good sites")
+    finish(*commands)
+    wait_for(lambda: {name: row.get("Site") for name, row in members(first).items()} == SITES,
+             "sites")
+    wait_for(lambda: [line["State"] for line in site_lines(first)] == ["ok"] * 3, "good sites")
     [primary] = [name for name, row in members(first).items() if row["Role"] == "Leader"]
     [replica] = {"n1", "n2"} - {primary}
     promise = f"If {SITES[primary]} is lost now, {replica} takes over, and no commit is lost."
@@ -61,3 +66,14 @@ def test_the_views_follow_the_sites_of_setup_and_of_a_reload(machines):
         assert not page.complaints
     [warning] = [line for line in site_lines(first) if line["State"] == "warning"]
     assert "dc1 has 2 of the 3 votes" in warning["Text"] and "three sites" in warning["Help"]
+
+
+def test_a_machine_at_another_address_gets_the_site_of_the_one_that_it_replaces(machines):
+    """This goes on with the cluster of the test before, in which n3 has moved to dc1."""
+    giver, spare = machines["n2"], machines["spare"]
+    machines["n3"].cut_power()
+    wait_for(lambda: members(giver)["n3"]["State"] != "running", "loss of n3")
+    finish(giver.popen("pgbatonctl", "member", "replace", f"n3={spare.net.addresses['spare']}",
+                       "--force", *CODE),
+           spare.popen("pgbatonctl", "join", *CODE, giver.net.addresses["n2"]))
+    assert spare.settings()["site"] == "dc1"

@@ -21,7 +21,8 @@ class LabWithSites(LabWithGaps):
         for site, names in SITES.items():
             for name in names:
                 self.nodes[name].change_settings({"site": site})
-        self.nodes[WITNESS].change_settings({"witness": True, "postgresql": None, "bootstrap": None})
+        self.nodes[WITNESS].change_settings(
+            {"witness": True, "postgresql": None, "bootstrap": None})
         self.dismiss(WITNESS)
 
     def start(self, *names):
@@ -63,7 +64,8 @@ def lose(lab, name, how):
         f"a primary after the forecast: {forecast['text']}")
     wait_for_a_commit(lab, serving)
     if primary in left:
-        assert (serving, lab.state(serving)["epoch"]["number"]) == (primary, epoch), forecast["text"]
+        after = serving, lab.state(serving)["epoch"]["number"]
+        assert after == (primary, epoch), forecast["text"]
 
 
 def cut_off(lab, *names):
