@@ -5,6 +5,10 @@
 
 #include "base/assert.h"
 
+#define GAP        "[...]"
+#define WORD_MAX   24   /* Anything longer is a path or a value. */
+#define WHOLE_SIZE 4096 /* Several times the longest sentence, with the error that it quotes. */
+
 void text_init(struct text *text, char *data, size_t size)
 {
     ASSERT(size > 0);
@@ -90,26 +94,104 @@ static bool continues_character(char byte)
     return ((unsigned char)byte & 0xc0) == 0x80; /* In UTF-8. */
 }
 
-void text_copy_short(char *target, size_t size, const char *source)
+/* True if a clause of `string` begins at this place, which is not its first. */
+static bool begins_clause(const char *string, size_t at)
 {
-    static const char gap[] = "...";
-    const size_t length = strlen(source);
-    size_t head;
-    size_t tail;
+    return at >= 2 && string[at - 1] == ' ' && strchr(".,:;", string[at - 2]) != NULL;
+}
 
-    if (length < size || size <= sizeof gap) {
-        text_copy_cut(target, size, source);
-        return;
+/* The length of the first clauses, as far as they fit into `room`. */
+static size_t fit_clauses(const char *string, size_t room)
+{
+    while (room > 0 && !begins_clause(string, room)) {
+        room--;
     }
-    head = (size - sizeof gap) / 2;
-    tail = length - (size - sizeof gap - head);
+    return room;
+}
+
+/* The beginning tells what has happened, and the last clause what helps. False if a clause is so
+ * long that too little would be left. */
+static bool leave_out_clauses(char *target, size_t size, const char *source)
+{
+    const size_t length = strlen(source);
+    const size_t room = size - sizeof GAP " ";
+    size_t last = fit_clauses(source, length - 1);
+    size_t head = length - last < room ? fit_clauses(source, room - (length - last)) : 0;
+
+    if (head < room / 3) {
+        last = length;
+        head = fit_clauses(source, room);
+    }
+    if (head < room / 3) {
+        return false;
+    }
+    (void)snprintf(
+        target, size, "%.*s" GAP "%s%s", (int)head, source, last < length ? " " : "",
+        &source[last]);
+    return true;
+}
+
+/* For a path or a value, which has no clauses. It cuts between words if there are some. */
+static void leave_out_middle(char *target, size_t size, const char *source)
+{
+    const size_t room = size - sizeof GAP;
+    size_t head = room / 2;
+    size_t tail = strlen(source) - (room - head);
+    size_t word = head;
+
+    while (word > 0 && source[word - 1] != ' ') {
+        word--;
+    }
+    head = head - word < WORD_MAX && word > 0 ? word : head;
+    word = strcspn(&source[tail], " ");
+    tail += word < WORD_MAX && source[tail + word] != '\0' ? word : 0;
     while (head > 0 && continues_character(source[head])) {
         head--;
     }
     while (continues_character(source[tail])) {
         tail++;
     }
-    (void)snprintf(target, size, "%.*s%s%s", (int)head, source, gap, &source[tail]);
+    (void)snprintf(target, size, "%.*s" GAP "%s", (int)head, source, &source[tail]);
+}
+
+void text_copy_short(char *target, size_t size, const char *source)
+{
+    if (strlen(source) < size || size < 2 * sizeof GAP) {
+        text_copy_cut(target, size, source);
+    } else if (!leave_out_clauses(target, size, source)) {
+        leave_out_middle(target, size, source);
+    }
+    text_flatten(target);
+}
+
+void text_print(char *target, size_t size, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    text_printv(target, size, format, args);
+    va_end(args);
+}
+
+void text_printv(char *target, size_t size, const char *format, va_list args)
+{
+    char whole[WHOLE_SIZE];
+    struct text text;
+
+    text_init(&text, whole, sizeof whole);
+    text_addv(&text, format, args);
+    text_copy_short(target, size, whole);
+}
+
+size_t text_line_length(const char *message)
+{
+    bool is_quoted = false;
+    size_t length = 0;
+
+    for (; message[length] != '\0' && (is_quoted || message[length] != '\n'); length++) {
+        is_quoted = is_quoted != (message[length] == '"');
+    }
+    return is_quoted ? strcspn(message, "\n") : length;
 }
 
 void text_flatten(char *string)

@@ -32,11 +32,23 @@ bool text_overflowed(const struct text *text);
 /* Copies a C string into `target`. If it does not fit, the target is empty and the result false. */
 MUST_CHECK bool text_copy(char *target, size_t size, const char *source);
 
-/* Does the same, but cuts the end of a string that does not fit. */
+/* Does the same, but cuts the end of a string that does not fit. It is not for sentences. */
 void text_copy_cut(char *target, size_t size, const char *source);
 
-/* Does the same, but puts "..." in place of the middle. The end of an error tells its cause. */
+/*
+ * Copies a text that people read, as one line (see text_flatten()). If it does not fit, "[...]"
+ * stands for whole clauses that are left out. Only a clause that fills most of the room by itself,
+ * such as one with a long path, loses its middle.
+ */
 void text_copy_short(char *target, size_t size, const char *source);
+
+/* Does the same with a format. Use these for sentences, in place of snprintf() and of "%.40s". */
+PRINTF(3, 4) void text_print(char *target, size_t size, const char *format, ...);
+PRINTF(3, 0) void text_printv(char *target, size_t size, const char *format, va_list args);
+
+/* The length of the first line of a message. A line break between double quotes is part of a name,
+ * and does not end the line. */
+size_t text_line_length(const char *message);
 
 /* Puts blanks in the place of line feeds, escapes and other control characters, but not of tabs. A
  * name from outside must not forge a line, or change the colours of a terminal. */

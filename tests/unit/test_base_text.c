@@ -166,19 +166,61 @@ static void test_names_that_were_mistyped_are_near(void **state)
     }
 }
 
-static void test_copy_short_keeps_both_ends(void **state)
+static void assert_short(size_t size, const char *source, const char *wanted)
 {
-    char target[10];
+    char target[128];
+
+    text_copy_short(target, size, source);
+    assert_string_equal(target, wanted);
+}
+
+static void test_copy_short_leaves_out_whole_clauses(void **state)
+{
+    static const char said[] = "Switchover failed: the archive would lose WAL, because 14 "
+                               "segments wait for it: repair archive_command";
 
     (void)state;
-    text_copy_short(target, sizeof target, "123456789");
-    assert_string_equal(target, "123456789");
-    text_copy_short(target, sizeof target, "1234567890");
-    assert_string_equal(target, "123...890");
-    text_copy_short(target, sizeof target, "äöüäöü");
-    assert_string_equal(target, "ä...ü");
-    text_copy_short(target, 4, "12345");
-    assert_string_equal(target, "123");
+    assert_short(sizeof said, said, said);
+    assert_short(
+        sizeof said - 1, said,
+        "Switchover failed: the archive would lose WAL, [...] repair archive_command");
+    assert_short(70, said, "Switchover failed: the archive would lose WAL, [...]");
+}
+
+static void test_copy_short_keeps_both_ends_of_one_long_clause(void **state)
+{
+    (void)state;
+    assert_short(32, "one two three four five six seven eight nine", "one two [...] eight nine");
+    assert_short(14, "/1234567890/abc", "/123[...]/abc");
+    assert_short(12, "äöüäöüäöü", "ä[...]ü");
+    assert_short(4, "12345", "123");
+}
+
+static void test_copy_short_never_runs_over_and_always_tells_of_a_gap(void **state)
+{
+    static const char said[] = "a: b, \"x y\"; /a/long/path/without/any/blank/in/it. Ä ö, ü: z ";
+    char target[sizeof said + 1];
+
+    (void)state;
+    for (size_t size = 12; size < sizeof said; size++) {
+        memset(target, '#', sizeof target);
+        text_copy_short(target, size, said);
+        assert_int_equal(target[size], '#');
+        assert_non_null(strstr(target, "[...]"));
+        assert_true(text_starts_with(target, "a: "));
+    }
+}
+
+static void test_a_line_break_in_a_name_neither_cuts_a_sentence_nor_adds_a_line(void **state)
+{
+    static const char said[] = "FATAL:  database \"a\nb\" does not exist\nLOCATION:  there";
+    char target[64];
+
+    (void)state;
+    text_print(target, sizeof target, "%.*s; make it", (int)text_line_length(said), said);
+    assert_string_equal(target, "FATAL:  database \"a b\" does not exist; make it");
+    assert_int_equal(text_line_length("one \" quote\nmore"), strlen("one \" quote"));
+    assert_int_equal(text_line_length("no end"), strlen("no end"));
 }
 
 int main(void)
@@ -192,7 +234,10 @@ int main(void)
         cmocka_unit_test(test_copy_cut_cuts_at_the_end),
         cmocka_unit_test(test_comparisons),
         cmocka_unit_test(test_names_that_were_mistyped_are_near),
-        cmocka_unit_test(test_copy_short_keeps_both_ends),
+        cmocka_unit_test(test_copy_short_leaves_out_whole_clauses),
+        cmocka_unit_test(test_copy_short_keeps_both_ends_of_one_long_clause),
+        cmocka_unit_test(test_copy_short_never_runs_over_and_always_tells_of_a_gap),
+        cmocka_unit_test(test_a_line_break_in_a_name_neither_cuts_a_sentence_nor_adds_a_line),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
