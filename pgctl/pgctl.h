@@ -17,7 +17,7 @@
 
 #define PG_NAME_SIZE 64
 #define PG_HOST_SIZE 128
-#define PG_TEXT_SIZE 160
+#define PG_TEXT_SIZE 512
 
 enum pg_data {
     PG_DATA_UNKNOWN, /* We have not looked at it yet. */

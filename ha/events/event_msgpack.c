@@ -32,11 +32,11 @@ static const struct field change_fields[] = {
     FIELD_BOOL("outage.minimum", struct event_change, outage.is_minimum),
     FIELD_BOOL("outage.none", struct event_change, outage.kept_serving),
     FIELD_CAUSE("outage.cause", outage.cause),
-    FIELD_TEXT("outage.detail", struct event_change, outage.detail),
-    FIELD_TEXT("outage.obstacle", struct event_change, outage.obstacle),
+    FIELD_SENTENCE("outage.detail", struct event_change, outage.detail),
+    FIELD_WHY("outage.obstacle", struct event_change, outage.obstacle),
     FIELD_UINT("old", struct event_change, testimony.rank),
     FIELD_CAUSE("old.cause", testimony.cause),
-    FIELD_TEXT("old.detail", struct event_change, testimony.detail),
+    FIELD_SENTENCE("old.detail", struct event_change, testimony.detail),
     FIELD_BOOL("old.fenced", struct event_change, testimony.was_fenced),
     FIELD_BOOL("old.suspended", struct event_change, testimony.was_suspended),
     FIELD_UINT("old.earlier", struct event_change, testimony.earlier_ms),
@@ -68,7 +68,7 @@ static const struct field note_fields[] = {
     FIELD_TEXT("kind", struct event_note, kind),
     FIELD_TEXT("name", struct event_note, name),
     FIELD_TEXT("caller", struct event_note, caller),
-    FIELD_TEXT("text", struct event_note, text),
+    FIELD_WHY("text", struct event_note, text),
 };
 static const struct field_table note_table = FIELD_TABLE("note", note_fields);
 

@@ -14,7 +14,7 @@
 
 struct ha;
 
-#define HA_PROBLEM_SIZE (HA_WHY_SIZE + 40)
+#define HA_PROBLEM_SIZE (2 * PG_TEXT_SIZE + 400) /* It may quote two texts. */
 
 /* This is small and fast, because health checks need it thousands of times a second. */
 struct ha_health {

@@ -15,7 +15,7 @@
 #include "pgctl/pgctl.h"
 
 #define HA_TAGS_SIZE 4096
-#define HA_WHY_SIZE  400 /* A sentence about all members. */
+#define HA_WHY_SIZE  640 /* A sentence about all members. */
 
 enum ha_message_kind {
     HA_MESSAGE_NONE,    /* None, or one that only a newer version knows. */

@@ -51,7 +51,7 @@
     X(AT_ONCE, BOOL, "clone.wanted", wants_clone)                                         \
     X(AT_ONCE, UINT, "marker", marker_epoch)                                              \
     X(AT_ONCE, UINT, "follows", follows_epoch)                                            \
-    X(LATER, TEXT, "progress", progress)                                                  \
+    X(LATER, SENTENCE, "progress", progress)                                              \
     X(LATER, UINT, "progressed", progressed_ago_ms)                                       \
     X(AT_ONCE, UINT, "pledged", pledged_epoch)                                            \
     X(AT_ONCE, POSITION, "pledged.", pledged_position)                                    \
@@ -87,7 +87,7 @@
     X(AT_ONCE, UINT, "guarded", guarded_epoch)                                            \
     X(AT_ONCE, UINT, "guarded.pause", guarded_pause)                                      \
     X(AT_ONCE, UINT, "unfit", unfit_epoch)                                                \
-    X(AT_ONCE, TEXT, "unfit.why", why_unfit)                                              \
+    X(AT_ONCE, SENTENCE, "unfit.why", why_unfit)                                          \
     X(AT_ONCE, BOOL, "novote", novote)                                                    \
     X(AT_ONCE, BOOL, "nofailover", nofailover)                                            \
     X(AT_ONCE, INT, "priority", failover_priority)                                        \
@@ -117,7 +117,7 @@
     X(WHEN_OVER, UINT, "era.age", era_age_ms)                                             \
     X(AT_ONCE, UINT, "awaited_voter", awaited_voter)                                      \
     X(AT_ONCE, BOOL, "stopping", stopping)                                                \
-    X(AT_ONCE, TEXT, "preparing", preparing)                                              \
+    X(AT_ONCE, SENTENCE, "preparing", preparing)                                          \
     X(AT_ONCE, UINT, "successor", successor)                                              \
     X(AT_ONCE, UINT, "restart.at", restart.at_wall_ms)                                    \
     X(LATER, BOOL, "restart.pending", restart.pending_only)                               \
@@ -129,10 +129,10 @@
     X(AT_ONCE, UINT, "held", held)                                                        \
     X(AT_ONCE, UINT, "failed", failed_epoch)                                              \
     X(WHEN_OVER, UINT, "rest", rest_ms)                                                   \
-    X(AT_ONCE, TEXT, "failed.why", why_failed)                                            \
-    X(AT_ONCE, TEXT, "nobody.why", no_grant_reason)                                       \
+    X(AT_ONCE, SENTENCE, "failed.why", why_failed)                                        \
+    X(AT_ONCE, WHY, "nobody.why", no_grant_reason)                                        \
     X(AT_ONCE, TEXT, "pending.reason", pending_restart_reason)                            \
-    X(AT_ONCE, TEXT, "settings.refused", settings_refused)                                \
+    X(AT_ONCE, SENTENCE, "settings.refused", settings_refused)                            \
     X(LATER, TEXT, "slots", permanent_slots)                                              \
     X(LATER, UINT, "slots.count", permanent_slot_count)                                   \
     X(AT_ONCE, UINT, "unmade", unmade_slots.names_crc)                                    \
@@ -161,8 +161,8 @@
     X(LATER, UINT, "confirmed.13", confirmed[13])                                         \
     X(LATER, UINT, "confirmed.14", confirmed[14])                                         \
     X(LATER, UINT, "confirmed.15", confirmed[15])                                         \
-    X(AT_ONCE, TEXT, "trouble", trouble)                                                  \
-    X(AT_ONCE, TEXT, "cause", cause)                                                      \
+    X(AT_ONCE, SENTENCE, "trouble", trouble)                                              \
+    X(AT_ONCE, WHY, "cause", cause)                                                       \
     X(AT_ONCE, BOOL, "stores_lost", stores_lost)                                          \
     X(AT_ONCE, TEXT, "tags", tags)                                                        \
     X(AT_ONCE, TEXT, "version", version)

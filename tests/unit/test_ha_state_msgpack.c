@@ -6,6 +6,7 @@
 #include "base/prng.h"
 #include "base/text.h"
 #include "ha/state/command_msgpack.h"
+#include "ha/state/fields_msgpack.h"
 #include "ha/state/message_msgpack.h"
 #include "tests/lib/chance.h"
 
@@ -871,6 +872,52 @@ static void test_a_text_that_is_too_long_is_left_out(void **state)
     }
 }
 
+/* 8dcf003 drops a status whose text does not fit, and the later releases drop the text. */
+static void test_a_long_sentence_arrives_whole_and_still_fits_the_releases(void **state)
+{
+    static const struct {
+        const char *key;
+        size_t size;
+    } old[] = {
+        {"progress",         160},
+        {"unfit.why",        160},
+        {"preparing",        160},
+        {"failed.why",       160},
+        {"settings.refused", 160},
+        {"trouble",          160},
+        {"nobody.why",       400},
+        {"cause",            400},
+    };
+    static struct ha_message in = {.kind = HA_MESSAGE_STATUS};
+    static struct ha_message out;
+    struct ha_status *status = &in.status;
+    char *const texts[] = {
+        status->progress,         status->why_unfit, status->preparing,       status->why_failed,
+        status->settings_refused, status->trouble,   status->no_grant_reason, status->cause};
+    msgpack_unpacked unpacked;
+    struct err err;
+    size_t size;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
+        memset(texts[i], 'x', old[i].size);
+    }
+    size = ha_message_encode(&in, bytes, sizeof bytes);
+    test_ok(ha_message_decode(bytes, size, &out, config_out, &err), &err);
+    assert_memory_equal(&out.status, status, sizeof *status);
+    test_ok(
+        fields_unpack(
+            bytes, size, (struct packed_limits){.depth = 4, .parts = 64}, "message", &unpacked,
+            &err),
+        &err);
+    for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
+        const msgpack_object *text = fields_find(fields_find(&unpacked.data, "status"), old[i].key);
+
+        assert_in_range(text->via.str.size, old[i].size / 2, old[i].size - 1);
+    }
+    msgpack_unpacked_destroy(&unpacked);
+}
+
 static void test_lists_longer_than_ours_are_refused(void **state)
 {
     char text[256] = "\x82\xa3ttl\x01\xa7history\xdc\x00\x41";
@@ -1202,6 +1249,7 @@ int main(void)
         TEST(test_garbage_is_refused),
         TEST(test_a_refusal_names_the_field),
         TEST(test_a_text_that_is_too_long_is_left_out),
+        TEST(test_a_long_sentence_arrives_whole_and_still_fits_the_releases),
         TEST(test_lists_longer_than_ours_are_refused),
         TEST(test_a_count_that_promises_too_much_is_refused_at_once),
         TEST(test_keys_of_a_newer_version_are_skipped),
