@@ -16,7 +16,7 @@
 
 /* A text that is being written. */
 struct sentence {
-    char data[STORY_TEXT_SIZE];
+    char data[HA_PROBLEM_SIZE];
     struct text text;
 };
 

@@ -26,7 +26,6 @@ static struct event_note make_note(
     text_copy_cut(note.kind, sizeof note.kind, kind);
     text_copy_cut(note.name, sizeof note.name, ha->settings.member.name);
     text_copy_short(note.text, sizeof note.text, text);
-    text_flatten(note.text);
     return note;
 }
 
@@ -94,10 +93,12 @@ void recorder_done(
     struct recorder *recorder, const struct ha *ha, const struct pg_action_done *done)
 {
     const struct event_store *store = &recorder->store;
+    const bool has_error = done->result != PG_RESULT_OK && done->text[0] != '\0';
 
     for (uint32_t i = 0; i < store->note_count && done->id == recorder->action_id; i++) {
         const struct event_note *known = &store->notes[i];
         struct event_note note;
+        char span[64];
         struct text text;
 
         if (known->head.node != ha->self || known->head.id != recorder->action_note_id) {
@@ -106,15 +107,12 @@ void recorder_done(
         note = *known;
         note.rank++;
         note.duration_ms = time_since(ha->wall_ms, note.head.wall_ms);
-        text_init(&text, note.text, sizeof note.text);
-        text_addf(
-            &text, "%s; %s after ", known->text,
-            done->result == PG_RESULT_OK ? "done" : pg_result_name(done->result));
+        text_init(&text, span, sizeof span);
         amount_add_span(&text, note.duration_ms);
-        if (done->result != PG_RESULT_OK && done->text[0] != '\0') {
-            text_addf(&text, ": %s", done->text);
-            text_flatten(note.text);
-        }
+        text_print(
+            note.text, sizeof note.text, "%s; %s after %s%s%s", known->text,
+            done->result == PG_RESULT_OK ? "done" : pg_result_name(done->result), span,
+            has_error ? ": " : "", has_error ? done->text : "");
         event_merge_note(&recorder->store, &note, true);
     }
 }

@@ -71,7 +71,7 @@ void alone_explain_asking(const struct ha *ha, char *sentence, size_t size)
     }
     text_addf(
         &text,
-        "the other members may have gone on without \"%.40s\", so it waits until it hears a "
+        "the other members may have gone on without \"%s\", so it waits until it hears a "
         "majority of them; if they are lost for good, run " RECOVER " on it, and otherwise start",
         ha_name(ha, ha->self));
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {

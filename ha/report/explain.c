@@ -130,7 +130,7 @@ void explain_cluster(const struct ha *ha, uint64_t now_ms, char *sentence, size_
         ha_silent_ms(ha, ha->cluster.last.node) > cluster_ttl_max(&ha->cluster) + HELLO_MS) {
         text_addf(
             &text,
-            "%s primary \"%.40s\" is not heard: start its daemon; or, if its PostgreSQL surely "
+            "%s primary \"%s\" is not heard: start its daemon; or, if its PostgreSQL surely "
             "does not run, name another node in a failover",
             ha->dynamic.pause ? "the cluster is paused, and its"
                               : "the pause cannot end, because the",
@@ -165,6 +165,7 @@ void explain_cluster(const struct ha *ha, uint64_t now_ms, char *sentence, size_
             "raft.data_dir, and start it",
             ha->raft.foreign_partner);
     }
+    text_flatten(sentence);
 }
 
 static const char *or_its_log(const char *why)
@@ -201,7 +202,7 @@ static void explain_left_stopped(const struct ha *ha, struct text *out)
     text_addf(
         out,
         "its PostgreSQL does not run; somebody has promoted a replica by hand, and `" CTL_NAME
-        " resume` discards what was written there: copy the data directory of \"%.40s\" first",
+        " resume` discards what was written there: copy the data directory of \"%s\" first",
         promoted->member.name);
 }
 
@@ -581,4 +582,5 @@ void explain_member(
     if (member->leader && member->fresh) {
         alone_explain_primary(ha, member->id, &text);
     }
+    text_flatten(sentence); /* An older version sends a line break in a name as it is. */
 }

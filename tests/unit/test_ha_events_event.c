@@ -205,6 +205,8 @@ static void test_a_full_store_comes_back_whole_from_its_file(void **state)
     assert_int_equal(other.change_count, EVENT_CHANGES_MAX);
     assert_int_equal(other.note_count, EVENT_NOTES_MAX);
     assert_int_equal(other.report_count, EVENT_REPORTS_MAX);
+    assert_string_equal(other.notes[9].text, store.notes[9].text);
+    assert_string_equal(other.open.outage.obstacle, store.open.outage.obstacle);
     assert_string_equal(
         other.changes[9].choice.candidates[15].name, store.changes[9].choice.candidates[15].name);
 }

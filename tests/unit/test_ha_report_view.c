@@ -551,7 +551,10 @@ static void test_settings_that_fail_only_after_a_failover_are_told_before(void *
 
 static void test_settings_that_were_not_reloaded_are_told(void **state)
 {
-    static const char fault[] = "its settings were not reloaded: /etc/a.yaml:9: there is a tab";
+    static const char fault[] =
+        "its settings were not reloaded: /etc/pgbaton/conf.d/10-the-settings-of-this-node.yaml:9: "
+        "postgresql.parameters.shared_buffers: \"a quarter of the memory\" is no size; give a "
+        "number with a unit, such as 128MB";
     static struct ha_view view;
     struct ha *ha = lab_node(lab, 2)->ha;
 
@@ -560,6 +563,17 @@ static void test_settings_that_were_not_reloaded_are_told(void **state)
     lab_run(lab, 1500);
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
     assert_string_equal(view.members[1].problem, fault);
+}
+
+static void test_a_line_break_in_a_name_adds_no_line(void **state)
+{
+    struct ha_member_view member = {
+        .id = 2, .known = true, .fresh = true, .status = *ha_known_status(lab_node(lab, 1)->ha, 2)};
+
+    (void)state;
+    text_copy_cut(member.status.trouble, PG_TEXT_SIZE, "a long query of a\nn3: b holds it up");
+    explain_member(lab_node(lab, 1)->ha, &member, member.problem, sizeof member.problem);
+    assert_string_equal(member.problem, "a long query of a n3: b holds it up");
 }
 
 static void test_a_failure_that_is_over_is_not_told_any_more(void **state)
@@ -693,6 +707,7 @@ int main(void)
         TEST(test_a_disk_that_is_not_mounted_is_named_by_every_node),
         TEST(test_settings_that_fail_only_after_a_failover_are_told_before),
         TEST(test_settings_that_were_not_reloaded_are_told),
+        TEST(test_a_line_break_in_a_name_adds_no_line),
         TEST(test_a_failure_that_is_over_is_not_told_any_more),
         TEST(test_why_a_primary_cannot_serve_is_told_at_once),
         TEST(test_members_that_a_switchover_may_go_to_are_marked),
