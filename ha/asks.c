@@ -252,7 +252,7 @@ void asks_forwarded(struct ha *ha, const struct ha_message *message)
 
         refused->forward_id = message->forward_id;
         refused->refusal = (struct cluster_outcome){.id = message->forward_id, .code = 412};
-        text_copy_cut(refused->refusal.text, sizeof refused->refusal.text, reason);
+        text_copy_short(refused->refusal.text, sizeof refused->refusal.text, reason);
     }
 }
 

@@ -123,18 +123,18 @@ static void drop_applied(struct ha *ha, uint64_t index)
 static void note_request(struct ha *ha, const struct cluster_request *request)
 {
     const char *kind = request->kind == CLUSTER_REQUEST_FAILOVER ? "failover" : "switchover";
-    char line[CLUSTER_REASON_SIZE];
+    char line[HA_WHY_SIZE];
     struct text text;
 
     text_init(&text, line, sizeof line);
     text_add(&text, kind);
     if (request->from != 0) {
-        text_addf(&text, " from \"%.40s\"", ha_name(ha, request->from));
+        text_addf(&text, " from \"%s\"", ha_name(ha, request->from));
     }
     if (request->to != 0) {
-        text_addf(&text, " to \"%.40s\"", ha_name(ha, request->to));
+        text_addf(&text, " to \"%s\"", ha_name(ha, request->to));
     } else if (request->site[0] != '\0') {
-        text_addf(&text, " to the site \"%.40s\"", request->site);
+        text_addf(&text, " to the site \"%s\"", request->site);
     }
     if (request->scheduled_wall_ms > ha->wall_ms) {
         text_addf(

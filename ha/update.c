@@ -51,7 +51,7 @@ void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text)
     reply = &ha->update->replies[ha->update->reply_count++];
     reply->id = id;
     reply->code = code;
-    text_copy_cut(reply->text, sizeof reply->text, text);
+    text_copy_short(reply->text, sizeof reply->text, text);
 }
 
 bool leader_propose(struct ha *ha, const struct command *command)

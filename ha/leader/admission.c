@@ -86,7 +86,7 @@ static void tell(struct ha *ha, uint64_t node, uint32_t code, const char *text)
     ha->admission.refused_ms = ha->now_ms;
     message = ha_message_new(ha, HA_MESSAGE_REFUSED, node);
     message->refusal.code = code;
-    text_copy_cut(message->refusal.text, sizeof message->refusal.text, text);
+    text_copy_short(message->refusal.text, sizeof message->refusal.text, text);
 }
 
 bool admission_refuses(struct ha *ha, uint64_t node, const uint64_t claims[CLUSTER_CLAIMS])
@@ -103,8 +103,8 @@ bool admission_refuses(struct ha *ha, uint64_t node, const uint64_t claims[CLUST
     if (rival == NULL) {
         return false;
     }
-    (void)snprintf(
-        text, sizeof text, "its %s is that of member \"%.64s\"", cluster_claim_name(which),
+    text_print(
+        text, sizeof text, "its %s is that of member \"%s\"", cluster_claim_name(which),
         rival->name);
     tell(ha, node, CODE_TAKEN, text);
     return true;

@@ -2,7 +2,6 @@
  * Before the first epoch: the leader finds the primary or the data that the cluster begins with, or
  * names the node that runs initdb.
  */
-#include <stdio.h>
 
 #include "base/assert.h"
 #include "base/text.h"
@@ -116,7 +115,7 @@ static void explain_no_initdb(struct ha *ha)
         const uint64_t node = ha->raft.members[i].id;
 
         text_addf(
-            &text, "%s\"%.40s\" %s", i == 0 && why_failed == NULL ? ": " : "; ", ha_name(ha, node),
+            &text, "%s\"%s\" %s", i == 0 && why_failed == NULL ? ": " : "; ", ha_name(ha, node),
             why_no_initdb(ha, node));
     }
     leader_say_no_grant(ha, reason);
@@ -134,9 +133,9 @@ static void initialise(struct ha *ha)
 
     ASSERT(cluster->system_identifier == 0); /* There never was a grant. */
     if (cluster->init_node != 0 && !failed && !gone) {
-        (void)snprintf(
+        text_print(
             reason, sizeof reason,
-            "start \"%.40s\", which was to initialise the cluster, or wait a minute for another "
+            "start \"%s\", which was to initialise the cluster, or wait a minute for another "
             "node",
             ha_name(ha, cluster->init_node));
         leader_say_no_grant(ha, heard ? "" : reason); /* A node that is heard is at work. */
@@ -191,15 +190,15 @@ static void find_untold_primary(const struct ha *ha, bool writable_known, char *
             continue;
         }
         if (status->run != PG_RUN_STOPPED && !status->writable && !status->in_recovery) {
-            (void)snprintf(
-                reason, size, "PostgreSQL of \"%.40s\" does not tell whether it is writable",
+            text_print(
+                reason, size, "PostgreSQL of \"%s\" does not tell whether it is writable",
                 ha_name(ha, node));
             return; /* Perhaps the one that others stream from. */
         }
         if (status->streaming && !writable_known) {
-            (void)snprintf(
+            text_print(
                 reason, size,
-                "\"%.30s\" streams from a PostgreSQL whose daemon is missing: start it, or end the "
+                "\"%s\" streams from a PostgreSQL whose daemon is missing: start it, or end the "
                 "stream",
                 ha_name(ha, node));
         }
@@ -314,14 +313,14 @@ bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size)
                            : status->data == PG_DATA_EMPTY || status->data == PG_DATA_PARTIAL;
 
         if (!ha_is_witness(ha, node) && !has_none && find_pledge(ha, node) == NULL) {
-            (void)snprintf(
-                reason, size, "%s \"%.40s\", or name a candidate in a failover: %s",
+            text_print(
+                reason, size, "%s \"%s\", or name a candidate in a failover: %s",
                 status == NULL ? "start" : "look at the log of", ha_name(ha, node), what);
             return true;
         }
     }
-    (void)snprintf(
-        reason, size, "start the daemon at %.60s, or name a candidate in a failover: %s",
+    text_print(
+        reason, size, "start the daemon at %s, or name a candidate in a failover: %s",
         ha->raft.missing_partner, what);
     return !is_new && ha->raft.missing_partner[0] != '\0';
 }

@@ -36,7 +36,7 @@ static void revoke(struct ha *ha, const char *reason, const struct pg_position *
         command.fenced = true;
         command.position = *end;
     }
-    text_copy_cut(command.reason, sizeof command.reason, reason);
+    text_copy_short(command.reason, sizeof command.reason, reason);
     if (leader_propose(ha, &command) && ha->leader.suspected_epoch != ha->cluster.epoch) {
         ha->leader.suspected_epoch = ha->cluster.epoch;
         ha_note(ha, HA_NOTE_REVOKING, command.epoch, ha->cluster.last.node, "%s", reason);

@@ -1,7 +1,6 @@
 /*
  * While the grant is revoked: the leader collects pledges, chooses the next primary and grants.
  */
-#include <stdio.h>
 
 #include "base/assert.h"
 #include "base/number.h"
@@ -53,19 +52,18 @@ static void add_what_helps(
 
     if (served != NULL && ha_is_voter(ha, served->node) &&
         ha_fresh_status(ha, served->node) == NULL) {
-        text_addf(text, "start \"%.40s\", the last primary, or ", served->name);
+        text_addf(text, "start \"%s\", the last primary, or ", served->name);
     } else if (served != NULL && is_coming(ha, served->node)) {
-        text_addf(text, "wait for \"%.40s\", the last primary; if it fails, ", served->name);
+        text_addf(text, "wait for \"%s\", the last primary; if it fails, ", served->name);
     }
     if (nearest->why_not != CHOOSE_UNPROVEN ||
         !are_others_heard(ha, served == NULL ? 0 : served->node)) {
         text_addf(text, "%s: ", choose_why_not_help(nearest->why_not));
     } else if (ahead != NULL && ahead->pledged && (ahead->watchdog_failed || ahead->failed)) {
-        text_addf(text, "repair \"%.40s\", which has the most WAL: ", ha_name(ha, ahead->node));
+        text_addf(text, "repair \"%s\", which has the most WAL: ", ha_name(ha, ahead->node));
     } else if (ahead != NULL && ahead->pledged) {
         text_addf(
-            text,
-            "name \"%.40s\", which has the most WAL, in a failover: ", ha_name(ha, ahead->node));
+            text, "name \"%s\", which has the most WAL, in a failover: ", ha_name(ha, ahead->node));
     } else {
         text_add(text, "name a candidate in a failover: ");
     }
@@ -77,10 +75,9 @@ static void add_reason(
     const struct ha_status *status = ha_known_status(ha, candidate->node);
 
     text_addf(
-        text, "\"%.40s\" %s", ha_name(ha, candidate->node),
-        choose_why_not_text(candidate->why_not));
+        text, "\"%s\" %s", ha_name(ha, candidate->node), choose_why_not_text(candidate->why_not));
     if (candidate->why_not == CHOOSE_FAILED && status != NULL) {
-        char why[100];
+        char why[200]; /* Each member may have one. */
 
         text_copy_short(why, sizeof why, status->why_failed);
         text_addf(text, " (%s)", why);
@@ -125,7 +122,7 @@ static void explain_no_majority(struct ha *ha)
 
         if (ha->raft.members[i].voter && ha_fresh_status(ha, node) == NULL) {
             text_addf(
-                &text, "%s\"%.40s\"",
+                &text, "%s\"%s\"",
                 missing++ == 0 ? ": start these nodes, or repair the network to them: " : ", ",
                 ha_name(ha, node));
         }
@@ -165,7 +162,7 @@ static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *re
     command.position =
         status->pledged_epoch == ha->cluster.epoch ? status->pledged_position : status->position;
     command.system_identifier = status->system_identifier;
-    text_copy_cut(command.reason, sizeof command.reason, reason);
+    text_copy_short(command.reason, sizeof command.reason, reason);
     sync_choose_for_grant(ha, node, &command.sync);
     if (command.proven &&
         !(sync_may_be_proven(ha, &command.sync) && sync_has_everything(ha, node))) {
@@ -369,9 +366,10 @@ static void describe_choice(
     const struct ha *ha, const struct choose_input *input, char *reason, size_t size, uint64_t node)
 {
     const struct choose_candidate *ahead = choose_ahead_of(input, node);
+    char basis[HA_WHY_SIZE];
     struct text text;
 
-    text_init(&text, reason, size);
+    text_init(&text, basis, sizeof basis);
     if (node != request_named(ha)) {
         text_add(&text, "best position; ");
     } else if (ha_known_status(ha, node)->torn) {
@@ -379,9 +377,9 @@ static void describe_choice(
     } else if (ahead == NULL) {
         text_add(&text, "asked for; ");
     } else {
-        text_addf(&text, "asked for, but \"%.40s\" has more WAL; ", ha_name(ha, ahead->node));
+        text_addf(&text, "asked for, but \"%s\" has more WAL; ", ha_name(ha, ahead->node));
     }
-    text_add(&text, ha->cluster.revoke_reason);
+    text_print(reason, size, "%s%s", basis, ha->cluster.revoke_reason);
 }
 
 static bool has_lost_its_store(const struct ha *ha, uint64_t member)
@@ -509,9 +507,9 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
     uint64_t node;
 
     if (silent != 0) {
-        (void)snprintf(
+        text_print(
             reason, sizeof reason,
-            "start the daemon of \"%.40s\", or repair the network to it: it has the running "
+            "start the daemon of \"%s\", or repair the network to it: it has the running "
             "primary",
             ha_name(ha, silent));
         leader_say_no_grant(ha, reason);
@@ -534,9 +532,9 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
     }
     unguarded = find_unguarded(ha, node);
     if (unguarded != 0) {
-        (void)snprintf(
+        text_print(
             reason, sizeof reason,
-            "start the daemon of \"%.40s\", or stop its PostgreSQL: it is writable without a guard",
+            "start the daemon of \"%s\", or stop its PostgreSQL: it is writable without a guard",
             ha_name(ha, unguarded));
         leader_say_no_grant(ha, reason);
         nobody_can(ha, fenced); /* It may have stopped, and its node be out of the membership. */

@@ -44,7 +44,7 @@ static void hand_over(
     ASSERT(old->stopped.epoch == ha->cluster.epoch && leader_may_hand_over(ha));
     command.parent = old->marker_epoch;
     command.data_dir_id = status->member.data_dir_id;
-    text_copy_cut(command.reason, sizeof command.reason, reason);
+    text_copy_short(command.reason, sizeof command.reason, reason);
     sync_choose_for_grant(ha, node, &command.sync);
     /* Whoever gets it has all that the old primary had, and that one had all that counts. */
     command.proven = !command.fenced;
@@ -257,14 +257,14 @@ static void after_planned_stop(
     }
 }
 
-#define END_SIZE 90
+#define END_SIZE CLUSTER_REASON_SIZE
 
 static void describe_end(const struct ha *ha, bool heard, char why[END_SIZE])
 {
     const char *unfit = leader_why_unfit(ha);
 
     if (unfit != NULL) {
-        (void)snprintf(why, END_SIZE, "the primary could not serve: %.60s", unfit);
+        text_print(why, END_SIZE, "the primary could not serve: %s", unfit);
     } else if (heard && ha_known_status(ha, ha->cluster.last.node)->stopped.fenced) {
         text_copy_cut(why, END_SIZE, "the guard ended PostgreSQL, because its lease was over");
     } else {
@@ -427,7 +427,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     if (!leader_may_hand_over(ha)) {
         leader_revoke(ha, "PostgreSQL of the grantee died before it served");
     } else if (complete != 0 && !is_outrun) {
-        (void)snprintf(reason, sizeof reason, "%s; a standby has all WAL", why);
+        text_print(reason, sizeof reason, "%s; a standby has all WAL", why);
         if (!awaits_quicker(ha, complete, since_ms) && !awaits_preferred(ha, complete, since_ms)) {
             hand_over(ha, complete, stopped, reason);
         }
@@ -450,14 +450,14 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
     } else if (files == FILES_UNTOLD) {
         leader_revoke(ha, "the last primary was down, and a removed node may have more WAL");
     } else if (leader_hopeless_in_place(ha, stopped)) {
-        (void)snprintf(
-            reason, sizeof reason, "%.56s; %llu MB of WAL to replay would take too long", why,
+        text_print(
+            reason, sizeof reason, "%s; %llu MB of WAL to replay would take too long", why,
             (unsigned long long)(stopped->redo_bytes / 1000000));
         leader_revoke(ha, reason);
     } else if (why_stay != NULL) {
         start_in_place(ha, stopped, why_stay);
     } else {
-        (void)snprintf(reason, sizeof reason, "%.80s; starting it again on the same node", why);
+        text_print(reason, sizeof reason, "%s; starting it again on the same node", why);
         hand_over(ha, ha->cluster.last.node, stopped, reason);
     }
 }
@@ -549,7 +549,7 @@ void watch_primary_tick(struct ha *ha)
     leader_say_no_grant(ha, "");
     if (grantee != NULL &&
         (grantee->refused_epoch == cluster->epoch || grantee->failed_epoch == cluster->epoch)) {
-        (void)snprintf(reason, sizeof reason, "the grantee gave up: %.90s", grantee->why_failed);
+        text_print(reason, sizeof reason, "the grantee gave up: %s", grantee->why_failed);
         leader_revoke(ha, reason);
         return;
     }
@@ -603,8 +603,8 @@ void watch_primary_tick(struct ha *ha)
         !majority_suspects(ha) || outage_awaits_primary(ha)) {
         return;
     }
-    (void)snprintf(
-        reason, sizeof reason, "no completed lease round of \"%.40s\" for %llu ms",
+    text_print(
+        reason, sizeof reason, "no completed lease round of \"%s\" for %llu ms",
         ha_name(ha, last->node), (unsigned long long)rounds_silent_ms(ha));
     leader_revoke(ha, reason);
 }

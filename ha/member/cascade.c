@@ -70,12 +70,12 @@ void cascade_explain(const struct ha *ha, struct text *out)
     }
     if (name[0] != '\0' && (above == NULL || above->witness)) {
         text_addf(
-            out, "it streams from the primary: its tag replicatefrom names \"%.40s\", %s", name,
+            out, "it streams from the primary: its tag replicatefrom names \"%s\", %s", name,
             above == NULL ? "which is no member" : "which is a witness");
     } else if (name[0] != '\0' && is_in_circle(ha, above)) {
         text_addf(
             out,
-            "it streams from the primary: its tag replicatefrom leads by \"%.40s\" back to itself",
+            "it streams from the primary: its tag replicatefrom leads by \"%s\" back to itself",
             name);
     } else if (ha->settings.nostream && !ha->facts.restores_wal && pg_is_streaming(&ha->facts)) {
         text_add(out, "it streams in spite of its tag nostream: there is no restore_command");

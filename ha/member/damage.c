@@ -7,7 +7,6 @@
  * other node lacks anything that is in these files. If the machine or the settings are the reason,
  * a copy would not help either, so people read the reason and the starts go on.
  */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -64,9 +63,7 @@ static void explain(struct ha *ha)
                    ? "; it waits to be cloned"
                    : "; `pgbatonctl reinit` rebuilds it";
     }
-    (void)snprintf(
-        ha->why_failed, sizeof ha->why_failed, "%.*s%s", (int)(PG_TEXT_SIZE - 1 - strlen(help)),
-        ha->facts.why_ended, help);
+    text_print(ha->why_failed, sizeof ha->why_failed, "%s%s", ha->facts.why_ended, help);
 }
 
 void damage_tick(struct ha *ha)

@@ -2,7 +2,6 @@
  * Actions of this node's PostgreSQL: one in flight, its result, and what the facts mean for
  * the reports to the leader. What should be done next is decided in grantee.c and standby.c.
  */
-#include <stdio.h>
 
 #include "base/assert.h"
 #include "base/number.h"
@@ -85,8 +84,8 @@ static void note_refused_rewind(struct ha *ha, const struct pg_action_done *done
     ha->done.no_rewind_count++;
     ha->done.no_rewind_ms = ha->now_ms;
     text_copy_cut(ha->done.why_no_rewind, sizeof ha->done.why_no_rewind, done->text);
-    (void)snprintf(
-        ha->why_failed, sizeof ha->why_failed, "%.115s; `pgbatonctl reinit` would rebuild the node",
+    text_print(
+        ha->why_failed, sizeof ha->why_failed, "%s; `pgbatonctl reinit` would rebuild the node",
         done->text);
 }
 

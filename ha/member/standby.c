@@ -82,7 +82,7 @@ static void rebuild(
     struct ha *ha, enum pg_action_kind kind, const struct pg_upstream *upstream, const char *why)
 {
     struct pg_action action;
-    char reason[CLUSTER_REASON_SIZE];
+    char reason[PG_TEXT_SIZE];
 
     ASSERT(kind == PG_ACTION_CLONE || kind == PG_ACTION_REWIND);
     ASSERT(upstream->node != ha->self); /* What is here goes. */
@@ -170,7 +170,7 @@ static void explain_diverged(struct ha *ha)
                  : ha->dynamic.use_pg_rewind ? "pg_rewind could not tell where it diverged"
                                              : "use_pg_rewind is off";
     }
-    (void)snprintf(why, sizeof why, "its WAL diverged; %s: %.75s", help, reason);
+    text_print(why, sizeof why, "its WAL diverged; %s: %s", help, reason);
     if (!text_equal(ha->why_failed, why)) {
         text_copy_cut(ha->why_failed, sizeof ha->why_failed, why);
         ha_note(ha, HA_NOTE_ACTION_FAILED, ha->cluster.epoch, ha->self, "%s", why);

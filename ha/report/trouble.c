@@ -84,8 +84,7 @@ static void tell_faults(const struct ha *ha, struct text *out)
     if (out->length == 0 && facts->problems[PG_PROBLEM_CONTROL_FILE][0] != '\0' &&
         facts->data == PG_DATA_VALID && facts->run == PG_RUN_STOPPED) {
         text_addf(
-            out, "its control file cannot be read: %.120s",
-            facts->problems[PG_PROBLEM_CONTROL_FILE]);
+            out, "its control file cannot be read: %s", facts->problems[PG_PROBLEM_CONTROL_FILE]);
     }
     if (facts->slots_full && facts->run == PG_RUN_UP) {
         offer(
@@ -136,7 +135,7 @@ static void tell_dangers(const struct ha *ha, struct text *out)
     } else if (twin != NULL) {
         text_addf(
             out,
-            "two machines stream under the name \"%.30s\", so it is no synchronous standby: rename "
+            "two machines stream under the name \"%s\", so it is no synchronous standby: rename "
             "the copy, or the node of the other site",
             twin);
     } else if (facts->wal_lacks_room && is_up) {
@@ -171,7 +170,7 @@ static void tell_warnings(const struct ha *ha, struct text *out)
     } else if (facts->writable && facts->unreadable[0] != '\0') {
         text_addf(
             out,
-            "PostgreSQL cannot read \"%.40s\" in its data directory, so clones and rewinds fail: "
+            "PostgreSQL cannot read \"%s\" in its data directory, so clones and rewinds fail: "
             "move it away, or change its owner",
             facts->unreadable);
     } else if (facts->writable && facts->lone_slot[0] != '\0') {
@@ -192,7 +191,7 @@ static void tell_warnings(const struct ha *ha, struct text *out)
     } else if (facts->vain_restore[0] != '\0') {
         text_addf(
             out,
-            "%.40s: restore_command has no effect there: move it to postgresql.recovery_conf of "
+            "%s: restore_command has no effect there: move it to postgresql.recovery_conf of "
             "the settings",
             facts->vain_restore);
     } else if (would_stay_diverged(ha)) {

@@ -544,15 +544,11 @@ static void end_request_won(struct cluster *cluster, uint64_t winner)
 static void end_request_failed(struct cluster *cluster, const struct command *command)
 {
     char line[CLUSTER_REASON_SIZE];
-    struct text text;
 
-    text_init(&text, line, sizeof line);
-    text_add(
-        &text, cluster->request.kind == CLUSTER_REQUEST_FAILOVER ? "Failover failed"
-                                                                 : "Switchover failed");
-    if (command->reason[0] != '\0') {
-        text_addf(&text, ": %s", command->reason);
-    }
+    text_print(
+        line, sizeof line, "%s failed%s%s",
+        cluster->request.kind == CLUSTER_REQUEST_FAILOVER ? "Failover" : "Switchover",
+        command->reason[0] == '\0' ? "" : ": ", command->reason);
     end_request(cluster, 503, line);
 }
 
