@@ -3,7 +3,6 @@
  * does.
  */
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -82,6 +81,6 @@ void files_explain_start(const struct files *files, char *why, size_t size)
     /* A start that ends very early leaves the name of an old log, of a server that came up. */
     fatal = strstr(start, "ready to accept") != NULL ? NULL : find_fatal(start);
     if (fatal != NULL) {
-        (void)snprintf(why, size, "%.*s", (int)strcspn(fatal, "\n"), fatal);
+        text_print(why, size, "%.*s", (int)text_line_length(fatal), fatal);
     }
 }

@@ -293,7 +293,7 @@ static void read_record(const struct files *files, struct files_look *look)
     }
     look->has_record = true;
     if (record_parse(text, &look->record, &err) != STATUS_OK) {
-        (void)snprintf(look->broken, sizeof look->broken, "%.150s", err.text);
+        text_print(look->broken, sizeof look->broken, "%s", err.text);
     }
 }
 
@@ -478,9 +478,9 @@ static bool is_somebody_elses(const struct files *files, struct files_look *look
             return false;
         }
     }
-    (void)snprintf(
+    text_print(
         look->broken, sizeof look->broken,
-        "%s to user %ju, and PostgreSQL runs as user %ju (%.40s); change the owner",
+        "%s to user %ju, and PostgreSQL runs as user %ju (%s); change the owner",
         is_file ? "its files belong" : "it belongs", (uintmax_t)info.st_uid,
         (uintmax_t)files->user.uid, files->user.name);
     return true;
@@ -576,9 +576,9 @@ static bool lacks_tablespace(const struct files *files, struct files_look *look)
         folder[0] == '\0') {
         return false;
     }
-    (void)snprintf(
+    text_print(
         look->broken, sizeof look->broken,
-        "the files of a tablespace are gone from \"%.100s\": mount its disk", folder);
+        "the files of a tablespace are gone from \"%s\": mount its disk", folder);
     return true;
 }
 

@@ -290,6 +290,6 @@ void files_try_log_dir(const struct files *files, const char *dir, char *why, si
     cause = errno;
     files_act_end(files);
     if (!works) {
-        (void)snprintf(why, size, "log_directory \"%.60s\": %s", dir, strerror(cause));
+        text_print(why, size, "log_directory \"%s\": %s", dir, strerror(cause));
     }
 }

@@ -122,7 +122,7 @@ enum status files_check_volumes(const struct files *files, const char *place, st
         if (!is_mount_point(line) && (place == NULL || lies_below(place, line))) {
             return ERR(
                 err, INVALID,
-                "its volume is not mounted at \"%.60s\": mount it, or run `" CTL_NAME
+                "its volume is not mounted at \"%s\": mount it, or run `" CTL_NAME
                 " reinit` to go on without it",
                 line);
         }
@@ -190,7 +190,7 @@ enum status files_check_listed_volume(const char *fstab, const char *dir, struct
             !is_mount_point(entry.mnt_dir)) {
             status =
                 ERR(err, INVALID,
-                    "no volume is mounted at \"%.60s\": mount it, or remove its line from %.20s",
+                    "no volume is mounted at \"%s\": mount it, or remove its line from %s",
                     entry.mnt_dir, fstab);
         }
     }
@@ -324,7 +324,7 @@ enum status files_check_store_volume(const char *data_dir, const char *store_dir
     return is_mount_point(&note[length])
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "the volume of raft.data_dir is not mounted at \"%.60s\": mount it. If it is "
+                     "the volume of raft.data_dir is not mounted at \"%s\": mount it. If it is "
                      "lost for good, delete " FILES_STORE_NOTE_NAME " in postgresql.data_dir",
                      &note[length]);
 }

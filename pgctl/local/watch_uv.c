@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -131,8 +130,8 @@ static void note_refusal(struct local *local, enum sql_failure failure, const ch
     const char *first = local->socket_trouble[0] != '\0' ? local->socket_trouble : why;
     char text[400];
 
-    (void)snprintf(
-        text, sizeof text, "%.200s%s%s", why,
+    text_print(
+        text, sizeof text, "%s%s%s", why,
         local->socket_trouble[0] != '\0' ? "; before that, on its socket: " : "",
         local->socket_trouble);
     watch_note_trouble(local, "could not connect to PostgreSQL", text);
@@ -142,8 +141,8 @@ static void note_refusal(struct local *local, enum sql_failure failure, const ch
     if (refuses_options(first)) {
         tell_no_superuser(local);
     } else {
-        (void)snprintf(
-            text, sizeof text, "the daemon cannot log in: %.90s%s", watch_words_of_server(first),
+        text_print(
+            text, sizeof text, "the daemon cannot log in: %s%s", watch_words_of_server(first),
             local->start.locked_out           ? "; see authentication.superuser"
             : failure == SQL_FAILURE_DATABASE ? "; see postgresql.database"
                                               : "");
@@ -720,9 +719,9 @@ static void after_read_observed(struct local *local, struct job *job)
     /* Lines that people add to postgresql.conf are moved there, and they would look in vain. */
     if (why[0] == '\0' && args->base_has_changed && !facts->files_at_fault &&
         facts->why_ended[0] != '\0') {
-        (void)snprintf(
-            why, sizeof why, "%.90s; %.20s.base.conf has changed since its last start",
-            facts->why_ended, job->files.base_name);
+        text_print(
+            why, sizeof why, "%s; %s.base.conf has changed since its last start", facts->why_ended,
+            job->files.base_name);
     }
     if (why[0] != '\0') {
         text_copy_cut(facts->why_ended, sizeof facts->why_ended, why);

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -120,7 +119,7 @@ enum status listen_check(const char *host, struct err *err)
     }
     return ERR(
         err, NOT_FOUND,
-        "this machine does not have the address %.60s of postgresql.listen: bring its network up, "
+        "this machine does not have the address %s of postgresql.listen: bring its network up, "
         "or correct the setting",
         host);
 }

@@ -123,7 +123,8 @@ static void copy_line(const char *start, char *line, size_t size)
     size_t length;
 
     start += strspn(start, " ");
-    length = strcspn(start, "\r\n");
+    length = text_line_length(start);
+    length = strcspn(start, "\r") < length ? strcspn(start, "\r") : length;
     while (length > 0 && start[length - 1] == ' ') {
         length--;
     }
@@ -189,8 +190,7 @@ void run_explain(const struct run_result *result, char *text, size_t size)
         (void)snprintf(text, size, "it took too long; last words: %s", line);
     } else if (error == NULL && points_to_help(said, last)) {
         copy_line(find_line_before(said, (size_t)(last - said)), line, sizeof line);
-        (void)snprintf(
-            text, size, "%.80s; correct its options in the settings", without_folder(line));
+        text_print(text, size, "%s; correct its options in the settings", without_folder(line));
     } else if (line[0] != '\0') {
         text_copy_short(text, size, line);
     } else if (result->exit_code > 128) {

@@ -7,6 +7,7 @@
  * place of it, so that is where it is read. A refused socket has only strerror()'s words.
  */
 #include "pgctl/sql/sql_pq.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <libpq-fe.h>
@@ -124,9 +125,7 @@ static enum sql_failure failure_of_connect(const PGconn *conn, const char *messa
 /* The first line, for a log line: what follows are hints and places in the server's source. */
 static void copy_line(char *target, size_t size, const char *message)
 {
-    text_copy_cut(target, size, message);
-    target[strcspn(target, "\n")] = '\0';
-    text_flatten(target); /* It may name what a user has made, and `list` shows it. */
+    text_print(target, size, "%.*s", (int)text_line_length(message), message);
 }
 
 static void fail(struct sql_pq *pq, enum sql_failure failure, const char *message)
@@ -169,7 +168,7 @@ static void on_notice(void *owner, const PGresult *notice)
     }
     /* What ends a session that is idle is no answer to anything, so it comes this way. */
     if (text_equal(severity, "FATAL")) {
-        copy_line(pq->last_words, sizeof pq->last_words, message);
+        text_copy_short(pq->last_words, sizeof pq->last_words, message);
     }
     if (!text_equal(severity, "WARNING") || pq->result.warning[0] != '\0') {
         return;
@@ -280,8 +279,11 @@ static void take_error(struct sql_pq *pq, const PGresult *error)
     /* An error without a code is libpq's own: the connection broke under the query. */
     result->failure = sqlstate != NULL ? failure_of_sqlstate(sqlstate) : SQL_FAILURE_LOST;
     text_copy_cut(result->sqlstate, sizeof result->sqlstate, sqlstate != NULL ? sqlstate : "");
-    copy_line(
-        result->text, sizeof result->text, message != NULL ? message : PQresultErrorMessage(error));
+    if (message != NULL) { /* A line break in it is part of a name. */
+        text_copy_short(result->text, sizeof result->text, message);
+    } else {
+        copy_line(result->text, sizeof result->text, PQresultErrorMessage(error));
+    }
 }
 
 /* Keeps the rows of the last statement, but only while there is no error. */

@@ -300,6 +300,8 @@ static void test_an_error_of_a_statement_leaves_the_connection_up(void **state)
     assert_string_equal(answer->sqlstate, "22012");
     assert_string_equal(answer->text, "division by zero");
     assert_int_equal(answer->row_count, 0);
+    answer = ask_and_wait(&client, "DROP ROLE \"two\nlines\"");
+    assert_string_equal(answer->text, "role \"two lines\" does not exist");
     assert_string_equal(ask_and_wait(&client, "SELECT 'up'")->first_cell, "up");
     assert_int_equal(client.failed, 0);
     close_now(&client);

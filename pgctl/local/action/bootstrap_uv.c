@@ -61,8 +61,8 @@ static void add_role(
         text_add(sql, " PASSWORD ");
         if (!sql_add_password(
                 roles->local->work, sql, name, password, local_wants_md5(roles->local))) {
-            (void)snprintf(
-                roles->bad, sizeof roles->bad, "the password of \"%.60s\" cannot be used", name);
+            text_print(
+                roles->bad, sizeof roles->bad, "the password of \"%s\" cannot be used", name);
         }
     }
     text_add(sql, ";\n");
@@ -117,8 +117,7 @@ static void add_user(struct roles *roles, const struct node *user, bool membersh
         struct role_option option;
 
         if (node_text(at) == NULL || !role_option_read(at->text, &option)) {
-            (void)snprintf(
-                roles->bad, sizeof roles->bad, "user \"%.40s\" has a wrong option", user->key);
+            text_print(roles->bad, sizeof roles->bad, "user \"%s\" has a wrong option", user->key);
             return;
         }
         says_login = says_login || text_equal(option.subject, "login");

@@ -390,10 +390,10 @@ static void refuse_for_room(struct local *local)
 {
     const struct files_room *needed = &local->clone->needed;
 
-    (void)snprintf(
+    text_print(
         local->facts.why_not_kept, sizeof local->facts.why_not_kept,
         "no room for a clone beside the old data: run `" WORDS_REINIT "`, or "
-        "have %" PRIu64 " MB free in %.56s",
+        "have %" PRIu64 " MB free in %s",
         needed->bytes / MEGABYTE + 1, needed->dir);
     refuse(local);
 }
@@ -773,9 +773,9 @@ static void skip_method(struct local *local)
     } else if (local->clone->has_run_method) {
         local_fail(local, "clone failed, and method \"%s\" would destroy the old files", method);
     } else {
-        (void)snprintf(
+        text_print(
             local->facts.why_not_kept, sizeof local->facts.why_not_kept,
-            "replica method \"%.24s\" cannot clone beside the old data: run `" WORDS_REINIT
+            "replica method \"%s\" cannot clone beside the old data: run `" WORDS_REINIT
             "` to give them up, or add the method basebackup",
             method);
         refuse(local);

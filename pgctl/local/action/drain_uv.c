@@ -58,8 +58,8 @@ static void give_up(struct local *local, uint64_t waiting, bool makes_gap)
     if (makes_gap && local->action.upstream.node != 0) {
         local_fail(
             local,
-            "the archive would lose WAL, because %" PRIu64
-            " segments wait for it: repair archive_command, or ask for a failover",
+            "the archive would lose WAL (%" PRIu64
+            " segments): repair archive_command, or ask for a failover",
             waiting);
     } else {
         go_on(local);

@@ -6,7 +6,6 @@
  */
 #include "pgctl/local/action/failed_uv.h"
 
-#include <stdio.h>
 #include <sys/wait.h>
 
 #include "base/act.h"
@@ -75,7 +74,7 @@ static void after_auto(struct local *local, struct job *job)
     if (args->took_back) {
         (void)problem_set(
             local, PG_PROBLEM_ALTER_SYSTEM,
-            "what ALTER SYSTEM set last, because PostgreSQL did not start with it: %.80s", why);
+            "what ALTER SYSTEM set last, because PostgreSQL did not start with it: %s", why);
         act_log(
             "settings",
             "PostgreSQL did not start; it is started again without what ALTER SYSTEM has set since "
@@ -87,7 +86,7 @@ static void after_auto(struct local *local, struct job *job)
         (void)problem_set(
             local, PG_PROBLEM_SETTINGS,
             "it has the settings of its last start until a reload, because it did not start with "
-            "the new ones: %.60s",
+            "the new ones: %s",
             why);
         act_log(
             "settings",

@@ -65,7 +65,7 @@ static void tell_diverged(struct local *local)
     local_finish(
         local, PG_RESULT_DIVERGED,
         (struct pg_position){.timeline = end.timeline, .lsn = local->remote_lsn},
-        "its WAL ends at %s of timeline %" PRIu32 ", and \"%.40s\" has other WAL behind %s", ours,
+        "its WAL ends at %s of timeline %" PRIu32 ", and \"%s\" has other WAL behind %s", ours,
         end.timeline, local->action.upstream.name, fork);
 }
 
@@ -75,7 +75,7 @@ static void on_read_only(struct local *local, const struct sql_result *result)
         local_fail(local, "could not ask the server that it is to follow: %s", result->text);
     } else if (text_equal(sql_cell(result, 0, 0), "on")) {
         local_fail(
-            local, "%.60s is a standby and has other WAL, so the next host is asked",
+            local, "%s is a standby and has other WAL, so the next host is asked",
             local->action.upstream.host);
     } else {
         tell_diverged(local);
@@ -103,7 +103,7 @@ static void after_compare(struct local *local, struct job *job)
     if (!args->is_refused && lacks_last_wal(local, its_lsn)) {
         local_fail(
             local,
-            "%.40s lacks the last %" PRIu64
+            "%s lacks the last %" PRIu64
             " bytes of WAL from here, so a promotion there would lose commits",
             local->action.upstream.host, local->action.end.lsn - its_lsn);
     } else if (!args->is_refused) {
@@ -154,7 +154,7 @@ static bool is_same_cluster(struct local *local, const struct sql_result *result
     if (!text_equal(sql_cell(result, 0, 0), expected)) {
         local_finish(
             local, PG_RESULT_REFUSED, (struct pg_position){0},
-            "\"%.40s\" has the system identifier of another cluster", local->action.upstream.name);
+            "\"%s\" has the system identifier of another cluster", local->action.upstream.name);
         return false;
     }
     return true;
@@ -254,12 +254,12 @@ static void on_end(struct local *local, const struct sql_result *result)
     } else if (local->action.upstream.remote) {
         local_fail(
             local,
-            "%.40s is a standby and gets no WAL, so it would lack the last commits; `list` "
+            "%s is a standby and gets no WAL, so it would lack the last commits; `list` "
             "there says why",
             local->action.upstream.host);
     } else {
         local_fail(
-            local, "\"%.40s\" gets no WAL: look at its disk and its WAL receiver",
+            local, "\"%s\" gets no WAL: look at its disk and its WAL receiver",
             local->action.upstream.name);
     }
 }

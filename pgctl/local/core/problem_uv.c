@@ -38,13 +38,11 @@ static bool store(struct local *local, enum pg_problem kind, const char *sentenc
 bool problem_set(struct local *local, enum pg_problem kind, const char *format, ...)
 {
     char sentence[PG_TEXT_SIZE];
-    struct text text;
     va_list args;
     const char *line;
 
-    text_init(&text, sentence, sizeof sentence);
     va_start(args, format);
-    text_addv(&text, format, args);
+    text_printv(sentence, sizeof sentence, format, args);
     va_end(args);
     if (!store(local, kind, sentence)) {
         return false;

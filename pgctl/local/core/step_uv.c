@@ -3,6 +3,7 @@
  * back to another generation is dropped, after it was counted.
  */
 #include "pgctl/local/core/step_uv.h"
+#include "base/text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -73,7 +74,7 @@ static void on_run_done(void *owner, const struct run_result *result)
 
 void step_tell(struct local *local, const char *what)
 {
-    text_copy_cut(local->facts.progress, sizeof local->facts.progress, what);
+    text_copy_short(local->facts.progress, sizeof local->facts.progress, what);
     local->facts.progress_ms = clock_boot_ms();
     local_flush(local);
 }
@@ -269,7 +270,7 @@ void local_finish(
 
     ASSERT(local->busy);
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    text_printv(text, sizeof text, format, args);
     va_end(args);
     if (result == PG_RESULT_OK) {
         log_info("action=\"%s\" done", pg_action_name(local->action.kind));
@@ -301,7 +302,7 @@ void local_fail(struct local *local, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    text_printv(text, sizeof text, format, args);
     va_end(args);
     local_finish(local, PG_RESULT_FAILED, (struct pg_position){0}, "%s", text);
 }

@@ -398,7 +398,7 @@ static void after_command(struct local *local, const struct run_result *result)
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
         local_fail(
-            local, "archive_command fails, so a promotion there would lose commits: %.90s", why);
+            local, "archive_command fails, so a promotion there would lose commits: %s", why);
         return;
     }
     job = job_new(local, work_mark, after_mark);

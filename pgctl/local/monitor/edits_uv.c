@@ -11,7 +11,6 @@
  */
 #include "pgctl/local/monitor/edits_uv.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -108,10 +107,10 @@ static void after_comment(struct local *local, struct job *job)
         log_error("%s", job->err.text);
         return;
     }
-    (void)snprintf(
+    text_print(
         edits->mended, sizeof edits->mended,
-        "%.40s:%u: %.50s; the line is a comment now: correct it, then run reload",
-        base_name(job->text), args->line.number, args->why);
+        "%s:%u: %s; the line is a comment now: correct it, then run reload", base_name(job->text),
+        args->line.number, args->why);
     set_problem(local, edits->mended);
     edits_reload(local); /* There may be another one. */
 }
@@ -145,8 +144,8 @@ static void tell_line(struct local *local, const struct sql_result *result)
     } else if (file == NULL) {
         set_problem(local, why); /* It names the file, which is missing. */
     } else {
-        (void)snprintf(
-            fault, sizeof fault, "%.40s:%.8s: %.80s; correct this line", base_name(file),
+        text_print(
+            fault, sizeof fault, "%s:%s: %s; correct this line", base_name(file),
             sql_cell(result, 0, COLUMN_LINE), why);
         set_problem(local, fault);
     }
@@ -254,9 +253,9 @@ static void on_access(void *owner, const struct sql_result *result)
     } else if (result->row_count == 0) {
         edits->wrong_access[0] = '\0';
     } else {
-        (void)snprintf(
+        text_print(
             edits->wrong_access, sizeof edits->wrong_access,
-            "%.20s:%.8s: %.70s; correct this line, or PostgreSQL will not start again",
+            "%s:%s: %s; correct this line, or PostgreSQL will not start again",
             base_name(sql_cell(result, 0, 0)), sql_cell(result, 0, 1), sql_cell(result, 0, 2));
         text_flatten(edits->wrong_access);
     }

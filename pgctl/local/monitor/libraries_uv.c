@@ -11,7 +11,6 @@
  */
 #include "pgctl/local/monitor/libraries_uv.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/act.h"
@@ -87,8 +86,8 @@ static void after_take(struct local *local, struct job *job)
     }
     if (!args->took_back) {
         /* "could not write init file" has no SQLSTATE of its own, and is never translated. */
-        (void)snprintf(
-            fault, sizeof fault, NO_CLIENTS ": %.60s; %s", args->why,
+        text_print(
+            fault, sizeof fault, NO_CLIENTS ": %s; %s", args->why,
             strstr(args->why, "init file") != NULL
                 ? "its disk may be full"
                 : "correct session_preload_libraries or local_preload_libraries");
@@ -102,7 +101,7 @@ static void after_take(struct local *local, struct job *job)
         args->why);
     (void)problem_set(
         local, PG_PROBLEM_ALTER_SYSTEM,
-        "the libraries that ALTER SYSTEM has set, because nobody could log in: %.70s", args->why);
+        "the libraries that ALTER SYSTEM has set, because nobody could log in: %s", args->why);
     local->libraries->took_back = true;
     local_signal_reload(local);
     local_flush(local);
@@ -121,8 +120,8 @@ static void tell_lockout(struct local *local, const char *why, const char *setti
 {
     char fault[PG_TEXT_SIZE];
 
-    (void)snprintf(
-        fault, sizeof fault, "the daemon could not log in again: %.60s; see %s",
+    text_print(
+        fault, sizeof fault, "the daemon could not log in again: %s; see %s",
         watch_words_of_server(why), setting);
     local->libraries->locked_out = true;
     set_problem(local, REFUSED_OTHERS, fault);
@@ -132,9 +131,9 @@ void libraries_tell_no_superuser(struct local *local)
 {
     char fault[PG_TEXT_SIZE];
 
-    (void)snprintf(
+    text_print(
         fault, sizeof fault,
-        "\"%.40s\" is no superuser, and the daemon needs one; see authentication.superuser",
+        "\"%s\" is no superuser, and the daemon needs one; see authentication.superuser",
         local_superuser(local));
     local->libraries->locked_out = true;
     set_problem(local, REFUSED_OTHERS, fault);
@@ -225,8 +224,7 @@ static void on_role(void *owner, const struct sql_result *result)
     char fault[PG_TEXT_SIZE] = "";
 
     if (why != NULL) {
-        (void)snprintf(
-            fault, sizeof fault, "a replica that connects again will be refused: %.110s", why);
+        text_print(fault, sizeof fault, "a replica that connects again will be refused: %s", why);
     }
     connect_close(&local->libraries->sql);
     set_problem(local, REFUSED_OTHERS, fault);
@@ -288,8 +286,8 @@ static void on_kept_out(void *owner, enum sql_failure failure, const struct err 
 
     connect_close(&local->libraries->sql);
     if (failure == SQL_FAILURE_AUTH) {
-        (void)snprintf(
-            fault, sizeof fault, "%s would fail: %.75s; see authentication.%s",
+        text_print(
+            fault, sizeof fault, "%s would fail: %s; see authentication.%s",
             replicates ? "a new stream" : "pg_rewind", watch_words_of_server(err->text),
             replicates ? "replication" : rewinder);
         set_problem(local, replicates ? REFUSED_STREAM : REFUSED_OTHERS, fault);

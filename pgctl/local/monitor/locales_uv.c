@@ -6,7 +6,6 @@
  */
 #include "pgctl/local/monitor/locales_uv.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/log.h"
@@ -30,9 +29,9 @@ static void on_answer(void *owner, const struct sql_result *result)
     char fault[PG_TEXT_SIZE] = "";
 
     if (text_equal(result->sqlstate, INVALID_VALUE)) {
-        (void)snprintf(
+        text_print(
             fault, sizeof fault,
-            "nobody can log in to a database here, because this machine lacks its locale%.40s; "
+            "nobody can log in to a database here, because this machine lacks its locale%s; "
             "install it, and restart PostgreSQL",
             name == NULL ? "" : &name[1]);
     } else if (result->failure != SQL_FAILURE_NONE) {

@@ -88,8 +88,8 @@ static void give_up(struct local *local, const char *why)
     struct missing *missing = local->missing;
     char text[sizeof missing->why];
 
-    (void)snprintf(
-        text, sizeof text, "\"%.40s\" does not send it WAL: %.90s", local->upstream.name,
+    text_print(
+        text, sizeof text, "\"%s\" does not send it WAL: %s", local->upstream.name,
         watch_words_of_server(why));
     if (!text_equal(text, missing->why)) {
         text_copy_cut(missing->why, sizeof missing->why, text);
@@ -274,8 +274,8 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     char why[PG_TEXT_SIZE];
 
     if (local->missing->sql != NULL) { /* Else the question has failed, which has ended it. */
-        (void)snprintf(
-            why, sizeof why, "%.58s%s", watch_words_of_server(err->text),
+        text_print(
+            why, sizeof why, "%s%s", watch_words_of_server(err->text),
             failure == SQL_FAILURE_AUTH ? "; see authentication.replication" : "");
         give_up(local, failure == SQL_FAILURE_AUTH ? why : err->text);
     }

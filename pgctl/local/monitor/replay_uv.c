@@ -241,7 +241,7 @@ static void on_culprit(void *owner, const struct sql_result *result)
     role = sql_cell(result, 0, 1);
     (void)problem_set(
         local, PG_PROBLEM_QUERY,
-        "a long query of %.20s (pid %s) holds up its replay: wait, end that session, or lower "
+        "a long query of %s (pid %s) holds up its replay: wait, end that session, or lower "
         "max_standby_streaming_delay",
         role == NULL ? "somebody" : role, sql_cell(result, 0, 0));
 }

@@ -16,7 +16,6 @@
 #include "pgctl/local/monitor/sync_uv.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -661,10 +660,10 @@ const char *sync_explain(struct local *local)
                "WAL that is not written yet: end it, then restart PostgreSQL";
     }
     if (impostor != NULL) {
-        (void)snprintf(
+        text_print(
             local->sync_names->why_forged, sizeof local->sync_names->why_forged,
             "commits may be lost: a stranger confirms them with the application_name of a node: "
-            "end or rename \"%.20s\" from %.30s",
+            "end or rename \"%s\" from %s",
             impostor->application_name,
             impostor->client_address[0] != '\0' ? impostor->client_address : "this machine");
         return local->sync_names->why_forged;

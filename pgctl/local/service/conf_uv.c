@@ -650,9 +650,9 @@ static void find_program_fault(struct local *local, const struct pgparams *pgpar
         const struct pgparam *param = &pgparams->recovery[i];
 
         if (lacks_program(param, program)) {
-            (void)snprintf(
+            text_print(
                 fault, sizeof fault,
-                "%.20s: there is no program \"%s\" here; install it, then run reload", param->name,
+                "%s: there is no program \"%s\" here; install it, then run reload", param->name,
                 program);
         }
     }

@@ -336,7 +336,7 @@ static void on_work_failed(void *owner, enum sql_failure failure, const struct e
     } else if (
         waits && local->action.kind == PG_ACTION_PREPARE_STOP && !local->action.upstream.remote) {
         local_fail(
-            local, "could not follow \"%.20s\": %s", local->action.upstream.name,
+            local, "could not follow \"%s\": %s", local->action.upstream.name,
             watch_words_of_server(err->text));
     } else if (
         waits && local->action.kind == PG_ACTION_REWIND &&

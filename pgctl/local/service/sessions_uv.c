@@ -16,7 +16,6 @@
 #include "pgctl/local/service/sessions_uv.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -258,9 +257,9 @@ static void spare(
             "a session holds up %s, and is not ended, because %s: pid=%ld, %s", obstacle->what, why,
             (long)session->pid, session->client);
     }
-    (void)snprintf(
-        sentence, sizeof sentence, "session %ld of %.*s (%.19s) holds up %s: wait, or end it",
-        (long)session->pid, role_length < 20 ? (int)role_length : 20, session->client,
+    text_print(
+        sentence, sizeof sentence, "session %ld of %.*s (%s) holds up %s: wait, or end it",
+        (long)session->pid, (int)role_length, session->client,
         session->activity[0] != '\0' ? session->activity : "at work", obstacle->what);
     sessions_tell(local, sentence);
 }

@@ -219,29 +219,27 @@ static bool is_as_set(const struct logical_slot *slot)
 static void explain_primary(const struct logical_slot *slot, char fault[PG_TEXT_SIZE])
 {
     if (slot->why[0] != '\0') {
-        (void)snprintf(
-            fault, PG_TEXT_SIZE, "no logical slot \"%.40s\": %.90s", slot->name, slot->why);
+        text_print(fault, PG_TEXT_SIZE, "no logical slot \"%s\": %s", slot->name, slot->why);
     } else if (slot->here.kind == LOGICAL_KIND_PHYSICAL) {
-        (void)snprintf(
+        text_print(
             fault, PG_TEXT_SIZE,
-            "no logical slot \"%.36s\" came through a failover: if a subscriber used it, it lacks "
+            "no logical slot \"%s\" came through a failover: if a subscriber used it, it lacks "
             "changes; see \"A logical slot is lost\"",
             slot->name);
     } else if (slot->here.is_lost) {
-        (void)snprintf(
+        text_print(
             fault, PG_TEXT_SIZE,
-            "the logical slot \"%.40s\" has lost its WAL: see \"A logical slot is lost\"",
-            slot->name);
+            "the logical slot \"%s\" has lost its WAL: see \"A logical slot is lost\"", slot->name);
     } else if (slot->was_passed) {
-        (void)snprintf(
+        text_print(
             fault, PG_TEXT_SIZE,
-            "the subscriber of the logical slot \"%.36s\" was too far ahead at a failover, and "
+            "the subscriber of the logical slot \"%s\" was too far ahead at a failover, and "
             "lacks changes: see \"A logical slot is lost\"",
             slot->name);
     } else if (!is_as_set(slot)) {
-        (void)snprintf(
+        text_print(
             fault, PG_TEXT_SIZE,
-            "the logical slot \"%.28s\" has another plugin or database than `slots` names: change "
+            "the logical slot \"%s\" has another plugin or database than `slots` names: change "
             "the settings, or drop the slot",
             slot->name);
     }
@@ -265,8 +263,8 @@ static void explain_standby(
     }
     slot->unready_ms = slot->unready_ms == 0 ? now_ms : slot->unready_ms;
     if (time_since(now_ms, slot->unready_ms) >= PATIENT_MS) {
-        (void)snprintf(
-            fault, PG_TEXT_SIZE, "a failover to it would lose the logical slot \"%.28s\": %.80s",
+        text_print(
+            fault, PG_TEXT_SIZE, "a failover to it would lose the logical slot \"%s\": %s",
             slot->name, slot->why);
     }
 }
@@ -280,9 +278,9 @@ static bool explain_trouble(const struct local *local, char fault[PG_TEXT_SIZE])
         return false;
     }
     if (time_since(clock_boot_ms(), logical->trouble_ms) >= PATIENT_MS) {
-        (void)snprintf(
-            fault, PG_TEXT_SIZE, "\"%.30s\" does not tell its logical slots: %.90s",
-            local->upstream.name, watch_words_of_server(logical->trouble));
+        text_print(
+            fault, PG_TEXT_SIZE, "\"%s\" does not tell its logical slots: %s", local->upstream.name,
+            watch_words_of_server(logical->trouble));
     }
     return true;
 }
@@ -294,9 +292,9 @@ static void explain_making(struct local *local)
     char fault[PG_TEXT_SIZE];
 
     if (logical->making_ms != 0 && time_since(clock_boot_ms(), logical->making_ms) >= EVERY_MS) {
-        (void)snprintf(
+        text_print(
             fault, sizeof fault,
-            "no logical slot \"%.36s\" yet: it waits for the end of open transactions; see "
+            "no logical slot \"%s\" yet: it waits for the end of open transactions; see "
             "pg_stat_activity and pg_prepared_xacts",
             logical->slots[logical->at].name);
         (void)problem_set(local, PG_PROBLEM_SLOTS, "%s", fault);
