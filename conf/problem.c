@@ -67,7 +67,6 @@ static void add(
     text_addv(&text, format, args);
     /* The remedy comes after the user's value, which may be long and may have any byte. */
     text_copy_short(problem->text, sizeof problem->text, whole);
-    text_flatten(problem->text);
 }
 
 void problem_error(struct problems *problems, const struct node *node, const char *format, ...)

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -240,8 +239,8 @@ static void refuse_reload(struct daemon *daemon)
         first++;
     }
     settings_ha(daemon, &settings);
-    (void)snprintf(
-        settings.fault, sizeof settings.fault, "its settings were not reloaded: %.120s",
+    text_print(
+        settings.fault, sizeof settings.fault, "its settings were not reloaded: %s",
         first < problems->count ? problems->items[first].text : "its log says why");
     daemon_feed(daemon, (struct ha_event){.kind = HA_EVENT_SETTINGS, .settings = &settings});
 }

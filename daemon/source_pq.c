@@ -35,10 +35,10 @@ static const char query[] =
 
 static enum status fail(struct source *source, struct err *err)
 {
+    const char *said = PQerrorMessage(source->conn);
     char message[sizeof err->text];
 
-    text_copy_cut(message, sizeof message, PQerrorMessage(source->conn));
-    message[strcspn(message, "\n")] = '\0';
+    text_print(message, sizeof message, "%.*s", (int)text_line_length(said), said);
     return ERR(err, REFUSED, "%s", message);
 }
 
