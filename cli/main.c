@@ -1,9 +1,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/name.h"
 #include "base/revision.h"
 #include "cli/cmd.h"
+#include "cli/help.h"
 #include "cli/options_sys.h"
 
 static const struct command_row {
@@ -13,7 +15,7 @@ static const struct command_row {
 } commands[] = {
     {"setup",           cmd_setup,           "begin a new cluster on this machine"               },
     {"join",            cmd_join,            "make this machine a node of a cluster"             },
-    {"adopt",           cmd_adopt,           "make the settings from those of Patroni"           },
+    {"adopt",           cmd_adopt,           "take a cluster over from Patroni"                  },
     {"check",           cmd_check,           "find what is wrong, and say what helps"            },
     {"list",            cmd_list,            "show the members"                                  },
     {"topology",        cmd_topology,        "show the members as a tree below the leader"       },
@@ -23,24 +25,24 @@ static const struct command_row {
     {"dsn",             cmd_dsn,             "print how to connect to a member"                  },
     {"query",           cmd_query,           "run SQL on a member"                               },
     {"version",         cmd_version,         "print versions"                                    },
-    {"switchover",      cmd_switchover,      "hand the primary over, now or at a time"           },
-    {"failover",        cmd_failover,        "make a member the primary, even without a leader"  },
+    {"switchover",      cmd_switchover,      "change the primary without loss, now or later"     },
+    {"failover",        cmd_failover,        "promote a replica when the primary is lost"        },
     {"restart",         cmd_restart,         "restart PostgreSQL on members"                     },
     {"restart-daemon",  cmd_restart_daemon,  "replace the daemon here, while PostgreSQL runs on" },
-    {"upgrade",         cmd_upgrade,         "take the data to a new major version"              },
+    {"upgrade",         cmd_upgrade,         "upgrade PostgreSQL to a new major version"         },
     {"reload",          cmd_reload,          "reload the settings of members"                    },
     {"reinit",          cmd_reinit,          "rebuild replicas from scratch"                     },
-    {"flush",           cmd_flush,           "forget a scheduled restart or switchover"          },
+    {"flush",           cmd_flush,           "cancel a scheduled restart or switchover"          },
     {"member",          cmd_member,          "show, add, replace or remove nodes"                },
-    {"recover",         cmd_recover,         "go on with one node when the majority is lost"     },
-    {"remove",          cmd_remove,          "let this node forget its stopped cluster"          },
+    {"recover",         cmd_recover,         "go on with one node when the quorum is lost"       },
+    {"remove",          cmd_remove,          "delete the state of a stopped cluster on this node"},
     {"pause",           cmd_pause,           "switch automatic failover off"                     },
     {"resume",          cmd_resume,          "switch automatic failover on"                      },
-    {"demote-cluster",  cmd_demote_cluster,  "make the cluster follow the primary of another one"},
-    {"promote-cluster", cmd_promote_cluster, "end that, so that its leader is a primary"         },
+    {"demote-cluster",  cmd_demote_cluster,  "turn the cluster into a standby of another one"    },
+    {"promote-cluster", cmd_promote_cluster, "give a standby cluster a primary of its own"       },
     {"show-config",     cmd_show_config,     "print the cluster's configuration"                 },
     {"edit-config",     cmd_edit_config,     "change the cluster's configuration"                },
-    {"state",           cmd_state,           "keep what the cluster has decided, in a file"      },
+    {"state",           cmd_state,           "save the cluster's configuration, or load it"      },
 };
 
 static int help(const struct options_spec specs[], size_t spec_count, bool mistake)
@@ -52,7 +54,9 @@ static int help(const struct options_spec specs[], size_t spec_count, bool mista
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         (void)fprintf(stream, "  %-16s %s\n", commands[i].name, commands[i].purpose);
     }
-    (void)fprintf(stream, "\n%s COMMAND --help shows the options of a command.\n", CTL_NAME);
+    (void)fputs(
+        "\n" CTL_NAME " COMMAND --help explains a command, with an example and its danger.\n",
+        stream);
     return status;
 }
 
@@ -145,6 +149,27 @@ static int run(
     return status;
 }
 
+/* The command itself prints its usage and its options. */
+static int explain(const struct command_row *command, int argc, char **argv)
+{
+    char words[HELP_SIZE];
+    struct text text;
+    int status;
+
+    text_init(&text, words, sizeof words);
+    help_add_about(command->name, &text);
+    ASSERT(!text_overflowed(&text));
+    (void)printf("%s %s - %s\n\n%s\n", CTL_NAME, command->name, command->purpose, words);
+    status = run(command->run, NULL, NULL, false, argc, argv);
+    if (status == CTL_OK) {
+        text_init(&text, words, sizeof words);
+        help_add_advice(command->name, &text);
+        ASSERT(!text_overflowed(&text));
+        (void)printf("\n%s", words);
+    }
+    return status;
+}
+
 int main(int argc, char **argv)
 {
     const char *file = file_from_environment();
@@ -185,7 +210,7 @@ int main(int argc, char **argv)
         return no_command(argv[first]);
     }
     if (asks_for_help(argc - first, argv + first)) {
-        (void)printf("%s %s - %s\n\n", CTL_NAME, command->name, command->purpose);
+        return explain(command, argc - first, argv + first);
     }
     return run(command->run, file, hosts, insecure, argc - first, argv + first);
 }

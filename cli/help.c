@@ -1,0 +1,246 @@
+#include "cli/help.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/name.h"
+
+#define WIDTH        80
+#define EXAMPLES_MAX 3
+#define ONLY_READS   "None. It only reads."
+
+/* clang-format off */
+static const struct help {
+    const char *command;
+    const char *about;
+    const char *examples[EXAMPLES_MAX]; /* Without the name of the program. */
+    const char *danger;
+} helps[] = {
+    {"setup",
+     "Run this as root on the first machine of a new cluster. It makes the settings and passwords "
+     "of all nodes, and shows a code. Each other machine then runs `pgbatonctl join` with that "
+     "code.",
+     {"setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --vip 10.0.0.50/24"},
+     "Whoever has the code gets the passwords of the cluster. With --mode async a failover may "
+     "lose the last commits. --undo stops PostgreSQL on this machine."},
+    {"join",
+     "Run this as root on a new machine, while `setup` or `member add` waits on the machine at "
+     "ADDRESS. It asks for the code that is shown there, fetches the settings, and starts the "
+     "daemon.",
+     {"join 10.0.0.1"},
+     "A new replica copies all data, which loads the network and the disks of the node that it "
+     "copies from."},
+    {"adopt",
+     "Moves a running Patroni cluster to pgbaton, while PostgreSQL keeps running. Begin on the "
+     "machine of the primary, with Patroni's settings file. Without --take-over it only writes "
+     "the settings.",
+     {"adopt --take-over /etc/patroni/config.yml"},
+     "--take-over stops Patroni on all nodes. For some seconds there is no automatic failover, "
+     "and health checks find no primary. Ctrl-C does not end a take-over that has begun."},
+    {"check",
+     "Examines this machine, its settings and the cluster, and says what to do about each "
+     "finding. Run it before the first start, after a change, and when something seems wrong. It "
+     "ends with 0 if all is ok, 1 for warnings, and 2 if something is wrong.",
+     {"check --quiet"},
+     "None. It changes nothing."},
+    {"list",
+     "Shows the role, state and lag of each member. The lines below the table say what is wrong "
+     "and what helps, and what happens if the primary is lost now.",
+     {"list", "list --extended --watch 5"},
+     ONLY_READS},
+    {"topology",
+     "Shows the same as `list`, with each replica below the node from which it streams. Use it to "
+     "check cascading replication.",
+     {"topology"},
+     ONLY_READS},
+    {"history",
+     "Shows when the primary has changed, at which WAL position, and why. `pgbatonctl why` tells "
+     "one such change in full.",
+     {"history"},
+     ONLY_READS},
+    {"why",
+     "Tells why the primary has changed, for how long writes stopped, why this node was chosen, "
+     "and what was lost. EPOCH is the number of an earlier change: it grows with each change or "
+     "restart of the primary. --all lists these numbers, and also what the daemons have done by "
+     "themselves.",
+     {"why", "why --all"},
+     ONLY_READS},
+    {"lost",
+     "Shows the transactions that a former primary had committed and the new one lacks, and where "
+     "their WAL is saved. Run it after a failover that may have lost commits.",
+     {"lost"},
+     "--acknowledge ends the warnings in `list` and `check` for everybody, and restores nothing. "
+     "Without it the command only reads."},
+    {"dsn",
+     "Prints the host and port of the primary, or of another member, as a connection string for "
+     "psql or a script.",
+     {"dsn --role replica"},
+     "The string names one machine, so it is out of date after a failover. Do not put it into the "
+     "settings of an application."},
+    {"query",
+     "Runs SQL on the primary, or on another member, without your having to know its address.",
+     {"query --role replica --command 'SELECT pg_last_wal_replay_lsn()'"},
+     "It does not ask before it runs the statements, and they can change or delete data."},
+    {"version",
+     "Prints the version of this program. With CLUSTER it also prints those of pgbaton and "
+     "PostgreSQL on each member, which shows how far an upgrade is.",
+     {"version ha"},
+     ONLY_READS},
+    {"switchover",
+     "Makes a replica the primary while the cluster is healthy, for example before maintenance. "
+     "The old primary becomes a replica, and no commit is lost. Ctrl-C calls it off while it is "
+     "still being prepared.",
+     {"switchover --candidate n2"},
+     "All sessions on the old primary end, their open transactions are rolled back, and writes "
+     "stop for a moment."},
+    {"failover",
+     "Makes the replica that you name the primary. Use it when the primary is lost and no replica "
+     "takes over by itself. While the primary is healthy, use `switchover`.",
+     {"failover --candidate n2"},
+     "Commits that the candidate has not received are lost, even with synchronous_mode. In a "
+     "pause, or without a quorum, first make sure that the old primary is off, or there may be "
+     "two primaries."},
+    {"restart",
+     "Restarts PostgreSQL, for example for a new parameter or minor version. Without MEMBER it "
+     "restarts the replicas in turn and the primary last, and stops at the first failure.",
+     {"restart ha n3", "restart ha --pending --switchover"},
+     "All sessions on a restarted member end. Nobody can write while the primary restarts; "
+     "--switchover shortens that time."},
+    {"restart-daemon",
+     "Replaces the pgbaton daemon of this machine, for example after a new version was installed. "
+     "PostgreSQL and its sessions keep running. It needs root and systemd.",
+     {"restart-daemon"},
+     "On the primary, a new daemon that needs more than half of ttl to start may cause a "
+     "failover."},
+    {"upgrade",
+     "Upgrades the cluster to a new major version of PostgreSQL, with pg_upgrade. Install that "
+     "version and run --check on each node. Then begin on the primary, which shows a command for "
+     "the other nodes.",
+     {"upgrade --to 18 --check", "upgrade --to 18"},
+     "Nobody can write during the upgrade. --back loses what was written since the upgrade. "
+     "--done deletes the old data, and after it or with --no-way-back you cannot go back. Make a "
+     "backup first."},
+    {"reload",
+     "Makes the daemons read their settings files again. Run it after you have edited such a "
+     "file. Without MEMBER it reloads all members.",
+     {"reload ha"},
+     "New settings take effect at once, so a mistake in pg_hba can lock clients out. A daemon "
+     "whose file is not valid keeps its old settings."},
+    {"reinit",
+     "Replaces the data of a replica by a new copy. Use it when `list` says that the replica "
+     "cannot follow the primary, or when its files are damaged.",
+     {"reinit ha n3 --wait"},
+     "It deletes the data directory of that replica before it copies. Until the copy is complete, "
+     "the replica serves no reads and cannot take over."},
+    {"flush",
+     "Cancels a restart or a switchover that was scheduled with --scheduled. It also calls off a "
+     "switchover that is still being prepared.",
+     {"flush ha switchover", "flush ha n3 restart"},
+     "None for the data. Settings that wait for the cancelled restart stay pending."},
+    {"member",
+     "Changes which nodes the cluster has. `add` and `replace` show a code, with which the new "
+     "machine runs `pgbatonctl join`. `replace` is for a member whose machine is lost.",
+     {"member list", "member add n4=10.0.0.4", "member remove n3"},
+     "With fewer members the cluster survives fewer failures: with two there is no automatic "
+     "failover. A removed node still knows the passwords of the cluster."},
+    {"recover",
+     "The last resort when a majority of the nodes is lost for good, so that there is no quorum. "
+     "Run it on the remaining node with the newest data, which then becomes the primary.",
+     {"recover"},
+     "Commits that only the lost nodes had are lost. If those nodes still run, for example behind "
+     "a broken network, there may be two primaries. Make sure that they are off."},
+    {"remove",
+     "Deletes what pgbaton has stored about the cluster on this node, so that a new cluster can "
+     "begin, for example from a backup. PostgreSQL's data stay. Stop all daemons first. To take "
+     "one node out of a cluster, use `member remove`.",
+     {"remove ha"},
+     "The configuration and the history of the cluster are gone afterwards; `state dump` saves "
+     "them. Run it on every node before you start a daemon, or the old cluster may replace the "
+     "data of this node."},
+    {"pause",
+     "Begins the maintenance mode, in which pgbaton neither starts, stops nor promotes PostgreSQL "
+     "by itself. Use it to work on PostgreSQL by hand.",
+     {"pause --wait"},
+     "Until `resume`, no replica takes over if the primary is lost, and a primary that is cut off "
+     "is not fenced."},
+    {"resume",
+     "Ends the maintenance mode that `pause` has begun, so that pgbaton manages PostgreSQL again.",
+     {"resume --wait"},
+     "It starts a PostgreSQL that you have stopped, and restarts a replica that you have started. "
+     "What was written on a replica that you have promoted by hand is discarded."},
+    {"demote-cluster",
+     "Turns this cluster into a standby cluster, which replicates from another cluster or from "
+     "its WAL archive. Use it to move the primary to another site, or when a lost site is back.",
+     {"demote-cluster --host 10.2.0.1,10.2.0.2,10.2.0.3"},
+     "This cluster takes no more writes. If the other one has a primary already, commits that "
+     "only this cluster has are lost."},
+    {"promote-cluster",
+     "Turns this standby cluster into a cluster with a primary of its own. Use it when the other "
+     "site is lost, or after `demote-cluster` there.",
+     {"promote-cluster"},
+     "If the other site still has a primary, both take writes (split brain), so stop or demote it "
+     "first. Commits that it has not sent yet are lost."},
+    {"show-config",
+     "Prints the configuration that all nodes share, as YAML. `edit-config` changes it. What "
+     "belongs to one node is in the settings file of that node.",
+     {"show-config"},
+     ONLY_READS},
+    {"edit-config",
+     "Changes the configuration that all nodes share, such as ttl, synchronous_mode and "
+     "parameters of PostgreSQL. Without options it opens an editor. It shows the difference, and "
+     "names the members that will need a restart.",
+     {"edit-config -p max_connections=200", "edit-config -s synchronous_mode=quorum"},
+     "A change takes effect on all nodes. A mistake in pg_hba can lock clients out, and without "
+     "synchronous_mode a failover may lose commits. --replace removes each setting that its file "
+     "lacks."},
+    {"state",
+     "`dump` prints the configuration, members and history of the cluster. Keep that with your "
+     "backups. `load` puts the configuration from such a file into a cluster that was built anew.",
+     {"state dump >state.yaml", "state load state.yaml"},
+     "`load` replaces the configuration of the cluster. The file has none of PostgreSQL's data, "
+     "so it is no backup."},
+};
+/* clang-format on */
+
+static const struct help *find(const char *command)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(helps); i++) {
+        if (text_equal(helps[i].command, command)) {
+            return &helps[i];
+        }
+    }
+    UNREACHABLE();
+}
+
+static void add_paragraph(const char *indent, const char *words, struct text *out)
+{
+    const size_t width = WIDTH - strlen(indent);
+
+    while (*words != '\0') {
+        size_t length = strnlen(words, width);
+
+        while (length > 1 && words[length] != ' ' && words[length] != '\0') {
+            length--;
+        }
+        text_addf(out, "%s%.*s\n", indent, (int)length, words);
+        words += length + strspn(&words[length], " ");
+    }
+}
+
+void help_add_about(const char *command, struct text *out)
+{
+    add_paragraph("", find(command)->about, out);
+}
+
+/* The completion takes what is indented by two blanks for an option. */
+void help_add_advice(const char *command, struct text *out)
+{
+    const struct help *help = find(command);
+
+    text_add(out, help->examples[1] == NULL ? "Example:\n" : "Examples:\n");
+    for (size_t i = 0; i < EXAMPLES_MAX && help->examples[i] != NULL; i++) {
+        text_addf(out, "    sudo " CTL_NAME " %s\n", help->examples[i]);
+    }
+    text_add(out, "\nDanger:\n");
+    add_paragraph("    ", help->danger, out);
+}
