@@ -28,6 +28,9 @@ static void usage(FILE *out)
         "       " PRODUCT_NAME " --generate-config | --generate-sample-config [FILE]\n"
         "       " PRODUCT_NAME " --version | --help\n"
         "\n"
+        "The daemon of one node. It starts, promotes, repairs and stops the PostgreSQL there, and\n"
+        "agrees with the other nodes which one is the primary. Usually systemd starts it.\n"
+        "\n"
         "FILE is a settings file, or a directory with *.yml and *.yaml. Without it the settings\n"
         "come from the environment (PGBATON_* and PATRONI_*).\n"
         "\n"
@@ -36,7 +39,16 @@ static void usage(FILE *out)
         "  --generate-sample-config  print every setting with a sentence, or write them into FILE\n"
         "  --generate-config         print settings for the PostgreSQL that runs here, or write "
         "them\n"
-        "  --dsn DSN                 connect to that PostgreSQL with this connection string\n");
+        "  --dsn DSN                 connect to that PostgreSQL with this connection string\n"
+        "\n"
+        "Example:\n"
+        "    sudo -u postgres " PRODUCT_NAME " --validate-config /etc/pgbaton/pgbaton.yaml\n"
+        "\n"
+        "Danger:\n"
+        "    Without an option it takes charge of postgresql.data_dir, and may rewind or replace "
+        "the\n"
+        "    data there. Ctrl-C and SIGTERM stop PostgreSQL too, on the primary after a "
+        "switchover.\n");
 }
 
 enum task {

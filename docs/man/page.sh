@@ -21,12 +21,20 @@ options() {
         }'
 }
 
+# Reads paragraphs of --help. An example keeps its own line.
+prose() {
+    echo .P
+    sed -E '/^$/d; s/\\/\\e/g; s/-/\\-/g; s/^ *(sudo .*)/.br\n\1/; t; s/^Danger:$/.P\n&/; t; s/^ */\\\&/'
+}
+
 commands() {
     "$program" --help | sed -nE 's/^  ([a-z][a-z-]*)  +/\1 /p' | while read -r name purpose; do
         help=$("$program" "$name" --help)
         usage=$(echo "$help" | sed -n 's/^Usage: [^ ]* //p')
         printf '.SS "%s"\n\\&%s\n' "$usage" "$purpose" | sed 's/-/\\-/g'
+        echo "$help" | sed -n '3,/^$/p' | prose
         echo "$help" | options
+        echo "$help" | sed -n '/^Examples*:$/,$p' | prose
     done
 }
 
