@@ -284,7 +284,7 @@ static void put_loss(
     if (loss.state == EVENT_LOSS_CERTAIN) {
         text_add(text, "; see `" CTL_NAME " lost`");
     }
-    text_add(text, loss.acknowledged ? " (acknowledged)" : "");
+    text_add(text, loss.acknowledged ? " (an operator has acknowledged this loss)" : "");
     add_line(event, "Lost", sentence.data);
 }
 
@@ -354,15 +354,24 @@ static json_t *make_unrecorded(const struct cluster_grant *from, const struct cl
     put(event, "candidates", json_array());
     put(event, "reason", string(grant->reason));
     add_line(event, "Decision", grant->reason);
-    add_line(event, "Proof", grant->proof);
+    add_line(event, "Guarantee", grant->proof);
     return event;
 }
 
+/* A stop is recorded as the log has it, by older versions too. */
+#define STOP_IN_LOG "stop: "
+
 static json_t *make_note(const struct event_note *note)
 {
+    struct event_note told = *note;
     struct sentence sentence;
 
-    story_add_note(note, begin(&sentence));
+    if (text_starts_with(note->text, STOP_IN_LOG)) {
+        text_print(
+            told.text, sizeof told.text, "pgbaton stopped PostgreSQL: %s",
+            &note->text[sizeof STOP_IN_LOG - 1]);
+    }
+    story_add_note(&told, begin(&sentence));
     return make_event((struct heading){
         .kind = note->kind,
         .wall_ms = note->head.wall_ms,

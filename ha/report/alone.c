@@ -49,9 +49,9 @@ bool alone_explain_wait(const struct ha *ha, struct text *out)
                                      " on the replica with the newest WAL");
     } else if (era_needs_failover(ha)) {
         text_add(
-            out,
-            "a majority of the members runs, but they can elect no leader: start the nodes "
-            "that are down; if these are lost, name the node with the newest WAL in " FAILOVER);
+            out, "a majority of the members runs, but there is no quorum, because the votes are "
+                 "with nodes that are down: start the nodes that are down; if these are lost, name "
+                 "the node with the newest WAL in " FAILOVER);
     }
     return awaited != 0 || era_needs_failover(ha);
 }
@@ -64,15 +64,15 @@ void alone_explain_asking(const struct ha *ha, char *sentence, size_t size)
     text_init(&text, sentence, size);
     if (ha->alone.era_needs != 0) {
         text_add(
-            &text, "it goes on without a quorum, and waits until the other members have emptied "
-                   "their Raft stores; if this lasts, make sure that the last primary is off, and "
-                   "give the command again");
+            &text, "a `failover` or `recover` without a quorum is under way, and waits for the "
+                   "other members to join it; if this takes more than a minute, make sure that the "
+                   "last primary is off, and repeat that command");
         return;
     }
     text_addf(
         &text,
-        "the other members may have gone on without \"%s\", so it waits until it hears a "
-        "majority of them; if they are lost for good, run " RECOVER " on it, and otherwise start",
+        "\"%s\" waits for a majority of the members, because they may have chosen another primary "
+        "while it was down. If they are lost for good, run " RECOVER " on it. Otherwise start",
         ha_name(ha, ha->self));
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const struct ha_raft_member *member = &ha->raft.members[i];

@@ -56,9 +56,10 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
         return "";
     }
     if (ha->settings.joins_only && ha->raft.member_count == 0) {
-        return "its cluster went on without the data of this node: start the nodes of that "
-               "cluster; if they are lost, delete pgbaton.record in the data directory here, and "
-               "restart the daemon";
+        return "the cluster went on without the data of this node, so this node is out of date: "
+               "start the other nodes; if they are lost for good, delete the file pgbaton.record "
+               "in the data directory here, and restart the daemon, which then begins a new "
+               "cluster with these data";
     }
     if (ha->raft.member_count == 0 && ha->facts.record.marker_epoch != 0) {
         return "the Raft store of this node is empty, and no majority lets it in again: start the "
@@ -92,7 +93,9 @@ static void explain_change(const struct ha *ha, struct text *out)
         if (cluster->init_node != 0) {
             text_addf(out, "\"%s\" makes the new cluster", ha_name(ha, cluster->init_node));
         } else {
-            text_add(out, "the nodes are looking for the data that the cluster begins with");
+            text_add(
+                out, "the cluster is new, and the nodes find out whether one of them has a "
+                     "database already; if this lasts, start all of them");
         }
         return;
     case CLUSTER_REVOKED:
@@ -230,7 +233,8 @@ static void explain_stopped(const struct ha *ha, const struct ha_status *status,
         /* Without a step or a failure it only waits for a primary. */
         if (status->progress[0] != '\0' && status->progressed_ago_ms >= STEP_MS) {
             text_addf(
-                out, "has not got on for %llu s: %s; if this lasts, look at its disks and its log",
+                out,
+                "has made no progress for %llu s: %s; if this lasts, look at its disks and its log",
                 (unsigned long long)(status->progressed_ago_ms / 1000), status->progress);
         } else if (status->why_failed[0] != '\0') {
             text_addf(out, "its PostgreSQL does not run: %s", status->why_failed);
@@ -353,8 +357,8 @@ static void explain_sync(const struct ha *ha, struct text *out)
 
     if (sync_is_held_up(ha)) {
         text_add(
-            out, "synchronous_mode has no effect yet: install the newest version on all nodes, "
-                 "and remove those that never come");
+            out, "synchronous_mode has no effect yet: install the newest version on all nodes, and "
+                 "remove members that are gone for good");
     } else if (sync_is_kept_from_all(ha)) {
         text_addf(
             out,
@@ -516,8 +520,9 @@ static void explain_server(
             status->why_failed);
     } else if (member->leader && status->guard_refuses_pause) {
         text_add(
-            out, "the pause does not begin there, because its guard is of an older version: "
-                 "resume, run restart --switchover, and pause again");
+            out, "the pause does not begin there, because PostgreSQL still runs under the "
+                 "pgbaton-guard process of an older version: run `pgbatonctl resume`, then "
+                 "`pgbatonctl restart --switchover`, which moves the primary, and pause again");
     } else if (status->run == PG_RUN_UP && status->in_recovery) {
         explain_standby(ha, member, out);
     } else if (member->leader && ha_is_changing_kind(ha) && status->why_failed[0] != '\0') {
@@ -574,7 +579,7 @@ void explain_member(
         !leader_all_know(ha, COMMAND_PAUSE)) {
         text_add(
             &text, "the pause has not begun, and another node may take over: install the newest "
-                   "version on all nodes, and remove those that never come");
+                   "version on all nodes, and remove members that are gone for good");
     }
     if (member->leader && text_equal(sentence, status->trouble)) {
         add_sync(ha, status, &text);

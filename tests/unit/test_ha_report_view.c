@@ -448,7 +448,8 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
         {good, "a setting is not in effect: ssl"                                                 },
         {good, "does not stream from the primary; if this lasts: its WAL diverged"               },
         {good, "its data directory cannot be used: look at its log; it waits to be cloned"       },
-        {good, "has not got on for 12 s: it copies; if this lasts, look at its disks and its log"},
+        {good,
+         "has made no progress for 12 s: it copies; if this lasts, look at its disks and its log"},
     };
     const struct ha *ha = lab_node(lab, 2)->ha;
     struct ha_member_view late = {.known = true, .fresh = true, .status = good};
