@@ -56,11 +56,12 @@ enum choose_lasts {
     X(WATCHDOG, FOR_NOW, "has a required watchdog that does not work", "repair the watchdog")      \
     X(FAILED, PASSES, "tried and failed, and waits before it is tried again", "look at its log")   \
     X(NOT_RUNNING, FOR_NOW, "has no running PostgreSQL that is a standby", "look at its log")      \
-    X(UNFIT, FOR_NOW, "has a PostgreSQL that cannot serve", "look at its log")                     \
+    X(UNFIT, FOR_NOW, "has a PostgreSQL that hangs, is damaged, or refuses log-ins",               \
+      "look at its log")                                                                           \
     X(NO_PLEDGE, PASSES, "has not told yet where its WAL ends", "look at its log")                 \
     X(NOFAILOVER, BY_RIGHT, "is tagged nofailover", "name a candidate in a failover")              \
     X(NOVOTE, BY_RIGHT, "only serves reads (tag novote)", "name a candidate in a failover")        \
-    X(OTHER_LINE, PASSES, "does not have the WAL of the last primary", "look at its log")          \
+    X(OTHER_LINE, PASSES, "is not on the timeline of the last primary", "look at its log")         \
     X(NOT_STREAMING, PASSES, "does not stream from the primary", "look at its log")                \
     X(INCOMPLETE, PASSES, "lacks the last WAL of the stopped primary", "look at its log")          \
     X(TORN, PASSES, "has lost WAL, so its tables may be damaged",                                  \
@@ -69,7 +70,7 @@ enum choose_lasts {
       "start the other nodes, or name a candidate in a failover")                                  \
     X(TOO_FAR_BEHIND, PASSES, "lags more than maximum_lag_on_failover",                            \
       "name a candidate in a failover")                                                            \
-    X(NO_FOLLOWER, PASSES, "would be without replicas, because none can log in again",             \
+    X(NO_FOLLOWER, PASSES, "would be without replicas, because replication log-ins fail",          \
       "name a candidate in a failover")                                                            \
     X(NO_SLOTS, PASSES, "has no usable copy of a logical slot yet",                                \
       "name a candidate in a failover")
