@@ -180,7 +180,7 @@ static const char *why_not(const struct ha *ha, const struct command *command)
     case COMMAND_KINDS:
         break;
     }
-    return "this command cannot be requested";
+    return "this is an internal command, which only the Raft leader may give";
 }
 
 static void propose(struct ha *ha, const struct command *command)
@@ -345,10 +345,11 @@ static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
         return "nothing was changed: the members that run can elect no leader; `" CTL_NAME
                " list` says what helps";
     }
-    return ask->was_sent ? "status unknown: no majority of the voters is connected; start the "
-                           "nodes that are down, or repair the network" IF_LOST
-                         : "nothing was changed: no majority of the voters is connected; start "
-                           "the nodes that are down, or repair the network" IF_LOST;
+    return ask->was_sent
+               ? "status unknown, the change may still take effect: no majority of the voters is "
+                 "connected; start the nodes that are down, or repair the network" IF_LOST
+               : "nothing was changed: no majority of the voters is connected; start "
+                 "the nodes that are down, or repair the network" IF_LOST;
 }
 
 /* A failover may lose commits, and the node that brings the majority back may have them. */

@@ -192,7 +192,8 @@ static const char *judge_data(const struct ha *ha)
         return "the daemon has not looked at its data directory yet; " WORDS_TRY_AGAIN;
     }
     if (data == PG_DATA_VALID && datadir_has(ha, FLAW_FORKED)) {
-        return "its data directory has WAL that no other node has: if the others are lost, delete "
+        return "somebody started it as a primary by hand, so its data directory has WAL that no "
+               "other node has: if the others are lost and you want these data, delete the file "
                "pgbaton.record in it, restart the daemon and run this again";
     }
     if (data == PG_DATA_VALID || (data == PG_DATA_EMPTY && ha->dynamic.clone_without_primary)) {
@@ -201,15 +202,16 @@ static const char *judge_data(const struct ha *ha)
     return "this node has no data directory that can be used; run it on a node that has one";
 }
 
-#define NOT_QUIET                                                                              \
-    "nothing was changed: a member has just started, or hears a leader or a primary; look at " \
-    "`" CTL_NAME " list`, and " WORDS_TRY_AGAIN
+#define NOT_QUIET                                                                                \
+    "nothing was changed: the old primary may still run, because a member has just started, or " \
+    "hears a leader or a primary; look at `" CTL_NAME " list`, and " WORDS_TRY_AGAIN
 
 static const char *plan_failover(const struct ha *ha, struct ha_era *era)
 {
     if (!era_needs_failover(ha)) {
-        return "nothing was changed: the candidate hears no majority of the members, or they may "
-               "still elect a leader; `" CTL_NAME " list` says what helps";
+        return "nothing was changed: the candidate hears no majority of the members (then start "
+               "more nodes), or they may still elect a leader (then wait); `" CTL_NAME
+               " list` says what helps";
     }
     if (somebody_heard_primary(ha)) {
         return NOT_QUIET;
@@ -240,7 +242,8 @@ static bool may_elect(const struct ha *ha)
 static const char *plan_recovery(const struct ha *ha, struct ha_era *era)
 {
     if (ha_is_alone(ha)) {
-        return "this node needs no other one for a majority";
+        return "nothing was changed: this node is a majority by itself, so there is nothing to "
+               "recover";
     }
     for (uint32_t i = 0; i < ha->raft.member_count && !may_elect(ha); i++) {
         const uint64_t node = ha->raft.members[i].id;
@@ -279,7 +282,7 @@ static void describe_lost(const struct ha *ha, const struct ha_era *era, struct 
 {
     const char *between = "";
 
-    text_add(reason, "the majority was lost, and this node went on without ");
+    text_add(reason, "the majority was lost, and an operator ran `recover` without ");
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct cluster_member *member = &ha->cluster.members[i];
 
@@ -295,14 +298,16 @@ static void describe_lost(const struct ha *ha, const struct ha_era *era, struct 
 
 void ha_describe_era(const struct ha *ha, const struct ha_era *era, struct command *command)
 {
+    char whole[HA_WHY_SIZE];
     struct text reason;
 
-    text_init(&reason, command->reason, sizeof command->reason);
+    text_init(&reason, whole, sizeof whole);
     if (era->is_failover) {
         text_add(&reason, "a failover without a quorum: what the last primary wrote alone is lost");
     } else {
         describe_lost(ha, era, &reason);
     }
+    text_copy_short(command->reason, sizeof command->reason, whole);
     /* Otherwise a kept node could join, and be chosen in place of the one that the operator means.
      */
     if (era->kept_count > 0) {

@@ -169,8 +169,10 @@ static const char *why_not_begun(const struct ha *ha)
 {
     const struct ha_status *primary = ha_fresh_status(ha, ha->cluster.last.node);
 
-    return primary != NULL && primary->why_failed[0] != '\0' ? primary->why_failed
-                                                             : "it could not begin in time";
+    return primary != NULL && primary->why_failed[0] != '\0'
+               ? primary->why_failed
+               : "it could not begin in time, and the primary has not changed: look at `list`, and "
+                 "ask again";
 }
 
 void request_tick(struct ha *ha)

@@ -707,9 +707,13 @@ static void describe_rule(const struct ha *ha, const struct cluster_sync *rule, 
         text_add(text, "no replica");
         return;
     }
-    text_addf(text, "%u of", rule->wanted);
+    if (rule->wanted > 1) {
+        text_addf(text, "%u of ", rule->wanted);
+    }
     for (uint32_t i = 0; i < rule->count; i++) {
-        text_addf(text, " %s", ha_name(ha, rule->standbys[i].node));
+        const char *between = rule->wanted > 1 ? ", " : " or ";
+
+        text_addf(text, "%s%s", i == 0 ? "" : between, ha_name(ha, rule->standbys[i].node));
     }
 }
 
@@ -746,14 +750,17 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
     const struct cluster_grant *served = cluster_last_served(&ha->cluster);
     const struct ha_status *status = ha_known_status(ha, grantee);
+    const char *between = "; WAL ends: ";
+    char whole[HA_WHY_SIZE];
     char lsn[PG_LSN_TEXT_SIZE];
     struct text text;
     struct end end;
 
-    text_init(&text, proof, size);
+    proof[0] = '\0';
+    text_init(&text, whole, sizeof whole);
     if (cluster_begins_era(&ha->cluster) && served != NULL && served->node != grantee &&
         !served->standby) {
-        text_addf(&text, PROOF_NONE "what \"%s\" wrote alone is lost", served->name);
+        text_print(proof, size, PROOF_NONE "what \"%s\" wrote alone is lost", served->name);
         return;
     }
     if (newest == NULL) {
@@ -768,15 +775,16 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
         text_add(&text, PROOF_IN_PART);
     }
     describe_rules(ha, &text);
-    text_add(&text, "; WAL ends:");
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct cluster_member *member = &ha->cluster.members[i];
 
         if (member->id != 0 && find_end(ha, member->id, member->data_dir_id, &end)) {
             pg_lsn_print(end.at.lsn, lsn);
-            text_addf(&text, " %s %s", member->name, lsn);
+            text_addf(&text, "%s%s %s", between, member->name, lsn);
+            between = ", ";
         }
     }
+    text_copy_short(proof, size, whole);
 }
 
 bool sync_proof_holds(const struct cluster_grant *grant)

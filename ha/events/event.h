@@ -25,23 +25,23 @@
  * of its node. The numbers are stored, so add new causes only at the end.
  */
 #define EVENT_CAUSE_MAP(X)                                                                \
-    X(UNKNOWN, "unknown", false, "no node has seen why it ended")                         \
+    X(UNKNOWN, "unknown", false, "the cause is unknown; its own log may tell it")         \
     X(SWITCHOVER, "switchover", true, "a switchover was asked for")                       \
     X(FAILOVER, "failover", true, "a failover was asked for")                             \
     X(RESTART, "restart", true, "its PostgreSQL was restarted")                           \
-    X(LEFT, "daemon_stopped", true, "its daemon was stopped in order")                    \
+    X(LEFT, "daemon_stopped", true, "its daemon was shut down cleanly")                   \
     X(UNFIT, "unfit", false, "its PostgreSQL could not serve")                            \
     X(DIED, "died", false, "its PostgreSQL ended unexpectedly")                           \
     X(KILLED, "killed", false, "its PostgreSQL was killed")                               \
     X(BY_HAND, "by_hand", false, "somebody stopped its PostgreSQL by hand")               \
     X(SILENT, "silent", false, "it fell silent to all")                                   \
     X(REFUSED, "refused", false, "its daemon was gone, and its port refused connections") \
-    X(UNANSWERED, "unanswered", false, "it was heard, but no majority renewed its lease") \
+    X(UNANSWERED, "unanswered", false, "its daemon ran, but did not reach a majority")    \
     X(CUT_OFF, "cut_off", false, "it ran, but was cut off from a majority of the voters") \
-    X(STOOD_STILL, "stood_still", false, "its daemon stood still")                        \
+    X(STOOD_STILL, "stood_still", false, "its daemon hung")                               \
     X(REBOOTED, "rebooted", false, "its machine went down, and was started again")        \
     X(DAEMON_DOWN, "daemon_down", false, "its daemon was killed, or has crashed")         \
-    X(GUARD, "guard", false, "its lease was over")
+    X(GUARD, "guard", false, "no majority confirmed it as the primary within ttl")
 
 enum event_cause {
 #define X(code, word, planned, text) EVENT_CAUSE_##code,

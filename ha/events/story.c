@@ -66,7 +66,7 @@ void story_add_title(const struct event_change *change, struct text *out)
     if (change->head.id == 0) {
         text_addf(out, "No node is known to be primary. The last one was %s", change->from);
     } else if (text_equal(change->from, change->to)) {
-        text_addf(out, "%s went on as the primary", change->to);
+        text_addf(out, "%s stayed the primary, without a failover", change->to);
     } else {
         text_addf(
             out, "%s from %s to %s",
@@ -87,9 +87,9 @@ void story_add_cause(const struct event_change *change, struct text *out)
         text_addf(out, ": %s", change->outage.detail);
     }
     if (own->was_suspended) {
-        text_add(out, "; its guard suspended PostgreSQL");
+        text_add(out, "; PostgreSQL was frozen to prevent split brain");
     } else if (own->was_fenced || change->outage.cause == EVENT_CAUSE_GUARD) {
-        text_add(out, "; its guard ended PostgreSQL");
+        text_add(out, "; PostgreSQL was stopped to prevent split brain");
     }
 }
 
@@ -99,7 +99,7 @@ void story_add_writes(const struct event_change *change, struct text *out)
         text_add(out, "did not stop");
         return;
     }
-    text_add(out, change->outage.is_minimum ? "stopped before " : "stopped at ");
+    text_add(out, change->outage.is_minimum ? "stopped no later than " : "stopped at ");
     story_add_time(story_since_wall_ms(change), out);
     text_add(out, change->outage.is_minimum ? ", for at least " : ", for ");
     amount_add_span(out, story_duration_ms(change));
@@ -131,8 +131,9 @@ static const char *judge(const struct event_change *change, const struct event_c
     if (change->choice.request_id != 0 || text_equal(change->from, change->to)) {
         return "could have taken over too";
     }
-    return candidate->lsn < change->start_lsn ? "had less WAL"
-                                              : "had no less WAL, but came later in the order";
+    return candidate->lsn < change->start_lsn
+               ? "had less WAL"
+               : "had no less WAL, but lost on another point, such as failover_priority";
 }
 
 void story_add_candidate(

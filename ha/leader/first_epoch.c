@@ -198,8 +198,8 @@ static void find_untold_primary(const struct ha *ha, bool writable_known, char *
         if (status->streaming && !writable_known) {
             text_print(
                 reason, size,
-                "\"%s\" streams from a PostgreSQL whose daemon is missing: start it, or end the "
-                "stream",
+                "\"%s\" streams from a PostgreSQL whose daemon is missing: start pgbaton on the "
+                "host in its primary_conninfo, or stop that PostgreSQL",
                 ha_name(ha, node));
         }
     }
@@ -233,13 +233,13 @@ void first_epoch_tick(struct ha *ha)
             leader_say_no_grant(ha, reason);
         }
     } else if (writable != 0) {
-        leader_revoke(ha, "first epoch: taking over a running primary");
+        leader_revoke(ha, "first start: it was running as the primary already");
     } else if (data) {
         leader_revoke(
             ha,
-            ha->cluster.init_node != 0 ? "first epoch: new cluster" : "first epoch: existing data");
+            ha->cluster.init_node != 0 ? "first start: new cluster" : "first start: existing data");
     } else if (ha->dynamic.standby_cluster) {
-        leader_revoke(ha, "first epoch: a copy of another cluster");
+        leader_revoke(ha, "first start: a copy of another cluster");
     } else {
         initialise(ha);
     }

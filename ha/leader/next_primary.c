@@ -116,7 +116,7 @@ static void explain_no_majority(struct ha *ha)
     uint32_t missing = 0;
 
     text_init(&text, reason, sizeof reason);
-    text_add(&text, "no majority of voters has pledged");
+    text_add(&text, "no majority of the voters has agreed to a new primary");
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const uint64_t node = ha->raft.members[i].id;
 
@@ -355,7 +355,7 @@ static bool grant_old_again(struct ha *ha)
     }
     grant(
         ha, last->node, BASIS_TIME,
-        runs_unguarded      ? "the primary runs, and gets a guard again"
+        runs_unguarded      ? "the primary keeps running, and its fencing works again"
         : is_suspended(old) ? "the primary was suspended, and goes on"
                             : "the primary still serves");
     return true;
@@ -371,13 +371,14 @@ static void describe_choice(
 
     text_init(&text, basis, sizeof basis);
     if (node != request_named(ha)) {
-        text_add(&text, "best position; ");
+        text_add(&text, "best candidate; ");
     } else if (ha_known_status(ha, node)->torn) {
-        text_add(&text, "asked for, but its tables may be damaged; ");
+        text_add(&text, "named by an operator although its tables may be damaged; ");
     } else if (ahead == NULL) {
-        text_add(&text, "asked for; ");
+        text_add(&text, "named by an operator; ");
     } else {
-        text_addf(&text, "asked for, but \"%s\" has more WAL; ", ha_name(ha, ahead->node));
+        text_addf(
+            &text, "named by an operator although \"%s\" has more WAL; ", ha_name(ha, ahead->node));
     }
     text_print(reason, size, "%s%s", basis, ha->cluster.revoke_reason);
 }
@@ -534,7 +535,8 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
     if (unguarded != 0) {
         text_print(
             reason, sizeof reason,
-            "start the daemon of \"%s\", or stop its PostgreSQL: it is writable without a guard",
+            "start the daemon of \"%s\", or stop its PostgreSQL: it may still take writes, and "
+            "nothing there can fence it",
             ha_name(ha, unguarded));
         leader_say_no_grant(ha, reason);
         nobody_can(ha, fenced); /* It may have stopped, and its node be out of the membership. */
@@ -542,7 +544,8 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
     }
     if (ha->dynamic.standby_cluster && !leader_all_know_standby(ha)) {
         leader_say_no_grant(
-            ha, "install this version on all nodes: an older one cannot follow another cluster");
+            ha,
+            "install the newest pgbaton on all nodes: an older one cannot run a standby cluster");
         if (basis != BASIS_PROOF) {
             nobody_can(ha, fenced); /* One that lost its store has not told its version yet. */
         }

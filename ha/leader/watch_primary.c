@@ -2,8 +2,6 @@
  * While somebody is granted: the leader watches the grantee, decides that it serves, hands over to
  * the next one after a stop, and revokes the grant of one that failed or is not heard.
  */
-#include <stdio.h>
-
 #include "base/assert.h"
 #include "base/number.h"
 #include "base/text.h"
@@ -130,7 +128,8 @@ static const char *why_handed_over(const struct ha *ha, const struct ha_status *
     if (!request_is_due(ha)) {
         return old->leaving                ? "the primary's daemon was stopped"
                : old->why_unfit[0] != '\0' ? old->why_unfit
-                                           : "the stopped primary may not be started again";
+                                           : "the primary was stopped, and is not fit to be the "
+                                             "primary again: look at its log";
     }
     return ha->cluster.request.kind == CLUSTER_REQUEST_FAILOVER ? "failover asked for"
                                                                 : "switchover";
@@ -148,14 +147,14 @@ static void revoke_instead(struct ha *ha, enum choose_why_not why_not)
     char reason[CLUSTER_REASON_SIZE];
 
     ASSERT(why_not != CHOOSE_ELIGIBLE);
-    (void)snprintf(reason, sizeof reason, "the stopped primary %s", choose_why_not_text(why_not));
+    text_print(reason, sizeof reason, "the stopped primary %s", choose_why_not_text(why_not));
     leader_revoke(ha, reason);
 }
 
 static void break_off(struct ha *ha, const struct ha_stopped *stopped)
 {
     char why[CLUSTER_REASON_SIZE];
-    char reason[CLUSTER_REASON_SIZE];
+    char reason[HA_WHY_SIZE];
     struct text text;
 
     text_init(&text, reason, sizeof reason);
@@ -173,7 +172,7 @@ static void start_in_place(struct ha *ha, const struct ha_stopped *stopped, cons
 {
     char reason[CLUSTER_REASON_SIZE];
 
-    (void)snprintf(
+    text_print(
         reason, sizeof reason, "PostgreSQL ended; starting it again on the same node, because %s",
         why);
     hand_over(ha, ha->cluster.last.node, stopped, reason);
@@ -224,8 +223,9 @@ static void after_planned_stop(
     if (may_stay && (stopped->restart || ha_is_changing_kind(ha))) {
         hand_over(
             ha, ha->cluster.last.node, stopped,
-            ha_is_changing_kind(ha) ? "the cluster follows another one"
-            : request_is_due(ha)    ? "a restart of the primary came first"
+            ha_is_changing_kind(ha) ? "the cluster becomes a standby cluster"
+            : request_is_due(ha)    ? "a restart of the primary was under way, and came before the "
+                                      "switchover or failover"
                                     : "restart");
         return;
     }
@@ -266,12 +266,13 @@ static void describe_end(const struct ha *ha, bool heard, char why[END_SIZE])
     if (unfit != NULL) {
         text_print(why, END_SIZE, "the primary could not serve: %s", unfit);
     } else if (heard && ha_known_status(ha, ha->cluster.last.node)->stopped.fenced) {
-        text_copy_cut(why, END_SIZE, "the guard ended PostgreSQL, because its lease was over");
+        text_copy_cut(
+            why, END_SIZE, "the primary was fenced, because it did not renew its lease in time");
     } else {
         text_copy_cut(
             why, END_SIZE,
             heard ? "PostgreSQL of the primary died"
-                  : "the stopped primary does not answer any more");
+                  : "the primary stopped, and then its node became unreachable");
     }
 }
 
@@ -425,7 +426,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
 
     describe_end(ha, heard, why);
     if (!leader_may_hand_over(ha)) {
-        leader_revoke(ha, "PostgreSQL of the grantee died before it served");
+        leader_revoke(ha, "PostgreSQL of the node that was chosen first died before it served");
     } else if (complete != 0 && !is_outrun) {
         text_print(reason, sizeof reason, "%s; a standby has all WAL", why);
         if (!awaits_quicker(ha, complete, since_ms) && !awaits_preferred(ha, complete, since_ms)) {
@@ -437,7 +438,7 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         leader_revoke(
             ha, has_lost_wal && !candidates_outrun(ha, ha->cluster.last.node, stopped->end)
                     ? "the last primary has less WAL than it had before"
-                    : "the files of the last primary are older than those of a replica");
+                    : "the last primary came back with less WAL than a replica has");
     } else if (
         since_ms < patience_ms && (files == FILES_UNKNOWN || somebody_may_complete(ha, NULL))) {
         return;
@@ -448,10 +449,12 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         leader_revoke(
             ha, "the last primary was down, and not every node has told where its WAL ends");
     } else if (files == FILES_UNTOLD) {
-        leader_revoke(ha, "the last primary was down, and a removed node may have more WAL");
+        leader_revoke(
+            ha, "the last primary was down, and a member that was removed meanwhile may have had "
+                "newer commits");
     } else if (leader_hopeless_in_place(ha, stopped)) {
         text_print(
-            reason, sizeof reason, "%s; %llu MB of WAL to replay would take too long", why,
+            reason, sizeof reason, "%s; its crash recovery of %llu MB would take too long", why,
             (unsigned long long)(stopped->redo_bytes / 1000000));
         leader_revoke(ha, reason);
     } else if (why_stay != NULL) {
@@ -549,7 +552,9 @@ void watch_primary_tick(struct ha *ha)
     leader_say_no_grant(ha, "");
     if (grantee != NULL &&
         (grantee->refused_epoch == cluster->epoch || grantee->failed_epoch == cluster->epoch)) {
-        text_print(reason, sizeof reason, "the grantee gave up: %s", grantee->why_failed);
+        text_print(
+            reason, sizeof reason, "\"%s\" could not become the primary: %s",
+            ha_name(ha, last->node), grantee->why_failed);
         leader_revoke(ha, reason);
         return;
     }
@@ -581,13 +586,15 @@ void watch_primary_tick(struct ha *ha)
         return;
     }
     if (cluster->phase == CLUSTER_SERVING && runs_unguarded(ha)) {
-        leader_revoke(ha, "PostgreSQL of the primary runs without a guard");
+        leader_revoke(
+            ha, "the primary ran without automatic fencing, so it had to be stopped or confirmed "
+                "first");
         return;
     }
     /* It is granted again and keeps its sessions. Its files then have an epoch of the new era, so
      * that no lost node comes back with a newer one. */
     if (cluster->era_epoch > cluster->epoch && cluster->pause_index == 0) {
-        leader_revoke(ha, "the primary went on alone");
+        leader_revoke(ha, "an operator ran `recover` on the primary");
         return;
     }
     if (cluster->pause_index != 0 && pause_is_overruled(ha)) {
@@ -595,7 +602,9 @@ void watch_primary_tick(struct ha *ha)
         return;
     }
     if (never_begins_to_serve(ha)) {
-        leader_revoke(ha, "the Raft log of the grantee stands still, so it cannot begin to serve");
+        leader_revoke(
+            ha, "the node that was chosen first could not take over: look at the disk of its "
+                "raft.data_dir");
         return;
     }
     /* What was suspected of an older phase is told anew by then. */
@@ -604,7 +613,7 @@ void watch_primary_tick(struct ha *ha)
         return;
     }
     text_print(
-        reason, sizeof reason, "no completed lease round of \"%s\" for %llu ms",
+        reason, sizeof reason, "the primary \"%s\" did not renew its lease for %llu ms",
         ha_name(ha, last->node), (unsigned long long)rounds_silent_ms(ha));
     leader_revoke(ha, reason);
 }

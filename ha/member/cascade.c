@@ -75,7 +75,8 @@ void cascade_explain(const struct ha *ha, struct text *out)
     } else if (name[0] != '\0' && is_in_circle(ha, above)) {
         text_addf(
             out,
-            "it streams from the primary: its tag replicatefrom leads by \"%s\" back to itself",
+            "it streams from the primary: its tag replicatefrom names \"%s\", and these tags form "
+            "a loop",
             name);
     } else if (ha->settings.nostream && !ha->facts.restores_wal && pg_is_streaming(&ha->facts)) {
         text_add(out, "it streams in spite of its tag nostream: there is no restore_command");

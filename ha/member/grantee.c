@@ -79,13 +79,13 @@ static const char *why_refused(const struct ha *ha)
         return datadir_explain(ha, not_ours);
     }
     if (grant->data_dir_id != 0 && facts->record.data_dir_id != grant->data_dir_id) {
-        return "this is not the data directory that was granted";
+        return "its data directory was replaced after it was chosen";
     }
     if (datadir_has(ha, outdated)) {
         return datadir_explain(ha, outdated);
     }
     if (postgres_marker(ha) < grant->parent) {
-        return "its WAL lacks the first commit of the epoch that the grant continues";
+        return "it lacks the WAL that the last primary wrote";
     }
     if (facts->run == PG_RUN_STOPPED) {
         end = &facts->wal_end; /* Not known: it is before it has replayed. */
@@ -98,7 +98,7 @@ static const char *why_refused(const struct ha *ha)
     }
     /* It had that much before its promotion, which drops a record that it has only in part. */
     if (end->lsn < grant->start.lsn && !is_promoted(ha)) {
-        return "its WAL ends before the grant's position";
+        return "it has less WAL than when it was chosen";
     }
     return has_lost_commits(ha, end->lsn) ? "it has less WAL than it had before" : NULL;
 }
@@ -181,7 +181,7 @@ static void await_sync(struct ha *ha)
     if (ha->facts.sync_failed) {
         postgres_give_up_grant(ha, epoch, ha->facts.progress);
     } else if (time_since(ha->now_ms, ha->grant.sync_awaited_ms) >= SYNC_PATIENCE_MS) {
-        postgres_give_up_grant(ha, epoch, "its PostgreSQL did not take synchronous_standby_names");
+        postgres_give_up_grant(ha, epoch, "synchronous_standby_names did not take effect there");
     }
 }
 
@@ -233,7 +233,8 @@ static void prepare(struct ha *ha)
         return;
     }
     if (facts->run == PG_RUN_STOPPED && may_have_written(ha)) {
-        postgres_refuse_grant(ha, epoch, "it was down, and may have written in this epoch before");
+        postgres_refuse_grant(
+            ha, epoch, "it was down, and may have taken writes since it was chosen");
         ha->grant.tries_again = true;
         return;
     }
@@ -321,7 +322,8 @@ static void serve(struct ha *ha)
     }
     if (facts->writable_start && facts->start_epoch != epoch) {
         /* Started under a grant that was given up: not ours to serve with. */
-        action_stop_server(ha, PG_STOP_KILL, "it was started under another epoch");
+        action_stop_server(
+            ha, PG_STOP_KILL, "it was started for an earlier promotion, which was called off");
         return;
     }
     remedy = unfit_choose_remedy(ha);

@@ -362,8 +362,8 @@ static void restart_restored(struct ha *ha)
         last->served_at.timeline != 0 && facts->position.timeline != last->served_at.timeline) {
         ha_note(
             ha, HA_NOTE_REQUEST, last->epoch, ha->self,
-            "somebody has restored PostgreSQL, and the replicas cannot follow: restarting it under "
-            "a new epoch");
+            "somebody has restored a backup on the primary, so it is restarted, and the replicas "
+            "are rewound or cloned");
         begin_restart(ha, &(struct ha_restart){.timeout_ms = 0}, 0);
     }
 }

@@ -118,7 +118,9 @@ static void plan_primary(struct ha *ha)
     } else if (runs && is_no_primary(ha)) {
         stop_standby(ha, why);
     } else if (cannot_be_armed(ha)) {
-        action_stop_server(ha, PG_STOP_FAST, "its guard has no deadline for it");
+        action_stop_server(
+            ha, PG_STOP_FAST,
+            "only a restart turns its automatic fencing on again after the maintenance mode");
     } else if (!runs) {
         begin(ha, (struct pg_action){.kind = PG_ACTION_TAKE_BACK, .epoch = ha->cluster.epoch}, why);
     } else if (grantee_has_lease(ha)) {

@@ -600,7 +600,8 @@ static bool belongs_to_no_cluster(const struct ha *ha)
  * for a script or for the guard, and clients write meanwhile. */
 static void end_overtaken(struct ha *ha)
 {
-    const char *why = belongs_to_no_cluster(ha) ? "the cluster went on without this node"
+    const char *why = belongs_to_no_cluster(ha) ? "the cluster went on without this node, which is "
+                                                  "no member any more and must not take writes"
                                                 : standstill_why_stop(ha);
     const bool is_killed = ha->action.kind == PG_ACTION_STOP && ha->action.stop == PG_STOP_KILL;
 

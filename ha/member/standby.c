@@ -371,7 +371,7 @@ static void follow(struct ha *ha)
         action_stop_server(
             ha, PG_STOP_KILL,
             ha_is_granted(ha) ? "the cluster follows another one"
-                              : "another node was granted the next epoch");
+                              : "another node was chosen as the primary");
         return;
     }
     if (!action_may_start(ha) || ha_log_epoch(ha) != ha->cluster.epoch ||
@@ -412,7 +412,8 @@ static void follow(struct ha *ha)
         return;
     }
     if (facts->run == PG_RUN_UP && copies_begin_restart(ha)) {
-        action_stop_server(ha, PG_STOP_FAST, "it starts again with copies of logical slots");
+        action_stop_server(
+            ha, PG_STOP_FAST, "it needs a restart to load its copies of logical slots");
         return;
     }
     switch (facts->run) {
@@ -536,7 +537,9 @@ void standby_plan(struct ha *ha)
     drop_stranded(ha);
     if (damage_ends_observation(ha) && action_may_start(ha)) {
         damage_note_unobserved(ha);
-        action_stop_server(ha, PG_STOP_FAST, "it runs again, and is to have its usual log");
+        action_stop_server(
+            ha, PG_STOP_FAST,
+            "a restart restores its logging settings, which were changed to diagnose its crashes");
         return;
     }
     if (end_remains(ha)) {

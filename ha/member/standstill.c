@@ -72,10 +72,10 @@ const char *standstill_why_stop(const struct ha *ha)
     /* Without a pause, its wait has seen to it that our lease ends at about this moment. */
     if (cluster_grantee(&ha->cluster) != 0 && last->node != ha->self &&
         last->epoch > facts->start_epoch && facts->start_epoch != 0) {
-        return "another node is granted a newer epoch";
+        return "another node was chosen as the primary";
     }
     if (has_newer_primary(ha, u64_max(facts->start_epoch, ha->grant.ready_epoch))) {
-        return "another node is primary of a newer epoch";
+        return "another node has become the primary";
     }
     if (standstill_is_in_doubt(ha) && !facts->freeze.is_frozen && !pause_stands(ha) &&
         facts->start_epoch == ha->holder.epoch &&

@@ -53,7 +53,8 @@ static struct verdict why_not_held(const struct ha *ha)
     if (overtaken != NULL || !has_no_grant_between(ha) || ha->raft.retired) {
         return (struct verdict){
             .end = HA_SUSPENSION_REPLACED,
-            .why = overtaken != NULL ? overtaken : "the cluster went on without it",
+            .why =
+                overtaken != NULL ? overtaken : "the other nodes have replaced it as the primary",
         };
     }
     if (!outage_may_suspend(ha)) {
@@ -71,7 +72,7 @@ static struct verdict why_not_held(const struct ha *ha)
     }
     if (served == NULL || served->epoch != facts->start_epoch || has_given_way(ha) ||
         is_passed_over(ha) || !unguarded_may_go_on(ha)) {
-        return stopped_because("it is suspended, and may not be granted again");
+        return stopped_because("it is frozen, and is not allowed to continue as the primary");
     }
     return (struct verdict){.end = HA_SUSPENSION_NONE};
 }

@@ -86,6 +86,8 @@ void unguarded_tick(struct ha *ha)
     } else if (
         ha_some_epoch_served(ha) &&
         ((ha_settled(ha) && !unguarded_may_go_on(ha)) || has_waited_too_long(ha))) {
-        action_stop_server(ha, PG_STOP_KILL, "it is writable, and no guard has a deadline for it");
+        action_stop_server(
+            ha, PG_STOP_KILL,
+            "it took writes outside of pgbaton's control, which risks split brain");
     }
 }

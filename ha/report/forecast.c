@@ -352,7 +352,7 @@ static void describe(const struct ha *ha, const char *site, struct forecast *for
     if (site == NULL && forecast->unarchived_bytes >= BACKLOG_BYTES) {
         text_add(&out, " The archive lacks ");
         amount_add_bytes(&out, forecast->unarchived_bytes);
-        text_add(&out, " of WAL, and gets only what a replica still has of it.");
+        text_add(&out, " of WAL. After a failover it gets only the part that a replica still has.");
     }
 }
 

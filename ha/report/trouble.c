@@ -62,13 +62,14 @@ static void tell_faults(const struct ha *ha, struct text *out)
     if (facts->run == PG_RUN_UNKNOWN && !facts->guard_ok && !ha->settings.witness &&
         time_since(ha->now_ms, ha->start_ms) >= GUARD_MS) {
         offer(
-            out,
-            "its guard does not answer, so its PostgreSQL cannot be started: its log says why");
+            out, "its guard does not answer (pgbaton-guard, the process that starts PostgreSQL): "
+                 "the daemon's log says why");
     }
     if (ha->cluster.phase == CLUSTER_REVOKED && datadir_has(ha, FLAW_REWIND_ONLY)) {
         offer(
-            out, "it has WAL that no other node has, so it cannot take over; if all others are "
-                 "lost, delete its pgbaton.record");
+            out, "it has WAL that no other node has, for example from a promotion by hand, so it "
+                 "cannot take over; if all others are lost, allow that by deleting the file "
+                 "pgbaton.record in its data directory");
     }
     if (out->length == 0) {
         cascade_explain(ha, out);
@@ -144,8 +145,9 @@ static void tell_dangers(const struct ha *ha, struct text *out)
                  "it; slots of members that are down keep WAL, see pg_replication_slots");
     } else if (facts->observed && is_up && facts->in_recovery) {
         text_add(
-            out, "it has ended several times, so the daemon reads its log; when it has streamed "
-                 "for five seconds, it is restarted with its usual log");
+            out, "its PostgreSQL has crashed several times, so it logs into pgbaton.observed.log "
+                 "for now; when it has streamed for five seconds, it is restarted with its own "
+                 "logging settings");
     } else if (facts->observed && is_up) {
         text_add(
             out, "it still logs into pgbaton.observed.log, because it has ended several times "

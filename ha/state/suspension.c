@@ -20,7 +20,7 @@ const char *ha_suspension_name(enum ha_suspension_state state)
 
 void ha_suspension_describe(const struct ha_suspension_report *report, char *sentence, size_t size)
 {
-    const char *cause = report->by_clock ? "after its clock jumped" : "without a majority";
+    const char *cause = report->by_clock ? "after its clock jumped" : "for lack of a quorum";
     struct text text;
 
     ASSERT(report->state <= HA_SUSPENSION_UNKNOWN);

@@ -18,7 +18,7 @@
     X(RESUMED, "resumed", "went on with all its sessions")                             \
     X(REPLACED, "replaced", "was killed, because another node took over")              \
     X(TIMED_OUT, "timed out", "was killed, because no majority came in retry_timeout") \
-    X(STOPPED, "stopped", "was killed, because it could not go on")                    \
+    X(STOPPED, "stopped", "was killed, because it had to stop while it was frozen")    \
     X(UNKNOWN, "unknown", "ended in a way that only a newer version knows")
 
 enum ha_suspension_state {

@@ -122,7 +122,7 @@ def test_one_machine_goes_on_when_the_majority_is_lost(machines):
     wait_for(lambda: machines[survivor].run("pgbatonctl", "recover", "--force")[0] == 0, "recovery")
     wait_for(lambda: write(machines, survivor), "write after the recovery")
     status, said = machines[survivor].run("pgbatonctl", "history")
-    assert status == 0 and "the majority was lost, and this node went on without" in said
+    assert status == 0 and "the majority was lost, and an operator ran `recover` without" in said
     status, said = machines[survivor].run("pgbatonctl", "recover", "--force")
     assert status == 0 and f"{survivor} is the primary" in said  # As if the first one had died.
 

@@ -157,7 +157,7 @@ def test_a_frozen_daemon_and_a_killed_server_are_told_apart(lab):
     finally:
         lab.signal_daemon(old, signal.SIGCONT)
     lab.recover()
-    wait_for_output(lab, "why", rf"{old}: its daemon stood still for \d+\.\d s; its guard",
+    wait_for_output(lab, "why", rf"{old}: its daemon hung for \d+\.\d s; PostgreSQL was",
                     r"Writes: +stopped at .*, for \d+\.\d s\n", "Lost: +nothing")
 
     old = lab.primary()
@@ -209,7 +209,7 @@ def test_events_outlast_a_restart_of_all_nodes_and_rest_in_peace(lab):
     (lab.nodes["n2"].raft / "events").write_bytes(b"\xc1 damaged")
     lab.recover()
     assert lab.wait_for(agreed, "the same changes on all nodes") == before
-    wait_for_output(lab, "why", "Writes: +stopped before .*, for at least")
+    wait_for_output(lab, "why", "Writes: +stopped no later than .*, for at least")
     wait_for_output(lab, "why --all", "Switchover from", "clone")
     assert why(lab, epoch) == before[0]
     assert "no change to epoch 999" in lab.ctl("why", "999", check=False).stderr

@@ -441,7 +441,7 @@ static void test_what_may_not_be_asked_for_is_refused(void **state)
 
     (void)state;
     lab_ask(lab, 1, &grant);
-    assert_reply(1, 7, 412, "this command cannot be requested");
+    assert_reply(1, 7, 412, "this is an internal command, which only the Raft leader may give");
     lab_ask(lab, 1, &newer);
     assert_reply(1, 8, 412, "the leader runs an older version, which does not know this request");
     lab_node(lab, 3)->old_version = true;
@@ -474,7 +474,7 @@ static void test_without_a_majority_the_one_who_asks_is_told_so(void **state)
     lab_run(lab, 10000);
     lab_switchover(lab, 2, 1, 2, 8);
     lab_run(lab, 11000);
-    assert_reply(2, 7, 503, "status unknown: " NO_MAJORITY);
+    assert_reply(2, 7, 503, "status unknown, the change may still take effect: " NO_MAJORITY);
     lab_run(lab, 10000);
     assert_reply(2, 8, 503, "nothing was changed: " NO_MAJORITY);
 }

@@ -247,17 +247,17 @@ static void test_a_recovery_keeps_those_that_it_hears_and_names_the_lost_ones(vo
     lab_daemon_dies(lab, 4);
     lab_daemon_dies(lab, 5);
     describe_recovery(&command);
-    assert_non_null(strstr(command.reason, "went on without n1, n4, n5"));
+    assert_non_null(strstr(command.reason, "`recover` without n1, n4, n5"));
     assert_int_equal(command.request.to, CANDIDATE);
 
     lab_daemon_dies(lab, KEPT);
     describe_recovery(&command);
-    assert_non_null(strstr(command.reason, "went on without n1, n3, n4, n5"));
+    assert_non_null(strstr(command.reason, "`recover` without n1, n3, n4, n5"));
     assert_int_equal(command.request.kind, CLUSTER_REQUEST_NONE);
 
     memset(ha_of(CANDIDATE)->cluster.members, 0, sizeof ha_of(CANDIDATE)->cluster.members);
     describe_recovery(&command);
-    assert_non_null(strstr(command.reason, "went on without the others"));
+    assert_non_null(strstr(command.reason, "ran `recover` without the others"));
 }
 
 /* --- Rules 43 and 44. --- */

@@ -124,10 +124,10 @@ static void test_a_tag_that_cannot_be_followed_is_explained(void **state)
         const char *why2;
         const char *why3;
     } cases[] = {
-        {"",   "x",  "",                               "names \"x\", which is no member"},
-        {"",   "n3", "",                               "leads by \"n3\" back to itself" },
-        {"n3", "n2", "leads by \"n3\" back to itself", "leads by \"n2\" back to itself" },
-        {"",   "n1", "",                               ""                               },
+        {"",   "x",  "",                                   "names \"x\", which is no member"   },
+        {"",   "n3", "",                                   "\"n3\", and these tags form a loop"},
+        {"n3", "n2", "\"n3\", and these tags form a loop", "\"n2\", and these tags form a loop"},
+        {"",   "n1", "",                                   ""                                  },
     };
 
     (void)state;

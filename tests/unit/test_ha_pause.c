@@ -309,7 +309,8 @@ static void test_the_history_names_a_node_that_had_more_than_the_one_asked_for(v
     lab_power_off(lab, PRIMARY);
     fail_over();
     assert_non_null(strstr(
-        lab_newest(lab, COMMAND_GRANT)->command.reason, "asked for, but \"n3\" has more WAL; "));
+        lab_newest(lab, COMMAND_GRANT)->command.reason,
+        "named by an operator although \"n3\" has more WAL; "));
 }
 
 /* People have stopped it for their work on that machine. */

@@ -585,7 +585,8 @@ static void test_a_primary_from_before_is_waited_for_and_members_may_come(void *
     assert_true(lab_node(lab, lab->leader)->ha->leader.nobody_ms != 0);
     assert_string_equal(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "start the daemon of \"n1\", or stop its PostgreSQL: it is writable without a guard");
+        "start the daemon of \"n1\", or stop its PostgreSQL: it may still take writes, and nothing "
+        "there can fence it");
 }
 
 static bool first_revoke_is_decided(const struct lab *any)
@@ -1383,7 +1384,8 @@ static void test_a_standby_that_has_missed_an_epoch_shows_old_files(void **state
     power_cut_with_old_files(&old);
     lab_run(lab, 5 * TTL_MS);
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 1); /* That of the restart. */
-    assert_non_null(strstr(lab_newest(lab, COMMAND_REVOKE)->command.reason, "are older"));
+    assert_non_null(
+        strstr(lab_newest(lab, COMMAND_REVOKE)->command.reason, "less WAL than a replica"));
 }
 
 static void test_it_gives_way_even_if_it_lacks_only_a_few_commits(void **state)
@@ -2650,7 +2652,8 @@ static void test_nobody_is_granted_before_a_majority_has_told_of_its_pledge(void
         ha->log.applied_index));
     lab_run(lab, TTL_MS / 4);
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
-    assert_non_null(strstr(ha->leader.no_grant_reason, "no majority of voters has pledged"));
+    assert_non_null(strstr(
+        ha->leader.no_grant_reason, "no majority of the voters has agreed to a new primary"));
 }
 
 static bool second_epoch_is_granted(const struct lab *any)

@@ -144,13 +144,13 @@ static void test_a_version_that_does_not_know_the_mode_is_told(void **state)
     assert_names(1, "");
     assert_string_equal(
         problem_of(1), "synchronous_mode has no effect yet: install the newest version on all "
-                       "nodes, and remove those that never come");
+                       "nodes, and remove members that are gone for good");
     lab->dynamic.pause = true;
     configure();
     lab_run(lab, TTL_MS);
     assert_string_equal(
         problem_of(1), "the pause has not begun, and another node may take over: install the "
-                       "newest version on all nodes, and remove those that never come");
+                       "newest version on all nodes, and remove members that are gone for good");
     lab->dynamic.pause = false;
     configure();
     lab_node(lab, 3)->old_version = false;
@@ -308,9 +308,8 @@ static void test_the_proof_names_an_older_rule_that_still_counts(void **state)
     lab_until(lab, first_node_waits_for_the_third, TTL_MS);
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
-    assert_non_null(strstr(
-        lab_cluster(lab)->last.proof,
-        "commits of n1 waited for 1 of n3, older commits for 1 of n2;"));
+    assert_non_null(
+        strstr(lab_cluster(lab)->last.proof, "commits of n1 waited for n3, older commits for n2;"));
 }
 
 static void test_the_next_primary_does_not_wait_for_a_standby_that_hangs(void **state)
@@ -929,7 +928,7 @@ static void test_an_operator_may_name_one_that_may_lack_a_commit(void **state)
     });
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_int_equal(lab_primary(lab), 2);
-    assert_proof("none, commits may be lost: commits of n1 waited for 1 of n2 n3");
+    assert_proof("none, commits may be lost: commits of n1 waited for n2 or n3");
 }
 
 /* The standbys lack what was acknowledged before the mode was changed. */
@@ -950,7 +949,7 @@ static void test_commits_from_before_the_synchronous_mode_have_no_proof(void **s
     begin_the_mode_while_standbys_hang();
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
-    assert_proof("none, commits may be lost: commits of n1 waited for 1 of n2 n3");
+    assert_proof("none, commits may be lost: commits of n1 waited for n2 or n3");
 }
 
 static void test_the_last_primary_itself_proves_commits_from_before_the_mode(void **state)
@@ -962,7 +961,7 @@ static void test_the_last_primary_itself_proves_commits_from_before_the_mode(voi
     lab_run(lab, TTL_MS);
     lab_power_on(lab, 1);
     lab_until(lab, second_epoch_serves, 20000);
-    assert_proof("commits of n1 waited for 1 of n2 n3");
+    assert_proof("commits of n1 waited for n2 or n3");
 }
 
 /* An operator may give commits up, and does not thereby make the old primary stop any sooner. */
@@ -1010,7 +1009,7 @@ static void test_after_a_failover_one_rule_is_left(void **state)
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
-    assert_proof("commits of n1 waited for 1 of n2 n3");
+    assert_proof("commits of n1 waited for n2 or n3");
     lab_until(lab, one_rule_is_left, 5 * TTL_MS);
     assert_int_equal(lab_cluster(lab)->sync[0].owner, lab_primary(lab));
 }
