@@ -75,12 +75,13 @@ static const char *why_drop(const struct slot_scene *scene, const struct slot_fo
     }
     if (slot->is_logical) {
         return scene->in_recovery && scene->follows
-                   ? "it is logical, and would only keep WAL on a replica; ignore_slots keeps it"
+                   ? "it is logical, and would only keep WAL on a replica. To keep such a slot, "
+                     "list it in ignore_slots"
                    : NULL;
     }
     if (wish == NULL) {
-        return scene->use_slots ? "no member needs it, it is not in `slots`, and nobody reads it; "
-                                  "ignore_slots keeps it"
+        return scene->use_slots ? "no member needs it, it is not in `slots`, and nobody reads it. "
+                                  "To keep such a slot, list it in ignore_slots"
                                 : NULL;
     }
     if (!wish->is_kept) {

@@ -231,11 +231,14 @@ static bool wants_pressing(struct local *local)
             "PostgreSQL is shut down, but it hangs while it sends or archives WAL; ending it");
         stop->mode = GUARD_STOP_IMMEDIATE;
     } else if (stop->mode == GUARD_STOP_FAST && is_frozen_standby(local)) {
-        act_log("stop", "somebody has stopped the postmaster with a signal; killing it");
+        act_log(
+            "stop", "the postmaster cannot shut down, because somebody has frozen it (SIGSTOP); "
+                    "killing it");
         stop->mode = GUARD_STOP_KILL;
     } else if (stop->mode == GUARD_STOP_FAST && waits_for_session(local)) {
         act_log(
-            "stop", "a session does not end, so PostgreSQL is ended without it: pid=%ld",
+            "stop",
+            "a session does not end, so the fast shutdown becomes an immediate one: pid=%ld",
             (long)local->held->told.pid);
         stop->mode = GUARD_STOP_IMMEDIATE;
     } else if (
@@ -337,7 +340,9 @@ static void end_without_guard(struct local *local)
         step_poll(local, LOCAL_POLL_MS, end_without_guard);
         return;
     }
-    act_log("stop", "the guard does not answer, so the daemon ends PostgreSQL itself");
+    act_log(
+        "stop", "pgbaton-guard, the parent process of PostgreSQL, does not answer, so the daemon "
+                "ends PostgreSQL itself");
     (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT);
     step_poll(local, LOCAL_POLL_MS, kill_without_guard);
 }

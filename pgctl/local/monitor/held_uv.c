@@ -370,8 +370,8 @@ static void on_holders(void *owner, const struct sql_result *result)
     if (result->failure == SQL_FAILURE_FULL) {
         if (sessions_end_suspects(local, NULL, &obstacle)) {
             log_warning(
-                "users have all locks that there are. If this goes on, prepared transactions have "
-                "them: raise max_locks_per_transaction, restart PostgreSQL, and roll them back");
+                "the lock table is full. If this goes on, prepared transactions hold the locks: "
+                "raise max_locks_per_transaction, restart PostgreSQL, and roll them back");
         }
     } else if (result->failure != SQL_FAILURE_NONE) {
         log_warning("it is not known who has all locks: %s", result->text);

@@ -221,9 +221,9 @@ static void after_end_covered(struct local *local, struct job *job)
         log_error("%s", job->err.text);
     }
     if (args->is_spoilt) {
-        log_error(
-            "global/pg_control of the database that has appeared is from the server that ran, "
-            "so this one must not be started: `pgbatonctl reinit` replaces it");
+        log_error("the data directory was swapped under a running PostgreSQL, which has "
+                  "overwritten global/pg_control in the new one, so it must not be started: "
+                  "`pgbatonctl reinit` replaces it");
     }
     local->control_known = false;
     local->up.control_mtime_ns = 0;

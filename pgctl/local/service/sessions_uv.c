@@ -299,7 +299,9 @@ static void kill_deaf(
     log_error(
         "a session does not end, so it is killed, and PostgreSQL ends with it: pid=%ld",
         (long)deaf->pid);
-    act_record("session", "a session did not end, so it was killed, and PostgreSQL ended with it");
+    act_record(
+        "session", "pgbaton killed a session that held up the cluster and ignored SIGTERM, which "
+                   "made PostgreSQL crash and restart");
     keep_out_begin(local);
     (void)proc_signal(deaf->pid, SIGKILL); /* It may have ended just now. */
 }

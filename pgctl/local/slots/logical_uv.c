@@ -329,8 +329,8 @@ static void tell(struct local *local)
         facts->slots_wait = false;
         (void)snprintf(
             fault, sizeof fault,
-            "a failover to it would lose a logical slot: the restart for its copy waits for the "
-            "dump, backup or transaction of process %u",
+            "a failover to it would lose a logical slot: it needs a restart to load its copy of "
+            "the slot, and that waits for the dump, backup or transaction of process %u",
             logical->working_pid);
     }
     facts->slots_ready = facts->slots_ready && !facts->slots_unready;
