@@ -91,9 +91,10 @@ static bool may_resume(struct exchange *exchange, const struct ha_view *view)
             member->status.replay_paused) {
             answer_sentence(
                 exchange, 409,
-                "the recovery of the primary is paused, and the end of the pause would undo it; to "
-                "keep its data, first run SELECT pg_wal_replay_resume() there; to give them up, "
-                "first stop its PostgreSQL, and reinit it afterwards");
+                "the primary is in a point-in-time recovery whose replay is paused, and `resume` "
+                "would discard the restored data; to keep these, first run SELECT "
+                "pg_wal_replay_resume() there; to give them up, first stop its PostgreSQL, and "
+                "reinit it afterwards");
             return false;
         }
     }
