@@ -78,7 +78,7 @@ bool era_confirm(const char *name, const char *what)
         "Make sure of both, or there may be two primaries:\n"
         "- The machines of the members that are not heard are off, or their services have been "
         "stopped for over a minute. A machine that is frozen or cut off is not down.\n"
-        "- Nobody has gone on there, with `recover` or `failover`.\n");
+        "- Nobody has run `recover` or `failover` on those machines.\n");
     (void)snprintf(question, sizeof question, "Are both true? Is %.60s to %s?", name, what);
     return prompt_confirm(question);
 }

@@ -66,7 +66,9 @@ static void check_failover(struct check *check, const struct node *cluster)
         }
     }
     if (can.length > 0 && member_flag(member_find_leader(cluster), "no_synchronous_replica")) {
-        check_add(check, CHECK_WARNING, "failover", "", "%s can take over only on request", names);
+        check_add(
+            check, CHECK_WARNING, "failover", "",
+            "%s can take over only on request, because no replica is synchronous", names);
         return;
     }
     if (can.length > 0) {
@@ -225,7 +227,8 @@ static void check_ttl(
         }
     }
     check_add(
-        check, CHECK_OK, "ttl", "", "%g s: a silence of %g s changes the primary%s", ttl, limit,
+        check, CHECK_OK, "ttl", "",
+        "%g s: with this ttl, a failover begins when the primary is silent for %g s%s", ttl, limit,
         bytes);
 }
 

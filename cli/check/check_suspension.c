@@ -3,8 +3,9 @@
 #include "cli/member.h"
 #include "conf/value.h"
 
-#define COST \
-    "as a primary that loses its majority for one ttl, it is stopped and loses its sessions"
+#define COST                                                                                   \
+    "as a primary that loses its majority for one ttl, it is stopped and loses its sessions, " \
+    "because it cannot be frozen"
 
 static bool has_ring(const struct node *guard, const char *name)
 {
@@ -33,11 +34,10 @@ static void check_guard(struct check *check, const char *member, const struct no
     }
     check_add(check, CHECK_WARNING, "suspension", member, "PostgreSQL has no cgroup: " COST);
     check_help(
-        check,
-        "it needs Linux 5.14 or newer with cgroup v2, and a service with `Delegate=yes`, as the "
-        "shipped one has. If all that is there, restart the service: a guard that an older version "
-        "has started may have lost its cgroup. If not, set retry_timeout: 0, and a ttl that is "
-        "longer than a hiccup of the network");
+        check, "it needs Linux 5.14 or newer with cgroup v2, and a service with `Delegate=yes`, as "
+               "the shipped one has. If the machine has all that, restart the service, which "
+               "restarts PostgreSQL too. If it cannot have that, set retry_timeout: 0, and a ttl "
+               "that is longer than a hiccup of the network");
 }
 
 void check_suspension(

@@ -119,7 +119,9 @@ static void tell_rows(struct check *check, const char *member, const struct sql_
         check_database(check, member, sql_cell(result, row, 0), sql_cell(result, row, 1));
     }
     if (result->failure == SQL_FAILURE_NONE && result->row_count == 0) {
-        check_add(check, CHECK_OK, "database", member, "no old damage, and none that is coming");
+        check_add(
+            check, CHECK_OK, "database", member,
+            "no checksum failure, wraparound, forgotten slot or changed collation is reported");
     }
 }
 

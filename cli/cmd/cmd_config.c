@@ -87,7 +87,7 @@ static int apply_setting(
         return ctl_error("\"%s\": %s", setting, err.text);
     }
     if (text_overflowed(&text) || value == NULL || !edit_set(&ctl->tree, config, path, value)) {
-        return ctl_error("the configuration has no place \"%s\"", setting);
+        return ctl_error("\"%s\" is not a valid path of a setting", setting);
     }
     return CTL_OK;
 }

@@ -33,7 +33,8 @@ int cmd_history(struct ctl *ctl, int argc, char **argv)
     const char *format = "pretty";
     const struct options_spec specs[] = {
         OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
-        OPTION_FLAG("verbose", 'v', &verbose, "every grant, and why no commit was lost by it"),
+        OPTION_FLAG(
+            "verbose", 'v', &verbose, "each choice of a primary, and whether commits were safe"),
     };
     struct node *cluster = NULL;
     struct node *history = NULL;

@@ -152,8 +152,9 @@ static int refuse(const struct node *file, const struct node *cluster, const str
         return ctl_error("the node does not tell the id of its cluster: it has an older version");
     }
     if (strncmp(member_field(file, "cluster_id"), id, ORIGIN_DIGITS) == 0) {
-        return ctl_error("this cluster was not begun anew: it is the one that the file comes from, "
-                         "and has lost nothing. To change its configuration, use edit-config");
+        return ctl_error(
+            "`state load` is for a cluster that was rebuilt. This is still the one that the file "
+            "comes from, and it has lost nothing. To change its configuration, use edit-config");
     }
     if (member_number(state, "config_version") > 1) {
         return ctl_error("this cluster is in use: its configuration was changed since it began. "
@@ -202,8 +203,8 @@ static void tell_missing(const struct node *file, const struct node *cluster)
          member = member->next) {
         if (member_find(cluster, member_field(member, "name")) == NULL) {
             (void)printf(
-                "\"%s\" at %s was a member, and is none yet. To add it, run: sudo " CTL_NAME
-                " member add %s=%s\n",
+                "\"%s\" at %s was a member, and has not joined this cluster yet. To add it, run: "
+                "sudo " CTL_NAME " member add %s=%s\n",
                 member_field(member, "name"), member_field(member, "host"),
                 member_field(member, "name"), member_field(member, "host"));
         }

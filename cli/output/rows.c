@@ -721,7 +721,9 @@ static void add_ttl_change(const struct node *change, struct text *out)
             (double)to_ms / 1000, within_s);
     } else {
         text_addf(
-            out, " The ttl goes to %g s in steps, and the present one to %g s takes %" PRIu64 " s",
+            out,
+            " The ttl changes to %g s in steps. The next step, to %g s, takes effect within "
+            "%" PRIu64 " s",
             (double)wanted_ms / 1000, (double)to_ms / 1000, within_s);
     }
     text_add(out, "; a failover may take that long\n");

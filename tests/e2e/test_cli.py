@@ -1062,7 +1062,7 @@ def test_the_steps_of_a_raised_ttl_are_told_and_its_correction_waits_only_for_on
     cluster.answer_all("GET /config", 200, {"ttl": 2000})
     cluster.view["ttl_change"] = {
         "from_ms": 4000, "to_ms": 8000, "within_ms": 8081, "wanted_ms": 2000000}
-    assert "goes to 2000 s in steps, and the present one to 8 s takes 9 s" in well(
+    assert "to 2000 s in steps. The next step, to 8 s, takes effect within 9 s" in well(
         cluster.ctl("list"))
     assert "takes effect at most 17 s after the change" in well(
         cluster.ctl("edit-config", "-s", "ttl=2", "--force"))
@@ -1166,7 +1166,7 @@ def test_the_state_is_loaded_into_a_new_cluster(cluster, dump):
 
 
 @pytest.mark.parametrize("new, text", [
-    ({"cluster_id": "5f0000aa02345677"}, "this cluster was not begun anew"),  # One node went on alone.
+    ({"cluster_id": "5f0000aa02345677"}, "is for a cluster that was rebuilt"),  # One node went on alone.
     ({"config_version": 2}, "this cluster is in use"),
 ])
 def test_the_state_is_not_loaded_into_a_cluster_in_use(cluster, dump, new, text):

@@ -83,7 +83,7 @@ def test_names_work_and_the_files_follow_a_new_address(machines):
     assert setup.wait(PATIENCE) == 0
     wait_for(lambda: states(machines["n1"]) == ["running", "streaming", "streaming"], "cluster")
     assert machines["n2"].settings()["raft"]["self_addr"] == "n2.example:2222"
-    assert "10 s: a silence of 5 s changes the primary; the longest in the last" in " ".join(
+    assert "the primary is silent for 5 s; the longest in the last" in " ".join(
         machines["n2"].run("pgbatonctl", "check")[1].split())
 
     lost = next(name for name in ("n3", "n2") if members(machines["n1"])[name]["Role"] == "Replica")

@@ -8,7 +8,7 @@ from orderly import (QUORUM, assert_all_have, assert_nobody_serves, booted_with_
 DCS = QUORUM
 
 QUESTION = ("are off, or their services have been stopped for over a minute",
-            "frozen or cut off is not down", "Nobody has gone on there")
+            "frozen or cut off is not down", "Nobody has run `recover` or `failover`")
 
 
 def wait_for_advice(lab, old, names):

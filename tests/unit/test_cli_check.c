@@ -548,10 +548,11 @@ static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest
         const char *said;
     } cases[] = {
         {"replica",        "{}",
-         "2 s: a silence of 1 s changes the primary; the longest in the last day was 0.7 s"    },
-        {"quorum_standby", "{}",                       "a silence of 0.6 s changes"            },
+         "2 s: with this ttl, a failover begins when the primary is silent for 1 s; the longest in "
+         "the last day was 0.7 s"                                                              },
+        {"quorum_standby", "{}",                       "is silent for 0.6 s"                   },
         {"quorum_standby", "{}",                       "is usual; `pgbatonctl why --all` tells"},
-        {"quorum_standby", "{\"strict_reads\": true}", "a silence of 1 s changes"              },
+        {"quorum_standby", "{\"strict_reads\": true}", "is silent for 1 s"                     },
     };
     static const unsigned silences_ms[] = {200, 9000, 700}; /* The second node was cut off. */
     struct fixture *fixture = *state;

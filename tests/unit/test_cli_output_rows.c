@@ -96,18 +96,15 @@ static void test_the_table_for_people_is_short(void **state)
 {
     assert_string_equal(
         render(*state, healthy, ROWS_PRETTY, false),
-        "+ Cluster: demo (7415036829190013573) ---------+----+-----------+\n"
-        "| Member | Host     | Role         | State     | TL | Lag in MB |\n"
-        "+--------+----------+--------------+-----------+----+-----------+\n"
-        "| n1     | 10.0.0.1 | Leader       | running   |  4 |           |\n"
-        "| n2     | 10.0.0.2 | Sync Standby | streaming |  4 |   unknown |\n"
-        "| n3     | 10.0.0.3 | Replica      | streaming |  4 |         2 |\n"
-        "+--------+----------+--------------+-----------+----+-----------+\n"
-        " Maintenance mode: on\n"
-        " The new ttl of 2 s takes effect 31 s after its change; a failover may take that long\n"
-        " Switchover scheduled at: 2026-08-01T03:00:00+00:00\n"
-        "                    from: n1\n"
-        "                      to: n2\n");
+        "+ Cluster: demo (7415036829190013573) ---------+----+-----------+\n| Member | Host     | "
+        "Role         | State     | TL | Lag in MB "
+        "|\n+--------+----------+--------------+-----------+----+-----------+\n| n1     | 10.0.0.1 "
+        "| Leader       | running   |  4 |           |\n| n2     | 10.0.0.2 | Sync Standby | "
+        "streaming |  4 |   unknown |\n| n3     | 10.0.0.3 | Replica      | streaming |  4 |       "
+        "  2 |\n+--------+----------+--------------+-----------+----+-----------+\n Maintenance "
+        "mode: on\n The new ttl of 2 s takes effect 31 s after its change; a failover may take "
+        "that long\n Switchover scheduled at: 2026-08-01T03:00:00+00:00\n                    from: "
+        "n1\n                      to: n2\n");
 }
 
 static void test_ordinary_names_fit_into_80_columns(void **state)
