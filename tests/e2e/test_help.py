@@ -40,4 +40,5 @@ def test_a_wrong_option_gets_only_the_usage():
 def test_the_daemon_says_what_it_is_for_with_an_example_and_its_danger():
     text = generate.output("pgbaton", "--help")
     assert "The daemon of one node." in text
-    assert re.search(r"\nExample:\n    sudo .*pgbaton --validate-config .+\n\nDanger:\n    \w", text)
+    assert re.search(r"\nExample:\n    sudo .*pgbaton --validate-config .+\n", text)
+    assert re.search(r"\nDanger:\n    \w", text)
