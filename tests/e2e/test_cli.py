@@ -1166,7 +1166,8 @@ def test_the_state_is_loaded_into_a_new_cluster(cluster, dump):
 
 
 @pytest.mark.parametrize("new, text", [
-    ({"cluster_id": "5f0000aa02345677"}, "is for a cluster that was rebuilt"),  # One node went on alone.
+    # One node went on alone.
+    ({"cluster_id": "5f0000aa02345677"}, "is for a cluster that was rebuilt"),
     ({"config_version": 2}, "this cluster is in use"),
 ])
 def test_the_state_is_not_loaded_into_a_cluster_in_use(cluster, dump, new, text):
