@@ -307,7 +307,8 @@ static json_t *make_change(const struct show *show, const struct event_change *c
     put(event, "from", string(change->from));
     put(event, "from_epoch", integer(change->from_epoch));
     put(event, "to", string(change->to));
-    put(event, "duration_is_minimum", json_boolean(change->outage.is_minimum));
+    put(event, "duration_is_minimum", json_boolean(story_is_minimum(change)));
+    put(event, "duration_max_ms", number_if(story_most_ms(change) != 0, story_most_ms(change)));
     put_cause(event, show->raft->events, change);
     story_add_writes(change, begin(&sentence));
     add_line(event, "Writes", sentence.data);
@@ -345,6 +346,7 @@ static json_t *make_unrecorded(const struct cluster_grant *from, const struct cl
     for (size_t i = 0; i < ARRAY_SIZE(unknown); i++) {
         put(event, unknown[i], json_null());
     }
+    put(event, "duration_max_ms", json_null());
     put(event, "ongoing", json_false());
     put(event, "from", string(from == NULL ? "" : from->name));
     put(event, "from_epoch", from == NULL ? json_null() : integer(from->epoch));

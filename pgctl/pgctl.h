@@ -250,7 +250,8 @@ struct pg_facts {
     uint64_t sync_lsn;       /* This was on disk before any commit followed that pg_sync; 0: it
                               * was in effect before this server could write. */
     uint64_t unconfirmed_commits; /* Seen by this daemon: they did not wait for the standbys. */
-    bool commits_wait;            /* For seconds the standbys have confirmed no commit. */
+    bool commits_wait;            /* For seconds the standbys have confirmed no commit ... */
+    uint64_t commits_wait_ms;     /* ... since then; 0: they do, or it is not known. */
     bool has_sync_option;         /* Its command line overrides for whom commits wait. */
     bool sync_failed; /* The newest pg_sync could not be written; `progress` says why. */
     /* No synchronous standby gets WAL, and since then no write to the disk has succeeded. */

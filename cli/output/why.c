@@ -75,8 +75,12 @@ static void add_row(const struct node *event, const char *indent, struct text *o
     }
     visible_add(out, member_field(event, "text"));
     if (member_field(event, "cause_text")[0] != '\0') {
-        text_add(out, ", ");
+        text_add(out, member_flag(event, "duration_is_minimum") ? ", at least " : ", ");
         amount_add_span(out, member_number(event, "duration_ms"));
+        if (member_number(event, "duration_max_ms") != 0) {
+            text_add(out, " and at most ");
+            amount_add_span(out, member_number(event, "duration_max_ms"));
+        }
         text_add(out, " without writes (");
         visible_add(out, member_field(event, "cause_text"));
         text_add(out, ")");

@@ -111,6 +111,10 @@ void event_merge_change(struct event_store *store, const struct event_change *ch
         known->testimony = change->testimony;
         touch(store, &known->head, is_own);
     }
+    if (change->wait.ms > known->wait.ms) {
+        known->wait = change->wait;
+        touch(store, &known->head, is_own);
+    }
     if (change->acknowledged && !known->acknowledged) {
         known->acknowledged = true;
         touch(store, &known->head, is_own);

@@ -73,7 +73,8 @@ struct event_outage {
     uint64_t rank;
     uint64_t since_wall_ms;
     uint64_t duration_ms;
-    bool is_minimum; /* It had begun before the daemon of this witness started. */
+    bool is_minimum;              /* It had begun before the daemon of this witness started. */
+    uint64_t last_commit_wall_ms; /* Then: writes went on at least until this; 0: not known. */
     bool kept_serving;
     enum event_cause cause;
     char detail[PG_TEXT_SIZE];
@@ -109,6 +110,13 @@ struct event_testimony {
     bool lost_nothing;   /* The WAL that only it had was read, and has no transaction. */
 };
 
+/* What only the node of the new primary knows: it served, but no commit was acknowledged until its
+ * synchronous standbys had come. */
+struct event_wait {
+    uint64_t ms;
+    bool lasts; /* Nobody has seen its end. */
+};
+
 /* A primary has ended, and the epoch `head.id` serves in its place. */
 struct event_change {
     struct event_head head; /* The time is that of the grant, and the node is 0. */
@@ -123,6 +131,7 @@ struct event_change {
     struct event_outage outage;
     struct event_testimony testimony;
     struct event_choice choice;
+    struct event_wait wait;
 };
 
 /* The kinds of notes on which the code depends. Programs read these words. */

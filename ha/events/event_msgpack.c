@@ -30,6 +30,7 @@ static const struct field change_fields[] = {
     FIELD_UINT("outage.since", struct event_change, outage.since_wall_ms),
     FIELD_UINT("outage.ms", struct event_change, outage.duration_ms),
     FIELD_BOOL("outage.minimum", struct event_change, outage.is_minimum),
+    FIELD_UINT("outage.commit", struct event_change, outage.last_commit_wall_ms),
     FIELD_BOOL("outage.none", struct event_change, outage.kept_serving),
     FIELD_CAUSE("outage.cause", outage.cause),
     FIELD_SENTENCE("outage.detail", struct event_change, outage.detail),
@@ -48,6 +49,8 @@ static const struct field change_fields[] = {
         "choice.proof", struct event_change, choice.proof, FIELD_UP_TO(EVENT_PROOFS - 1),
         EVENT_PROOF_NONE),
     FIELD_UINT("choice.last", struct event_change, choice.last_lsn),
+    FIELD_UINT("wait", struct event_change, wait.ms),
+    FIELD_BOOL("wait.lasts", struct event_change, wait.lasts),
 };
 static const struct field_table change_table = FIELD_TABLE("change", change_fields);
 

@@ -651,6 +651,7 @@ const char *sync_explain(struct local *local)
     local->facts.commits_wait =
         local->sync_names->alone_ms != 0 &&
         time_since(clock_boot_ms(), local->sync_names->alone_ms) >= ALONE_MS;
+    local->facts.commits_wait_ms = facts->commits_wait ? local->sync_names->alone_ms : 0;
     local->facts.sync_failed = local->sync_names->why_failed[0] != '\0';
     if (facts->sync_failed) {
         return local->sync_names->why_failed;
