@@ -261,6 +261,13 @@ void events_noted(struct daemon *daemon, const struct ha_note *note)
     }
 }
 
+void events_replied(struct daemon *daemon, const struct ha_reply *reply)
+{
+    if (daemon->events != NULL) {
+        recorder_replied(&daemon->events->recorder, engine_ha(daemon->engine), reply);
+    }
+}
+
 void events_done(struct daemon *daemon, const struct pg_action_done *done)
 {
     if (daemon->events != NULL) {

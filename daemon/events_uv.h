@@ -23,6 +23,7 @@ void events_peer_up(struct daemon *daemon, uint64_t node);
 void events_peer_down(struct daemon *daemon, uint64_t node, const struct err *why);
 void events_received(struct daemon *daemon, uint64_t from, const uint8_t *bytes, uint32_t size);
 void events_noted(struct daemon *daemon, const struct ha_note *note);
+void events_replied(struct daemon *daemon, const struct ha_reply *reply);
 void events_done(struct daemon *daemon, const struct pg_action_done *done);
 
 /* NULL if they are not open. */

@@ -2,6 +2,10 @@
  * A time without a primary is the open change of the store. It begins when this node has no sign
  * any more that the primary serves. It ends when a later epoch serves, and then it is a change. Or
  * the same epoch serves again, and then it is a note at most.
+ *
+ * The time that people are told is that of the clients: from the last moment at which a commit
+ * could be acknowledged to the next one. waits.c adds what only a primary sees of that. If no
+ * daemon has seen one of the two moments, the time is a minimum, and is shown as one.
  */
 #include "ha/events/recorder.h"
 
@@ -205,6 +209,7 @@ static void see_next_epoch(struct recorder *recorder, const struct ha *ha)
         recorder->served_epoch = ha->cluster.served.epoch;
         recorder->alive_ms = ha->now_ms;
         recorder->refusing = 0;
+        waits_begin(recorder, ha);
     }
 }
 
@@ -256,6 +261,8 @@ void recorder_look(struct recorder *recorder, const struct ha *ha)
         recorder->refusing = recorder->alive_ms == find_last_sign(ha) ? recorder->refusing : 0;
         recorder->alive_ms = find_last_sign(ha);
     }
+    waits_look(recorder, ha);
+    requests_look(recorder, ha);
     acts_look(recorder, ha);
     witness_review(recorder, ha);
 }

@@ -3,7 +3,8 @@
  *
  * It only reads struct ha, and nothing there depends on it. So a bug here can make a record wrong,
  * but no decision. recorder.c follows the times without a primary, witness.c says what this node
- * knows about them, and acts.c records everything else.
+ * knows about them, waits.c and requests.c follow commits that wait and what people have asked for,
+ * and acts.c records everything else.
  */
 #ifndef PGBATON_HA_EVENTS_RECORDER_H
 #define PGBATON_HA_EVENTS_RECORDER_H
@@ -30,6 +31,15 @@ struct recorder {
     uint64_t alive_ms;     /* The last sign that its primary served. */
     uint64_t refusing;     /* The port of this node has refused a connection since then. */
     struct recorder_outage outage;
+
+    uint64_t waiting_epoch; /* The commits of this new primary have not been acknowledged yet ... */
+    uint64_t waiting_ms;    /* ... since it began to serve. */
+    uint64_t waited_until_ms; /* When the newest primary had its first commit. */
+    uint64_t stuck_ms; /* Since when those of a primary that has served wait; 0: they do not. */
+
+    uint64_t pending_id;   /* The last request that this daemon has seen pending. */
+    uint64_t requests_ms;  /* When the requests were last looked at. */
+    uint64_t overtaken_id; /* The last one that a change ended before its time had come. */
 
     uint64_t ended_epoch; /* The WAL of this node's own primary of this epoch ... */
     uint64_t ended_lsn;   /* ... was found to end here. */
@@ -70,7 +80,17 @@ void recorder_report(
     struct recorder *recorder, const struct ha *ha, const struct pg_lost_wal *wal,
     const char *directory);
 
+/* Give it every answer of ha/ to a caller. */
+void recorder_replied(struct recorder *recorder, const struct ha *ha, const struct ha_reply *reply);
+
 /* Only the files of this folder use the rest. */
+
+/* This node has just begun to serve after a change; and the look at each moment after that. */
+void waits_begin(struct recorder *recorder, const struct ha *ha);
+void waits_look(struct recorder *recorder, const struct ha *ha);
+
+/* Records how a request has ended that was not carried out. */
+void requests_look(struct recorder *recorder, const struct ha *ha);
 
 /* Records the suspensions of the primary of this node. */
 void acts_look(struct recorder *recorder, const struct ha *ha);

@@ -7,6 +7,8 @@
 #include "base/time.h"
 #include "base/when.h"
 
+#define WAIT_WORTH_WORDS_MS 1000 /* The replicas need a moment after every change. */
+
 static const struct {
     const char *word;
     bool is_planned;
@@ -46,7 +48,23 @@ uint64_t story_since_wall_ms(const struct event_change *change)
 
 uint64_t story_duration_ms(const struct event_change *change)
 {
-    return time_add(change->outage.duration_ms, change->testimony.earlier_ms);
+    return time_add(
+        time_add(change->outage.duration_ms, change->testimony.earlier_ms), change->wait.ms);
+}
+
+bool story_is_minimum(const struct event_change *change)
+{
+    return change->outage.is_minimum || change->wait.lasts;
+}
+
+uint64_t story_most_ms(const struct event_change *change)
+{
+    const uint64_t commit_ms = change->outage.last_commit_wall_ms;
+
+    return commit_ms == 0 || change->wait.lasts
+               ? 0
+               : time_add(
+                     story_duration_ms(change), time_since(story_since_wall_ms(change), commit_ms));
 }
 
 void story_add_time(uint64_t wall_ms, struct text *out)
@@ -101,9 +119,25 @@ void story_add_writes(const struct event_change *change, struct text *out)
     }
     text_add(out, change->outage.is_minimum ? "stopped no later than " : "stopped at ");
     story_add_time(story_since_wall_ms(change), out);
-    text_add(out, change->outage.is_minimum ? ", for at least " : ", for ");
+    text_add(out, story_is_minimum(change) ? ", for at least " : ", for ");
     amount_add_span(out, story_duration_ms(change));
+    if (story_most_ms(change) != 0) {
+        text_add(out, " and at most ");
+        amount_add_span(out, story_most_ms(change));
+    }
     text_add(out, change->head.id == 0 ? " so far" : "");
+    if (change->outage.is_minimum) {
+        text_add(out, ". No running daemon saw them stop");
+    }
+    if (change->outage.last_commit_wall_ms != 0) {
+        text_add(out, ", and the last known commit was at ");
+        story_add_time(change->outage.last_commit_wall_ms, out);
+    }
+    if (change->wait.ms >= WAIT_WORTH_WORDS_MS) {
+        text_addf(out, ". %s was the primary for the last ", change->to);
+        amount_add_span(out, change->wait.ms);
+        text_add(out, " of these, but its commits waited for a synchronous replica");
+    }
 }
 
 void story_add_note(const struct event_note *note, struct text *out)

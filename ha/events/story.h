@@ -19,6 +19,11 @@ bool story_is_planned(const struct event_change *change);
 uint64_t story_since_wall_ms(const struct event_change *change);
 uint64_t story_duration_ms(const struct event_change *change);
 
+/* True if nobody has seen the beginning or the end, so that it may have lasted longer ... */
+bool story_is_minimum(const struct event_change *change);
+/* ... but no longer than this; 0: there is no such bound. */
+uint64_t story_most_ms(const struct event_change *change);
+
 /* Each of these adds one line without its end. A change that is still open has the id 0. */
 void story_add_title(const struct event_change *change, struct text *out);
 void story_add_cause(const struct event_change *change, struct text *out); /* "its daemon ..." */

@@ -31,10 +31,10 @@ static enum event_cause read_status(
         return EVENT_CAUSE_UNFIT;
     }
     if ((old->stopping && old->run != PG_RUN_UP) || (has_stopped && old->stopped.planned)) {
-        if (request_is_due(ha)) {
-            return name_request(ha);
+        if (old->leaving) {
+            return EVENT_CAUSE_LEFT;
         }
-        return old->leaving ? EVENT_CAUSE_LEFT : EVENT_CAUSE_RESTART;
+        return request_is_due(ha) ? name_request(ha) : EVENT_CAUSE_RESTART;
     }
     if (has_stopped) {
         return old->stopped.fenced ? EVENT_CAUSE_GUARD : EVENT_CAUSE_DIED;
@@ -129,6 +129,38 @@ static void see_candidates(struct event_change *open, const struct ha *ha)
     }
 }
 
+/* A steady cluster writes down no sign of life. But after a power cut of all nodes each one replays
+ * its last commits, and those have their times. */
+static void see_last_commit(struct event_outage *outage, const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->peer_count && outage->is_minimum; i++) {
+        const int64_t commit_ms = ha->peers[i].status.replayed_wall_ms;
+
+        if (commit_ms > 0 && (uint64_t)commit_ms < outage->since_wall_ms) {
+            outage->last_commit_wall_ms = u64_max(outage->last_commit_wall_ms, (uint64_t)commit_ms);
+        }
+    }
+}
+
+/* A request that merely is pending has caused nothing. A switchover counts if the primary has
+ * stopped for it, and a failover also if it names the successor of one that is lost. */
+static void see_request(struct event_change *open, const struct ha *ha)
+{
+    const struct cluster_request *request = &ha->cluster.request;
+    const enum event_cause cause = open->outage.cause;
+    const bool was_asked_for = cause == EVENT_CAUSE_SWITCHOVER || cause == EVENT_CAUSE_FAILOVER;
+    const bool counts =
+        request_is_due(ha) ||
+        (request->granted_epoch != 0 && request->scheduled_wall_ms <= ha->cluster.last.wall_ms);
+
+    if (counts && (was_asked_for || cause == EVENT_CAUSE_UNKNOWN ||
+                   request->kind == CLUSTER_REQUEST_FAILOVER)) {
+        open->choice.request_id = request->id;
+    } else if (!was_asked_for) {
+        open->choice.request_id = 0;
+    }
+}
+
 /* --- As its own node sees it. --- */
 
 /* By the wall clock a later daemon of this node goes before an earlier one. */
@@ -191,6 +223,11 @@ static void testify(struct recorder *recorder, const struct ha *ha, const struct
         own->earlier_ms = time_since(recorder->outage.since_ms, ha->facts.unfit_since_ms);
         sign(own, ha);
     }
+    if (recorder->stuck_ms != 0 &&
+        time_since(recorder->outage.since_ms, recorder->stuck_ms) > own->earlier_ms) {
+        own->earlier_ms = time_since(recorder->outage.since_ms, recorder->stuck_ms);
+        sign(own, ha);
+    }
     if ((is_fenced && !own->was_fenced) || (is_suspended && !own->was_suspended)) {
         own->was_fenced = own->was_fenced || is_fenced;
         own->was_suspended = own->was_suspended || is_suspended;
@@ -226,9 +263,8 @@ void witness_look(struct recorder *recorder, const struct ha *ha)
     if (ha->cluster.last.epoch == open->from_epoch) {
         open->choice.last_lsn = u64_max(open->choice.last_lsn, candidates_last_lsn(ha));
     }
-    if (ha->cluster.request.granted_epoch != 0 || request_is_due(ha)) {
-        open->choice.request_id = ha->cluster.request.id;
-    }
+    see_last_commit(&open->outage, ha);
+    see_request(open, ha);
     recorder->outage.saw_grant = ha->cluster.phase == CLUSTER_GRANTED;
 }
 

@@ -179,7 +179,7 @@ def test_a_lost_node_loses_nothing_with_synchronous_commits(lab):
     lab.kill_node(old)
     new = lab.wait_for_another_primary(old)
     wait_for_output(lab, "why", f"Failover from {old} to {new}", f"{old}: it fell silent",
-                    r"Writes: +stopped at .*, for \d+\.\d+ s\n",
+                    r"Writes: +stopped at .*, for \d+\.\d+ s[.\n]",
                     "Lost: +nothing that a client was told of: commits of")
     assert announced(lab, new) == []
 
@@ -210,6 +210,6 @@ def test_events_outlast_a_restart_of_all_nodes_and_rest_in_peace(lab):
     lab.recover()
     assert lab.wait_for(agreed, "the same changes on all nodes") == before
     wait_for_output(lab, "why", "Writes: +stopped no later than .*, for at least")
-    wait_for_output(lab, "why --all", "Switchover from", "clone")
+    wait_for_output(lab, "why --all", "Switchover from", "clone", ", at least .* without writes")
     assert why(lab, epoch) == before[0]
     assert "no change to epoch 999" in lab.ctl("why", "999", check=False).stderr

@@ -235,6 +235,173 @@ static void test_an_outage_keeps_its_beginning_and_its_reason_over_restarts(void
     assert_int_equal(loss(), EVENT_LOSS_NONE);
 }
 
+static const char *tell_writes(void)
+{
+    static char sentence[STORY_TEXT_SIZE];
+    struct text text;
+
+    text_init(&text, sentence, sizeof sentence);
+    story_add_writes(newest(), &text);
+    return sentence;
+}
+
+static void test_a_power_cut_of_all_nodes_has_two_bounds(void **state)
+{
+    const uint64_t commit_wall_ms = lab_node(lab, old)->ha->wall_ms;
+
+    (void)state;
+    for (uint64_t id = 1; id <= NODES; id++) {
+        lab_power_off(lab, id);
+    }
+    run(109000);
+    for (uint64_t id = 1; id <= NODES; id++) {
+        lab_power_on(lab, id);
+        lab_node(lab, id)->pg.facts.replayed_wall_ms = (int64_t)commit_wall_ms;
+    }
+    run(5 * TTL_MS);
+    assert_true(story_is_minimum(newest()));
+    assert_in_range(story_duration_ms(newest()), 1, 5 * TTL_MS);
+    assert_in_range(story_most_ms(newest()), 109000, 109000 + 5 * TTL_MS);
+    assert_non_null(strstr(tell_writes(), " and at most "));
+}
+
+static void make_synchronous(bool is_strict)
+{
+    lab->dynamic.sync_mode = HA_SYNC_QUORUM;
+    lab->dynamic.sync_node_count = 1;
+    lab->dynamic.sync_strict = is_strict;
+    lab->dynamic.maximum_sync_lag_bytes = UINT64_MAX;
+    for (uint64_t id = 1; id <= NODES; id++) {
+        lab_node(lab, id)->ha->dynamic = lab->dynamic;
+    }
+    run(3 * TTL_MS);
+}
+
+/* As after a change of the replication password. */
+static void switch_to_a_primary_without_replicas(void)
+{
+    lab_switchover(lab, first, old, second, 99);
+    for (int i = 0; i < 1000 && lab_cluster(lab)->last.node != second; i++) {
+        run(LAB_STEP_MS);
+    }
+    lab_node(lab, old)->pg.gets_no_wal = lab_node(lab, first)->pg.gets_no_wal = true;
+}
+
+static void test_writes_go_on_only_when_commits_are_acknowledged(void **state)
+{
+    const struct pg_sync *rule = &lab_node(lab, second)->pg.sync;
+    uint64_t waited_ms = 0;
+
+    (void)state;
+    make_synchronous(false);
+    switch_to_a_primary_without_replicas();
+    for (; (rule->holds || rule->wanted > 0) && waited_ms < 10 * TTL_MS; waited_ms += LAB_STEP_MS) {
+        run(LAB_STEP_MS);
+    }
+    run(TTL_MS);
+    assert_true(waited_ms >= 5000);
+    assert_in_range(newest()->outage.duration_ms, 1, TTL_MS);
+    assert_in_range(story_duration_ms(newest()), waited_ms, waited_ms + TTL_MS / 4);
+    assert_false(story_is_minimum(newest()));
+    assert_non_null(strstr(tell_writes(), "waited for a synchronous replica"));
+}
+
+static void test_commits_that_still_wait_give_a_minimum(void **state)
+{
+    (void)state;
+    make_synchronous(true);
+    switch_to_a_primary_without_replicas();
+    run(10 * TTL_MS);
+    assert_true(story_is_minimum(newest()));
+    assert_in_range(story_duration_ms(newest()), 5 * TTL_MS, 10 * TTL_MS);
+    lab_node(lab, first)->pg.gets_no_wal = false;
+    run(TTL_MS);
+    assert_false(story_is_minimum(newest()));
+    assert_in_range(story_duration_ms(newest()), 10 * TTL_MS - 500, 11 * TTL_MS);
+}
+
+static const struct event_note *find_note(uint64_t id, const char *kind)
+{
+    for (uint32_t i = 0; i < recorders[id].store.note_count; i++) {
+        if (text_equal(recorders[id].store.notes[i].kind, kind)) {
+            return &recorders[id].store.notes[i];
+        }
+    }
+    return NULL;
+}
+
+static void test_commits_that_wait_are_a_note_or_part_of_the_next_change(void **state)
+{
+    struct pg_facts *facts = &lab_node(lab, old)->pg.facts;
+
+    (void)state;
+    facts->commits_wait_ms = lab_node(lab, old)->ha->now_ms;
+    run(4 * TTL_MS);
+    facts->commits_wait_ms = 0;
+    run(TTL_MS);
+    assert_non_null(find_note(old, "commits_waited"));
+    assert_in_range(find_note(old, "commits_waited")->duration_ms, 4 * TTL_MS, 5 * TTL_MS);
+    facts->commits_wait_ms = lab_node(lab, old)->ha->now_ms;
+    run(10 * TTL_MS);
+    lab_postgres_dies(lab, old);
+    run(3 * TTL_MS);
+    assert_in_range(story_duration_ms(newest()), 10 * TTL_MS, 12 * TTL_MS);
+}
+
+/* As the API does, and the other nodes have heard of it. */
+static void ask_for_switchover(uint64_t scheduled_wall_ms)
+{
+    const struct event_note note = {
+        .head = {.node = first, .id = 99, .wall_ms = lab_node(lab, first)->ha->wall_ms},
+        .rank = 1,
+        .kind = EVENT_REQUEST,
+        .text = "a switchover was asked for",
+    };
+    const struct command command = {
+        .kind = COMMAND_REQUEST_SET,
+        .request =
+            {.kind = CLUSTER_REQUEST_SWITCHOVER,
+                      .id = 99,
+                      .from = old,
+                      .scheduled_wall_ms = scheduled_wall_ms},
+    };
+
+    for (uint64_t id = 1; id <= NODES; id++) {
+        event_merge_note(&recorders[id].store, &note, false);
+    }
+    lab_ask(lab, first, &command);
+    run(TTL_MS / 2);
+}
+
+static void test_a_failover_is_not_credited_to_a_request_that_was_only_pending(void **state)
+{
+    (void)state;
+    ask_for_switchover(lab_node(lab, first)->ha->wall_ms + 3600000);
+    lab_power_off(lab, old);
+    run(5 * TTL_MS);
+    assert_int_equal(story_cause(newest()), EVENT_CAUSE_SILENT);
+    assert_int_equal(newest()->choice.request_id, 0);
+    assert_non_null(find_note(second, "request_failed"));
+    assert_non_null(strstr(find_note(second, "request_failed")->text, "for another reason"));
+}
+
+static void test_a_switchover_that_fails_is_told_without_the_node_that_was_asked(void **state)
+{
+    (void)state;
+    ask_for_switchover(lab_node(lab, first)->ha->wall_ms + 2 * TTL_MS);
+    lab_power_off(lab, first);
+    lab_node(lab, second)->pg.stalled = true;
+    lab->write_bytes = 100000;
+    assert_null(find_note(second, "request_failed"));
+    run(15 * TTL_MS);
+    assert_int_equal(lab_primary(lab), old);
+    assert_non_null(find_note(second, "request_failed"));
+    assert_non_null(strstr(find_note(second, "request_failed")->text, "not carried out: \"n"));
+    recorders[second].store.is_unsaved = false;
+    run(TTL_MS);
+    assert_false(recorders[second].store.is_unsaved);
+}
+
 static void test_acts_that_repeat_are_one_event(void **state)
 {
     const struct ha *ha = lab_node(lab, first)->ha;
@@ -263,6 +430,15 @@ int main(void)
         cmocka_unit_test_setup(test_a_switchover_and_a_crash_prove_that_nothing_is_lost, set_up),
         cmocka_unit_test_setup(
             test_an_outage_keeps_its_beginning_and_its_reason_over_restarts, set_up),
+        cmocka_unit_test_setup(test_a_power_cut_of_all_nodes_has_two_bounds, set_up),
+        cmocka_unit_test_setup(test_writes_go_on_only_when_commits_are_acknowledged, set_up),
+        cmocka_unit_test_setup(test_commits_that_still_wait_give_a_minimum, set_up),
+        cmocka_unit_test_setup(
+            test_commits_that_wait_are_a_note_or_part_of_the_next_change, set_up),
+        cmocka_unit_test_setup(
+            test_a_failover_is_not_credited_to_a_request_that_was_only_pending, set_up),
+        cmocka_unit_test_setup(
+            test_a_switchover_that_fails_is_told_without_the_node_that_was_asked, set_up),
         cmocka_unit_test_setup(test_acts_that_repeat_are_one_event, set_up),
     };
 
