@@ -67,6 +67,11 @@ struct api_ops {
     bool (*ask)(void *owner, const struct command *command);
     bool (*local)(void *owner, const struct ha_local *local);
 
+    /* Asks PostgreSQL about settings, for an answer that is ready (see `may_improve`). `config` is
+     * a configuration that is refused for `reasons` already; NULL: the settings were just reloaded.
+     * False, or no function: there will be no reply. */
+    bool (*examine)(void *owner, uint64_t id, const char *config, const char *reasons);
+
     /* True for the users of this machine that may stop PostgreSQL: root, and those that PostgreSQL
      * and the daemon run as. Without a login only these users may change something. */
     bool (*trusts_user)(void *owner, uint32_t uid);
@@ -99,6 +104,7 @@ struct api_answer {
     uint64_t wait_id;
     uint64_t wait_ms; /* If no reply comes in this time, the answer is 503. */
     bool keep_body;   /* If the reply is 200, `type` and `body` are the answer. */
+    bool may_improve; /* The answer is ready, and only a reply with its code takes its place. */
     bool is_early;    /* In a moment the same call has a better answer. */
 };
 
@@ -114,8 +120,8 @@ struct api_action {
     enum api_action_kind kind;
     struct command command;
     struct ha_local local;
-    uint64_t to; /* The node that a text is sent to. */
-    const char *text;
+    uint64_t to;      /* The node that a text is sent to. */
+    const char *text; /* For `may_improve`: the configuration that is to be examined. */
 };
 
 #define API_TYPE_JSON "application/json"
@@ -136,6 +142,9 @@ void api_handle(
 
 /* False: it was not started, and there will be no reply. */
 bool api_start(struct api *api, const struct api_action *action);
+
+/* For an answer with `may_improve`, after api_start(). False: there will be no reply. */
+bool api_examine(struct api *api, const struct api_answer *answer, const struct api_action *action);
 
 /* trusts_user() of the daemon. */
 bool api_trusts_user(struct api *api, uint32_t uid);

@@ -65,6 +65,9 @@ void local_check(
     struct local *local, const struct conf_effective *candidate, local_checked *answer,
     void *owner);
 
+/* The same `reasons` for the settings in effect; NULL while PostgreSQL is being asked. */
+const char *local_refusals(const struct local *local);
+
 /*
  * Sets the replication slots that should exist. While the server is up, they are made, moved
  * forward and dropped in the background. Call this when members come or go, and every few seconds

@@ -830,6 +830,11 @@ void check_restart(struct local *local, local_step *next)
     submit(local, check);
 }
 
+const char *local_refusals(const struct local *local)
+{
+    return local->check->running ? NULL : local->check->reasons;
+}
+
 void local_check(
     struct local *local, const struct conf_effective *candidate, local_checked *answer, void *owner)
 {
