@@ -251,9 +251,13 @@ void call_reinitialize(struct exchange *exchange)
     act_here(exchange, HA_LOCAL_REINIT, LOCAL_WAIT_MS);
 }
 
+/* The code is always 202, as Patroni's is. The text says if the settings were refused. */
 void call_reload(struct exchange *exchange)
 {
     answer_sentence(exchange, 202, "reload scheduled");
+    exchange->answer->may_improve = true;
+    exchange->answer->wait_id = calls_new_id();
+    exchange->answer->wait_ms = LOCAL_WAIT_MS;
     exchange->action->kind = API_ACTION_LOCAL;
     exchange->action->local.kind = HA_LOCAL_RELOAD;
 }

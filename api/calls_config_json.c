@@ -4,11 +4,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "api/calls.h"
 #include "base/text.h"
 #include "conf/limits_json.h"
 #include "conf/tree_json.h"
+
+#define EXAMINE_MS 5000
 
 #define NOT_READ                                                                          \
     "the newest configuration is not known here yet: try again in a moment, or see what " \
@@ -47,6 +50,35 @@ static void check_limits(
     free(old);
 }
 
+/* Only PostgreSQL can judge its parameters. One mistake must not hide what it has to say, or people
+ * correct their change in several goes. */
+static void ask_postgresql_too(
+    struct exchange *exchange, const struct node *config, const struct node *before)
+{
+    const struct node *wanted = tree_child(config, "postgresql");
+    const struct node *old = tree_child(before, "postgresql");
+    struct text text;
+    struct err err;
+    char *json;
+
+    if (wanted == NULL || (old != NULL && tree_equal(wanted, old))) {
+        return;
+    }
+    /* It lives as long as the answer, behind the end of its text. */
+    json = calls_allocate(strlen(exchange->answer->body) + 1 + CLUSTER_CONFIG_SIZE);
+    memcpy(json, exchange->answer->body, strlen(exchange->answer->body) + 1);
+    free(exchange->answer->body);
+    exchange->answer->body = json;
+    json += strlen(json) + 1;
+    text_init(&text, json, CLUSTER_CONFIG_SIZE);
+    if (tree_json_print(config, 0, &text, &err) == STATUS_OK && !text_overflowed(&text)) {
+        exchange->action->text = json;
+        exchange->answer->may_improve = true;
+        exchange->answer->wait_id = calls_new_id();
+        exchange->answer->wait_ms = EXAMINE_MS;
+    }
+}
+
 /* Answers with all that is wrong with it, one line each. */
 static bool is_valid(
     struct exchange *exchange, const struct node *config, const struct node *before)
@@ -54,10 +86,12 @@ static bool is_valid(
     struct problems *problems = calls_allocate(sizeof *problems);
     char reasons[PROBLEMS_MAX * sizeof problems->items[0].text + 1];
     struct text text;
+    bool is_in_limits;
     bool valid;
 
     problems_init(problems);
     check_limits(config, before, problems);
+    is_in_limits = problems->error_count == 0;
     valid = conf_dynamic_validate(exchange->tree, config, before, problems) &&
             problems->error_count == 0;
     if (!valid) {
@@ -68,6 +102,9 @@ static bool is_valid(
             }
         }
         answer_sentence(exchange, 400, reasons);
+        if (is_in_limits) {
+            ask_postgresql_too(exchange, config, before);
+        }
     }
     free(problems);
     return valid;

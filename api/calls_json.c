@@ -228,6 +228,12 @@ bool api_send(struct api *api, uint64_t node, const char *text)
     return api->ops->send(api->owner, node, text);
 }
 
+bool api_examine(struct api *api, const struct api_answer *answer, const struct api_action *action)
+{
+    return api->ops->examine != NULL &&
+           api->ops->examine(api->owner, answer->wait_id, action->text, answer->body);
+}
+
 bool api_start(struct api *api, const struct api_action *action)
 {
     switch (action->kind) {

@@ -391,7 +391,9 @@ static void tell_if_open(const struct server *server)
     const struct auth_rules rules = rules_of(server);
 
     if (auth_has_no_rule(&rules)) {
-        log_info("restapi: %s", auth_text(AUTH_NOT_LOCAL));
+        log_info(
+            "restapi: this node takes changes only from its own machine, from root or the user "
+            "of PostgreSQL; to allow others, set restapi.authentication or restapi.allowlist");
     }
 }
 
@@ -546,7 +548,8 @@ static void settle(struct server *server, struct call *call, uint32_t code, cons
         return;
     }
     (void)take_call(server, call);
-    if (code == 200 && call->answer.keep_body) {
+    if (call->answer.may_improve ? code != call->answer.code
+                                 : code == 200 && call->answer.keep_body) {
         tell_made(server, &call->asker, &call->answer);
     } else {
         tell(server, &call->asker, code, text);
@@ -587,6 +590,25 @@ static void on_gone(void *owner, struct conn *conn)
 
 /* Changes. */
 
+/* PostgreSQL may have more to say. If it cannot be asked, the answer is good as it is. */
+static void improve(
+    struct server *server, const struct asker *asker, struct api_answer *made,
+    const struct api_action *action)
+{
+    if (!api_start(server->api, action)) {
+        tell(server, asker, 503, NOT_NOW);
+    } else if (server->call_count == SERVER_PENDING_MAX) {
+        tell_made(server, asker, made);
+    } else {
+        add_call(server, asker, made, NULL);
+        if (!api_examine(server->api, made, action)) {
+            server_reply(server, made->wait_id, 0, "");
+        }
+        return;
+    }
+    free(made->body);
+}
+
 static void begin(
     struct server *server, const struct asker *asker, struct api_answer *made,
     const struct api_action *action, struct repeat *repeat)
@@ -594,6 +616,11 @@ static void begin(
     const uint64_t id = made->wait_id;
     const bool is_early = made->is_early && may_repeat(repeat);
 
+    if (made->may_improve) {
+        free(repeat);
+        improve(server, asker, made, action);
+        return;
+    }
     if ((id != 0 || is_early) && server->call_count < SERVER_PENDING_MAX) {
         add_call(server, asker, made, repeat);
         if (!is_early && !api_start(server->api, action)) {

@@ -86,6 +86,13 @@ struct daemon {
         struct err err;
     } alone_note;
 
+    struct reloaded {    /* The last reload, see reload_uv.c. */
+        uint64_t ask_id; /* A caller waits for the answer; 0: none does. */
+        uint64_t refusals_before;
+        char failure[1024];            /* Lines; "": the settings were taken. */
+        char waiting[HA_SETTING_SIZE]; /* A setting that needs a new daemon; "": none. */
+    } reloaded;
+
     uint64_t hba_names;    /* The last hba_names_fingerprint() of all lines. */
     uint64_t mesh_cluster; /* The cluster id that the mesh was told last. */
     uint64_t peers_index;  /* The membership that the mesh was told last. */
@@ -105,6 +112,17 @@ void daemon_report_problems(const struct problems *problems, bool is_fatal);
 void daemon_await_calm(struct daemon *daemon); /* Begins to wait for a time without actions. */
 void daemon_stop(struct daemon *daemon, int exit_status);
 void daemon_closed_part(struct daemon *daemon);
+
+/* --- reload_uv.c --- */
+
+/* Call the first one before each reload, and the second one for each thing that has failed. */
+void reload_begin(struct daemon *daemon);
+void reload_add_failure(struct daemon *daemon, const char *text);
+
+/* The caller with this id gets its answer from reload_answer(), which is called before each wait.
+ */
+void reload_answer_later(struct daemon *daemon, uint64_t id);
+void reload_answer(struct daemon *daemon);
 
 /* --- engine_uv.c --- */
 

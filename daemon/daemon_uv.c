@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "conf/environment_sys.h"
 #include "conf/tree_json.h"
+#include "daemon/certificates.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
 #include "daemon/limit_sys.h"
@@ -107,6 +108,7 @@ static void on_before_wait(uv_prepare_t *handle)
 
     clients_lead(daemon);
     postgres_keep_address(daemon);
+    reload_answer(daemon);
     events_look(daemon);
     alone_keep_note(daemon);
     span_ms = time_since(engine_wake_ms(daemon->engine), clock_boot_ms());
@@ -227,6 +229,15 @@ static bool load_again(
     return false;
 }
 
+static void tell_caller(struct daemon *daemon, const struct problems *problems)
+{
+    for (uint32_t i = 0; i < problems->count; i++) {
+        if (problems->items[i].is_error) {
+            reload_add_failure(daemon, problems->items[i].text);
+        }
+    }
+}
+
 /* The log has all problems, and `list` shows the first one. */
 static void refuse_reload(struct daemon *daemon)
 {
@@ -235,6 +246,8 @@ static void refuse_reload(struct daemon *daemon)
     uint32_t first = 0;
 
     log_error("the settings were not reloaded; the old ones stay in effect");
+    reload_add_failure(daemon, "the old settings stay in effect; correct this, and reload again:");
+    tell_caller(daemon, problems);
     while (first < problems->count && !problems->items[first].is_error) {
         first++;
     }
@@ -255,6 +268,7 @@ void daemon_reload(struct daemon *daemon)
     struct err err;
 
     notify_reloading();
+    reload_begin(daemon);
     if (!load_again(daemon, &fresh, waiting)) {
         refuse_reload(daemon);
         notify_state("READY=1");
@@ -263,7 +277,13 @@ void daemon_reload(struct daemon *daemon)
     daemon->conf = fresh;
     if (open_log(&fresh.conf, &err) != STATUS_OK) {
         log_error("%s", err.text);
+        reload_add_failure(daemon, err.text);
     }
+    /* The parts that use them keep their old certificates, and log why. */
+    problems_init(&daemon->problems);
+    certificates_check(&fresh.conf, &daemon->problems);
+    tell_caller(daemon, &daemon->problems);
+    text_copy_cut(daemon->reloaded.waiting, sizeof daemon->reloaded.waiting, waiting);
     settings_ha(daemon, &settings);
     text_copy_cut(settings.waiting, sizeof settings.waiting, waiting);
     if (daemon->local != NULL) {

@@ -250,6 +250,58 @@ static bool on_ask(void *owner, const struct command *command)
     return true;
 }
 
+/* A configuration that is refused already. */
+struct refused {
+    struct daemon *daemon;
+    uint64_t id;
+    struct conf_effective *candidate;
+    char *reasons;
+};
+
+static void on_examined(void *owner, const char *more)
+{
+    struct refused *refused = owner;
+    char *all = NULL;
+
+    if (refused->daemon->api != NULL) {
+        const int length = asprintf(&all, "%s%s", refused->reasons, more == NULL ? "" : more);
+
+        ASSERT(length != -1);
+        api_reply(refused->daemon->api, refused->id, 400, all);
+    }
+    free(all);
+    conf_effective_destroy(refused->candidate);
+    free(refused->reasons);
+    free(refused);
+}
+
+static bool on_examine(void *owner, uint64_t id, const char *config, const char *reasons)
+{
+    struct daemon *daemon = owner;
+    struct refused *refused;
+    struct err err;
+
+    if (config == NULL) {
+        reload_answer_later(daemon, id);
+        return true;
+    }
+    if (daemon->local == NULL || daemon->closing) {
+        return false;
+    }
+    refused = malloc(sizeof *refused);
+    ASSERT(refused != NULL);
+    *refused = (struct refused){.daemon = daemon, .id = id, .reasons = strdup(reasons)};
+    ASSERT(refused->reasons != NULL);
+    if (conf_effective_create(
+            &daemon->conf.conf, config, strlen(config), &daemon->problems, &refused->candidate,
+            &err) == STATUS_OK) {
+        local_check(daemon->local, refused->candidate, on_examined, refused);
+    } else {
+        on_examined(refused, err.text);
+    }
+    return true;
+}
+
 static bool on_local(void *owner, const struct ha_local *request)
 {
     struct daemon *daemon = owner;
@@ -294,6 +346,7 @@ static const struct api_ops api_ops = {
     .check_request = on_check_request,
     .ask = on_ask,
     .local = on_local,
+    .examine = on_examine,
     .trusts_user = on_trusts_user,
     .send = on_send,
 };
@@ -332,8 +385,9 @@ void http_received(void *owner, uint64_t from, const uint8_t *bytes, uint32_t si
 
 void http_reply(void *owner, const struct ha_reply *reply)
 {
-    const struct daemon *daemon = owner;
+    struct daemon *daemon = owner;
 
+    events_replied(daemon, reply);
     if (daemon->api != NULL) {
         api_reply(daemon->api, reply->id, reply->code, reply->text);
     }

@@ -17,6 +17,7 @@
 #include "daemon/daemon_uv.h"
 #include "daemon/generate_sys.h"
 #include "daemon/init_sys.h"
+#include "daemon/parameters_sys.h"
 #include "pgctl/os/priority_sys.h"
 #include "pgctl/os/programs_sys.h"
 
@@ -121,6 +122,7 @@ static void check_files(const struct conf *conf, struct problems *problems)
 {
     certificates_check(conf, problems);
     programs_check(conf, problems);
+    parameters_check(conf, problems);
 }
 
 int main(int argc, char *argv[])

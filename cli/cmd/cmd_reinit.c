@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock_sys.h"
+#include "base/time.h"
 #include "cli/cmd.h"
 #include "cli/each.h"
 #include "cli/member.h"
@@ -10,11 +12,12 @@
 #include "cli/output/progress_sys.h"
 #include "cli/output/show.h"
 #include "cli/prompt_sys.h"
+#include "cli/waiting.h"
 
 #define QUESTION_SIZE 2048
 #define POLL_SECONDS  2.0
 #define STOPPED_LOOKS 3
-#define STREAM_LOOKS  3 /* A replica may also take its WAL only from the archive. */
+#define STILL_MS      60000 /* It may have much WAL to replay first, so only standstill counts. */
 
 /* "Are you sure you want to <action> members n1, n2?" */
 static int confirm(const char *action, const struct selection *selection, bool force)
@@ -40,19 +43,56 @@ static int get_and_show(struct ctl *ctl, struct select_arguments *arguments, str
     return status != CTL_OK ? status : show_members(ctl, *cluster, ROWS_PRETTY, false);
 }
 
+/* The code is 202 even if the member has refused its settings, because Patroni's is. */
+static int reload_member(struct ctl *ctl, const struct node *member)
+{
+    static const char failed[] = "reload failed: ";
+    static const char in_part[] = "reload scheduled, but ";
+    const struct ctl_request request = {
+        .method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS};
+    const char *name = member_field(member, "name");
+    struct client_answer answer;
+    int status = CTL_FAILED;
+    const char *body;
+    struct err err;
+
+    if (ctl_send_to(ctl, member, &request, &answer, &err) != STATUS_OK) {
+        (void)printf("Failed: reload for member %s, (%s)\n", name, err.text);
+        client_answer_deinit(&answer);
+        return status;
+    }
+    body = ctl_answer_text(&answer);
+    if (answer.code != 200 && answer.code != 202) {
+        (void)printf(
+            "Failed: reload for member %s, status code=%ld, (%s)\n", name, answer.code, body);
+    } else if (text_starts_with(body, failed)) {
+        (void)printf("Failed: reload for member %s: %s\n", name, &body[strlen(failed)]);
+    } else {
+        (void)printf(
+            "%s member %s\n",
+            answer.code == 200 ? "No changes to apply on" : "Reload request received for", name);
+        if (text_starts_with(body, in_part)) {
+            (void)printf("Warning: on member %s %s\n", name, &body[strlen(in_part)]);
+        }
+        status = CTL_OK;
+    }
+    client_answer_deinit(&answer);
+    return status;
+}
+
+static int reload_selected(struct ctl *ctl, const struct selection *selection)
+{
+    int status = CTL_OK;
+
+    for (uint32_t i = 0; i < selection->count; i++) {
+        status = reload_member(ctl, selection->members[i]) == CTL_OK ? status : CTL_FAILED;
+    }
+    return status;
+}
+
 int cmd_reload(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "reload [OPTION]... [CLUSTER] [MEMBER...]";
-    static const struct each_meaning meanings[] = {
-        {200, true, "No changes to apply on member",      NULL},
-        {202, true, "Reload request received for member", NULL},
-    };
-    const struct each_call reload = {
-        .request = {.method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS},
-        .action = "reload",
-        .meanings = meanings,
-        .meaning_count = ARRAY_SIZE(meanings),
-    };
     const char *role = NULL;
     bool force = false;
     const struct options_spec specs[] = {
@@ -74,7 +114,7 @@ int cmd_reload(struct ctl *ctl, int argc, char **argv)
         status = select_members(cluster, arguments.words, arguments.count, role, &selection);
     }
     status = status != CTL_OK ? status : confirm("reload", &selection, force);
-    return status != CTL_OK ? status : each_send(ctl, &selection, &reload);
+    return status != CTL_OK ? status : reload_selected(ctl, &selection);
 }
 
 struct reinit {
@@ -135,7 +175,7 @@ static int reinit_member(struct ctl *ctl, const struct node *member, const struc
     return send_reinit(ctl, member, reinit, true, &busy);
 }
 
-static int tell_failure(struct ctl *ctl, const char *name)
+static int tell_failure(struct ctl *ctl, const char *name, const char *what)
 {
     struct node *cluster = NULL;
     struct err err;
@@ -145,7 +185,7 @@ static int tell_failure(struct ctl *ctl, const char *name)
     const char *problem = member == NULL ? "" : member_field(member, "problem");
 
     return ctl_error(
-        "member %s is not rebuilt, and its daemon tries it again: %s", name,
+        "member %s %s, and its daemon tries it again: %s", name, what,
         problem[0] != '\0' ? problem : "look at its log");
 }
 
@@ -180,7 +220,17 @@ enum rebuild {
     REBUILD_INTERRUPTED,
     REBUILD_LEADS,
     REBUILD_FAILED,
+    REBUILD_NO_STREAM,
 };
+
+/* Two kinds of members may never stream, because the archive is their only source. */
+static bool gets_wal(const struct node *member, const struct node *status)
+{
+    const char *state = member_field(status, "replication_state");
+
+    return text_equal(state, "streaming") || member_flag(tree_child(member, "tags"), "nostream") ||
+           (member_is_leader(member) && text_equal(state, "in archive recovery"));
+}
 
 /* Until the member streams; a member that does not answer is asked again. Between two
  * steps it is stopped for a moment, and after a failure for longer and longer. */
@@ -188,8 +238,9 @@ static enum rebuild watch_rebuild(
     struct ctl *ctl, const struct node *member, struct progress *progress)
 {
     const struct tree before = ctl->tree;
-    uint32_t running = 0;
+    struct waiting waiting;
 
+    waiting_begin(&waiting, ctl, member);
     for (uint32_t stopped = 0; stopped < STOPPED_LOOKS;) {
         struct node *status = NULL;
         struct err err;
@@ -208,10 +259,14 @@ static enum rebuild watch_rebuild(
         }
         if (!text_equal(member_field(status, "state"), "running")) {
             stopped = is_under_way(member_field(status, "state")) ? 0 : stopped + 1;
-        } else if (
-            text_equal(member_field(status, "replication_state"), "streaming") ||
-            ++running == STREAM_LOOKS) {
+            waiting_begin(&waiting, ctl, member);
+        } else if (gets_wal(member, status)) {
             return REBUILD_DONE;
+        } else if (time_since(clock_boot_ms(), waiting.moved_ms) >= STILL_MS) {
+            return REBUILD_NO_STREAM;
+        } else {
+            progress_clear(progress);
+            waiting_tell(&waiting);
         }
     }
     return REBUILD_FAILED;
@@ -231,7 +286,9 @@ static int wait_for_replica(struct ctl *ctl, const struct node *member)
     case REBUILD_LEADS:
         return ctl_error("member %s is the leader now, and may not have been rebuilt", name);
     case REBUILD_FAILED:
-        return tell_failure(ctl, name);
+        return tell_failure(ctl, name, "is not rebuilt");
+    case REBUILD_NO_STREAM:
+        return tell_failure(ctl, name, "has its new data, but does not stream from the primary");
     case REBUILD_INTERRUPTED:
         break;
     }

@@ -5,6 +5,7 @@
 #include "base/prng.h"
 #include "cli/cmd.h"
 #include "cli/each.h"
+#include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/show.h"
 #include "cli/prompt_sys.h"
@@ -12,6 +13,8 @@
 #include "cli/schedule.h"
 
 #define QUESTION_SIZE 2048
+#define LOOK_SECONDS  1.0
+#define QUIET_LOOKS   2
 
 struct restart {
     const char *role;
@@ -243,12 +246,50 @@ static int send_restart(
                                             : rolling_send(ctl, selection, &call);
 }
 
+static uint32_t count_pending(const struct node *cluster)
+{
+    const struct node *members = tree_child(cluster, "members");
+    uint32_t count = 0;
+
+    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
+         at = at->next) {
+        count += member_flag(at, "pending_restart");
+    }
+    return count;
+}
+
+/* Scripts run this right after edit-config or reload. The members find out one by one that they
+ * need a restart, and one that is left out would keep the old value without a word. */
+static int wait_for_pending(struct ctl *ctl, struct node **cluster)
+{
+    uint32_t most = count_pending(*cluster);
+
+    for (uint32_t quiet = 0; quiet < QUIET_LOOKS; quiet++) {
+        struct err err;
+
+        if (!prompt_pause(LOOK_SECONDS)) {
+            return CTL_FAILED;
+        }
+        if (ctl_get(ctl, "/cluster", cluster, NULL, &err) != STATUS_OK) {
+            return ctl_fail(&err);
+        }
+        if (count_pending(*cluster) > most) {
+            most = count_pending(*cluster);
+            quiet = 0;
+        }
+    }
+    return CTL_OK;
+}
+
 static int run(struct ctl *ctl, struct select_arguments arguments, struct restart *restart)
 {
     struct node *cluster = NULL;
     struct selection selection;
     int status = select_ask_cluster(ctl, &arguments, &cluster);
 
+    if (status == CTL_OK && restart->pending) {
+        status = wait_for_pending(ctl, &cluster);
+    }
     if (status != CTL_OK) {
         return status;
     }

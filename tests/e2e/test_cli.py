@@ -846,6 +846,15 @@ def test_restart_narrows_to_pending_roles_and_any(cluster):
     refused(cluster.ctl("restart", "demo", "-r", "chief", "--force"), 'no role "chief"')
 
 
+def test_restart_waits_for_members_that_learn_late_that_it_is_pending(cluster):
+    cluster.answer_all("POST /restart", 200, "restarted successfully")
+    early = json.loads(json.dumps(cluster.view))
+    cluster.view["members"][2]["pending_restart"] = True
+    cluster["n2"].answers["GET /cluster"] = [(200, early), (200, early), (200, cluster.view)]
+    well(cluster.ctl("restart", "demo", "--pending", "--force"))
+    assert cluster.changes == ["n3 /restart"]
+
+
 def test_restart_stops_at_the_first_failure_and_says_what_is_left(cluster):
     cluster["n2"].answers["POST /restart"] = (503, "restart failed")
     refused(cluster.ctl("restart", "demo", "--force"),
@@ -900,6 +909,35 @@ def test_reload_asks_for_confirmation(cluster):
     assert "Are you sure you want to reload members n1, n2? [y/N]: " in out
     assert "Reload request received for member n2" in out
     assert cluster["n3"].calls() == []
+
+
+@pytest.mark.parametrize("answer, status, words", [
+    ("reload failed: ttl is wrong", 1, "Failed: reload for member n2: ttl is wrong\n"),
+    ("reload scheduled, but x waits", 0, "for member n2\nWarning: on member n2 x waits\n"),
+])
+def test_reload_tells_what_a_member_has_not_taken(cluster, answer, status, words):
+    cluster.answer_all("POST /reload", 202, "reload scheduled")
+    cluster["n2"].answers["POST /reload"] = (202, answer)
+    done = cluster.ctl("reload", "demo", "--force")
+    assert done.returncode == status and words in done.stdout
+    assert "Reload request received for member n3" in done.stdout
+
+
+def test_reinit_waits_until_the_replica_streams(cluster):
+    cluster["n3"].answers["POST /reinitialize"] = (200, "reinitialize started")
+    cluster["n3"].answers["GET /patroni"] = [
+        *[(200, {"state": "running", "replication_state": "in archive recovery"})] * 3,
+        (200, {"state": "running", "replication_state": "streaming"})]
+    done = cluster.ctl("reinit", "demo", "n3", "--force", "--wait")
+    assert done.returncode == 0 and "is completed" in done.stdout
+    assert cluster["n3"].calls().count("GET /patroni") == 4
+
+
+def test_reinit_does_not_wait_for_the_stream_of_a_replica_that_has_none(cluster):
+    cluster.view["members"][2]["tags"] = {"nostream": True}
+    cluster["n3"].answers["POST /reinitialize"] = (200, "reinitialize started")
+    cluster["n3"].answers["GET /patroni"] = (200, {"state": "running"})
+    assert "is completed" in well(cluster.ctl("reinit", "demo", "n3", "--force", "--wait"))
 
 
 def test_reinit_takes_replicas_only(cluster):

@@ -1,6 +1,7 @@
 """Settings that are wrong are refused before anything starts, with the place and the reason."""
 
 import os
+import pathlib
 import re
 import subprocess
 import threading
@@ -8,6 +9,7 @@ import threading
 import pytest
 import yaml
 
+import net
 from lab import BUILD, PATIENCE, POSTGRES_PROGRAMS, ROOT, clean_environment
 
 PLACEHOLDER = "change-me-to-a-long-random-text"
@@ -111,6 +113,38 @@ def test_a_wrong_value_is_refused_with_file_line_and_reason(write, pattern, repl
     assert done.returncode == 1
     assert re.search(rf"^{re.escape(str(file))}:{line}: .*{re.escape(path)}.*: .+",
                      done.stderr, re.MULTILINE), done.stderr
+
+
+def validate_parameters(tmp_path, own, shared, **postgresql):
+    settings = yaml.safe_load(SAMPLE)
+    settings["postgresql"] |= {"parameters": own, **postgresql}
+    settings["bootstrap"]["dcs"]["postgresql"]["parameters"] = shared
+    (tmp_path / "p.yaml").write_text(yaml.safe_dump(settings))
+    return run("--validate-config", tmp_path / "p.yaml")
+
+
+def test_a_parameter_that_postgresql_does_not_know_gets_a_warning(tmp_path):
+    known = {"Work_Mem": "8MB", "auto_explain.log_analyze": "on", "zero_damaged_pages": "off"}
+    done = validate_parameters(tmp_path, known, {"wal_keep_segments": 8})
+    assert (done.returncode, done.stderr) == (0, "")
+    done = validate_parameters(tmp_path, {"wrk_mem": "8MB"}, {"checkpoint_segments": 3})
+    shared, own = done.stderr.splitlines()
+    assert done.returncode == 0
+    assert re.match(r"warning: .*p.yaml:\d+: postgresql.parameters.wrk_mem: .*mean \"work_mem\"", own)
+    assert "bootstrap.dcs.postgresql.parameters.checkpoint_segments: " in shared
+
+
+def test_root_does_not_run_the_program_that_the_settings_name(tmp_path):
+    """A package validates as root, and the user of PostgreSQL writes the settings."""
+    folder = pathlib.Path(net.make_dir())
+    try:
+        folder.chmod(0o777)
+        (folder / "postgres").write_text(f"#!/bin/sh\nid -u >{folder}/user\n")
+        (folder / "postgres").chmod(0o755)
+        assert validate_parameters(tmp_path, {}, {}, bin_dir=str(folder)).returncode == 0
+        assert int((folder / "user").read_text()) != 0
+    finally:
+        net.remove_dir(folder)
 
 
 def witness(tmp_path, password, ttl):

@@ -571,7 +571,7 @@ static void test_a_reload_is_promised_at_once(void **state)
     call("POST", "/reload", NULL);
     assert_int_equal(answer.code, 202);
     assert_string_equal(answer.body, "reload scheduled");
-    assert_int_equal(answer.wait_id, 0);
+    assert_true(answer.may_improve);
     assert_int_equal(action.kind, API_ACTION_LOCAL);
     assert_int_equal(action.local.kind, HA_LOCAL_RELOAD);
 }

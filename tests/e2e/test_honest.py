@@ -1,0 +1,94 @@
+"""A command says that all went well only if it did, and `why` tells the time that clients waited."""
+
+import datetime
+import json
+
+import pytest
+
+from lab import now
+from test_why import wait_for_output
+
+DCS = {"synchronous_mode": "quorum"}
+
+
+def newest_change(lab):
+    return json.loads(lab.ctl("why", "-f", "json").stdout)
+
+
+@pytest.mark.parametrize("change, words", [
+    ({"log": {"level": "loud"}}, 'log.level: "loud"'),
+    ({"postgresql": {"authentication": {"replication": {
+        "password": None, "password_file": "/no/password"}}}}, "/no/password"),
+    ({"postgresql": {"parameters": {"work_mem": "much"}}}, 'parameter "work_mem": "much"'),
+], ids=["setting", "password file", "parameter"])
+def test_reload_fails_for_settings_that_are_not_taken(lab, change, words):
+    node = lab.nodes["n3"]
+    before = node.settings_file.read_text()
+    node.change_settings(change)
+    try:
+        done = lab.ctl("reload", "--force", check=False)
+        assert done.returncode == 1 and "Failed: reload for member n3: " in done.stdout, done
+        assert words in done.stdout and "Reload request received for member n2" in done.stdout
+        code, text = lab.rest("n1", "/members/n3/reload", "POST")
+        assert code == 202 and words in text
+    finally:
+        node.settings_file.write_text(before)
+    assert lab.rest("n3", "/reload", "POST") == (202, "reload scheduled")
+
+
+def test_one_mistake_in_edit_config_hides_no_other(lab):
+    before = lab.rest("n1", "/config")
+    done = lab.ctl("edit-config", "--force", "-s", "ttll=5", "-p", "max_connections=many",
+                   "-p", "work_mem=much", "-p", "wrk_mem=8MB", check=False)
+    assert done.returncode == 1
+    for words in ('mean "ttl"', 'max_connections: "many"', '"work_mem": "much"', '"wrk_mem"'):
+        assert words in done.stderr
+    done = lab.ctl("edit-config", "--force", "-s", "ttll=5", "-p", "work_mem=8MB", check=False)
+    assert done.returncode == 1 and "work_mem" not in done.stderr
+    assert lab.rest("n1", "/config") == before
+
+
+def test_why_tells_that_a_switchover_was_cancelled(lab):
+    later = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=1)
+    lab.ctl("switchover", "--force", "--scheduled", later.isoformat(timespec="seconds"))
+    lab.ctl("flush", "demo", "switchover")
+    wait_for_output(lab, "why", "a switchover was asked for, but it was not carried out: .*deleted")
+
+
+def test_the_time_without_writes_includes_commits_that_wait_for_a_replica(lab):
+    """The replicas stream on with a password that was changed, and cannot follow the next primary."""
+    lab.wait_until_synchronous()
+    lab.sql(lab.primary(), "ALTER ROLE replicator PASSWORD 'another'")
+    try:
+        with lab.probe() as probe:
+            lab.ctl("restart", "demo", lab.primary(), "--force")
+            restarted = now()
+            lab.wait_for(lambda: probe.wrote_since(restarted), "writes again")
+        wait_for_output(lab, "why", r"Writes: +stopped at .*, for \d.*waited for a synchronous")
+        told = newest_change(lab)["duration_ms"] / 1000
+        print(f"why: {told} s, client: {probe.longest_gap():.3f} s")
+        assert told >= 5  # For this long a new primary waits for its replicas.
+    finally:
+        lab.sql(lab.wait_for_primary(), "SET synchronous_commit = local;"
+                "ALTER ROLE replicator PASSWORD 'lab-replication'")
+
+
+@pytest.mark.long
+def test_a_power_cut_of_all_nodes_lies_between_the_two_times_that_are_told(lab):
+    lab.wait_until_synchronous()
+    with lab.probe() as probe:
+        lab.wait_until_replicated()
+        for name in lab.nodes:
+            lab.kill_node(name)
+        cut = now()
+        lab.wait_while(lambda: lab.primary() is None, 10, "no primary")
+        off = now() - cut
+        lab.recover()
+        lab.wait_for(lambda: probe.wrote_since(cut), "writes again")
+    wait_for_output(lab, "why", "for at least .* and at most .* the last known commit was at")
+    wait_for_output(lab, "why --all", "at least .* and at most .* without writes")
+    change = newest_change(lab)
+    print(f"why: {change['duration_ms']} to {change['duration_max_ms']} ms, "
+          f"client: {probe.longest_gap():.3f} s")
+    assert change["duration_ms"] / 1000 < probe.longest_gap()
+    assert change["duration_max_ms"] / 1000 > off
