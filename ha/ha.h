@@ -199,6 +199,7 @@ struct ha_reply {
     X(REVOKED, INFO, "grant revoked")                         \
     X(HANDED_OVER, INFO, "handed over")                       \
     X(REVOKING, WARNING, "revoking the grant")                \
+    X(PRIMARY_LEFT, INFO, "the primary was shut down")        \
     X(CHOSEN, INFO, "chose the next primary")                 \
     X(NO_CANDIDATE, WARNING, "nobody can be primary")         \
     X(HANDING_OVER, INFO, "handing over")                     \

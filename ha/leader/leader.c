@@ -38,8 +38,14 @@ static void revoke(struct ha *ha, const char *reason, const struct pg_position *
     }
     text_copy_short(command.reason, sizeof command.reason, reason);
     if (leader_propose(ha, &command) && ha->leader.suspected_epoch != ha->cluster.epoch) {
+        const struct ha_status *old = ha_known_status(ha, ha->cluster.last.node);
+        const bool has_left = old != NULL && old->leaving && old->stopped.planned &&
+                              old->stopped.epoch == ha->cluster.epoch;
+
         ha->leader.suspected_epoch = ha->cluster.epoch;
-        ha_note(ha, HA_NOTE_REVOKING, command.epoch, ha->cluster.last.node, "%s", reason);
+        ha_note(
+            ha, has_left ? HA_NOTE_PRIMARY_LEFT : HA_NOTE_REVOKING, command.epoch,
+            ha->cluster.last.node, "%s", reason);
     }
 }
 

@@ -272,6 +272,10 @@ void watch_note_trouble(struct local *local, const char *what, const char *why)
     char trouble[sizeof local->watcher->trouble];
 
     (void)snprintf(trouble, sizeof trouble, "%s: %s", what, why);
+    if (local->busy && local->action.kind == PG_ACTION_STOP) {
+        log_debug("%s", trouble); /* A server that is stopped ends our session too. */
+        return;
+    }
     if (text_equal(trouble, local->watcher->trouble) &&
         time_since(clock_boot_ms(), local->watcher->trouble_ms) < WARN_AGAIN_MS) {
         return;
