@@ -49,6 +49,7 @@ struct link {
     uint32_t attempt;        /* Says which of the addresses is next. */
     uint64_t deadline_ms;    /* Until then it must be connected. */
     char why[LINK_WHY_SIZE]; /* Why it was not connected last time; for the owner to use. */
+    uint64_t missed_ms;      /* Since when it is not connected; for the owner too. */
     uv_timer_t retry;
     uv_connect_t connect;
     struct conn conn;

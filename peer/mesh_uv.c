@@ -19,11 +19,13 @@
 #include "base/log.h"
 #include "base/prng.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "peer/link_uv.h"
 
 #define ACCEPTED_MAX  (MESH_PEERS_MAX + MESH_STRANGERS_MAX)
 #define SCRATCH_BYTES ((size_t)16 * 1024)
 #define CHECK_MS      250
+#define RESTART_MS    30000 /* A daemon that is away for longer is worth a warning. */
 #define BACKLOG       64
 #define HOST_SIZE     64
 
@@ -413,6 +415,7 @@ static void on_link_up(void *owner, struct link *link)
     struct mesh *mesh = owner;
 
     link->why[0] = '\0';
+    link->missed_ms = 0;
     mesh->events->peer_up(mesh->owner, link->id);
 }
 
@@ -422,6 +425,14 @@ static void on_link_down(void *owner, struct link *link, const struct err *why)
 
     text_copy_cut(link->why, sizeof link->why, why->text);
     mesh->events->peer_down(mesh->owner, link->id, why);
+}
+
+/* Its machine answers, and no daemon listens there: so it is at each start and each upgrade. */
+static bool is_restarting(const struct link *link, const struct err *why)
+{
+    return (text_ends_with(why->text, uv_strerror(UV_ECONNREFUSED)) ||
+            text_ends_with(why->text, uv_strerror(UV_ECONNRESET))) &&
+           !time_has_lasted(link->missed_ms, RESTART_MS, clock_boot_ms());
 }
 
 static void on_link_missed(void *owner, struct link *link, const struct err *why)
@@ -434,7 +445,12 @@ static void on_link_missed(void *owner, struct link *link, const struct err *why
         mesh->events->peer_renamed(mesh->owner, link->address, own)) {
         return;
     }
-    if (may_warn(&mesh->limit, link->address, why->text)) {
+    time_watch(&link->missed_ms, true, clock_boot_ms());
+    if (is_restarting(link, why)) {
+        if (may_warn(&mesh->limit, link->address, "")) {
+            log_info("no connection to peer \"%s\" yet: %s", link->address, why->text);
+        }
+    } else if (may_warn(&mesh->limit, link->address, why->text)) {
         log_warning("no connection to peer \"%s\": %s", link->address, why->text);
     }
     text_copy_cut(link->why, sizeof link->why, why->text);

@@ -59,6 +59,8 @@ if [ "$1" -gt 1 ] && systemctl --quiet is-active pgbaton.service; then
         echo "The old pgbaton keeps running, because the new one may not start with $settings." >&2
         echo "Correct it, and then run: pgbatonctl restart-daemon" >&2
     else
+        echo "Replacing the daemon of pgbaton. PostgreSQL keeps running, so systemd's warnings"
+        echo "about a killed main process and left-over processes are expected."
         systemctl kill --kill-who=main --signal=KILL pgbaton.service || :
     fi
 fi

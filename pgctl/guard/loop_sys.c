@@ -552,9 +552,10 @@ static void handle_request(struct loop *loop, struct client *client, struct guar
         ERR(&err, REFUSED, "%s", loop->watchdog.text);
     }
     if (refusal != GUARD_REFUSAL_NONE) {
-        log_warning(
-            "refused \"%s\": %s %s", guard_type_name(message->type), guard_refusal_text(refusal),
-            err.text);
+        /* The daemon asks for a thaw with each round, until it has heard of the first one. */
+        log_write(
+            refusal == GUARD_REFUSAL_NOT_FROZEN ? LOG_DEBUG : LOG_WARNING, "refused \"%s\": %s %s",
+            guard_type_name(message->type), guard_refusal_text(refusal), err.text);
     } else if (message->type == GUARD_START) {
         return; /* Answered when it is known whether the program could be executed. */
     }

@@ -231,6 +231,7 @@ NORETURN static void serve(const char *dir, const char *flags)
 /* --- The daemon's side. --- */
 
 struct world {
+    int log_fd; /* For the log of the guard; 0: none. */
     char dir[TEST_PATH_SIZE];
     char real_dir[PATH_MAX];
     char socket_path[TEST_PATH_SIZE];
@@ -485,7 +486,7 @@ static void spawn_to_kill(struct world *world, bool no_cgroup, uint64_t kill_mar
         .kill_margin_ms = kill_margin_ms,
         .no_cgroup = no_cgroup,
         .out_fd = -1,
-        .err_fd = -1,
+        .err_fd = world->log_fd == 0 ? -1 : world->log_fd,
     };
 
     world->exited = false;
@@ -983,6 +984,46 @@ static void test_a_frozen_server_takes_no_signal_until_it_is_thawed(void **state
     accepted(world, guard_client_thaw(&world->client, &thaw));
     wait_for(world, is_idle);
     assert_int_equal(WEXITSTATUS(world->status.exit_status), 100 + SIGTERM);
+}
+
+static bool guard_has_logged(struct world *world, const char *words)
+{
+    char log[4096] = "";
+
+    assert_true(pread(world->log_fd, log, sizeof log - 1, 0) >= 0);
+    return strstr(log, words) != NULL;
+}
+
+static bool has_logged_a_hold(struct world *world)
+{
+    return guard_has_logged(world, guard_refusal_text(GUARD_REFUSAL_NOT_ARMED));
+}
+
+/* The daemon sends one with each round, until it has heard of the first. */
+static void test_a_second_thaw_is_no_warning(void **state)
+{
+    struct world *world = *state;
+    struct guard_thaw thaw = {.epoch = 5};
+    char path[TEST_PATH_SIZE];
+
+    test_path(path, world->dir, "guard.log");
+    world->log_fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    assert_true(world->log_fd > 0);
+    start_and_freeze(world, "c", 60000);
+    thaw.freeze = world->status.freeze.number;
+    thaw.deadline = in_ms(60000, 61000);
+    accepted(world, guard_client_thaw(&world->client, &thaw));
+    refused(world, guard_client_thaw(&world->client, &thaw), GUARD_REFUSAL_NOT_FROZEN);
+    refused(
+        world, guard_client_hold(&world->client, &(struct guard_hold){.epoch = 6}),
+        GUARD_REFUSAL_NOT_ARMED);
+    /* A guard that is armed writes to no file. */
+    assert_int_equal(kill((pid_t)world->status.server_pid, SIGTERM), 0);
+    wait_for(world, is_idle);
+    wait_for(world, has_logged_a_hold);
+    assert_false(guard_has_logged(world, guard_refusal_text(GUARD_REFUSAL_NOT_FROZEN)));
+    assert_int_equal(close(world->log_fd), 0);
+    world->log_fd = 0;
 }
 
 /* The guard holds files of it open. */
@@ -1608,6 +1649,7 @@ int main(int argc, char **argv)
         TEST(test_a_stopped_guard_is_killed_and_takes_all_processes_along),
         TEST(test_a_frozen_tree_is_gone_as_soon_as_it_is_thawed),
         TEST(test_a_frozen_server_takes_no_signal_until_it_is_thawed),
+        TEST(test_a_second_thaw_is_no_warning),
         TEST(test_a_cgroup_that_systemd_has_removed_is_made_again),
         TEST(test_the_end_of_the_hold_kills_and_the_next_server_runs),
         TEST(test_a_new_guard_kills_what_an_earlier_one_left_frozen),
