@@ -1,4 +1,4 @@
-"""A command says that all went well only if it did, and `why` tells the time that clients waited."""
+"""A command reports success only if it had success, and `why` tells how long clients waited."""
 
 import datetime
 import json
@@ -56,7 +56,7 @@ def test_why_tells_that_a_switchover_was_cancelled(lab):
 
 
 def test_the_time_without_writes_includes_commits_that_wait_for_a_replica(lab):
-    """The replicas stream on with a password that was changed, and cannot follow the next primary."""
+    """The replicas stream on after a change of their password, and cannot connect again."""
     lab.wait_until_synchronous()
     lab.sql(lab.primary(), "ALTER ROLE replicator PASSWORD 'another'")
     try:

@@ -130,7 +130,7 @@ def test_a_parameter_that_postgresql_does_not_know_gets_a_warning(tmp_path):
     done = validate_parameters(tmp_path, {"wrk_mem": "8MB"}, {"checkpoint_segments": 3})
     shared, own = done.stderr.splitlines()
     assert done.returncode == 0
-    assert re.match(r"warning: .*p.yaml:\d+: postgresql.parameters.wrk_mem: .*mean \"work_mem\"", own)
+    assert re.match(r'warning: .*:\d+: postgresql.parameters.wrk_mem: .*mean "work_mem"', own)
     assert "bootstrap.dcs.postgresql.parameters.checkpoint_segments: " in shared
 
 

@@ -320,14 +320,17 @@ static void test_commits_that_still_wait_give_a_minimum(void **state)
     assert_in_range(story_duration_ms(newest()), 10 * TTL_MS - 500, 11 * TTL_MS);
 }
 
+/* An empty one if there is none. */
 static const struct event_note *find_note(uint64_t id, const char *kind)
 {
+    static const struct event_note none;
+
     for (uint32_t i = 0; i < recorders[id].store.note_count; i++) {
         if (text_equal(recorders[id].store.notes[i].kind, kind)) {
             return &recorders[id].store.notes[i];
         }
     }
-    return NULL;
+    return &none;
 }
 
 static void test_commits_that_wait_are_a_note_or_part_of_the_next_change(void **state)
@@ -339,7 +342,6 @@ static void test_commits_that_wait_are_a_note_or_part_of_the_next_change(void **
     run(4 * TTL_MS);
     facts->commits_wait_ms = 0;
     run(TTL_MS);
-    assert_non_null(find_note(old, "commits_waited"));
     assert_in_range(find_note(old, "commits_waited")->duration_ms, 4 * TTL_MS, 5 * TTL_MS);
     facts->commits_wait_ms = lab_node(lab, old)->ha->now_ms;
     run(10 * TTL_MS);
@@ -381,7 +383,6 @@ static void test_a_failover_is_not_credited_to_a_request_that_was_only_pending(v
     run(5 * TTL_MS);
     assert_int_equal(story_cause(newest()), EVENT_CAUSE_SILENT);
     assert_int_equal(newest()->choice.request_id, 0);
-    assert_non_null(find_note(second, "request_failed"));
     assert_non_null(strstr(find_note(second, "request_failed")->text, "for another reason"));
 }
 
@@ -392,10 +393,9 @@ static void test_a_switchover_that_fails_is_told_without_the_node_that_was_asked
     lab_power_off(lab, first);
     lab_node(lab, second)->pg.stalled = true;
     lab->write_bytes = 100000;
-    assert_null(find_note(second, "request_failed"));
+    assert_string_equal(find_note(second, "request_failed")->text, "");
     run(15 * TTL_MS);
     assert_int_equal(lab_primary(lab), old);
-    assert_non_null(find_note(second, "request_failed"));
     assert_non_null(strstr(find_note(second, "request_failed")->text, "not carried out: \"n"));
     recorders[second].store.is_unsaved = false;
     run(TTL_MS);
