@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <libpq-fe.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -452,13 +453,32 @@ int sql_pq_backend_pid(const struct sql_pq *pq)
     return PQbackendPID(pq->conn);
 }
 
+/* A query with BEGIN that has failed leaves its transaction open, and the next would fail too. */
+static int send_query(PGconn *conn, const char *text)
+{
+    static const char rollback[] = "ROLLBACK; ";
+    const size_t size = sizeof rollback + strlen(text);
+    char *both;
+    int is_sent;
+
+    if (PQtransactionStatus(conn) != PQTRANS_INERROR) {
+        return PQsendQuery(conn, text);
+    }
+    both = malloc(size);
+    ASSERT(both != NULL);
+    (void)snprintf(both, size, "%s%s", rollback, text);
+    is_sent = PQsendQuery(conn, both);
+    free(both);
+    return is_sent;
+}
+
 void sql_pq_send(struct sql_pq *pq, const char *text)
 {
     ASSERT(pq->state == SQL_PQ_IDLE);
     ASSERT(pq->rows == NULL);
     pq->result = (struct sql_result){.failure = SQL_FAILURE_NONE};
     pq->state = SQL_PQ_BUSY;
-    if (PQsendQuery(pq->conn, text) == 0) {
+    if (send_query(pq->conn, text) == 0) {
         fail_lost(pq);
         return;
     }

@@ -333,6 +333,17 @@ static void test_the_first_error_ends_a_text_of_several_statements(void **state)
     close_now(&client);
 }
 
+static void test_a_transaction_that_has_failed_does_not_fail_the_next_query(void **state)
+{
+    struct client client = {0};
+
+    (void)state;
+    open_up(&client);
+    assert_string_equal(ask_and_wait(&client, "BEGIN; SELECT 1/0; COMMIT")->sqlstate, "22012");
+    assert_int_equal(ask_and_wait(&client, "SELECT 1")->row_count, 1);
+    close_now(&client);
+}
+
 static void test_a_warning_is_handed_on_and_a_notice_is_not(void **state)
 {
     struct client client = {0};
@@ -1117,6 +1128,7 @@ int main(void)
         cmocka_unit_test(test_an_error_of_a_statement_leaves_the_connection_up),
         cmocka_unit_test(test_of_several_statements_the_last_one_counts),
         cmocka_unit_test(test_the_first_error_ends_a_text_of_several_statements),
+        cmocka_unit_test(test_a_transaction_that_has_failed_does_not_fail_the_next_query),
         cmocka_unit_test(test_a_warning_is_handed_on_and_a_notice_is_not),
         cmocka_unit_test(test_a_large_query_and_a_large_answer_pass),
         cmocka_unit_test(test_copy_is_refused_and_ends_the_connection),
