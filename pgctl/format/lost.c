@@ -65,6 +65,11 @@ void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char 
     if (!own->is_complete && text_starts_with(desc, LOST_OWN_MESSAGE)) {
         add(&own->daemon, xid);
     }
+    /* The daemon rolls its message back, and commits the transaction around it, which has got the
+     * ID before. If another one came between, its commit is left out, and the daemon's counts. */
+    if (text_starts_with(desc, "desc: ABORT ") && take(&own->daemon, xid)) {
+        add(&own->daemon, xid - 1);
+    }
     if (ends_prepared(own, desc, "desc: ABORT_PREPARED ")) {
         lost->transactions--;
     }

@@ -65,6 +65,21 @@ static void test_a_commit_of_the_daemon_is_no_loss(void **state)
     assert_int_equal(lost.transactions, 2);
 }
 
+static void test_nor_is_one_whose_message_was_rolled_back(void **state)
+{
+    struct pg_lost_wal lost = {0};
+    struct lost_own own = {0};
+
+    (void)state;
+    lost_count_line(&lost, &own, "rmgr: LogicalMessage tx:        735, " LOST_OWN_MESSAGE);
+    lost_count_line(&lost, &own, "tx: 735, desc: ABORT 2026-12-23 21:58:08.1 UTC\n");
+    lost_count_line(&lost, &own, "tx: 734, desc: COMMIT 2026-12-23 21:58:08.2 UTC\n");
+    assert_int_equal(lost.transactions, 0);
+    lost_count_line(&lost, &own, "tx: 737, desc: ABORT 2026-12-23 21:58:09.1 UTC\n");
+    lost_count_line(&lost, &own, "tx: 736, desc: COMMIT 2026-12-23 21:58:09.2 UTC\n");
+    assert_int_equal(lost.transactions, 1);
+}
+
 static void test_a_report_comes_back_as_it_was(void **state)
 {
     const struct pg_lost_wal lost = {
@@ -98,6 +113,7 @@ int main(void)
         cmocka_unit_test(test_commits_are_counted_and_nothing_else),
         cmocka_unit_test(test_a_prepared_transaction_is_counted_once),
         cmocka_unit_test(test_a_commit_of_the_daemon_is_no_loss),
+        cmocka_unit_test(test_nor_is_one_whose_message_was_rolled_back),
         cmocka_unit_test(test_a_report_comes_back_as_it_was),
     };
 
