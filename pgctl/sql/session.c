@@ -11,6 +11,7 @@ enum need {
     NEED_SUPERUSER,
     NEED_NO_LIBRARY,
     NEED_SUPERUSER_AND_NO_LIBRARY,
+    NEED_SUPERUSER_THAT_POLLS,
     NEED_IDLE_SESSION_TIMEOUT, /* A version that has it, and so on. */
     NEED_TRANSACTION_TIMEOUT,
     NEED_EVENT_TRIGGERS,
@@ -68,6 +69,10 @@ static const struct option own[] = {
     {"log_executor_stats",              "off",      NEED_SUPERUSER               },
     {"log_statement_stats",             "off",      NEED_SUPERUSER               },
     {"auto_explain.log_min_duration",   "-1",       NEED_SUPERUSER               },
+ /* Nor does it fill the audit log, or lead the statistics. */
+    {"pgaudit.log",                     "none",     NEED_SUPERUSER_THAT_POLLS    },
+    {"pgaudit.role",                    "",         NEED_SUPERUSER_THAT_POLLS    },
+    {"pg_stat_statements.track",        "none",     NEED_SUPERUSER_THAT_POLLS    },
  /* A small query stays small. */
     {"jit",                             "off",      NEED_NOTHING                 },
     {"max_parallel_workers_per_gather", "0",        NEED_NOTHING                 },
@@ -86,6 +91,8 @@ static bool is_met(enum need need, const struct session *session)
         return !session->loads_libraries;
     case NEED_SUPERUSER_AND_NO_LIBRARY:
         return session->is_superuser && !session->loads_libraries;
+    case NEED_SUPERUSER_THAT_POLLS:
+        return session->is_superuser && session->polls;
     case NEED_IDLE_SESSION_TIMEOUT:
         return pg_has_idle_session_timeout(session->server_major);
     case NEED_TRANSACTION_TIMEOUT:

@@ -26,7 +26,20 @@ struct session {
     uint32_t statement_timeout_ms; /* 0: none */
     /* It loads the libraries that every session is to load, because that is what it is for. */
     bool loads_libraries;
+    /* It asks the same again and again, so it stays out of audit logs and statistics. */
+    bool polls;
 };
+
+/*
+ * Commits a transaction that leaves a message in the WAL. `content` is an expression of SQL. The
+ * message is rolled back, so no reader of a logical slot gets it. format/lost.c knows this form.
+ */
+#define SESSION_COMMIT_MESSAGE(content)                                        \
+    "BEGIN; SAVEPOINT unsent; SELECT pg_catalog.pg_logical_emit_message(true," \
+    " 'pgbaton'::pg_catalog.text, " content "::pg_catalog.text); ROLLBACK TO unsent; COMMIT"
+
+/* A call that writes WAL without a transaction ID, and that no reader of a logical slot sees. */
+#define SESSION_WRITE_WAL(name) "pg_catalog.pg_create_restore_point('pgbaton " name "')"
 
 /*
  * Adds the options for our own queries. search_path is empty, so the queries must name the schema

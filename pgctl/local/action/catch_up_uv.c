@@ -19,6 +19,7 @@
 #include "base/time.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgctl/sql/session.h"
 #include "pgctl/standby_name.h"
 
 #define MOMENT_MS     250  /* Replay that is not further behind does not hold up a promotion. */
@@ -105,18 +106,14 @@ static void look(struct local *local)
     step_sql(local, local->work, ASK_PLACES, LOCAL_QUERY_MS, on_places);
 }
 
-/* The message is rolled back, so no subscriber gets it. */
 static void commit(struct local *local, uint64_t bytes)
 {
-    char sql[sizeof ASK_PLACES + 160];
+    char sql[sizeof ASK_PLACES + 240];
 
     local->catch_up->commit_lsn = local->catch_up->arrived_ms = 0;
     local->catch_up->commit_ms = clock_boot_ms();
     (void)snprintf(
-        sql, sizeof sql,
-        "BEGIN; SAVEPOINT filling; SELECT pg_logical_emit_message(true, 'pgbaton',"
-        " repeat(' ', %" PRIu64 ")); ROLLBACK TO filling; COMMIT; " ASK_PLACES,
-        bytes);
+        sql, sizeof sql, SESSION_COMMIT_MESSAGE("repeat(' ', %" PRIu64 ")") "; " ASK_PLACES, bytes);
     step_sql(local, local->work, sql, COMMIT_MS, on_places);
 }
 

@@ -43,6 +43,7 @@
 #include "pgctl/local/slots/logical_promote_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/os/proc_sys.h"
+#include "pgctl/sql/session.h"
 
 #define ASK_MS         5   /* How often a server being promoted is asked. */
 #define STANDSTILL_MS  200 /* Replay that does not move for this long has come to its end. */
@@ -164,15 +165,14 @@ static void on_marked(struct local *local, const struct sql_result *result)
  */
 static void emit_marker(struct local *local, bool commits, sql_next *next)
 {
-    char query[240];
+    char query[320];
 
     (void)snprintf(
         query, sizeof query,
-        NO_STATEMENT_TIMEOUT
-        "SELECT pg_catalog.pg_logical_emit_message(%s, 'pgbaton'::pg_catalog.text,"
-        " 'epoch=%" PRIu64 "'::pg_catalog.text)%s",
-        commits ? "true" : "false", local->action.epoch,
-        commits ? "" : "; SELECT pg_catalog.pg_switch_wal()");
+        commits ? NO_STATEMENT_TIMEOUT SESSION_COMMIT_MESSAGE("'epoch=%" PRIu64 "'")
+                : NO_STATEMENT_TIMEOUT
+            "SELECT pg_catalog.pg_switch_wal() FROM " SESSION_WRITE_WAL("epoch=%" PRIu64),
+        local->action.epoch);
     step_sql(local, local->watch, query, flush_limit_ms(local, 1), next);
 }
 
@@ -285,10 +285,9 @@ void action_write_marker(struct local *local)
     }
     (void)snprintf(
         query, sizeof query,
-        NO_STATEMENT_TIMEOUT
-        "SELECT pg_catalog.count(*) FROM (SELECT pg_catalog.pg_logical_emit_message(false,"
-        " 'pgbaton'::pg_catalog.text, 'gap'::pg_catalog.text), pg_catalog.pg_switch_wal()"
-        " FROM pg_catalog.generate_series(1, %" PRIu32 ")) AS skipped",
+        NO_STATEMENT_TIMEOUT "SELECT pg_catalog.count(*) FROM (SELECT " SESSION_WRITE_WAL(
+            "gap") ", pg_catalog.pg_switch_wal()"
+                   " FROM pg_catalog.generate_series(1, %" PRIu32 ")) AS skipped",
         count);
     step_sql(local, local->watch, query, flush_limit_ms(local, count), on_skipped);
 }

@@ -67,6 +67,11 @@ static const char ask_buffers[] =
     " is_dirty bool, uses int2, pins int) WHERE file IS NOT NULL"
     " GROUP BY space, db, file, fork, block / 16 ORDER BY 7 DESC LIMIT 80000) AS ranges";
 
+/* Event triggers that would see this function being made. From version 17 on none runs for us. */
+static const char ask_triggers[] =
+    "SELECT evtname FROM pg_event_trigger WHERE evtenabled IN ('A', 'R')"
+    " AND current_setting('event_triggers', true) IS NULL";
+
 /* --- The primary. --- */
 
 void warm_cancel(struct local *local)
@@ -197,11 +202,26 @@ static void on_buffers(struct local *local, const struct sql_result *result)
     list_cached(local, has_list ? sql_cell(result, 0, 0) : "");
 }
 
-static void list_buffers(struct local *local)
+static void on_triggers(struct local *local, const struct sql_result *result)
 {
     const uint32_t limit_ms = (uint32_t)(local->dynamic.prewarm_timeout_ms / 2);
 
-    step_sql(local, local->work, ask_buffers, limit_ms, on_buffers);
+    if (result->failure != SQL_FAILURE_NONE) {
+        on_buffers(local, result);
+    } else if (result->row_count > 0) {
+        log_info(
+            "the cache is warmed without the list of shared buffers, because that needs a "
+            "temporary function, which would fire the event trigger \"%s\"",
+            sql_cell(result, 0, 0));
+        list_cached(local, "");
+    } else {
+        step_sql(local, local->work, ask_buffers, limit_ms, on_buffers);
+    }
+}
+
+static void list_buffers(struct local *local)
+{
+    step_sql(local, local->work, ask_triggers, LOCAL_QUERY_MS, on_triggers);
 }
 
 static void skip_buffers(struct local *local)

@@ -37,6 +37,7 @@
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/sql/fitness.h"
+#include "pgctl/sql/session.h"
 
 LOCAL_STATE(probe);
 
@@ -159,9 +160,8 @@ static void on_connected(void *owner)
         end(local, SQL_FAILURE_NONE, "");
     } else if (
         sql_query(
-            local->probe->sql,
-            "SELECT pg_catalog.pg_logical_emit_message(true, 'pgbaton', 'probe')", 0, on_committed,
-            local, &err) != STATUS_OK) {
+            local->probe->sql, SESSION_COMMIT_MESSAGE("'probe'"), 0, on_committed, local, &err) !=
+        STATUS_OK) {
         end(local, SQL_FAILURE_OTHER, err.text);
     }
 }

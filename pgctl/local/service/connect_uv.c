@@ -122,6 +122,12 @@ bool connect_is_own(const struct local *local, pid_t pid)
     return false;
 }
 
+/* What an action does in its own session is rare, and auditors want to see it: it makes roles. */
+static bool polls(const struct local *local, struct sql *const *place)
+{
+    return place != &local->work;
+}
+
 enum status connect_here(
     struct local *local, struct connect_limits limits, const struct sql_events *events,
     struct sql **sql, struct err *err)
@@ -132,6 +138,7 @@ enum status connect_here(
         .is_superuser = true,
         .statement_timeout_ms = limits.statement_ms,
         .loads_libraries = limits.loads_libraries,
+        .polls = polls(local, sql),
     };
     struct sql_settings settings = {.session = &session, .connect_timeout_ms = limits.connect_ms};
     char host[CONF_HOST_MAX];
@@ -206,6 +213,7 @@ enum status connect_there(
     const struct session session = {
         .server_major = local->data_version,
         .is_superuser = local_is_superuser(local, user),
+        .polls = polls(local, sql),
     };
     const bool replicates = user == &local->pg.replication;
     struct sql_settings settings = {
