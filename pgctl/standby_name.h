@@ -14,6 +14,9 @@
 
 /* No member goes by this name, so a commit that waits for it is never acknowledged. */
 #define STANDBY_NAME_NOBODY "not_primary"
+/* The same for a primary in strict mode that has no replica. Scripts know this name from Patroni.
+ */
+#define STANDBY_NAME_STRICT "__patroni_strict_sync_replica_placeholder__"
 
 /* Writes the application_name of a member, and returns `name`. */
 const char *standby_name_of(const char *member, char name[PG_NAME_SIZE]);
