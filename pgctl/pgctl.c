@@ -203,7 +203,7 @@ void pg_sync_names(const struct pg_sync *sync, struct text *out)
     }
     add_standby_names(sync, out);
     if (sync->count == 0) {
-        text_add(out, NOBODY); /* There is no other member yet. */
+        text_add(out, STANDBY_NAME_STRICT); /* There is no other member yet. */
     }
     text_add(out, sync->any || sync->count > 1 ? ")" : "");
 }

@@ -33,10 +33,27 @@ static void test_commits_wait_for_the_name_under_which_a_member_streams(void **s
     }
 }
 
+static void test_without_a_replica_they_wait_for_the_name_that_patroni_documents(void **state)
+{
+    static const char twin[] = "__Patroni_strict_sync_replica_placeholder__";
+    char rule[PG_SYNC_SIZE];
+    struct text text;
+
+    (void)state;
+    text_init(&text, rule, sizeof rule);
+    pg_sync_names(&(struct pg_sync){.wanted = 1}, &text);
+    assert_string_equal(rule, "__patroni_strict_sync_replica_placeholder__");
+    assert_false(standby_name_is_of(rule, twin));
+    text_init(&text, rule, sizeof rule);
+    pg_sync_names(&(struct pg_sync){.wanted = 1, .any = true}, &text);
+    assert_string_equal(rule, "ANY 1 (__patroni_strict_sync_replica_placeholder__)");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commits_wait_for_the_name_under_which_a_member_streams),
+        cmocka_unit_test(test_without_a_replica_they_wait_for_the_name_that_patroni_documents),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

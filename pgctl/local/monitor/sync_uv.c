@@ -39,6 +39,7 @@
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/position.h"
+#include "pgctl/sql/session.h"
 #include "pgctl/standby_name.h"
 
 LOCAL_STATE(sync_names);
@@ -218,9 +219,8 @@ static bool release(struct local *local)
     struct err err;
 
     if (sql_query(
-            local->sync_names->sql,
-            "SELECT pg_catalog.pg_logical_emit_message(true, 'pgbaton', 'synchronous')",
-            LOCAL_QUERY_MS, on_released, local, &err) != STATUS_OK) {
+            local->sync_names->sql, SESSION_COMMIT_MESSAGE("'synchronous'"), LOCAL_QUERY_MS,
+            on_released, local, &err) != STATUS_OK) {
         log_warning("%s", err.text);
         return false;
     }
@@ -249,10 +249,10 @@ static bool needs_checkpoint(const struct local *local)
             !local->sync_names->has_checkpointed);
 }
 
-/* The daemon quotes each of its names. */
+/* The daemon quotes each of its names but one. */
 static bool is_none_of_ours(const struct local *local, const char *names)
 {
-    return strchr(names, '"') == NULL ||
+    return (strchr(names, '"') == NULL && strstr(names, STANDBY_NAME_STRICT) == NULL) ||
            text_equal(names, pgparams_given_standby_names(&local->pg));
 }
 
