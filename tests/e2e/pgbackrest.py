@@ -115,6 +115,45 @@ def test_archiving_and_backups_go_on_after_a_failover(lab):
     assert info(lab)[0] == 2
 
 
+def is_archived(lab, segment):
+    return any((lab.dir / "backup/archive").rglob(f"{segment}-*.gz"))
+
+
+@pytest.mark.parametrize("where", ["file", "command line"])
+def test_with_archive_async_the_next_primary_sends_what_the_old_one_has_left(lab, where):
+    old = lab.primary()
+    option = "--archive-async" if where == "command line" else ""
+    command = f"test ! -e ../down && pgbackrest {STANZA} {option} archive-push %p"
+    before = {}
+    for name, node in lab.nodes.items():
+        path = node.dir / "pgbackrest.conf"
+        before[path] = path.read_text()
+        timeout = "archive-timeout=3" if option else "archive-async=y"
+        path.write_text(f"{before[path]}spool-path={node.home}\n{timeout}\n")
+        node.change_settings({"postgresql": {"parameters": {"archive_command": command}}})
+    lab.ctl("reload", "demo", "--force")
+    for name in lab.nodes:
+        lab.wait_for(lambda name=name: lab.sql(name, "SHOW archive_command") == [(command,)], "it")
+    (lab.nodes[old].home / "down").touch()
+    switch = "SELECT pg_create_restore_point('test'), pg_walfile_name(pg_switch_wal() - 1)"
+    segments = [lab.sql(old, switch)[0][1] for _ in range(2)]
+    lab.sql(old, "UPDATE story SET i = i")
+    lab.wait_until_replicated()
+    lab.kill_node(old)
+    (lab.nodes[old].home / "down").unlink()
+    new = lab.nodes[lab.wait_for_another_primary(old)]
+    lab.wait_for(lambda: all(is_archived(lab, name) for name in segments), f"{segments}")
+    lab.wait_for(lambda: not any((new.data / "pg_wal/archive_status").glob("*.ready")), "no rest")
+    assert "the archive may lack" not in new.log.read_text()
+    lab.start()
+    lab.wait_until_healthy()
+    for path, text in before.items():
+        path.write_text(text)
+    for node in lab.nodes.values():
+        node.change_settings(yaml.safe_load(recipe("Set it up", "yaml", lab, node)))
+    lab.ctl("reload", "demo", "--force")
+
+
 def test_nodes_without_data_restore_the_backup(lab):
     lab.sql(lab.primary(), "INSERT INTO story VALUES (3)")
     archive_a_segment(lab)

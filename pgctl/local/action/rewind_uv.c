@@ -34,6 +34,7 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
@@ -605,6 +606,7 @@ static void run_rewind(struct local *local)
     /* It looks for restore_command in the data directory, or in the file that it is told. */
     if (local->rewind_restores && (!own_config_dir || has_config_file)) {
         run_spec_arg(&spec, "--restore-target-wal");
+        archive_forbid_prefetch(&spec);
     }
     if (own_config_dir && has_config_file) {
         run_spec_arg(

@@ -407,6 +407,23 @@ static void after_command(struct local *local, const struct run_result *result)
     job_submit_action(job);
 }
 
+/*
+ * WAL-G leaves a process behind that loads the next segments into pg_wal/.wal-g. pg_rewind fails
+ * half way if one of these files comes or goes. With one download at a time there is no such
+ * process. But envdir may set that number again, so it also gets a place where it cannot write.
+ */
+void archive_forbid_prefetch(struct run_spec *spec)
+{
+    run_spec_env(spec, "WALG_DOWNLOAD_CONCURRENCY=1");
+    run_spec_env(spec, "WALG_PREFETCH_DIR=/proc/no-prefetch");
+}
+
+/* With archive-async pgBackRest sends only files that have a ".ready". This wins over its file. */
+void archive_forbid_async(struct run_spec *spec)
+{
+    run_spec_env(spec, "PGBACKREST_ARCHIVE_ASYNC=n");
+}
+
 void archive_make_spec(
     struct local *local, const char *command, const char *name, const char *target,
     struct run_spec *spec)
@@ -428,6 +445,7 @@ static void run_command(struct local *local)
     struct run_spec spec;
 
     archive_make_spec(local, local->archive->command, local->archive->archived, NULL, &spec);
+    archive_forbid_async(&spec);
     step_run(local, &spec, after_command);
 }
 

@@ -11,6 +11,11 @@ void archive_make_spec(
     struct local *local, const char *command, const char *name, const char *target,
     struct run_spec *spec);
 
+/* For a program that runs restore_command for single files: WAL-G then fetches no others. */
+void archive_forbid_prefetch(struct run_spec *spec);
+/* For one that runs archive_command for a file which does not wait for PostgreSQL's archiver. */
+void archive_forbid_async(struct run_spec *spec);
+
 void archive_watch(struct local *local);
 /* The next status brings another look. */
 void archive_look_soon(struct local *local);

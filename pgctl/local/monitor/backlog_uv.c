@@ -27,6 +27,7 @@
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
+#include "pgctl/sql/session.h"
 
 LOCAL_STATE(backlog);
 
@@ -37,6 +38,10 @@ LOCAL_STATE(backlog);
 #define POLL_MS    100
 #define MISSES_MAX 3   /* Each one costs a segment, see try_archive(). */
 #define REFUSAL_TO 125 /* Higher exit codes come from the shell, or from a signal. */
+
+/* How pgBackRest ends if its command line has --archive-async, or an option that needs it. */
+#define PGBACKREST_WAITED_IN_VAIN 82
+#define PGBACKREST_INVALID_OPTION 31
 
 /*
  * One row if only the primary archives, and not by a library: the command, the oldest file that
@@ -207,6 +212,11 @@ static void run_command(
     struct run_spec spec;
 
     archive_make_spec(local, command, backlog->name, target, &spec);
+    if (target != NULL) {
+        archive_forbid_prefetch(&spec);
+    } else if (!backlog->needs_ready) {
+        archive_forbid_async(&spec);
+    }
     spec.limit_ms = COMMAND_MS;
     local_hold(local);
     backlog->is_running = true;
@@ -282,6 +292,12 @@ static void on_offered(void *owner, const struct run_result *result)
         backlog->refusal = BACKLOG_NO_REFUSAL;
         backlog->misses = 0;
         submit_for_file(local, work_mark, after_mark);
+    } else if (
+        !backlog->needs_ready && (result->exit_code == PGBACKREST_WAITED_IN_VAIN ||
+                                  result->exit_code == PGBACKREST_INVALID_OPTION)) {
+        log_info(
+            "%s is offered again, as a file that waits for the archiver: %s", backlog->name, why);
+        backlog->needs_ready = true;
     } else if (has_it_already(backlog, result)) {
         check_refused(local, why);
     } else if (backlog->refusal == BACKLOG_NO_REFUSAL && !backlog->has_failed) {
@@ -290,6 +306,21 @@ static void on_offered(void *owner, const struct run_result *result)
         backlog->has_failed = true;
     }
     local_unhold(local);
+}
+
+/* The ".ready" does not outlast the command, because a refusal would stop PostgreSQL's archiver. */
+static void offer(struct local *local)
+{
+    static const struct run_events events = {.done = on_offered};
+    const struct backlog *backlog = local->backlog;
+    char with_ready[RUN_STRINGS_SIZE]; /* run_start() refuses one that was cut. */
+
+    (void)snprintf(
+        with_ready, sizeof with_ready,
+        "ready=\"$PWD/pg_wal/archive_status/%%f.ready\"; trap 'rm -f \"$ready\"' EXIT;"
+        " : >\"$ready\"; (%s\n)",
+        backlog->command);
+    run_command(local, backlog->needs_ready ? with_ready : backlog->command, NULL, &events);
 }
 
 static enum status work_find(struct job *job, struct err *err)
@@ -321,7 +352,6 @@ static enum status work_find_first(struct job *job, struct err *err)
 static void after_find(struct local *local, struct job *job)
 {
     struct read_args *args = job_args(job, sizeof *args);
-    static const struct run_events events = {.done = on_offered};
     struct backlog *backlog = local->backlog;
 
     backlog->is_running = false;
@@ -342,7 +372,7 @@ static void after_find(struct local *local, struct job *job)
         pass_file(local);
     } else if (args->wal_file == FILES_WAL_THERE && backlog->command[0] != '\0') {
         /* Otherwise PostgreSQL is at it, or somebody has paused the archiving. */
-        run_command(local, backlog->command, NULL, &events);
+        offer(local);
     }
 }
 
@@ -384,9 +414,7 @@ static void try_archive(struct local *local, const struct sql_result *result)
     /* An idle primary would give its archiver nothing to do. */
     if (sql_cell(result, 0, 1) == NULL) {
         (void)watch_ask(
-            local,
-            "SELECT pg_catalog.pg_logical_emit_message(false, 'pgbaton', 'archive'),"
-            " pg_catalog.pg_switch_wal()",
+            local, "SELECT pg_catalog.pg_switch_wal() FROM " SESSION_WRITE_WAL("archive"),
             on_switched);
     }
 }
@@ -425,6 +453,8 @@ static void take_row(struct local *local, const struct sql_result *result)
     const char *backup = sql_cell(result, 0, 3);
     struct pg_position *oldest = &backlog->own_oldest;
 
+    backlog->needs_ready =
+        backlog->needs_ready && text_equal(backlog->command, sql_cell(result, 0, 0));
     free(backlog->command);
     backlog->command = strdup(sql_cell(result, 0, 0));
     ASSERT(backlog->command != NULL);

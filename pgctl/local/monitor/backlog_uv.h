@@ -19,7 +19,8 @@ struct backlog {
     struct run *run;
     struct pg_position file; /* The command runs for this one. */
     char name[WAL_SEGMENT_NAME_SIZE];
-    bool has_failed; /* The log has said so. */
+    bool has_failed;  /* The log has said so. */
+    bool needs_ready; /* This command takes only a file that has a ".ready". */
     enum backlog_refusal {
         BACKLOG_NO_REFUSAL,
         BACKLOG_REFUSED,
