@@ -130,26 +130,28 @@ static void test_not_everybody_may_write_messages_into_the_wal_of_a_new_cluster(
         query_run_in(
             databases[i], a->port,
             "SELECT bool_or(has_function_privilege('public', oid, 'execute'))"
-            " FROM pg_proc WHERE proname = 'pg_logical_emit_message'",
+            " FROM pg_proc WHERE prosrc LIKE 'pg_logical_emit_message%'",
             cell, sizeof cell);
         assert_string_equal(cell, "f");
     }
     sql(a, "DROP DATABASE copy", NULL, 0);
+    assert_int_equal(count_in_log("everybody who may log in can end all servers"), 0);
 }
 
 static void test_that_everybody_may_write_such_messages_is_told(void **state)
 {
     (void)state;
-    sql(a, "GRANT EXECUTE ON FUNCTION pg_logical_emit_message(boolean, text, text) TO PUBLIC", NULL,
-        0);
+    sql(a,
+        "CREATE FUNCTION pg_catalog.pg_logical_emit_message(boolean, text, name) RETURNS pg_lsn"
+        " LANGUAGE sql AS 'SELECT NULL::pg_lsn'",
+        NULL, 0);
     log_text[0] = '\0';
     a->local->rights->checked = false;
     sql(a,
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pgbaton'",
         NULL, 0);
     WAIT_FOR(a, count_in_log("everybody who may log in can end all servers") == 1);
-    sql(a, "REVOKE EXECUTE ON FUNCTION pg_logical_emit_message(boolean, text, text) FROM PUBLIC",
-        NULL, 0);
+    sql(a, "DROP FUNCTION pg_logical_emit_message(boolean, text, name)", NULL, 0);
 }
 
 static void test_a_second_initdb_is_refused(void **state)

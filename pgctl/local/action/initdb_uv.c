@@ -24,7 +24,6 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
-#include "pgctl/local/monitor/rights_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/os/programs_sys.h"
@@ -326,32 +325,49 @@ static void forget_upstream(struct local *local)
 
 /* --- 4. What no user of the new cluster may do. --- */
 
-static void after_revoke(struct local *local, const struct run_result *result)
+static void after_limit(struct local *local, const struct run_result *result)
 {
     char why[PG_TEXT_SIZE - 80];
 
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
-        local_fail(local, "could not take a right from PUBLIC in the new cluster: %s", why);
+        local_fail(local, "could not limit pg_logical_emit_message in the new cluster: %s", why);
         return;
     }
     step_next(local);
 }
 
+#define LIMIT_MESSAGES_OF(type)                                                                   \
+    " ALTER FUNCTION pg_logical_emit_message(boolean, text, " type ") RENAME TO emit_message;"    \
+    " ALTER FUNCTION emit_message(boolean, text, " type ") SET SCHEMA pg_unlimited;"              \
+    " CREATE FUNCTION pg_catalog.pg_logical_emit_message(boolean, text, " type ") RETURNS pg_lsn" \
+    " LANGUAGE sql STRICT SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$"           \
+    " SELECT CASE WHEN octet_length($2)::bigint + octet_length($3) <= 268435456"                  \
+    " AND ($2 NOT LIKE 'pgbaton%' OR current_setting('is_superuser') = 'on')"                     \
+    " THEN pg_unlimited.emit_message($1, $2, $3) ELSE concat('a message may have at most 256 MB," \
+    " and only superusers may use the prefix pgbaton')::pg_lsn END $$;"
+
 /*
  * Every user may write a message of 1 GB into the WAL. Older versions write it as a record that is
  * too long to be read again: it ends all standbys, and the primary does not recover from a crash.
- * Rights on functions belong to a database, and later ones are copies of these. Nobody can log in
- * to template0, so this is done before the server starts.
+ *
+ * So a function with a limit takes the place of PostgreSQL's. That one moves into a schema which
+ * pg_dump and pg_upgrade leave out, because its name begins with "pg_". A REVOKE in pg_catalog
+ * would be in each dump, and fail in version 17, where the function has other parameters. The cast
+ * raises the error, so that promotions do not depend on PL/pgSQL.
+ *
+ * Functions belong to a database, and later ones are copies of these. Nobody can log in to
+ * template0, so this is done before the server starts.
  */
-static void revoke_messages(struct local *local)
+static void limit_messages(struct local *local)
 {
-    static const char script[] = "each() { for database in template0 template1 postgres; do"
-                                 " echo 'REVOKE EXECUTE ON FUNCTION"
-                                 " pg_catalog.pg_logical_emit_message(boolean, text, text),"
-                                 " pg_catalog.pg_logical_emit_message(boolean, text, bytea) FROM "
-                                 "PUBLIC; " RIGHTS_AS_INITIAL_SQL "'"
-                                 " | \"$@\" $database || return; done; }; each";
+    static const char sql[] =
+        "SET allow_system_table_mods = on; CREATE SCHEMA pg_unlimited;" LIMIT_MESSAGES_OF("text")
+            LIMIT_MESSAGES_OF(
+                "bytea") " REVOKE ALL ON ALL FUNCTIONS IN SCHEMA pg_unlimited FROM PUBLIC";
+    static const char script[] =
+        "each() { for database in template0 template1 postgres; do"
+        " echo \"$PGBATON_SQL\" | \"$@\" $database || return; done; }; each";
     struct run_spec spec;
 
     /* Another method may have restored a cluster, whose rights are its own. */
@@ -360,6 +376,7 @@ static void revoke_messages(struct local *local)
         return;
     }
     local_spec(local, &spec, 0);
+    run_spec_env(&spec, "PGBATON_SQL=%s", sql);
     run_spec_shell(&spec, script);
     local_program(local, local->pg.bin_name.postgres, "postgres", &spec);
     run_spec_arg(&spec, "--single");
@@ -367,7 +384,7 @@ static void revoke_messages(struct local *local)
     run_spec_arg(&spec, "--exit_on_error=on");
     run_spec_arg(&spec, "-D");
     run_spec_arg(&spec, "%s", local->files.data_dir);
-    step_run(local, &spec, after_revoke);
+    step_run(local, &spec, after_limit);
 }
 
 /* --- 5. The files. --- */
@@ -474,7 +491,7 @@ static local_step *const steps[] = {
     run_initdb,
     settle_and_recover,
     forget_upstream,
-    revoke_messages,
+    limit_messages,
     forget_checks,
     write_files,
     forget_checks,
