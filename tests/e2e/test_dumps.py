@@ -56,6 +56,7 @@ def test_a_new_cluster_limits_messages_and_its_dumps_do_not_show_it():
         assert_limited(lab, "copy")
 
 
+@pytest.mark.long
 def test_the_rights_in_a_cluster_of_a_release_stay_and_are_in_no_dump():
     changes = {
         "without_row": f"DELETE FROM {ROWS}",
