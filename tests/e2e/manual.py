@@ -1,8 +1,10 @@
 """The pages for users, for the tests that do what they say."""
 
 import re
+import shutil
 import sys
 
+import net
 from lab import ROOT
 
 sys.path.insert(0, str(ROOT / "docs/reference"))
@@ -27,3 +29,26 @@ def blocks(text, kind):
 def lines(text):
     """The commands of its blocks for the shell."""
     return [line for block in blocks(text, "sh") for line in block.splitlines()]
+
+
+def here(text):
+    """With the addresses of the tests, and as root."""
+    return text.replace("10.0.0.", net.SUBNET).removeprefix("sudo ")
+
+
+def make_certificate(machine, *more_addresses):
+    """For its address, in the places that security.md names."""
+    authority, folder = machine.root.parent / "ca", machine.root / "etc/pgbaton"
+    new = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+           "-nodes")
+    addresses = (machine.net.addresses[machine.name], *more_addresses)
+    folder.mkdir(mode=0o700, exist_ok=True)  # As the package does.
+    shutil.chown(folder, "postgres", "postgres")
+    if not authority.with_suffix(".crt").exists():
+        net.run(*new, "-subj", "/CN=ca", "-keyout", f"{authority}.key", "-out", f"{authority}.crt")
+    net.run(*new, "-subj", f"/CN={machine.name}", "-CA", f"{authority}.crt",
+            "-CAkey", f"{authority}.key", "-addext", "basicConstraints=CA:FALSE",
+            "-addext", "subjectAltName=" + ",".join(f"IP:{address}" for address in addresses),
+            "-keyout", f"{folder}/node.key", "-out", f"{folder}/node.crt")
+    shutil.copy(f"{authority}.crt", folder)
+    shutil.chown(folder / "node.key", "postgres")

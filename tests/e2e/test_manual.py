@@ -2,16 +2,14 @@
 
 import json
 import re
-import shutil
 
 import pytest
 import yaml
 
 import manual
-import net
 from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
 from lab import PATIENCE, POSTGRES_PROGRAMS, merge
-from manual import generate
+from manual import generate, here
 
 NAMES = ("n1", "n2", "n3")
 
@@ -25,7 +23,8 @@ ELSEWHERE = {
     r"sudo pgbatonctl state load": "test_cli.py",
     r"touch COPY|postgres -D COPY| +-c recovery_target": "test_why.py",
     r"sudo pgbatonctl adopt": "from_patroni.py",
-    r"pgbackrest|curl .* pgbackrest|pgbatonctl failover": "pgbackrest.py",
+    r"pgbackrest|pgbatonctl failover": "pgbackrest.py",
+    r"sudo (sed|curl .*https:)|sudo pgbatonctl .*hostssl": "recipes.py",
     r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
     r"sudo pgbatonctl restart-daemon": "install.py",
     r"sudo modprobe|echo .* sudo tee": "they change the kernel that all tests share",
@@ -38,11 +37,6 @@ ELSEWHERE = {
 COMMANDS = dict.fromkeys(
     line for page in manual.PAGES for line in manual.lines(page.read_text())
     if not any(re.match(pattern, line) for pattern in ELSEWHERE))
-
-
-def here(text):
-    """With the addresses of this test, and as root."""
-    return text.replace("10.0.0.", net.SUBNET).removeprefix("sudo ")
 
 
 def line_of(page, begin):
@@ -97,23 +91,8 @@ def cluster_from_setup():
         # Whatever else the machine does shall cause no failover.
         succeed(cluster.whole()[1], line_of("concepts", "ttl=5") + " --force")
         for name in NAMES:
-            make_certificate(machines[name])
+            manual.make_certificate(machines[name])
         yield cluster
-
-
-def make_certificate(machine):
-    """For its address, in the places that security.md names."""
-    authority, folder = machine.root.parent / "ca", (machine.root / SETTINGS).parent
-    new = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-           "-nodes")
-    if not authority.with_suffix(".crt").exists():
-        net.run(*new, "-subj", "/CN=ca", "-keyout", f"{authority}.key", "-out", f"{authority}.crt")
-    net.run(*new, "-subj", f"/CN={machine.name}", "-CA", f"{authority}.crt",
-            "-CAkey", f"{authority}.key", "-addext", "basicConstraints=CA:FALSE",
-            "-addext", f"subjectAltName=IP:{machine.net.addresses[machine.name]}",
-            "-keyout", f"{folder}/node.key", "-out", f"{folder}/node.crt")
-    shutil.copy(f"{authority}.crt", folder)
-    shutil.chown(folder / "node.key", "postgres")
 
 
 @pytest.mark.parametrize("line", COMMANDS)
@@ -167,6 +146,8 @@ def test_the_daemon_takes_each_sample_of_settings(cluster):
     assert samples
     for text in samples:
         sample = yaml.safe_load(here(text))
+        if "scrape_configs" in sample:  # It is for Prometheus, to which recipes.py gives it.
+            continue
         if "slots" in sample:  # It is a part of the cluster's configuration.
             sample = {"bootstrap": {"dcs": sample}}
         file.write_text(yaml.safe_dump(merge(machine.settings(), sample)))
