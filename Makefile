@@ -234,11 +234,11 @@ e2e-releases: deps
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra tests/e2e/releases.py
 
-# The recipes of docs/backup.md, with Debian's pgBackRest.
+# The recipes of docs/backup.md with Debian's pgBackRest, and all recipes of the manual on one cluster.
 e2e-backup: deps
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/pgbackrest.py
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 1200 $(PYTHON) -m pytest -q tests/e2e/pgbackrest.py tests/e2e/recipes.py
 
 # The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
 e2e-install: deps deb rpm

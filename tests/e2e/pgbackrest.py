@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 import shutil
 
 import pytest
@@ -21,7 +22,6 @@ def recipe(heading, kind, lab, node):
         "/srv/backup": lab.dir / "backup",
         "/var/lib/postgresql/15/ha": node.data,
         "/var/run/postgresql": node.home,
-        "localhost": node.address,
     }.items():
         text = text.replace(path, str(ours))
     return text
@@ -49,6 +49,12 @@ def lab_with_repository():
 def run(lab, name, script):
     """A script, as PostgreSQL's user types it; returns its exit status."""
     return lab.start_by_hand(name, "env", config_file(lab.nodes[name]), "sh", "-c", script).wait(90)
+
+
+def back_up(lab, name):
+    """With the script of the timer."""
+    script = recipe("Make backups", "bash", lab, lab.nodes[name])
+    return run(lab, name, f"bash -c {shlex.quote(script)}")
 
 
 def info(lab):
@@ -82,12 +88,8 @@ def test_the_primary_archives_and_is_backed_up(lab):
     lab.wait_until_healthy()
     assert run(lab, lab.primary(), recipe("Set it up", "sh", lab, lab.nodes[first])) == 0
     lab.sql(lab.primary(), "CREATE TABLE story AS SELECT 1 AS i")
-    done = [
-        name for name, node in lab.nodes.items()
-        if run(lab, name, recipe("Make backups", "sh", lab, node)) == 0
-    ]
-    assert done == [lab.primary()]
-    assert info(lab)[0] == 1
+    assert [back_up(lab, name) for name in lab.nodes] == [0, 0, 0]
+    assert info(lab)[0] == 2
 
 
 def test_a_replica_is_made_from_the_backup(lab):
@@ -111,8 +113,8 @@ def test_archiving_and_backups_go_on_after_a_failover(lab):
     lab.start()
     lab.wait_until_healthy()
     archive_a_segment(lab)
-    assert run(lab, new, recipe("Make backups", "sh", lab, lab.nodes[new])) == 0
-    assert info(lab)[0] == 2
+    assert back_up(lab, new) == 0
+    assert info(lab)[0] == 3
 
 
 def is_archived(lab, segment):
@@ -193,8 +195,7 @@ def test_a_new_cluster_begins_at_a_point_in_time(lab):
     for i in (4, 5):
         moments.append(lab.sql(lab.primary(), "SELECT now()::text")[0][0])
         lab.sql(lab.primary(), "INSERT INTO story VALUES (%s)", i)
-    node = lab.nodes[lab.primary()]
-    assert run(lab, node.name, recipe("Make backups", "sh", lab, node)) == 0
+    assert back_up(lab, lab.primary()) == 0
     archive_a_segment(lab)
     begin_again(lab, moments[0])
     for name in lab.nodes:
