@@ -75,7 +75,9 @@ struct daemon {
         bool is_looking; /* The worker thread has the two structs below. */
         struct machine_places places;
         struct machine found;
+        uint32_t looks;
     } machine_watch;
+    struct surroundings *surroundings; /* NULL while this node waits to join. */
 
     struct alone_note { /* See alone_uv.c. */
         uv_work_t work;

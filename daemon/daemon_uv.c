@@ -25,6 +25,7 @@
 #include "daemon/events_uv.h"
 #include "daemon/limit_sys.h"
 #include "daemon/memory_sys.h"
+#include "daemon/surroundings_uv.h"
 #include "raft/store_lmdb.h"
 
 #define SLOW_TURN_MS 50
@@ -333,6 +334,7 @@ void daemon_stop(struct daemon *daemon, int exit_status)
     events_close(daemon);
     move_close(daemon);
     machine_close(daemon);
+    surroundings_close(daemon);
     clients_close(daemon);
     http_close(daemon);
     if (daemon->local != NULL) {
@@ -421,6 +423,7 @@ static enum status start(struct daemon *daemon, struct err *err)
         return status;
     }
     events_open(daemon);
+    surroundings_open(daemon);
     status = postgres_open(daemon, err);
     if (status == STATUS_OK && daemon->conf.conf.pgbouncer.hosts != NULL) {
         daemon->pgbouncer = pgbouncer_open(&daemon->loop, &daemon->conf.conf.pgbouncer);

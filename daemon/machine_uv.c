@@ -1,5 +1,5 @@
 /*
- * Looks at the machine on a worker thread, for GET /state. Nothing in the cluster depends on it.
+ * Looks at the machine on a worker thread, for GET /state and for the verdict.
  */
 #include <string.h>
 
@@ -7,13 +7,18 @@
 #include "daemon/daemon_impl_uv.h"
 #include "machine/look_sys.h"
 
-#define LOOK_EVERY_MS 60000
+#define LOOK_EVERY_MS 5000
+#define WHOLE_EVERY   12 /* The looks in between are only at what changes quickly. */
 
 static void work_look(uv_work_t *work)
 {
     struct machine_watch *watch = container_of(work, struct machine_watch, work);
 
-    machine_look(&watch->places, &watch->found);
+    if (watch->looks++ % WHOLE_EVERY == 0) {
+        machine_look(&watch->places, &watch->found);
+    } else {
+        machine_look_again(&watch->places, &watch->found);
+    }
 }
 
 static void on_looked(uv_work_t *work, int status)

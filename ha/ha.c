@@ -384,6 +384,9 @@ static void take(struct ha *ha, const struct ha_event *event)
     case HA_EVENT_LOCAL:
         local_ask(ha, event->local);
         return;
+    case HA_EVENT_SURROUNDINGS:
+        ha->surroundings = *event->surroundings;
+        return;
     case HA_EVENT_SETTINGS:
         take_settings(ha, event->settings);
         return;

@@ -98,6 +98,18 @@ struct ha_settings {
     const char *initial_config;
 };
 
+/* What the daemon sees around PostgreSQL, for ha/report/verdict.h. */
+struct ha_surroundings {
+    uint32_t ports_open; /* These three are as in struct ha_clients. */
+    uint32_t ports_closed;
+    uint32_t apis_closed;
+    char dead_pooler[PG_HOST_SIZE]; /* A host of `pgbouncer.hosts` where none listens; or "". */
+    char full_disk[PG_NAME_SIZE];   /* The setting whose disk has hardly any room; or "". */
+    uint64_t wal_free_bytes;        /* Of the disk of pg_wal. */
+    uint64_t wal_size_bytes;        /* 0: not known. */
+    bool certificate_expired;       /* That of PostgreSQL. */
+};
+
 /* What ha/ must know of Raft. */
 struct ha_raft_member {
     uint64_t id;
@@ -148,8 +160,9 @@ enum ha_event_kind {
     HA_EVENT_PEER_DOWN, /* The last connection to another node was closed. */
     HA_EVENT_ASK,       /* Somebody outside wants the cluster to decide a command. */
     HA_EVENT_LOCAL,     /* Somebody outside wants something that only this node does. */
-    HA_EVENT_SETTINGS,  /* Tags and similar settings were reloaded. */
-    HA_EVENT_DYNAMIC,   /* The dynamic configuration was parsed anew. */
+    HA_EVENT_SURROUNDINGS,
+    HA_EVENT_SETTINGS, /* Tags and similar settings were reloaded. */
+    HA_EVENT_DYNAMIC,  /* The dynamic configuration was parsed anew. */
 };
 
 enum ha_local_kind {
@@ -180,6 +193,7 @@ struct ha_event {
     const struct command
         *ask; /* REQUEST_SET, REQUEST_CLEAR, CONFIG_SET, MEMBER_REMOVE, RECOVERED; with its id. */
     const struct ha_local *local;
+    const struct ha_surroundings *surroundings;
     const struct ha_settings *settings;
     const struct ha_dynamic *dynamic;
     uint64_t node; /* PEER_DOWN */

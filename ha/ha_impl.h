@@ -378,6 +378,7 @@ struct ha {
     struct ha_supply supply;
     struct ha_damage damage;
     struct ha_cause cause;
+    struct ha_surroundings surroundings;
     struct replay_pace pace;
     struct ha_stall replay_stall;
     struct ha_stall log_stall;

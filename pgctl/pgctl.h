@@ -140,6 +140,45 @@ enum pg_problem {
     PG_PROBLEM_KINDS,
 };
 
+#define PG_VIP_SIZE   192
+#define PG_ACCESS_MAX 64
+
+#define PG_SLOT_TOLD_BYTES (UINT64_C(32) << 20) /* A slot that keeps less harms no disk. */
+
+/* Something of which clients use much, and who has the largest part in it. */
+struct pg_use {
+    char name[PG_NAME_SIZE];
+    uint64_t used; /* 0: there is nothing to tell. */
+    uint64_t limit;
+};
+
+enum pg_use_kind {
+    PG_USE_CONNECTIONS, /* What max_connections leaves to ordinary roles. It names a role. */
+    PG_USE_ROLE,        /* A role that is at its CONNECTION LIMIT. */
+    PG_USE_DATABASE,    /* The same for a database. */
+    PG_USE_SLOT,        /* The bytes of WAL that a primary keeps for a slot without a reader. */
+    PG_USE_LOCK,        /* The sessions that wait for locks. It names the pid that is in the way. */
+    PG_USE_READ_ONLY,   /* A primary's files set default_transaction_read_only. It names one. */
+    PG_USE_KINDS,
+};
+
+/* What clients meet at this node. ha/report/verdict.h judges it. */
+struct pg_clients {
+    struct pg_use uses[PG_USE_KINDS];
+    bool are_refused; /* They are the ones of whom PG_PROBLEM_LOGIN speaks. */
+    bool knows_vip;
+    char vip[PG_VIP_SIZE];      /* The addresses of the setting, with ", " between them. */
+    char vip_here[PG_VIP_SIZE]; /* Those that the guard has set on this machine. */
+    bool knows_access;
+    uint32_t access_count; /* The lines of pg_hba.conf for clients on other machines. */
+    struct pg_access {
+        uint32_t crc;      /* Of what the line says. The last one stands for all that follow. */
+        uint32_t host_crc; /* Of its address or host name. */
+    } access[PG_ACCESS_MAX];
+    char failed_callback[16]; /* "on_start", if the last callback has failed; else "". */
+    int callback_exit_code;
+};
+
 /* What the guard says about a suspension of the primary; see ha/member/suspension.h. */
 struct pg_freeze {
     bool possible;     /* It can freeze this server, or the next one if none runs. */
@@ -270,6 +309,7 @@ struct pg_facts {
      * 0: the port has not changed. */
     uint16_t former_port;
     char problems[PG_PROBLEM_KINDS][PG_TEXT_SIZE]; /* A sentence for each; "" if all is well. */
+    struct pg_clients clients;
     bool stream_refused; /* It streams, but its upstream would not let it log in again. */
     /* The oldest file that the archive of this cluster may lack, as in wal_file_print(). The
      * timeline is 0 if that is not known. */

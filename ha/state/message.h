@@ -108,6 +108,22 @@ struct ha_restart {
     uint64_t timeout_ms;     /* How long the start may take; 0: as configured. */
 };
 
+/* What clients meet at a node; see ha/report/verdict.h. All of it is zero from an older version. */
+struct ha_clients {
+    char obstacle[HA_WHY_SIZE]; /* What keeps clients out of this node, or would as the primary. */
+    bool lasts;                 /* It has a flaw that a promotion does not end. */
+    char risk[HA_WHY_SIZE];     /* What keeps some of them waiting, or will keep them out. */
+    bool knows_vip;             /* These three are as in struct pg_clients. */
+    char vip[PG_VIP_SIZE];
+    char vip_here[PG_VIP_SIZE];
+    uint32_t access_sum; /* Of the lines of pg_hba.conf for clients; 0: not known. */
+    uint32_t access_count;
+    /* A bit for each place in the member table. */
+    uint32_t ports_open;   /* I get a connection to the port of its PostgreSQL. */
+    uint32_t ports_closed; /* I get none, although it says that its PostgreSQL runs. */
+    uint32_t apis_closed;  /* I get none to its REST API any more. */
+};
+
 struct ha_status {
     uint64_t start_id;
     uint64_t start_wall_ms;       /* It only shows which of two starts is the older one. */
@@ -230,6 +246,7 @@ struct ha_status {
     /* Of the primary: what each member, by its place in the member table, had on disk when
      * `position` was read; 0: not known. */
     uint64_t confirmed[CLUSTER_MEMBERS_MAX];
+    struct ha_clients clients;
     char trouble[PG_TEXT_SIZE]; /* What people have to mend, and no node takes over for. */
     char cause[HA_WHY_SIZE];    /* See ha/report/cause.h. */
     char tags[HA_TAGS_SIZE];    /* The text of a JSON object. */

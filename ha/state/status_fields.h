@@ -161,6 +161,17 @@
     X(LATER, UINT, "confirmed.13", confirmed[13])                                         \
     X(LATER, UINT, "confirmed.14", confirmed[14])                                         \
     X(LATER, UINT, "confirmed.15", confirmed[15])                                         \
+    X(LATER, TEXT, "obstacle", clients.obstacle)                                          \
+    X(AT_ONCE, BOOL, "obstacle.lasts", clients.lasts)                                     \
+    X(LATER, TEXT, "risk", clients.risk)                                                  \
+    X(LATER, BOOL, "vip.known", clients.knows_vip)                                        \
+    X(LATER, TEXT, "vip", clients.vip)                                                    \
+    X(LATER, TEXT, "vip.here", clients.vip_here)                                          \
+    X(LATER, UINT, "access", clients.access_sum)                                          \
+    X(LATER, UINT, "access.count", clients.access_count)                                  \
+    X(LATER, UINT, "ports.open", clients.ports_open)                                      \
+    X(LATER, UINT, "ports.closed", clients.ports_closed)                                  \
+    X(LATER, UINT, "apis.closed", clients.apis_closed)                                    \
     X(AT_ONCE, SENTENCE, "trouble", trouble)                                              \
     X(AT_ONCE, WHY, "cause", cause)                                                       \
     X(AT_ONCE, BOOL, "stores_lost", stores_lost)                                          \

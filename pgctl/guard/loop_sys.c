@@ -469,7 +469,10 @@ static enum guard_refusal handle_address(
     }
     if (!deadline_serves(&loop->core, wanted->epoch)) {
         address_drop(loop->address, wanted);
-        return wanted->epoch == 0 ? GUARD_REFUSAL_NONE : GUARD_REFUSAL_NOT_ARMED;
+        if (wanted->epoch != 0) {
+            return GUARD_REFUSAL_NOT_ARMED;
+        }
+        return address_try(wanted, err) == STATUS_OK ? GUARD_REFUSAL_NONE : GUARD_REFUSAL_ADDRESS;
     }
     return address_take(loop->address, wanted, err) == STATUS_OK ? GUARD_REFUSAL_NONE
                                                                  : GUARD_REFUSAL_ADDRESS;

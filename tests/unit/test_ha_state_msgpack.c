@@ -394,7 +394,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 22
 #define CLUSTER_PADDING 758
-#define MESSAGE_PADDING 137
+#define MESSAGE_PADDING 139
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
@@ -529,6 +529,10 @@ static void test_every_field_of_a_message_travels(void **state)
     END_TEXT(in.status.replicatefrom);
     END_TEXT(in.status.trouble);
     END_TEXT(in.status.cause);
+    END_TEXT(in.status.clients.obstacle);
+    END_TEXT(in.status.clients.risk);
+    END_TEXT(in.status.clients.vip);
+    END_TEXT(in.status.clients.vip_here);
     END_TEXT(in.status.lone_slot);
     END_TEXT(in.status.tags);
     END_TEXT(in.status.version);

@@ -1,6 +1,6 @@
 /*
  * Callbacks of the settings. A new one ends the one that still runs; on_reload has a place of
- * its own. Nobody waits for them, and what they return is nobody's business. But a daemon that
+ * its own. Nobody waits for them, and a failure is only reported. But a daemon that
  * ends lets the last one finish: it may be the one that takes the primary's address away.
  */
 #include "pgctl/local/service/callback_uv.h"
@@ -19,6 +19,7 @@
 struct callback_run {
     struct local *local;
     struct run *run;
+    const char *name;
 };
 
 /* The scripts that run. */
@@ -30,6 +31,16 @@ struct callbacks {
 };
 LOCAL_STATE(callbacks);
 
+/* A script may be what leads the clients to the primary. `name` is "" after a success. */
+static void note_result(struct local *local, const char *name, int exit_code)
+{
+    struct pg_clients *clients = &local->facts.clients;
+
+    text_copy_cut(clients->failed_callback, sizeof clients->failed_callback, name);
+    clients->callback_exit_code = exit_code;
+    local_flush(local);
+}
+
 static void on_done(void *owner, const struct run_result *result)
 {
     struct callback_run *callback = owner;
@@ -38,6 +49,7 @@ static void on_done(void *owner, const struct run_result *result)
     log_debug("callback ended, exit code %d", result->exit_code);
     if (local->callbacks->running == callback) {
         local->callbacks->running = NULL;
+        note_result(local, run_succeeded(result) ? "" : callback->name, result->exit_code);
     }
     if (local->callbacks->reload == callback) {
         local->callbacks->reload = NULL;
@@ -89,6 +101,7 @@ static const char *action_name(enum pg_callback callback)
 void local_ask_reload(struct local *local)
 {
     local->callbacks->reload_asked = true;
+    note_result(local, "", 0);
     if (local->went_back) {
         check_forget(local); /* What kept the server from starting may be gone by now. */
     }
@@ -132,6 +145,7 @@ void local_callback(
     run_spec_arg(&spec, "%s", scope);
     local_hold(local);
     (*place)->local = local;
+    (*place)->name = action_name(callback);
     (*place)->run = run_start(local->loop, &spec, &events, *place);
 }
 
