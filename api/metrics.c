@@ -341,6 +341,16 @@ static struct value has_problem(const struct show *show)
     return of_flag(self != NULL && self->problem[0] != '\0');
 }
 
+static struct value verdict(const struct show *show)
+{
+    return of((uint64_t)show->view->verdict.level);
+}
+
+static struct value next_is_flawed(const struct show *show)
+{
+    return of_flag(show->view->verdict.successor_is_flawed);
+}
+
 static const struct ha_suspension_report *suspension_of(const struct show *show)
 {
     static const struct ha_suspension_report none;
@@ -488,7 +498,11 @@ static const struct metric own[] = {
     GAUGE(witness, "1 if this node only votes and runs no PostgreSQL, else 0.", witness),
     MEMBER_GAUGE(member_heard, "1 if this node hears the one in the label member, else 0.", heard),
     GAUGE(problem, "1 if list names a problem of this node, else 0.", has_problem),
+    GAUGE(
+        verdict, "0 if all is well, 1 if a node has a problem, 2 if clients are not served.",
+        verdict),
     GAUGE(failover_possible, "1 if a node would take over now, else 0.", failover_possible),
+    GAUGE(failover_flawed, "1 if the next primary would keep clients out, else 0.", next_is_flawed),
     GAUGE(failover_bytes_at_risk, "WAL of commits that a failover would lose now.", bytes_at_risk),
     GAUGE(failover_slots_at_risk, "1 if a failover would lose a slot now, else 0.", slots_at_risk),
     GAUGE(failover_replay_seconds, "How long the successor would replay first.", failover_replay),

@@ -400,6 +400,7 @@ static void put_member_problem(
         }
     }
     put_text(item, "problem", problem);
+    put_text(item, "problem_level", verdict_level_name(member->level));
 }
 
 /* While it lasts, the state and the problem of the member tell of it. */
@@ -450,6 +451,10 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     }
     if (member->known && member->fresh) {
         put_slow_replay(item, status);
+    }
+    if (member->leader && member->fresh && status->state == HA_STATE_RUNNING &&
+        status->clients.vip_here[0] != '\0') {
+        put_text(item, "vip", status->clients.vip_here);
     }
     put_if(item, "no_synchronous_replica", member->waits_for_none);
     put_last_suspension(item, show, status);
@@ -570,6 +575,15 @@ static void put_system_identifier(json_t *root, const struct ha_view *view)
     }
 }
 
+static json_t *make_verdict(const struct ha_verdict *verdict)
+{
+    json_t *item = new_object();
+
+    put_text(item, "level", verdict_level_name(verdict->level));
+    put_if(item, "successor_is_flawed", verdict->successor_is_flawed);
+    return item;
+}
+
 char *show_cluster(const struct show *show)
 {
     json_t *root = new_object();
@@ -585,6 +599,7 @@ char *show_cluster(const struct show *show)
     put_scheduled(root, show);
     put_ttl_change(root, show->view);
     put_problem(root, show);
+    put(root, "verdict", make_verdict(&show->view->verdict));
     events_put_cluster(root, show);
     return escape_for_copy(finish(root));
 }

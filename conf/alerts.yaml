@@ -32,6 +32,13 @@ groups:
         annotations:
           summary: "Every commit of {{ $labels.name }} waits for a replica. `pgbatonctl list` says what helps."
 
+      - alert: ClientsAreNotServed
+        expr: pgbaton_verdict == 2 and pgbaton_lease == 1 and pgbaton_commits_wait == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.name }} is the primary, but clients cannot connect or write. `pgbatonctl list` says why and what helps."
+
       - alert: CommitsWereLost
         expr: max by (scope) (pgbaton_losses_certain) > 0
         labels: {severity: critical}
@@ -51,6 +58,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Nobody would take over if {{ $labels.name }} were lost. `pgbatonctl list` says why."
+
+      - alert: FailoverWouldKeepClientsOut
+        expr: pgbaton_failover_flawed == 1 and pgbaton_lease == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients may be kept out of the node that would take over from {{ $labels.name }}. `pgbatonctl list` says why."
 
       - alert: NodeIsMissing
         expr: pgbaton_member_heard == 0

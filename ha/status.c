@@ -10,6 +10,7 @@
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 #include "ha/report/forecast.h"
+#include "ha/report/obstacles.h"
 #include "ha/state/status_fields.h"
 
 #define STATUS_EVERY_MS 1000
@@ -250,6 +251,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
     text_copy_cut(status->tags, sizeof status->tags, settings->tags);
     text_copy_cut(status->version, sizeof status->version, PRODUCT_VERSION);
     forecast_tell(ha, status);
+    obstacles_tell(ha, &status->clients);
 }
 
 static struct ha_peer *peer_of(struct ha *ha, uint64_t node)

@@ -42,31 +42,33 @@ static void try_to_write(const char *dir, char error[MACHINE_ERROR_SIZE])
 }
 
 /* Two directories on one disk are told once. */
-static void look_at_disks(const struct machine_places *places, struct machine *machine)
+static void look_at_disks(const struct machine_places *places, bool writes, struct machine *machine)
 {
     dev_t known[MACHINE_DISKS_MAX] = {0};
 
+    machine->disk_count = 0;
     for (uint32_t i = 0; i < places->dir_count; i++) {
         struct machine_disk *disk = &machine->disks[machine->disk_count];
         struct statvfs volume;
         struct stat info;
         char path[MACHINE_PATH_SIZE];
-        bool is_new = true;
+        uint32_t place = 0;
 
         memcpy(path, places->dirs[i].path, sizeof path);
         if (!find_existing(path, &info) || statvfs(path, &volume) != 0) {
             continue;
         }
-        for (uint32_t k = 0; k < machine->disk_count; k++) {
-            is_new = is_new && known[k] != info.st_dev;
+        while (place < machine->disk_count && known[place] != info.st_dev) {
+            place++;
         }
-        if (is_new) {
+        machine->wal_disk = place; /* pg_wal is the last of the directories. */
+        if (place == machine->disk_count) {
             memcpy(disk->setting, places->dirs[i].setting, sizeof disk->setting);
             /* What root keeps for itself is no use to PostgreSQL. */
             disk->free_bytes = (uint64_t)volume.f_bavail * volume.f_frsize;
             disk->size_bytes =
                 (uint64_t)(volume.f_blocks - volume.f_bfree + volume.f_bavail) * volume.f_frsize;
-            if (text_equal(path, places->dirs[i].path)) {
+            if (writes && text_equal(path, places->dirs[i].path)) {
                 try_to_write(path, disk->error);
             }
             known[machine->disk_count++] = info.st_dev;
@@ -95,6 +97,21 @@ static enum machine_watchdog look_at_watchdog(const char *device)
     return access(device, W_OK) == 0 ? MACHINE_WATCHDOG_READY : MACHINE_WATCHDOG_REFUSED;
 }
 
+/* A file of authorities may have hundreds, so what is known of it stays. */
+static void look_at_certificates(const struct machine_places *places, struct machine *machine)
+{
+    for (uint32_t i = 0; i < places->file_count; i++) {
+        const struct machine_place *file = &places->files[i];
+        struct machine_certificate *found = &machine->certificates[i];
+
+        if (!file->is_authorities || !text_equal(found->setting, file->setting)) {
+            memcpy(found->setting, file->setting, sizeof found->setting);
+            found->ends_wall_ms = certificate_ends(file->path, file->is_authorities);
+        }
+    }
+    machine->certificate_count = places->file_count;
+}
+
 void machine_look(const struct machine_places *places, struct machine *machine)
 {
     *machine = (struct machine){.is_known = true, .is_clock_kept = is_clock_kept()};
@@ -102,12 +119,12 @@ void machine_look(const struct machine_places *places, struct machine *machine)
         machine->libc[0] = '\0'; /* Another C library. */
     }
     machine->watchdog = look_at_watchdog(places->watchdog);
-    look_at_disks(places, machine);
-    for (uint32_t i = 0; i < places->file_count; i++) {
-        const struct machine_place *file = &places->files[i];
-        struct machine_certificate *found = &machine->certificates[machine->certificate_count++];
+    look_at_disks(places, true, machine);
+    look_at_certificates(places, machine);
+}
 
-        memcpy(found->setting, file->setting, sizeof found->setting);
-        found->ends_wall_ms = certificate_ends(file->path, file->is_authorities);
-    }
+void machine_look_again(const struct machine_places *places, struct machine *machine)
+{
+    look_at_disks(places, false, machine);
+    look_at_certificates(places, machine);
 }

@@ -4,6 +4,26 @@
 #include "base/attr.h"
 #include "base/text.h"
 
+#define GIB (UINT64_C(1) << 30)
+
+/* A large disk has room for days with a small part of it, so both the part and the size count. */
+#define LOW_PERCENT      15
+#define LOW_BYTES        (100 * GIB)
+#define CRITICAL_PERCENT 5
+#define CRITICAL_BYTES   (20 * GIB)
+
+enum machine_room machine_judge_disk(const struct machine_disk *disk)
+{
+    const double percent =
+        disk->size_bytes == 0 ? 100 : 100.0 * (double)disk->free_bytes / (double)disk->size_bytes;
+
+    if (percent < CRITICAL_PERCENT && disk->free_bytes < CRITICAL_BYTES) {
+        return MACHINE_ROOM_CRITICAL;
+    }
+    return percent < LOW_PERCENT && disk->free_bytes < LOW_BYTES ? MACHINE_ROOM_LOW
+                                                                 : MACHINE_ROOM_ENOUGH;
+}
+
 const char *machine_watchdog_name(enum machine_watchdog watchdog)
 {
     static const char *const names[] = {
@@ -63,7 +83,7 @@ static void add_server_certificate(
 
     if (node_bool(tree_child_nocase(parameters, "ssl"), &is_on) && is_on) {
         add_file(
-            places, "postgresql.parameters.ssl_cert_file", postgresql->data_dir,
+            places, MACHINE_SERVER_CERTIFICATE, postgresql->data_dir,
             file != NULL ? file : "server.crt", false);
     }
 }

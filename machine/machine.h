@@ -2,7 +2,7 @@
  * machine/machine.h - what a node's machine has to offer, and for how long yet: space on its disks,
  * certificates, a watchdog, a clock that is kept right. Pure.
  *
- * The daemon looks once a minute and tells it in GET /state. `pgbatonctl check` looks by itself
+ * The daemon looks every few seconds and tells it in GET /state. `pgbatonctl check` looks by itself
  * where no daemon runs yet. Both look with look_sys.h.
  */
 #ifndef PGBATON_MACHINE_MACHINE_H
@@ -26,6 +26,17 @@ struct machine_disk {
     uint64_t size_bytes;
     char error[MACHINE_ERROR_SIZE]; /* Why nothing can be written there; "" if it can. */
 };
+
+enum machine_room {
+    MACHINE_ROOM_ENOUGH,
+    MACHINE_ROOM_LOW,
+    MACHINE_ROOM_CRITICAL,
+};
+
+/* A file system that knows no size has enough. */
+enum machine_room machine_judge_disk(const struct machine_disk *disk);
+
+#define MACHINE_SERVER_CERTIFICATE "postgresql.parameters.ssl_cert_file"
 
 struct machine_certificate {
     char setting[MACHINE_SETTING_SIZE];
@@ -52,6 +63,7 @@ struct machine {
     enum machine_watchdog watchdog;
     uint32_t disk_count;
     struct machine_disk disks[MACHINE_DISKS_MAX]; /* Each disk once. */
+    uint32_t wal_disk; /* Which of them has pg_wal. Only the daemon itself knows it. */
     uint32_t certificate_count;
     struct machine_certificate certificates[MACHINE_CERTIFICATES_MAX];
 };

@@ -72,8 +72,10 @@ function* ofMember(cluster, member) {
     const target = `${word(cluster.scope)} ${word(member.name)}`;
     if (member.problem || levelOf(member) === "wrong") {
         const text = member.problem ?? `its state is "${member.state}"`;
+        const failsClients = member === leaderOf(cluster) && cluster.verdict?.level === "wrong";
         yield {
-            level: "warning",
+            level: failsClients ? "wrong" : "warning",
+            ...(failsClients && { headline: `${member.name} is the primary, but clients are not served` }),
             subject: member.name,
             text: text.replace("`pgbatonctl reinit`", () => `\`pgbatonctl reinit ${target}\``),
             commands: unlessNamed(text, `journalctl -u pgbaton -e  # on ${word(member.name)}`),

@@ -90,12 +90,13 @@ export function judge(present, problems) {
             detail: unready.map((member) => `${member.name}: ${member.state}`).join(", "),
         };
     }
+    const address = leader.vip ? ` ${leader.name} has the address ${leader.vip}.` : "";
     const streaming = cluster.members.filter((member) => member !== leader && member.state === "streaming");
     return {
         level: "good",
         headline: "All is well",
         detail: `${leader.name} is the ${title}, and ` +
-            `${counted(streaming.length, "replica streams", "replicas stream")}.`,
+            `${counted(streaming.length, "replica streams", "replicas stream")}.` + address,
     };
 }
 

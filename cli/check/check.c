@@ -6,13 +6,50 @@
 #include "cli/member.h"
 #include "cli/output/colour.h"
 
-#define LINE_SIZE 1024
+#define LINE_SIZE 2048
 
 static const char *const states[] = {
     [CHECK_OK] = "ok",
     [CHECK_WARNING] = "warning",
     [CHECK_WRONG] = "wrong",
 };
+
+/* Advice for a machine, and what takes its place in a container. */
+static const struct {
+    const char *machine;
+    const char *container;
+} advice[] = {
+    {"`journalctl -u pgbaton`",     "`docker logs CONTAINER`"                           },
+    {"`systemctl start pgbaton`",   "`docker start CONTAINER`"                          },
+    {"`systemctl restart pgbaton`", "`docker restart CONTAINER`"                        },
+    {"`systemctl reload pgbaton`",  "`pgbatonctl reload`"                               },
+    {"`systemctl start pgbouncer`", "start the container of PgBouncer"                  },
+    {"`apt install chrony`",        "on the host of the container, `apt install chrony`"},
+    {"`modprobe softdog`",          "give the container the device with `--device /dev/watchdog`, after "
+     "this on its host: `modprobe softdog`"                                                              },
+    {"`chown postgres /dev/watchdog`",
+     "on the host of the container, with the number of its user: `chown postgres /dev/watchdog`"},
+    {"a service with `Delegate=yes`, as the shipped one has",
+     "a container that may write to its cgroup, as with deploy/container/suspension.yaml"                                       },
+    {"restart the service",                             "restart the container"                     },
+};
+
+static void add_for_container(const char *line, struct text *out)
+{
+    while (*line != '\0') {
+        size_t i = 0;
+
+        while (i < ARRAY_SIZE(advice) && !text_starts_with(line, advice[i].machine)) {
+            i++;
+        }
+        if (i < ARRAY_SIZE(advice)) {
+            text_add(out, advice[i].container);
+            line += strlen(advice[i].machine);
+        } else {
+            text_add_bytes(out, line++, 1);
+        }
+    }
+}
 
 void check_init(struct check *check, struct tree *tree)
 {
@@ -54,6 +91,7 @@ void check_add(
 void check_help(struct check *check, const char *format, ...)
 {
     char line[LINE_SIZE];
+    char other[LINE_SIZE];
     struct text text;
     va_list args;
 
@@ -64,7 +102,9 @@ void check_help(struct check *check, const char *format, ...)
     va_start(args, format);
     text_addv(&text, format, args);
     va_end(args);
-    put(check, check->rows->last, "Help", line);
+    text_init(&text, other, sizeof other);
+    add_for_container(line, &text);
+    put(check, check->rows->last, "Help", check->in_container ? other : line);
 }
 
 enum check_state check_worst(const struct check *check)

@@ -24,7 +24,9 @@ struct check {
     struct tree *tree;
     struct node *rows; /* A map for each line: State, Check, Member, Text, Help. */
     unsigned counts[CHECK_WRONG + 1];
-    bool has_colours; /* check_print() colours the states. */
+    bool has_colours;  /* check_print() colours the states. */
+    bool in_container; /* The daemons are the first processes of containers, so systemd and apt are
+                        * of no help. */
 };
 
 void check_init(struct check *check, struct tree *tree);

@@ -30,8 +30,16 @@ static void check_primary(struct check *check, const struct node *cluster)
     } else if (leader == NULL) {
         check_add(check, CHECK_WRONG, "primary", "", "no node is primary");
         check_help(check, "see the log of the daemons: `journalctl -u pgbaton`");
+    } else if (text_equal(member_field(leader, "problem_level"), "wrong")) {
+        check_add(
+            check, CHECK_WRONG, "primary", member_field(leader, "name"),
+            "does not serve all its clients");
+        check_help(check, "the line about this member says why");
     } else {
-        check_add(check, CHECK_OK, "primary", member_field(leader, "name"), "serves");
+        check_add(
+            check, CHECK_OK, "primary", member_field(leader, "name"), "serves%s%s",
+            member_field(leader, "vip")[0] == '\0' ? "" : ", and has the address ",
+            member_field(leader, "vip"));
     }
     if (member_flag(cluster, "pause")) {
         check_add(

@@ -8,6 +8,7 @@
 #include "pgctl/version.h"
 
 #define SLOW_SYNC_MS 50
+#define POOL_WAIT_S  5 /* A switchover holds clients back for less. */
 
 /* --- Addresses and ports. --- */
 
@@ -322,6 +323,18 @@ void check_pgbouncer(struct check *check, const char *host, const char *pool_mod
                    "otherwise set pgbouncer.pause_timeout to 0");
     } else {
         check_add(check, CHECK_OK, "PgBouncer", "", "at %s: takes commands of the daemon", host);
+    }
+}
+
+void check_pool_wait(struct check *check, const char *host, uint64_t waited_s)
+{
+    if (waited_s >= POOL_WAIT_S) {
+        check_add(
+            check, CHECK_WRONG, "PgBouncer", "",
+            "at %s: a client has waited for %llu s, so it is paused, a pool is full, or it does "
+            "not reach the primary",
+            host, (unsigned long long)waited_s);
+        check_help(check, "on its admin console see SHOW POOLS; RESUME ends a pause");
     }
 }
 

@@ -120,6 +120,9 @@ void check_login(struct check *check, const struct here_login *login);
  * like. If it does not answer, it is NULL, and `why` says why. */
 void check_pgbouncer(struct check *check, const char *host, const char *pool_mode, const char *why);
 
+/* `waited_s` is how long the oldest client of that PgBouncer has waited for a server. */
+void check_pool_wait(struct check *check, const char *host, uint64_t waited_s);
+
 /* The settings of that PgBouncer. Those that it does not set are 0. */
 struct here_keepalives {
     bool is_on;

@@ -6,12 +6,6 @@
 #define GIB    (UINT64_C(1) << 30)
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 
-/* A large disk has room for days with a small part of it, so both the part and the size count. */
-#define LOW_PERCENT      15
-#define LOW_BYTES        (100 * GIB)
-#define CRITICAL_PERCENT 5
-#define CRITICAL_BYTES   (20 * GIB)
-
 #define CERTIFICATE_WARN_DAYS 30
 
 static void read_disks(const struct node *list, struct machine *machine)
@@ -64,19 +58,12 @@ void check_read_machine(const struct node *map, struct machine *machine)
     read_certificates(tree_child(map, "certificates"), machine);
 }
 
-static enum check_state judge_disk(const struct machine_disk *disk)
-{
-    const double percent = 100.0 * (double)disk->free_bytes / (double)disk->size_bytes;
-
-    if (percent < CRITICAL_PERCENT && disk->free_bytes < CRITICAL_BYTES) {
-        return CHECK_WRONG;
-    }
-    return percent < LOW_PERCENT && disk->free_bytes < LOW_BYTES ? CHECK_WARNING : CHECK_OK;
-}
-
 static void check_disk(struct check *check, const char *member, const struct machine_disk *disk)
 {
-    enum check_state state;
+    const enum machine_room room = machine_judge_disk(disk);
+    const enum check_state state = room == MACHINE_ROOM_CRITICAL ? CHECK_WRONG
+                                   : room == MACHINE_ROOM_LOW    ? CHECK_WARNING
+                                                                 : CHECK_OK;
 
     if (disk->error[0] != '\0') {
         check_add(
@@ -91,7 +78,6 @@ static void check_disk(struct check *check, const char *member, const struct mac
     if (disk->size_bytes == 0) {
         return; /* A file system that knows no size. */
     }
-    state = judge_disk(disk);
     check_add(
         check, state, "disk space", member, "%s has %.1f GiB free of %.1f GiB", disk->setting,
         (double)disk->free_bytes / (double)GIB, (double)disk->size_bytes / (double)GIB);

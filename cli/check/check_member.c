@@ -32,7 +32,11 @@ static void check_entry(struct check *check, const struct check_member *member, 
     const char *state = member_field(member->entry, "state");
     const char *problem = member_field(member->entry, "problem");
     const char *replay = member_field(tree_child(member->entry, "slow_replay"), "text");
-    const bool serves = is_well(member->entry) && !text_starts_with(problem, WORDS_COMMITS_WAIT);
+    const char *level = member_field(member->entry, "problem_level");
+    /* A daemon of an older version does not judge its problems. */
+    const bool serves =
+        level[0] != '\0' ? !text_equal(level, "wrong")
+                         : is_well(member->entry) && !text_starts_with(problem, WORDS_COMMITS_WAIT);
 
     if (problem[0] != '\0') {
         check_add(

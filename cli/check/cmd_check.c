@@ -457,6 +457,7 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
     }
     look->ctl = ctl;
     check_init(&look->check, &ctl->tree);
+    look->check.in_container = here_is_container();
     look_at_all(look, call.words[0]);
     status = print(look, form, is_short) == CTL_OK ? (int)check_worst(&look->check) : CHECK_WRONG;
     free(look);

@@ -11,6 +11,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/number.h"
 #include "base/time.h"
 #include "cli/check/check_database.h"
 #include "cli/run_sys.h"
@@ -194,6 +195,27 @@ static void look_at_keepalives(
     check_keepalives(check, host, &found);
 }
 
+/* How long the oldest client has waited, by SHOW POOLS. Its columns depend on the version, but
+ * maxwait stands two before pool_mode in all of them. */
+static uint64_t find_longest_wait_s(const struct sql_result *result)
+{
+    uint64_t longest_s = 0;
+
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        for (uint32_t column = 4; column < result->column_count; column++) {
+            const char *cell = or_default(sql_cell(result, row, column), "");
+
+            if (text_equal(cell, "session") || text_equal(cell, "transaction") ||
+                text_equal(cell, "statement")) {
+                const char *wait = or_default(sql_cell(result, row, column - 2), "0");
+
+                longest_s = u64_max(longest_s, strtoull(wait, NULL, 10));
+            }
+        }
+    }
+    return longest_s;
+}
+
 static void ask_pgbouncer(const struct conf_pgbouncer *conf, const char *host, struct check *check)
 {
     struct sql_setting settings[SQL_SETTINGS_MAX];
@@ -226,6 +248,10 @@ static void ask_pgbouncer(const struct conf_pgbouncer *conf, const char *host, s
     check_pgbouncer(check, host, pool_mode, err.text);
     if (pool_mode != NULL) {
         look_at_keepalives(sql_pq_result(pq), host, check);
+        sql_pq_send(pq, "SHOW POOLS");
+        if (wait_for(pq, SQL_PQ_DONE, &err) == SQL_FAILURE_NONE) {
+            check_pool_wait(check, host, find_longest_wait_s(sql_pq_result(pq)));
+        }
     }
     sql_pq_destroy(pq);
 }

@@ -270,6 +270,15 @@ static uint32_t read_major(const char *dir)
     return (uint32_t)strtoul(text, NULL, 10);
 }
 
+bool here_is_container(void)
+{
+    char name[32] = "";
+    struct err err;
+
+    return file_read("/proc/1/comm", name, sizeof name, NULL, &err) == STATUS_OK &&
+           text_equal(name, PRODUCT_NAME "\n");
+}
+
 enum here_service here_service(const char *name)
 {
     const char *const arguments[] = {"systemctl", "is-enabled", name, NULL};

@@ -26,4 +26,7 @@ bool here_was_member(const char *store_dir);
 /* Asks systemd about a service. */
 enum here_service here_service(const char *name);
 
+/* True in a container whose first process is the daemon. */
+bool here_is_container(void);
+
 #endif

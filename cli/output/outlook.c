@@ -25,7 +25,8 @@ bool outlook_is_usual(const struct node *cluster)
 
     return (members != NULL && members->count < 3) ||
            (member_field(forecast, "successor")[0] != '\0' &&
-            !member_flag(forecast, "slots_at_risk") && !member_flag(forecast, "slow_replay"));
+            !member_flag(forecast, "slots_at_risk") && !member_flag(forecast, "slow_replay") &&
+            !member_flag(tree_child(cluster, "verdict"), "successor_is_flawed"));
 }
 
 void outlook_add_footer(const struct node *cluster, bool with_forecast, struct text *out)

@@ -7,6 +7,7 @@
 #include "base/words.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
+#include "ha/report/obstacles.h"
 
 #define GUARD_MS 3000 /* A guard that was started answers by then. */
 
@@ -120,9 +121,7 @@ static void tell_dangers(const struct ha *ha, struct text *out)
             out, "fsync is off: a power cut destroys its data, and commits that it has "
                  "acknowledged");
     } else if (facts->set_read_only && is_up) {
-        text_add(
-            out, "clients cannot write while this node is the primary: run ALTER SYSTEM RESET "
-                 "default_transaction_read_only there, and reload");
+        text_add(out, OBSTACLES_READ_ONLY);
     } else if (facts->has_sync_option && ha->dynamic.sync_mode != HA_SYNC_OFF) {
         text_add(
             out,

@@ -227,4 +227,5 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
     judge_members(ha, view);
     forecast_make(ha, &view->forecast);
     forecast_for_sites(ha, &view->sites);
+    verdict_make(ha, view);
 }

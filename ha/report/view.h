@@ -8,13 +8,15 @@
 #define PGBATON_HA_VIEW_H
 
 #include "ha/report/forecast.h"
+#include "ha/report/verdict.h"
 #include "ha/rules/replay.h"
 #include "ha/state/cluster.h"
 #include "ha/state/message.h"
 
 struct ha;
 
-#define HA_PROBLEM_SIZE (2 * PG_TEXT_SIZE + 400) /* It may quote two texts. */
+/* The verdict adds its sentences to that of explain.c. */
+#define HA_PROBLEM_SIZE (4 * HA_WHY_SIZE)
 
 /* This is small and fast, because health checks need it thousands of times a second. */
 struct ha_health {
@@ -60,6 +62,7 @@ struct ha_member_view {
     const char *takeover; /* "may take over", or why not. The text follows the name. */
     bool candidate;       /* A switchover to it, for now, would be accepted. */
     char problem[HA_PROBLEM_SIZE]; /* Why it does not run as it should, and what helps; or "". */
+    enum verdict_level level;      /* How grave `problem` is. */
     struct ha_status status;       /* Zero unless known. */
 };
 
@@ -91,6 +94,7 @@ struct ha_view {
     uint64_t wal_end;             /* ... and where it ends; 0: not known. */
     struct forecast forecast;
     struct forecast_sites sites;
+    struct ha_verdict verdict;
     uint32_t member_count;
     struct ha_member_view members[CLUSTER_MEMBERS_MAX]; /* Sorted by name. */
 };

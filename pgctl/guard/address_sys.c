@@ -22,6 +22,9 @@
 #define ANNOUNCEMENTS 5
 #define FOR_EVER      0xFFFFFFFFU
 
+#define GIVE_RIGHT "give it the file vip.conf of the examples, and restart it"
+#define NO_RIGHT   "the service may not set addresses; " GIVE_RIGHT
+
 struct place {
     int family;
     unsigned char address[sizeof(struct in6_addr)];
@@ -262,10 +265,7 @@ enum status address_take(
         address->is_here = true;
         error = change_address(&place, item->bits, RTM_NEWADDR);
         if (error == EPERM) {
-            return ERR(
-                err, REFUSED,
-                "%s: the service may not set addresses; give it the file vip.conf of the examples",
-                item->address);
+            return ERR(err, REFUSED, "%s: " NO_RIGHT, item->address);
         }
         if (error != 0 && error != EEXIST) {
             return ERR(err, IO, "%s on %s: %s", item->address, item->interface, strerror(error));
@@ -294,6 +294,31 @@ void address_drop(struct address *address, const struct guard_address *wanted)
     }
     address->is_here = false;
     address->announcements_left = 0;
+}
+
+/* The kernel asks for the same right before it removes an address, even one that is not there. */
+enum status address_try(const struct guard_address *wanted, struct err *err)
+{
+    for (uint32_t i = 0; i < wanted->count; i++) {
+        const struct guard_address_item *item = &wanted->items[i];
+        struct place place;
+        const enum status status = find_place(item, &place, err);
+        int fd;
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (change_address(&place, item->bits, RTM_DELADDR) == EPERM) {
+            return ERR(err, REFUSED, "%s: " NO_RIGHT, item->address);
+        }
+        fd = place.family == AF_INET ? socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0)
+                                     : socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_ICMPV6);
+        if (fd == -1) {
+            return ERR(err, REFUSED, "the service may not announce addresses; " GIVE_RIGHT);
+        }
+        (void)close(fd);
+    }
+    return STATUS_OK;
 }
 
 void address_remind(struct address *address)

@@ -34,6 +34,10 @@ MUST_CHECK enum status address_take(
 /* Removes them, also if a guard before this one has set them. */
 void address_drop(struct address *address, const struct guard_address *wanted);
 
+/* Whether address_take() would have its interfaces and rights. It sets nothing, and is only for
+ * addresses that are not to be here. */
+MUST_CHECK enum status address_try(const struct guard_address *wanted, struct err *err);
+
 /* Tells the neighbours again, some times after the addresses were taken: one message may get lost.
  */
 void address_remind(struct address *address);

@@ -31,7 +31,7 @@ static const char status_query[] =
     "DEALLOCATE ALL; PREPARE pgbaton_status AS"
     " WITH process AS MATERIALIZED ("
     "SELECT pid, usesysid, application_name, client_addr, backend_type, wait_event,"
-    " backend_xid, datid"
+    " backend_xid, datid, wait_event_type"
     " FROM pg_catalog.pg_stat_get_activity(NULL)),"
     " server AS MATERIALIZED ("
     "SELECT pg_catalog.pg_is_in_recovery() AS in_recovery,"
@@ -75,7 +75,11 @@ static const char status_query[] =
     " WHERE wait_event OPERATOR(pg_catalog.=) 'SyncRep') AS waiting_xid,"
     " EXISTS (SELECT FROM process WHERE pg_catalog.lower(wait_event) OPERATOR(pg_catalog.=)"
     " ANY ('{walwrite,walsync,walinitwrite,walinitsync,walinsert}'::pg_catalog.text[]))"
-    " AS flush_waits)"
+    " AS flush_waits,"
+    " (SELECT pg_catalog.count(*) FROM process WHERE backend_type OPERATOR(pg_catalog.=)"
+    " ANY ('{client backend,walsender}'::pg_catalog.text[])) AS sessions,"
+    " (SELECT pg_catalog.count(*) FROM process"
+    " WHERE wait_event_type OPERATOR(pg_catalog.=) 'Lock') AS waiters)"
     " SELECT server.*, sender.* FROM server LEFT JOIN ("
     "SELECT p.application_name, pg_catalog.pg_get_userbyid(p.usesysid),"
     " pg_catalog.host(p.client_addr), s.state, s.sync_state, s.sync_priority,"
@@ -202,6 +206,8 @@ enum column {
     COLUMN_LOCK_WAITS,
     COLUMN_WAITING_XID,
     COLUMN_FLUSH_WAITS,
+    COLUMN_SESSIONS,
+    COLUMN_WAITERS,
     COLUMN_REPLICA_NAME,
     COLUMN_REPLICA_USER,
     COLUMN_REPLICA_ADDRESS,
@@ -414,6 +420,8 @@ static void read_server(struct reader *reader, struct facts_pq *memory, struct p
     memory->flush_waits = read_bool(reader, COLUMN_FLUSH_WAITS);
     memory->replay_waits_for_all = startup_waits(reader, "ProcSignalBarrier");
     memory->lock_waits = read_bool(reader, COLUMN_LOCK_WAITS);
+    memory->session_count = (uint32_t)read_number(reader, COLUMN_SESSIONS, 0, UINT32_MAX);
+    memory->waiter_count = (uint32_t)read_number(reader, COLUMN_WAITERS, 0, UINT32_MAX);
     memory->waiting_xid = (uint32_t)read_number(reader, COLUMN_WAITING_XID, 0, UINT32_MAX);
     read_positions(reader, facts);
     facts->whole_lsn = find_whole(facts);

@@ -35,6 +35,10 @@ CASES = [
     ({"n2 patroni_primary": 1}, 12, ["TwoPrimaries"]),
     ({**dict.fromkeys(METRICS, GONE), "up": 0}, 20, ["NoNodeAnswers"]),
     ({"n1 pgbaton_commits_wait": 1}, 12, ["CommitsWait n1"]),
+    ({"n1 pgbaton_commits_wait": 1, "pgbaton_verdict": 2}, 12, ["CommitsWait n1"]),
+    ({"pgbaton_verdict": 2}, 12, ["ClientsAreNotServed n1"]),
+    ({"pgbaton_verdict": 1}, 12, []),
+    ({"pgbaton_failover_flawed": 1}, 12, ["FailoverWouldKeepClientsOut n1"]),
     ({"pgbaton_losses_certain": 1}, 12, ["CommitsWereLost"]),
     ({"pgbaton_losses_possible": 1}, 12, ["CommitsMayBeLost"]),
     # Both replicas are 45 MB behind, which is too much for a failover.

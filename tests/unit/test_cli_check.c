@@ -594,6 +594,28 @@ static void test_a_pgbouncer_must_take_commands(void **state)
     expect(fixture, CHECK_WARNING, "admin access needed");
 }
 
+static void test_clients_that_wait_in_pgbouncer_are_told(void **state)
+{
+    struct fixture *fixture = *state;
+
+    begin(fixture);
+    check_pool_wait(&fixture->check, "/run", 2);
+    expect(fixture, CHECK_OK, "");
+    check_pool_wait(&fixture->check, "/run", 30);
+    expect(fixture, CHECK_WRONG, "has waited for 30 s, so it is paused");
+}
+
+static void test_a_container_gets_no_advice_for_systemd(void **state)
+{
+    struct fixture *fixture = *state;
+
+    begin(fixture);
+    fixture->check.in_container = true;
+    check_add(&fixture->check, CHECK_WRONG, "member", "n2", "is down");
+    check_help(&fixture->check, "run `systemctl start pgbaton`, and see `journalctl -u pgbaton`.");
+    expect(fixture, CHECK_WRONG, "run `docker start CONTAINER`, and see `docker logs CONTAINER`.");
+}
+
 static void test_a_pgbouncer_must_notice_a_lost_primary(void **state)
 {
     /* The second one is what older versions of setup wrote. Its owner may have chosen it. */
@@ -631,9 +653,9 @@ static void test_what_years_do_to_databases_has_its_lines(void **state)
     struct text text;
 
     begin(fixture);
-    check_database(&fixture->check, "n1", "slot", "old");
+    check_database(&fixture->check, "n1", "closed", "old");
     check_database(&fixture->check, "n1", "of a later version", "x");
-    expect(fixture, CHECK_WARNING, "slot \"old\" has no reader");
+    expect(fixture, CHECK_WARNING, "database \"old\" takes no connections");
     check_database(&fixture->check, "n1", "collation", "app");
     expect(fixture, CHECK_WRONG, "REFRESH COLLATION VERSION");
     /* A user who may create databases chooses the name, and forges no line. */
@@ -720,6 +742,8 @@ int main(void)
         cmocka_unit_test(test_a_login_tells_what_a_failover_would_need),
         cmocka_unit_test(test_the_silence_that_changes_the_primary_is_told_beside_the_longest_one),
         cmocka_unit_test(test_a_pgbouncer_must_take_commands),
+        cmocka_unit_test(test_clients_that_wait_in_pgbouncer_are_told),
+        cmocka_unit_test(test_a_container_gets_no_advice_for_systemd),
         cmocka_unit_test(test_a_pgbouncer_must_notice_a_lost_primary),
         cmocka_unit_test(test_what_years_do_to_databases_has_its_lines),
         cmocka_unit_test(test_programs_that_wait_for_a_restart_are_told),

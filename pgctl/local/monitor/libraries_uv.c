@@ -48,7 +48,7 @@ enum refused {
 
 static void set_problem(struct local *local, enum refused whom, const char *sentence)
 {
-    local->libraries->refuses_clients = whom == REFUSED_CLIENTS;
+    local->facts.clients.are_refused = whom == REFUSED_CLIENTS;
     local->facts.stream_refused = whom == REFUSED_STREAM;
     (void)problem_set(local, PG_PROBLEM_LOGIN, "%s", sentence);
 }
@@ -319,7 +319,7 @@ static void on_connected(void *owner)
 {
     struct local *local = owner;
     struct libraries *libraries = local->libraries;
-    const bool failed_here = libraries->locked_out || libraries->refuses_clients;
+    const bool failed_here = libraries->locked_out || local->facts.clients.are_refused;
 
     libraries->locked_out = false;
     libraries->timeouts = 0;
@@ -329,7 +329,7 @@ static void on_connected(void *owner)
     } else if (!local->facts.writable || local->facts.replica_count == 0 || !ask_role(local)) {
         connect_close(&local->libraries->sql);
         /* Without a stream the replica tells why it has none. Its log-in was not tried now. */
-        libraries->refuses_clients = local->facts.stream_refused = false;
+        local->facts.clients.are_refused = local->facts.stream_refused = false;
         if (problem_forget(local, PG_PROBLEM_LOGIN) && failed_here) {
             log_warning("log-ins succeed again");
         }
@@ -377,7 +377,7 @@ void libraries_forget(struct local *local)
     connect_close(&local->libraries->sql);
     *local->libraries = (struct libraries){.sql = NULL};
     (void)problem_forget(local, PG_PROBLEM_LOGIN);
-    local->facts.stream_refused = false;
+    local->facts.clients.are_refused = local->facts.stream_refused = false;
 }
 
 void libraries_ask_soon(struct local *local)

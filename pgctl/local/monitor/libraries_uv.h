@@ -13,7 +13,6 @@ struct libraries {
     uint64_t asked_ms;
     uint32_t timeouts;            /* Of the last log-ins, in a row. */
     const struct conf_user *user; /* A replica logs in at the primary as this one. */
-    bool refuses_clients;         /* That is what its problem says. */
     bool locked_out;              /* It was the log-in of the daemon itself that failed. */
     bool took_back;               /* What ALTER SYSTEM had set, and that is not in effect yet. */
     int64_t told_wall_ms;         /* The facts tell of it since then; 0: they do not. */

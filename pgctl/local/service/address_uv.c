@@ -1,6 +1,7 @@
 /*
  * The addresses that only the primary has (`vip`). The daemon says when this node may have them;
- * the guard sets them, and removes them even if the daemon is dead.
+ * the guard sets them, and removes them even if the daemon is dead. A guard that is told not to
+ * have them tries whether it could, so that people hear of a missing right before a failover.
  */
 #include "pgctl/local/service/address_uv.h"
 
@@ -14,6 +15,7 @@
 #include "base/time.h"
 #include "conf/value.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 
 /* An interface may come up later, or lose its addresses when its link or its settings change. And a
  * neighbour that did not hear of the change still sends to the old primary. */
@@ -25,8 +27,9 @@ struct addresses {
      * none. */
     uint64_t told;
     uint64_t told_ms;
-    bool missing; /* No interface was found for one of them. */
-    bool done;    /* The guard has done all that it was told. */
+    bool missing;            /* No interface was found for one of them. */
+    bool done;               /* The guard has done all that it was told. */
+    char asked[PG_VIP_SIZE]; /* Those that it was told to set. */
 };
 LOCAL_STATE(addresses);
 
@@ -68,11 +71,52 @@ static bool find_interface(const struct local *local, struct guard_address_item 
     return found;
 }
 
+/* In one spelling, because the members compare them. */
+static void add_address(struct text *list, const char *address)
+{
+    char plain[IP_TEXT_SIZE];
+    struct ip ip;
+
+    if (ip_parse(address, &ip)) {
+        ip_print(&ip, plain, sizeof plain);
+        text_addf(list, "%s%s", list->length == 0 ? "" : ", ", plain);
+    }
+}
+
+static void note_setting(struct local *local)
+{
+    const struct node *vip = local->conf->vip;
+    struct pg_clients *clients = &local->facts.clients;
+    struct guard_address_item item;
+    struct text list;
+
+    text_init(&list, clients->vip, sizeof clients->vip);
+    for (const struct node *at = vip == NULL ? NULL : vip->first; at != NULL; at = at->next) {
+        if (value_network(node_text(at), item.address, sizeof item.address, &item.bits)) {
+            add_address(&list, item.address);
+        }
+    }
+    clients->knows_vip = true;
+    local_flush(local);
+}
+
+static void note_here(struct local *local, const char *addresses)
+{
+    char *here = local->facts.clients.vip_here;
+
+    if (!text_equal(here, addresses)) {
+        text_copy_cut(here, PG_VIP_SIZE, addresses);
+        local_flush(local);
+    }
+}
+
 static void tell_guard(struct local *local, uint64_t epoch)
 {
     const struct node *vip = local->conf->vip;
     struct guard_address wanted = {.epoch = epoch};
+    struct text asked;
 
+    text_init(&asked, local->addresses->asked, sizeof local->addresses->asked);
     local->addresses->missing = local->addresses->done = false;
     for (const struct node *at = vip == NULL ? NULL : vip->first;
          at != NULL && wanted.count < GUARD_ADDRESSES_MAX; at = at->next) {
@@ -88,10 +132,13 @@ static void tell_guard(struct local *local, uint64_t epoch)
             local->addresses->missing = true;
             continue;
         }
+        add_address(&asked, item->address);
         wanted.count++;
     }
     if (wanted.count > 0) {
         (void)guard_client_address(&local->guard, &wanted);
+    } else {
+        note_here(local, "");
     }
 }
 
@@ -100,6 +147,7 @@ void address_begin(struct local *local)
     static const struct guard_address none;
 
     local->addresses->told = ADDRESS_UNTOLD;
+    note_setting(local);
     if (local->conf->vip == NULL) {
         (void)guard_client_address(&local->guard, &none);
     }
@@ -110,6 +158,7 @@ void address_answered(struct local *local, const struct guard_refused *refused)
     if (local->conf->vip == NULL) {
         return; /* An older guard does not know the request, and has no addresses. */
     }
+    note_here(local, refused == NULL && local->addresses->told != 0 ? local->addresses->asked : "");
     local->addresses->done = refused == NULL && !local->addresses->missing;
     if (local->addresses->done) {
         (void)problem_set(local, PG_PROBLEM_ADDRESS, "%s", "");

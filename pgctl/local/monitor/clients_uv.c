@@ -1,0 +1,222 @@
+/*
+ * What clients meet inside a server that runs: limits on connections, locks, a slot that fills the
+ * disk, and the lines of pg_hba.conf. It only collects; ha/report/obstacles.c has the sentences.
+ *
+ * An idle server is not asked. The status query tells for free when an answer may have changed.
+ */
+#include "pgctl/local/monitor/clients_uv.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/bytes.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/service/connect_uv.h"
+
+#define GAP_MS  3000 /* Between two questions about the uses. */
+#define SLOT_MS 15000
+
+struct clients {
+    uint64_t asked_ms;
+    uint32_t session_count; /* These three are as they were at that time. */
+    uint64_t lsn;
+    int64_t conf_wall_ms;
+    bool is_settled; /* The last answer came, and named the same as the one before. */
+    struct pg_use seen[PG_USE_KINDS]; /* The last answer. */
+    int64_t access_wall_ms; /* pg_hba.conf was read with the settings of this time; 0: never. */
+};
+LOCAL_STATE(clients);
+
+/*
+ * At most one row for each enum pg_use_kind, in its numbers: name, used, limit.
+ *
+ * Connections are named from nine tenths on. Programs wait for advisory locks on purpose, and so
+ * does CREATE INDEX CONCURRENTLY for transactions, so these waits do not count.
+ */
+static const char uses_query[] =
+    "SET LOCAL lock_timeout = '100ms';"
+    " WITH client AS MATERIALIZED (SELECT * FROM pg_catalog.pg_stat_get_activity(NULL)"
+    " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'),"
+    " waiter AS (SELECT pid, query_start FROM client"
+    " WHERE wait_event_type OPERATOR(pg_catalog.=) 'Lock' AND wait_event OPERATOR(pg_catalog.=)"
+    " ANY ('{relation,object,tuple,transactionid}'::pg_catalog.text[])),"
+    " role AS (SELECT usesysid, pg_catalog.count(*) AS used FROM client GROUP BY 1)"
+    " SELECT 0, (SELECT pg_catalog.pg_get_userbyid(usesysid)::pg_catalog.text FROM role"
+    " ORDER BY used DESC, usesysid LIMIT 1), used, room"
+    " FROM (SELECT pg_catalog.count(*) AS used,"
+    " pg_catalog.current_setting('max_connections')::pg_catalog.int8 OPERATOR(pg_catalog.-)"
+    " pg_catalog.current_setting('superuser_reserved_connections')::pg_catalog.int8"
+    " OPERATOR(pg_catalog.-) coalesce("
+    "pg_catalog.current_setting('reserved_connections', true)::pg_catalog.int8, 0) AS room"
+    " FROM client) AS total"
+    " WHERE (used OPERATOR(pg_catalog.*) 10) OPERATOR(pg_catalog.>=)"
+    " (room OPERATOR(pg_catalog.*) 9)"
+    " UNION ALL (SELECT 1, rolname::pg_catalog.text, used, rolconnlimit"
+    " FROM role JOIN pg_catalog.pg_authid a ON a.oid OPERATOR(pg_catalog.=) usesysid"
+    " WHERE NOT rolsuper AND rolconnlimit OPERATOR(pg_catalog.>) 1"
+    " AND used OPERATOR(pg_catalog.>=) rolconnlimit ORDER BY 3 DESC, 2 LIMIT 1)"
+    " UNION ALL (SELECT 2, datname::pg_catalog.text, used, datconnlimit"
+    " FROM (SELECT datid, pg_catalog.count(*) AS used FROM client GROUP BY 1) AS database"
+    " JOIN pg_catalog.pg_database d ON d.oid OPERATOR(pg_catalog.=) datid"
+    " WHERE datconnlimit OPERATOR(pg_catalog.>) 1"
+    " AND used OPERATOR(pg_catalog.>=) datconnlimit ORDER BY 3 DESC, 2 LIMIT 1)"
+    " UNION ALL (SELECT 3, slot_name::pg_catalog.text, greatest(0, pg_catalog.pg_wal_lsn_diff("
+    "pg_catalog.pg_current_wal_lsn(), restart_lsn))::pg_catalog.int8, 0"
+    " FROM pg_catalog.pg_get_replication_slots() WHERE NOT pg_catalog.pg_is_in_recovery()"
+    " AND NOT active AND restart_lsn IS NOT NULL ORDER BY 3 DESC, 2 LIMIT 1)"
+    " UNION ALL SELECT 4, CASE WHEN blocker OPERATOR(pg_catalog.=) 0 THEN 'a prepared transaction'"
+    " ELSE pg_catalog.concat('the session with pid ', blocker) END,"
+    " (SELECT pg_catalog.count(*) FROM waiter), 0"
+    " FROM (SELECT (pg_catalog.pg_blocking_pids(pid))[1] AS blocker FROM (SELECT pid FROM waiter"
+    " WHERE query_start OPERATOR(pg_catalog.<) (pg_catalog.now() OPERATOR(pg_catalog.-)"
+    " '10 s'::pg_catalog.interval) ORDER BY query_start LIMIT 1) AS oldest) AS lock"
+    " WHERE blocker IS NOT NULL";
+
+/* The files are read only after a reload. What ALTER SYSTEM sets is among the other facts. */
+static const char read_only_query[] =
+    " UNION ALL SELECT 5, pg_catalog.substring(sourcefile, '[^/]*$'), 1, 0 FROM ("
+    "SELECT setting, sourcefile FROM pg_catalog.pg_show_all_file_settings()"
+    " WHERE pg_catalog.lower(name) OPERATOR(pg_catalog.=) 'default_transaction_read_only'"
+    " ORDER BY seqno DESC LIMIT 1) AS line WHERE setting OPERATOR(pg_catalog.~*) '^(on|t|y|1)'"
+    " AND sourcefile OPERATOR(pg_catalog.!~) 'postgresql[.]auto[.]conf$'";
+
+/* The lines for clients on other machines: what each says, and its address. */
+static const char access_query[] =
+    "SELECT DISTINCT pg_catalog.concat_ws(' ', type, database, user_name, address, netmask,"
+    " auth_method), address FROM pg_catalog.pg_hba_file_rules()"
+    " WHERE error IS NULL AND address OPERATOR(pg_catalog.!~) '^(127[.]|::1$|localhost$)'"
+    " AND database::pg_catalog.text OPERATOR(pg_catalog.<>) '{replication}' ORDER BY 1";
+
+static uint64_t read_number(const struct sql_result *result, uint32_t row, uint32_t column)
+{
+    const char *cell = sql_cell(result, row, column);
+
+    return cell == NULL ? 0 : strtoull(cell, NULL, 10);
+}
+
+/* A finding counts when two answers in a row name the same, so that a peak alarms nobody. */
+static void take_uses(struct local *local, const struct pg_use found[PG_USE_KINDS])
+{
+    struct clients *clients = local->clients;
+
+    clients->is_settled = true;
+    for (uint32_t kind = 0; kind < PG_USE_KINDS; kind++) {
+        const bool is_same =
+            clients->seen[kind].used != 0 &&
+            (kind == PG_USE_CONNECTIONS || text_equal(clients->seen[kind].name, found[kind].name));
+
+        clients->is_settled = clients->is_settled && (is_same || found[kind].used == 0);
+        clients->seen[kind] = found[kind];
+        local->facts.clients.uses[kind] = is_same ? found[kind] : (struct pg_use){.used = 0};
+    }
+    local_flush(local);
+}
+
+static void on_uses(void *owner, const struct sql_result *result)
+{
+    struct pg_use found[PG_USE_KINDS] = {{.used = 0}};
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("it is not known what clients meet: %s", result->text); /* It is asked again. */
+        return;
+    }
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        const uint64_t kind = read_number(result, row, 0);
+        const char *name = sql_cell(result, row, 1);
+
+        if (kind < PG_USE_KINDS && name != NULL) {
+            text_copy_cut(found[kind].name, sizeof found[kind].name, name);
+            text_flatten(found[kind].name); /* Users choose the names. */
+            found[kind].used = read_number(result, row, 2);
+            found[kind].limit = read_number(result, row, 3);
+        }
+    }
+    take_uses(owner, found);
+}
+
+static void ask_uses(struct local *local)
+{
+    struct clients *clients = local->clients;
+    const struct facts_pq *memory = &local->up.memory;
+    const bool reads_files = clients->conf_wall_ms != memory->conf_load_wall_ms ||
+                             clients->seen[PG_USE_READ_ONLY].used != 0;
+    char query[sizeof uses_query + sizeof read_only_query];
+    struct text text;
+
+    text_init(&text, query, sizeof query);
+    text_add(&text, uses_query);
+    text_add(&text, reads_files ? read_only_query : "");
+    clients->asked_ms = clock_boot_ms();
+    clients->session_count = memory->session_count;
+    clients->lsn = local->facts.position.lsn;
+    clients->conf_wall_ms = memory->conf_load_wall_ms;
+    clients->is_settled = false;
+    (void)watch_ask(local, query, on_uses);
+}
+
+static void on_access(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    const struct conf_postgresql *pg = &local->pg;
+    struct pg_clients *facts = &local->facts.clients;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("the lines of pg_hba.conf are not known: %s", result->text);
+    }
+    /* Lines that depend on the role differ on purpose, and change with a promotion. */
+    facts->knows_access = result->failure == SQL_FAILURE_NONE && pg->pg_hba_primary == NULL &&
+                          pg->pg_hba_replica == NULL && pg->pg_hba_standby_leader == NULL;
+    facts->access_count = 0;
+    for (uint32_t row = 0; facts->knows_access && row < result->row_count; row++) {
+        const char *line = sql_cell(result, row, 0);
+        const char *host = sql_cell(result, row, 1);
+        const uint32_t crc = crc32c(0, line, strlen(line));
+        struct pg_access *last = &facts->access[PG_ACCESS_MAX - 1];
+
+        if (facts->access_count < PG_ACCESS_MAX) {
+            facts->access[facts->access_count++] =
+                (struct pg_access){.crc = crc, .host_crc = crc32c(0, host, strlen(host))};
+        } else {
+            *last = (struct pg_access){.crc = last->crc ^ crc};
+        }
+    }
+    local_flush(local);
+}
+
+static bool may_have_changed(const struct local *local)
+{
+    const struct clients *clients = local->clients;
+    const struct facts_pq *memory = &local->up.memory;
+
+    return !clients->is_settled || clients->session_count != memory->session_count ||
+           clients->lsn != local->facts.position.lsn ||
+           clients->conf_wall_ms != memory->conf_load_wall_ms || memory->waiter_count != 0 ||
+           clients->seen[PG_USE_LOCK].used != 0 ||
+           /* To drop a slot writes no WAL, and that session may be gone at once. */
+           (clients->seen[PG_USE_SLOT].used >= PG_SLOT_TOLD_BYTES &&
+            time_since(clock_boot_ms(), clients->asked_ms) >= SLOT_MS);
+}
+
+void clients_watch(struct local *local)
+{
+    struct clients *clients = local->clients;
+    const int64_t conf_wall_ms = local->up.memory.conf_load_wall_ms;
+
+    if (clients->access_wall_ms != conf_wall_ms && watch_ask(local, access_query, on_access)) {
+        clients->access_wall_ms = conf_wall_ms;
+    }
+    if (time_since(clock_boot_ms(), clients->asked_ms) >= GAP_MS && may_have_changed(local)) {
+        ask_uses(local);
+    }
+}
+
+/* The lines of pg_hba.conf stay known: the replicas are compared with a primary that has ended. */
+void clients_forget(struct local *local)
+{
+    *local->clients = (struct clients){.asked_ms = 0};
+    memset(local->facts.clients.uses, 0, sizeof local->facts.clients.uses);
+}
