@@ -519,6 +519,8 @@ MUTANTS = [
      "ha/in_place.c", " && !is_quickest(ha, stopped);", ";"),
     ("replay-first-ready", "of two slow replicas the slower one may be chosen", "ha/rules/choose.c",
      "if (a->replays_long && a->replay_ms != b->replay_ms) {", "if (false) {"),
+    ("choice-flaw", "a replica that would keep clients out is chosen before an equal, sound one",
+     "ha/rules/choose.c", "if (a->flawed != b->flawed) {", "if (false) {"),
     ("replay-fetcher", "a slow replica is chosen while a ready one fetches the last WAL",
      "ha/leader/watch_primary.c", "if (!awaits_quicker(ha, complete, since_ms) &&",
      "if ((!awaits_quicker(ha, complete, since_ms) || true) &&"),

@@ -165,6 +165,9 @@ static bool is_preferred(
     if (a->lacks_slots != b->lacks_slots) {
         return b->lacks_slots;
     }
+    if (a->flawed != b->flawed) {
+        return b->flawed;
+    }
     if (a->replays_long && a->replay_ms != b->replay_ms) {
         return a->replay_ms < b->replay_ms;
     }
