@@ -62,7 +62,8 @@ function box(member, { cluster, state }) {
     const level = levelOf(member);
     const host = member.host?.includes(":") ? `[${member.host}]` : member.host;
     const facts = [host && `${host}:${member.port}`, member.timeline && `timeline ${member.timeline}`,
-        cluster.forecast?.sites ? isCascading(member, cluster) && `from ${member.upstream}` : member.site];
+        cluster.forecast?.sites ? isCascading(member, cluster) && `from ${member.upstream}` : member.site,
+        member.vip && `vip ${member.vip}`];
     const kind = member === leaderOf(cluster) ? "node leader" : "node";
     return html("div", { class: `${kind} ${level}`, "data-name": member.name },
         html("div", "title",

@@ -16,6 +16,8 @@
  * @property {number | "unknown"} [replay_lag]
  * @property {{bytes: number, ms: number, text: string}} [slow_replay]
  * @property {string} [problem]
+ * @property {"warning" | "wrong"} [problem_level]
+ * @property {string} [vip] The addresses that it has now.
  * @property {string} [progress]
  * @property {boolean} [pending_restart]
  * @property {Record<string, unknown>} [pending_restart_reason]
@@ -59,6 +61,7 @@
  * @property {string} [problem]
  * @property {boolean} [pause]
  * @property {{at: string, to?: string}} [scheduled_switchover]
+ * @property {{level: "ok" | "warning" | "wrong"}} [verdict]
  * @property {Forecast} [forecast]
  * @property {{state: "possible" | "certain", text: string}[]} [losses]
  */
@@ -142,7 +145,7 @@ export function levelOf(member) {
         return "wrong";
     }
     if (member.problem || member.state === "suspended") {
-        return "warning";
+        return member.problem_level ?? "warning";
     }
     /* A replica that only runs gets no WAL. */
     const needsNoWal = member.role === "leader" || member.role === "witness";

@@ -13,13 +13,14 @@ bool check_forecast(struct check *check, const struct node *cluster)
     const bool takes_over = member_field(forecast, "successor")[0] != '\0';
     const bool loses_slots = member_flag(forecast, "slots_at_risk");
     const bool is_slow = member_flag(forecast, "slow_replay");
+    const bool is_flawed = member_flag(tree_child(cluster, "verdict"), "successor_is_flawed");
 
     if (member_field(forecast, "primary")[0] == '\0') {
         return false;
     }
     check_add(
-        check, takes_over && !loses_slots && !is_slow ? CHECK_OK : CHECK_WARNING, "failover", "",
-        "%.*s", (int)(strlen(text) - (text_ends_with(text, ".") ? 1 : 0)), text);
+        check, takes_over && !loses_slots && !is_slow && !is_flawed ? CHECK_OK : CHECK_WARNING,
+        "failover", "", "%.*s", (int)(strlen(text) - (text_ends_with(text, ".") ? 1 : 0)), text);
     if (!takes_over) {
         check_help(check, "%s", member_field(forecast, "help"));
     } else if (loses_slots) {

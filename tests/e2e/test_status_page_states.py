@@ -128,6 +128,11 @@ STATES = {
                     "problem": "no node is primary: run `pgbatonctl failover` to accept the loss",
                     "forecast": {**NOBODY, "state": "no_primary", "text": "Nobody is primary."}},
                    "There is no primary", ["pgbatonctl failover"]),
+    "address": ({"members": [{**LEADER, "vip": "10.0.0.100"}, member("n2")]},
+                "All is well", ["n1 has the address 10.0.0.100", "vip 10.0.0.100"]),
+    "kept_out": ({"members": [{**LEADER, "problem": "is full", "problem_level": "wrong"},
+                              member("n2")], "verdict": {"level": "wrong"}},
+                 "n1 is the primary, but clients are not served", ["is full"]),
     "paused": ({"members": [LEADER, member("n2")], "pause": True, "scope": "it's; mine"},
                "The cluster is paused", ["pgbatonctl resume 'it'\\''s; mine'"]),
     "many": ({"members": [
