@@ -43,6 +43,15 @@ static enum status read_password(const char *path, char **text, struct err *err)
     return length == 0 ? ERR(err, INVALID, "file \"%s\" is empty", path) : STATUS_OK;
 }
 
+/* An engine of containers mounts its secrets with the mode 444, and there is only one user. */
+static bool is_open_to_all(const char *path)
+{
+    struct stat info;
+
+    return !text_starts_with(path, "/run/secrets/") && stat(path, &info) == 0 &&
+           (info.st_mode & S_IROTH) != 0;
+}
+
 static bool is_given(const struct node *node)
 {
     return node != NULL && (node->text == NULL || node->text[0] != '\0');
@@ -76,6 +85,12 @@ static struct node *ask_twin(
             err.text);
     } else {
         found = tree_string(reader->tree, text);
+        if (is_open_to_all(twin->text)) {
+            problem_warning(
+                reader->problems, twin,
+                "every user of this machine can read the password in \"%s\"; use chmod o-rwx",
+                twin->text);
+        }
     }
     free(text);
     return found;

@@ -524,6 +524,18 @@ static void test_the_file_of_a_password_loses_one_line_break_and_a_variable_wins
     }
 }
 
+static void test_a_file_of_a_password_that_all_can_read_is_named(void **state)
+{
+    struct world *world = *state;
+    char path[TEST_PATH_SIZE + 16];
+
+    write_file(world, "secret", "x");
+    (void)snprintf(path, sizeof path, "%s/secret", world->dir);
+    assert_int_equal(chmod(path, 0644), 0);
+    assert_int_equal(load_with_secret(world, "raft: {password_file: %s}", ""), STATUS_OK);
+    settings_assert_counts(world->settings, 0, 1);
+}
+
 static void test_a_bad_file_of_a_password_is_named(void **state)
 {
     static const char api[] = "restapi: {authentication: {username: u, password_file: %s}}";
@@ -580,6 +592,7 @@ int main(void)
         test(test_each_password_can_come_from_a_file),
         test(test_the_file_of_a_password_loses_one_line_break_and_a_variable_wins),
         test(test_a_bad_file_of_a_password_is_named),
+        test(test_a_file_of_a_password_that_all_can_read_is_named),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
