@@ -400,7 +400,9 @@ static void put_member_problem(
         }
     }
     put_text(item, "problem", problem);
-    put_text(item, "problem_level", verdict_level_name(member->level));
+    if (member->level != VERDICT_OK) {
+        put_text(item, "problem_level", verdict_level_name(member->level));
+    }
 }
 
 /* While it lasts, the state and the problem of the member tell of it. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -195,25 +196,38 @@ static void look_at_keepalives(
     check_keepalives(check, host, &found);
 }
 
-/* How long the oldest client has waited, by SHOW POOLS. Its columns depend on the version, but
- * maxwait stands two before pool_mode in all of them. */
-static uint64_t find_longest_wait_s(const struct sql_result *result)
+/* The newest time in a row of SHOW CLIENTS, whose columns depend on the version. */
+static uint64_t find_request_s(const struct sql_result *result, uint32_t row, bool *waits)
 {
-    uint64_t longest_s = 0;
+    uint64_t request_s = 0;
 
-    for (uint32_t row = 0; row < result->row_count; row++) {
-        for (uint32_t column = 4; column < result->column_count; column++) {
-            const char *cell = or_default(sql_cell(result, row, column), "");
+    for (uint32_t column = 3; column < result->column_count; column++) {
+        const char *cell = or_default(sql_cell(result, row, column), "");
+        struct tm moment = {0};
 
-            if (text_equal(cell, "session") || text_equal(cell, "transaction") ||
-                text_equal(cell, "statement")) {
-                const char *wait = or_default(sql_cell(result, row, column - 2), "0");
-
-                longest_s = u64_max(longest_s, strtoull(wait, NULL, 10));
-            }
+        *waits = *waits || (column <= 4 && text_starts_with(cell, "waiting"));
+        /* The last columns have a name that the client chooses. */
+        if (column <= 10 && strptime(cell, "%Y-%m-%d %H:%M:%S", &moment) != NULL) {
+            request_s = u64_max(request_s, (uint64_t)timegm(&moment));
         }
     }
-    return longest_s;
+    return request_s;
+}
+
+/* PgBouncer's own maxwait is 0 for a client that still logs in. Our request is the newest one. */
+static uint64_t find_longest_wait_s(const struct sql_result *result)
+{
+    uint64_t now_s = 0;
+    uint64_t oldest_s = UINT64_MAX;
+
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        bool waits = false;
+        const uint64_t request_s = find_request_s(result, row, &waits);
+
+        now_s = u64_max(now_s, request_s);
+        oldest_s = waits && request_s != 0 ? u64_min(oldest_s, request_s) : oldest_s;
+    }
+    return oldest_s < now_s ? now_s - oldest_s : 0;
 }
 
 static void ask_pgbouncer(const struct conf_pgbouncer *conf, const char *host, struct check *check)
@@ -248,7 +262,8 @@ static void ask_pgbouncer(const struct conf_pgbouncer *conf, const char *host, s
     check_pgbouncer(check, host, pool_mode, err.text);
     if (pool_mode != NULL) {
         look_at_keepalives(sql_pq_result(pq), host, check);
-        sql_pq_send(pq, "SHOW POOLS");
+        sql_pq_release(pq);
+        sql_pq_send(pq, "SHOW CLIENTS");
         if (wait_for(pq, SQL_PQ_DONE, &err) == SQL_FAILURE_NONE) {
             check_pool_wait(check, host, find_longest_wait_s(sql_pq_result(pq)));
         }

@@ -7,7 +7,8 @@ import subprocess
 import psycopg2
 import pytest
 
-from lab import BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, REST_PORT, Lab, dsn
+import pooler
+from lab import BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, REST_PORT, Lab, dsn, own_by_postgres
 
 VIP = "10.77.0.50"
 DCS = {"postgresql": {"parameters": {"max_connections": 25, "log_connections": "on"}}}
@@ -184,10 +185,36 @@ def test_a_closed_rest_port_a_dead_pgbouncer_and_a_failing_callback(lab):
 
     restart(lab, replica, {"postgresql": {"callbacks": {"on_start": "false"}}})
     expect(lab, replica, "callback on_start has failed with exit status 1", "warning")
-    restart(lab, replica, {"postgresql": {"callbacks": None},
-                           "pgbouncer": {"hosts": [str(lab.dir)]}})
+    node = lab.nodes[replica]
+    with pooler.pgbouncer(lab, replica, node.home, f"[databases]\n* = host={node.address}"):
+        restart(lab, replica, {"postgresql": {"callbacks": None},
+                               "pgbouncer": {"hosts": [str(node.home)]}})
+        expect_well(lab)
+        console = ["-h", node.home, "-p", pooler.PORT, "-U", "pgbouncer", "pgbouncer"]
+        lab.run_program(replica, "psql", *console, "-cPAUSE")
+        client = [str(POSTGRES_PROGRAMS / "psql"), dsn(node.address, pooler.PORT), "-cSELECT"]
+        with lab.running("client", client, stdout=subprocess.DEVNULL):
+            lab.wait_for(
+                lambda: "so it is paused" in lab.ctl("check", check=False, on=replica).stdout,
+                "the pause")
+        assert "problem" not in entry(lab, replica)
     expect(lab, replica, "its PgBouncer does not listen", "warning")
     restart(lab, replica, {"pgbouncer": None})
+    expect_well(lab)
+
+
+@pytest.mark.long
+def test_an_expired_certificate(lab):
+    replica = lab.replicas()[0]
+    home = lab.nodes[replica].home
+    subprocess.run("openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key"
+                   " -subj /CN=db -out request && openssl x509 -req -in request -key key -days 0"
+                   " -out crt", shell=True, cwd=home, check=True, capture_output=True)
+    own_by_postgres(home / "key")
+    tls = {"ssl": "on", "ssl_cert_file": str(home / "crt"), "ssl_key_file": str(home / "key")}
+    restart(lab, replica, {"postgresql": {"parameters": tls}})
+    expect(lab, replica, "certificate of its PostgreSQL has expired", "warning")
+    restart(lab, replica, {"postgresql": {"parameters": dict.fromkeys(tls)}})
     expect_well(lab)
 
 
@@ -195,7 +222,8 @@ def test_a_closed_rest_port_a_dead_pgbouncer_and_a_failing_callback(lab):
 def test_check_names_what_may_be_meant(lab):
     primary = lab.primary()
     lab.sql(primary, "CREATE DATABASE shop")
-    lab.sql(primary, "ALTER DATABASE shop CONNECTION LIMIT 0; ALTER ROLE app VALID UNTIL '2001-01-01';"
+    lab.sql(primary, "ALTER ROLE app VALID UNTIL '2001-01-01';"
+                     "ALTER DATABASE shop CONNECTION LIMIT 0;"
                      "ALTER DATABASE shop SET default_transaction_read_only = on")
     said = lab.ctl("check", "-q", check=False, on=primary).stdout
     for words in ('"shop" takes no connections', '"shop" has default_transaction_read_only',
