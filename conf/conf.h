@@ -340,6 +340,7 @@ struct conf_dynamic {
     bool end_blocking_sessions;
     int synchronous_mode; /* enum conf_sync_mode */
     bool synchronous_mode_strict;
+    bool manage_synchronized_standby_slots;
     int synchronous_cross_site; /* The place among its words. */
     bool strict_reads;
     int64_t synchronous_node_count;

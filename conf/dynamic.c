@@ -289,6 +289,11 @@ void conf_dynamic_read(
             problems, tree_get(root, "synchronous_mode_strict"),
             "has no effect without synchronous_mode; set that to quorum or on");
     }
+    if (dynamic->manage_synchronized_standby_slots && dynamic->synchronous_mode == CONF_SYNC_OFF) {
+        problem_warning(
+            problems, tree_get(root, "manage_synchronized_standby_slots"),
+            "has no effect without synchronous_mode; set that to quorum or on");
+    }
     check_hosts(dynamic, problems);
     read_slots(dynamic, problems);
     read_matchers(dynamic, problems);

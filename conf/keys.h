@@ -522,6 +522,10 @@
       "any|local_only|remote_only|prefer_local|prefer_remote|balanced", "any", NULL, RELOAD,       \
       "Commits wait only, or first, for replicas in the site of the primary (local) or in other "  \
       "sites (remote). With balanced the sites take turns.")                                       \
+    X("manage_synchronized_standby_slots", "", BOOL, manage_synchronized_standby_slots, "",        \
+      "false", NULL, RELOAD,                                                                       \
+      "With true, the subscriber of a slot with failover gets a commit only when all synchronous " \
+      "replicas have it. It needs synchronous_mode, and PostgreSQL 17 or later.")                  \
     X("strict_reads", "", BOOL, strict_reads, "", "false", NULL, RELOAD,                           \
       "With synchronous_mode a lost primary is replaced before its lease has ended, and for that " \
       "time it may still be read. With true the next primary waits.")                              \
