@@ -145,6 +145,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->replay_stood_ms = stall_replay_stood_ms(ha);
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
+    status->failover_slots = facts->failover_slots;
     status->stream_refused = facts->stream_refused;
     text_copy_cut(
         status->lone_slot, sizeof status->lone_slot, facts->writable ? facts->lone_slot : "");

@@ -333,6 +333,9 @@ struct pg_facts {
     bool slots_ready;             /* All copies of logical slots can be used. */
     bool slots_unready;           /* A failover to this standby would lose a logical slot. */
     char lone_slot[PG_NAME_SIZE]; /* A logical slot that only this primary has; or "". */
+    /* A checksum of the names of the slots with `failover` that this primary has, or that this
+     * standby has found on its upstream; 0: there are none. */
+    uint32_t failover_slots;
     /* A STOPPED primary: a slot in its files of which replicas get no copy, so that a failover
      * loses it; "" if there is none. It is set before `wal_end`. */
     char uncopied_slot[PG_NAME_SIZE];
@@ -567,6 +570,7 @@ struct pg_action_done {
 #define PG_SLOTS_MAX 32
 struct pg_slot {
     char name[PG_NAME_SIZE];
+    uint64_t node;      /* Its member; 0: it is a permanent slot. */
     uint64_t absent_ms; /* For how long the member is silent. See member_slots_ttl. */
     bool elsewhere;     /* Its member or reader does not stream from this server. */
     bool is_idle;       /* Its member says that it has no stream. */
@@ -579,6 +583,10 @@ struct pg_slots {
     uint64_t primary;     /* The node that knows where the readers of permanent slots are. */
     bool needs_no_copies; /* Of logical slots: no failover would gain from them. */
     struct pg_position unarchived; /* For a standby: what the facts of its primary say. */
+    uint32_t failover_slots;       /* The same. */
+    /* The slot names of the members that never stream from this server, itself among them. */
+    uint32_t slotless_count;
+    char slotless[PG_STANDBYS_MAX][PG_NAME_SIZE];
 };
 
 /* Callbacks of the settings: on_start, on_stop, on_restart, on_reload, on_role_change. */

@@ -103,6 +103,12 @@ static inline bool pg_has_checksums_by_default(uint32_t major)
     return major >= 18;
 }
 
+/* 19: a subscriber with retain_dead_tuples has the slot pg_conflict_detection. */
+static inline bool pg_has_conflict_slot(uint32_t major)
+{
+    return major >= 19;
+}
+
 /* Up to 18: a server with a logical slot starts only with wal_level = logical. */
 static inline bool pg_needs_logical_level(uint32_t major)
 {
