@@ -1,6 +1,7 @@
 /*
  * Which replication slots the server of this node should have.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -10,12 +11,11 @@
 
 #define SLOTS_EVERY_MS 5000
 
+static_assert(CLUSTER_MEMBERS_MAX <= PG_STANDBYS_MAX, "room for the names of all members");
+
 /* A node that never becomes primary needs slots only for replicas that stream from it. */
 static bool wants_slot(const struct ha *ha, const struct ha_status *status)
 {
-    if (status != NULL && status->nostream) {
-        return false;
-    }
     return cluster_grantee(&ha->cluster) == ha->self || !ha->settings.nofailover ||
            (status != NULL && text_equal(status->replicatefrom, ha->settings.member.name));
 }
@@ -40,18 +40,22 @@ static uint64_t absent_ms(const struct ha *ha, const struct cluster_member *memb
 
 static void list_slots(const struct ha *ha, struct pg_slots *slots)
 {
-    slots->count = 0;
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct cluster_member *member = &ha->cluster.members[i];
         const struct ha_status *status = member->id == 0 ? NULL : ha_known_status(ha, member->id);
         struct pg_slot *slot;
 
-        if (member->id == 0 || member->id == ha->self || member->witness ||
-            slots->count == PG_SLOTS_MAX || !wants_slot(ha, status)) {
+        if (member->id != 0 &&
+            (member->id == ha->self || member->witness || (status != NULL && status->nostream))) {
+            cluster_slot_name(&ha->cluster, member, slots->slotless[slots->slotless_count++]);
+            continue;
+        }
+        if (member->id == 0 || slots->count == PG_SLOTS_MAX || !wants_slot(ha, status)) {
             continue;
         }
         slot = &slots->items[slots->count++];
         cluster_slot_name(&ha->cluster, member, slot->name);
+        slot->node = member->id;
         slot->elsewhere = find_upstream(ha, status) != ha->self;
         slot->is_idle = status != NULL && !status->streaming && !status->shut_out &&
                         (status->run == PG_RUN_UP || status->run == PG_RUN_STOPPED) &&
@@ -124,7 +128,8 @@ static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
 {
     bool same = a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
                 a->unarchived.lsn == b->unarchived.lsn && a->primary == b->primary &&
-                a->needs_no_copies == b->needs_no_copies;
+                a->needs_no_copies == b->needs_no_copies &&
+                a->failover_slots == b->failover_slots && a->slotless_count == b->slotless_count;
 
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
@@ -138,7 +143,7 @@ static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
 /* Slots for the other members that run PostgreSQL, wherever one may follow from next. */
 void slots_tick(struct ha *ha)
 {
-    struct pg_slots slots;
+    struct pg_slots slots = {.count = 0};
     const struct ha_status *primary;
     const uint64_t grantee = cluster_grantee(&ha->cluster);
 
@@ -155,6 +160,7 @@ void slots_tick(struct ha *ha)
     slots.primary = grantee == ha->self ? 0 : grantee;
     slots.needs_no_copies = !may_failover_need_copies(ha);
     slots.unarchived = primary != NULL ? primary->unarchived : (struct pg_position){0};
+    slots.failover_slots = primary != NULL ? (uint32_t)primary->failover_slots : 0;
     if (primary != NULL && !ha->settings.nofailover) {
         list_permanent(primary->permanent_slots, &slots);
     }

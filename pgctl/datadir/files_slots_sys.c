@@ -100,13 +100,32 @@ static enum status write_snapshot(
                : status;
 }
 
+/* As PostgreSQL does it: its next start removes a directory with such a name. */
+static enum status remove_slot(const struct files *files, const char *slot, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char gone[FILES_PATH_SIZE + 4];
+    char tail[PG_NAME_SIZE + 16];
+    enum status status;
+
+    (void)snprintf(tail, sizeof tail, "pg_replslot/%s", slot);
+    status = files_path(path, files->data_dir, tail, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    (void)snprintf(gone, sizeof gone, "%s.tmp", path);
+    return file_rename(path, gone, err);
+}
+
 enum status files_copy_slot(
     const struct files *files, const char *slot, const struct slot_state *state, struct err *err)
 {
     enum status status = STATUS_OK;
 
     files_act_begin(files);
-    if (has_file(files, slot, "state")) {
+    if (has_file(files, slot, "state") && state->size == 0) {
+        status = remove_slot(files, slot, err);
+    } else if (has_file(files, slot, "state")) {
         status = mark(files, slot, false, err);
         if (status == STATUS_OK) {
             status = write_snapshot(files, state, err);

@@ -8,7 +8,7 @@
 
 /*
  * Makes the physical slot of this name a logical one, which is not ready. It does nothing if there
- * is no such slot. No server may run.
+ * is no such slot. A state of size 0 removes the slot instead. No server may run.
  */
 MUST_CHECK enum status files_copy_slot(
     const struct files *files, const char *slot, const struct slot_state *state, struct err *err);

@@ -18,6 +18,9 @@
 #define PERSISTENCY_AT 84 /* 0: it survives a restart. */
 #define RESTART_LSN_AT 96
 #define SIZE_MIN       104
+#define SYNCED_AT      193 /* Before version 17 these two are zero, or behind the end. */
+#define FAILOVER_AT    194
+#define INVALIDATED_AT 104 /* Why, or before version 16 where; 0: it is valid. */
 
 static int digit(char c)
 {
@@ -49,13 +52,16 @@ static uint32_t number_at(const uint8_t *bytes, uint32_t at)
     return number;
 }
 
+static uint32_t find_checksum(const struct slot_state *state)
+{
+    return crc32c(0, &state->bytes[CHECKED_AT], state->size - CHECKED_AT);
+}
+
 static bool is_whole(const struct slot_state *state, const char *name)
 {
-    const uint32_t checksum = crc32c(0, &state->bytes[CHECKED_AT], state->size - CHECKED_AT);
-
     return number_at(state->bytes, 0) == MAGIC &&
            number_at(state->bytes, LENGTH_AT) == state->size - NAME_AT &&
-           number_at(state->bytes, CHECKSUM_AT) == checksum &&
+           number_at(state->bytes, CHECKSUM_AT) == find_checksum(state) &&
            number_at(state->bytes, DATABASE_AT) != 0 &&
            number_at(state->bytes, PERSISTENCY_AT) == 0 &&
            strncmp((const char *)&state->bytes[NAME_AT], name, NAME_SIZE) == 0;
@@ -70,6 +76,13 @@ bool slot_state_read(const char *hex, const char *name, struct slot_state *state
         return false;
     }
     memcpy(&state->restart_lsn, &state->bytes[RESTART_LSN_AT], sizeof state->restart_lsn);
+    if (state->size > SYNCED_AT && state->bytes[SYNCED_AT] != 0) {
+        uint32_t checksum;
+
+        state->bytes[SYNCED_AT] = 0;
+        checksum = find_checksum(state);
+        memcpy(&state->bytes[CHECKSUM_AT], &checksum, sizeof checksum);
+    }
     return true;
 }
 
@@ -85,7 +98,11 @@ bool slot_state_summarize(const uint8_t *bytes, size_t size, struct slot_summary
     }
     summary->is_logical = number_at(bytes, DATABASE_AT) != 0;
     summary->is_persistent = number_at(bytes, PERSISTENCY_AT) == 0;
+    summary->has_failover = size > FAILOVER_AT && bytes[FAILOVER_AT] != 0;
     memcpy(&summary->restart_lsn, &bytes[RESTART_LSN_AT], sizeof summary->restart_lsn);
+    if (size >= INVALIDATED_AT + sizeof(uint32_t) && number_at(bytes, INVALIDATED_AT) != 0) {
+        summary->restart_lsn = 0;
+    }
     return true;
 }
 

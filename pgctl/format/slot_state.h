@@ -33,7 +33,8 @@ struct slot_state {
 };
 
 /* Reads the file from hexadecimal digits. False if it is not the whole file of a logical slot that
- * has this name. */
+ * has this name. A slot that PostgreSQL had copied before a promotion still says so, and nobody
+ * could move or drop its copy. So that is taken out. */
 bool slot_state_read(const char *hex, const char *name, struct slot_state *state);
 
 /* Adds the file with the snapshot; NULL: there is none. False if it is too long. */
@@ -41,8 +42,9 @@ bool slot_state_add_snapshot(const char *hex, struct slot_state *state);
 
 struct slot_summary {
     bool is_logical;
-    bool is_persistent;   /* Otherwise the next start of the server removes it. */
-    uint64_t restart_lsn; /* 0: it keeps no WAL. */
+    bool is_persistent; /* Otherwise the next start of the server removes it. */
+    bool has_failover;
+    uint64_t restart_lsn; /* 0: it keeps no WAL, or PostgreSQL has invalidated it. */
 };
 
 /* Reads the file of any slot. False if the bytes are no such file. */

@@ -1,11 +1,30 @@
 #include "pgctl/sql/slot_plan.h"
 
+#include <string.h>
+
 #include "base/number.h"
 #include "base/time.h"
 
 bool slot_is_builtin(const char *name)
 {
-    return text_equal(name, "pg_conflict_detection"); /* On a subscriber, from version 19 on. */
+    return text_equal(name, SLOT_OF_CONFLICTS); /* On a subscriber, from version 19 on. */
+}
+
+bool slot_is_of_one_table(const char *name)
+{
+    const size_t digits = text_starts_with(name, "pg_") ? strspn(&name[3], "0123456789") : 0;
+
+    return digits > 0 && text_starts_with(&name[3 + digits], "_sync_");
+}
+
+bool slot_is_of_slotless(const struct pg_slots *slots, const char *name)
+{
+    for (uint32_t i = 0; i < slots->slotless_count; i++) {
+        if (text_equal(slots->slotless[i], name)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct slot_found *slot_plan_find(const struct slot_scene *scene, const char *name)

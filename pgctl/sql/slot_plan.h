@@ -71,8 +71,16 @@ struct slot_plan {
     uint32_t needed; /* This max_replication_slots would be enough. */
 };
 
+#define SLOT_OF_CONFLICTS "pg_conflict_detection"
+
 /* True for a slot that PostgreSQL makes for itself, and refuses to drop. */
 bool slot_is_builtin(const char *name);
+
+/* True for the slot with which a subscriber copies one table. It makes a new one if it is gone. */
+bool slot_is_of_one_table(const char *name);
+
+/* True if this would be the slot of a member that never streams from this server. */
+bool slot_is_of_slotless(const struct pg_slots *slots, const char *name);
 
 /* NULL if the server has no such slot. */
 struct slot_found *slot_plan_find(const struct slot_scene *scene, const char *name);

@@ -24,8 +24,9 @@ COPIES = (
 class Subscriber:
     """It knows the addresses of all nodes, as a client does, and uses the one that is writable."""
 
-    def __init__(self, lab):
+    def __init__(self, lab, programs=POSTGRES_PROGRAMS):
         self.lab = lab
+        self.programs = programs
         self.dir = lab.dir / "subscriber"
         self.dir.mkdir()
         own_by_postgres(self.dir)
@@ -41,7 +42,7 @@ class Subscriber:
         return self.lab.net.popen(
             "client",
             ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups",
-             str(POSTGRES_PROGRAMS / program), *map(str, arguments)],
+             str(self.programs / program), *map(str, arguments)],
             cwd=self.dir,
             env=clean_environment(),
             stdin=subprocess.DEVNULL,
@@ -59,7 +60,7 @@ class Subscriber:
         self.server.send_signal(signal.SIGQUIT)
         self.server.wait()
 
-    def subscribe(self, create_slot=False):
+    def subscribe(self, create_slot=False, failover=False):
         """To the rows that the probes write from now on. The slot is that of DCS, or its own."""
         lab = self.lab
         table = "CREATE TABLE IF NOT EXISTS probe (writer text, id bigint{})"
@@ -72,7 +73,8 @@ class Subscriber:
             f"CREATE SUBSCRIPTION probes CONNECTION 'host={hosts} port={POSTGRES_PORT} "
             f"user={USER} password={PASSWORD} dbname=postgres target_session_attrs=read-write "
             f"connect_timeout=2' PUBLICATION probes "
-            f"WITH (slot_name = {SLOT}, create_slot = {create_slot}, copy_data = false)",
+            f"WITH (slot_name = {SLOT}, create_slot = {create_slot}, copy_data = false"
+            f"{', failover = true' if failover else ''})",
         )
 
     def rows(self):

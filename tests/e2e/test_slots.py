@@ -57,6 +57,8 @@ def test_a_subscriber_that_was_ahead_of_the_next_primary_lacks_nothing_of_it(lab
         lab.net.heal()  # Not before: the kernel of the old primary would still send its last WAL.
         lab.recover()
     assert reader.assert_has_each_row_once() > 0, "the subscriber was not ahead"
+    # Its daemon has read the slots from the files before it had the settings of the cluster.
+    assert "removes the replication slot" not in lab.nodes[old].log.read_text()
 
 
 def test_a_slot_whose_copy_was_not_ready_refuses_its_subscriber_until_it_is_back(lab, reader):

@@ -1,7 +1,9 @@
 #include "pgctl/format/slot_state.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "base/bytes.h"
 #include "tests/lib/test.h"
 
 /* Slot "x" of PostgreSQL 15, with plugin pgoutput. */
@@ -84,6 +86,34 @@ static void test_the_file_of_any_slot_is_summarized(void **state)
     assert_false(slot_state_summarize(&slot.bytes[1], slot.size - 1, &summary));
 }
 
+static void test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps(void **state)
+{
+    struct slot_summary summary;
+    struct slot_state slot;
+    struct slot_state copy;
+    uint32_t checksum;
+    char hex[2 * SLOT_STATE_SIZE + 1];
+
+    (void)state;
+    assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
+    assert_true(slot_state_summarize(slot.bytes, slot.size, &summary) && !summary.has_failover);
+    slot.bytes[193] = slot.bytes[194] = 1; /* Version 17 has synced and failover there. */
+    checksum = crc32c(0, &slot.bytes[8], slot.size - 8);
+    memcpy(&slot.bytes[4], &checksum, sizeof checksum);
+    for (int round = 0; round < 2; round++) { /* The second one checks the new checksum. */
+        for (size_t i = 0; i < slot.size; i++) {
+            (void)snprintf(&hex[2 * i], 3, "%02x", slot.bytes[i]);
+        }
+        assert_true(slot_state_read(hex, "x", &copy));
+        assert_int_equal(copy.bytes[193], 0);
+        slot = copy;
+    }
+    assert_true(slot_state_summarize(copy.bytes, copy.size, &summary) && summary.has_failover);
+    copy.bytes[104] = 2; /* PostgreSQL has invalidated it, so no failover can lose it. */
+    assert_true(slot_state_summarize(copy.bytes, copy.size, &summary));
+    assert_int_equal(summary.restart_lsn, 0);
+}
+
 static void test_transactions_are_compared_across_their_last_number(void **state)
 {
     (void)state;
@@ -101,6 +131,7 @@ int main(void)
         cmocka_unit_test(test_what_postgresql_would_not_start_with_is_refused),
         cmocka_unit_test(test_the_snapshot_may_be_missing_but_not_cut_off),
         cmocka_unit_test(test_the_file_of_any_slot_is_summarized),
+        cmocka_unit_test(test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps),
         cmocka_unit_test(test_transactions_are_compared_across_their_last_number),
     };
 

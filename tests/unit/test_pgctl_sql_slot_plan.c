@@ -185,6 +185,15 @@ static void test_places_are_whole_and_are_read_in_each_form_of_a_position(void *
     assert_int_equal(slot_places_find("a,a ,a 0/000000000000000000000001", "a"), 0);
 }
 
+static void test_the_slot_for_the_copy_of_one_table_is_known_by_its_name(void **state)
+{
+    (void)state;
+    assert_true(slot_is_of_one_table("pg_16390_sync_16384_7455"));
+    assert_false(slot_is_of_one_table("pg__sync_1"));
+    assert_false(slot_is_of_one_table("pg_16390_orders"));
+    assert_false(slot_is_of_one_table("p"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -195,6 +204,7 @@ int main(void)
         cmocka_unit_test(test_slots_move_forward_as_far_as_the_wal_goes),
         cmocka_unit_test(test_without_room_the_first_slots_are_made_and_the_others_still_move),
         cmocka_unit_test(test_places_are_whole_and_are_read_in_each_form_of_a_position),
+        cmocka_unit_test(test_the_slot_for_the_copy_of_one_table_is_known_by_its_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/bytes.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/log.h"
@@ -30,6 +31,7 @@
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/sql/hostaddr_sys.h"
 #include "pgctl/sql/login.h"
+#include "pgctl/sql/standby_slots.h"
 #include "pgctl/standby_name.h"
 #include "pgctl/version.h"
 
@@ -490,14 +492,14 @@ enum pgparams_role local_role(const struct local *local)
 }
 
 /* A copy of one depends on rows that the primary must not remove; see logical_uv.c. */
-static bool has_logical_slot(const struct conf_dynamic *dynamic)
+static bool has_logical_slot(const struct local *local, const struct conf_dynamic *dynamic)
 {
     for (uint32_t i = 0; i < dynamic->permanent.count; i++) {
         if (dynamic->permanent.items[i].type == CONF_SLOT_LOGICAL) {
             return true;
         }
     }
-    return false;
+    return local->conf_files->has_failover_slots || local->slots.failover_slots != 0;
 }
 
 void local_conf_params(
@@ -523,7 +525,7 @@ void local_conf_params(
             (candidate != NULL ? &candidate->dynamic : &local->dynamic)->synchronous_mode !=
             CONF_SYNC_OFF,
         .needs_feedback =
-            has_logical_slot(candidate != NULL ? &candidate->dynamic : &local->dynamic),
+            has_logical_slot(local, candidate != NULL ? &candidate->dynamic : &local->dynamic),
         .starts_as_standby = role != PGPARAMS_ROLE_PRIMARY && local->control_known,
     };
 
@@ -628,6 +630,62 @@ static void add_sync(const struct local *local, const struct pgparams *pgparams,
     if (text.length > 0 || pgparams_find(pgparams, "synchronous_standby_names") == NULL) {
         settings_add(out, "synchronous_standby_names", names);
     }
+}
+
+static bool manages_standby_slots(const struct local *local)
+{
+    return local->dynamic.manage_synchronized_standby_slots && local->pg.use_slots &&
+           local->dynamic.synchronous_mode != CONF_SYNC_OFF &&
+           pg_has_synced_slots(local->data_version);
+}
+
+/* The daemon's list, or else the user's. `given` is NULL if the user has none. */
+static void add_standby_slots(const struct local *local, const char *given, struct text *out)
+{
+    const size_t size = PG_SYNC_SIZE + (given == NULL ? 0 : strlen(given));
+    char *list = malloc(size);
+    char own[PG_NAME_SIZE];
+    struct text text;
+
+    ASSERT(list != NULL);
+    text_init(&text, list, size);
+    if (manages_standby_slots(local)) {
+        standby_slots_of_sync(&local->sync, &local->slots, &text);
+        settings_add(out, STANDBY_SLOTS_PARAMETER, list);
+    } else if (given != NULL) {
+        pg_slot_name(local->conf->name, own, sizeof own);
+        standby_slots_of_user(given, &local->slots, own, &text);
+        settings_add(out, STANDBY_SLOTS_PARAMETER, list);
+    }
+    free(list);
+}
+
+/* Other changes of these lines come with new settings or new synchronous standbys. */
+static uint32_t hash_slot_lines(const struct local *local)
+{
+    const bool needs_feedback = has_logical_slot(local, &local->dynamic);
+    char lines[2 * PG_SYNC_SIZE];
+    struct text text;
+
+    text_init(&text, lines, sizeof lines);
+    add_standby_slots(local, local->conf_files->given_standby_slots, &text);
+    return crc32c(needs_feedback ? 1 : 2, lines, text.length);
+}
+
+bool local_lacks_slot_lines(const struct local *local)
+{
+    return pg_has_synced_slots(local->data_version) && local->conf_files->has_written &&
+           local->conf_files->slot_lines_crc != hash_slot_lines(local);
+}
+
+static void note_slot_lines(struct local *local, const struct pgparams *pgparams)
+{
+    struct conf_files *files = local->conf_files;
+    const char *given = pgparams_find(pgparams, STANDBY_SLOTS_PARAMETER);
+
+    text_copy_cut(
+        files->given_standby_slots, sizeof files->given_standby_slots, given == NULL ? "" : given);
+    files->slot_lines_crc = hash_slot_lines(local);
 }
 
 /* A standby whose restore_command is not found ends, and so does each one that is cloned. Of a
@@ -796,12 +854,15 @@ static void add_conf(const struct local *local, const struct pgparams *pgparams,
     quote_setting(out, or_default(local->pg.custom_conf, base));
     text_add(out, "\n\n");
     for (uint32_t i = 0; i < pgparams->count; i++) {
-        settings_add(out, pgparams->items[i].name, pgparams->items[i].value);
+        if (!text_equal_nocase(pgparams->items[i].name, STANDBY_SLOTS_PARAMETER)) {
+            settings_add(out, pgparams->items[i].name, pgparams->items[i].value);
+        }
     }
     text_add(out, "\n");
     restores = add_recovery(local, pgparams, out);
     add_upstream(local, restores, out);
     add_sync(local, pgparams, out);
+    add_standby_slots(local, pgparams_find(pgparams, STANDBY_SLOTS_PARAMETER), out);
     if (local->awaits.holds_writes) {
         settings_add(out, "default_transaction_read_only", "on");
     }
@@ -1023,6 +1084,7 @@ struct job *local_conf_job(struct local *local, job_next *next)
     ASSERT(pgparams != NULL);
     local_conf_params(local, NULL, local_role(local), &local->refused, pgparams);
     note_wanted(local, pgparams);
+    note_slot_lines(local, pgparams);
     find_program_fault(local, pgparams);
     job->written = note_written;
     job->settings.custom_conf = local->pg.custom_conf;

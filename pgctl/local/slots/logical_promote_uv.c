@@ -14,7 +14,10 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/sql/slot_plan.h"
+#include "pgctl/version.h"
 
 #define POLL_MS 10
 
@@ -42,6 +45,11 @@ struct slot_copy *logical_take_copies(struct local *local, uint32_t *count)
         slot->copy.size = 0;
         slot->mark = LOGICAL_MARK_UNKNOWN;
     }
+    /* Nothing moves or drops this slot on a standby, and with hot_standby_feedback it would hold
+     * back VACUUM on the primary. PostgreSQL makes it again after a promotion. */
+    if (pg_has_conflict_slot(local->data_version)) {
+        text_copy_cut(copies[(*count)++].name, sizeof copies->name, SLOT_OF_CONFLICTS);
+    }
     return copies;
 }
 
@@ -50,6 +58,10 @@ struct slot_copy *logical_take_copies(struct local *local, uint32_t *count)
 /* The settings tell of the slots. A daemon that has just started has not looked at any yet. */
 bool logical_may_be_passed(const struct local *local)
 {
+    if (logical_must_look(local) || local->conf_files->has_failover_slots ||
+        local->logical->has_ignored || local->slots.failover_slots != 0) {
+        return local->action.passed_lsn != 0;
+    }
     for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
         if (logical_is_kept(local, &local->dynamic.permanent.items[i])) {
             return local->action.passed_lsn != 0;
@@ -146,6 +158,9 @@ static bool is_lost(
     if (has_row(result, slot->name, "logical")) {
         return slot->mark == LOGICAL_MARK_UNREADY;
     }
+    if (slot->is_found) {
+        return slot->there.has_failover || slot->here.has_failover;
+    }
     return has_row(result, slot->name, "physical") ||
            !logical_was_unmade(local->logical, &local->action.unmade_slots, slot);
 }
@@ -193,23 +208,17 @@ static void settle(struct local *local, struct job *job)
     }
     step_sql(
         local, local->watch,
-        "SELECT slot_name, slot_type FROM pg_catalog.pg_get_replication_slots()", LOCAL_QUERY_MS,
-        on_found);
+        "SELECT slot_name, slot_type FROM pg_catalog.pg_get_replication_slots() WHERE NOT "
+        "temporary",
+        LOCAL_QUERY_MS, on_found);
 }
 
-static void begin_settle(struct local *local)
+static void look_at_marks(struct local *local)
 {
     struct logical *logical = local->logical;
     struct job *job;
     struct look_args *args;
 
-    if (logical->running && logical->sql == NULL) {
-        step_poll(local, POLL_MS, begin_settle); /* Its statement on the watch is a short one. */
-        return;
-    }
-    logical_hang_up(local);
-    logical->running = false;
-    logical_take_settings(local);
     if (logical->count == 0) {
         logical->settled(local);
         return;
@@ -223,6 +232,37 @@ static void begin_settle(struct local *local)
     }
     args->copy_count = logical->count;
     job_submit_action(job);
+}
+
+static void on_here(struct local *local, const struct sql_result *result)
+{
+    if (result->failure == SQL_FAILURE_NONE) {
+        logical_take_here(local, result);
+    } else {
+        log_error("could not look for logical slots with failover: %s", result->text);
+    }
+    look_at_marks(local);
+}
+
+static void begin_settle(struct local *local)
+{
+    struct logical *logical = local->logical;
+    char *question;
+
+    if (logical->running && logical->sql == NULL) {
+        step_poll(local, POLL_MS, begin_settle); /* Its statement on the watch is a short one. */
+        return;
+    }
+    logical_hang_up(local);
+    logical->running = false;
+    logical_take_settings(local);
+    if (!logical_must_look(local)) {
+        look_at_marks(local);
+        return;
+    }
+    question = logical_question_here(local);
+    step_sql(local, local->watch, question, LOCAL_QUERY_MS, on_here);
+    free(question);
 }
 
 void logical_settle(struct local *local, local_step *next)

@@ -23,6 +23,9 @@ static const char waits_for_upstream[] = "the replica from which it streams has 
 static const char waits_for_feedback[] =
     "the primary does not know of it yet; look at hot_standby_feedback";
 
+static const char waits_for_postgres[] =
+    "PostgreSQL has not copied it; see its log, or set sync_replication_slots: off";
+
 static const char lacks_room[] =
     "all replication slots are in use: raise max_replication_slots and restart";
 
@@ -75,30 +78,35 @@ static void after_mark(struct local *local, struct job *job)
 
     if (job->status != STATUS_OK) {
         log_warning("%s", job->err.text);
-    } else if (slot != NULL && slot->mark != LOGICAL_MARK_UNKNOWN) {
+    } else if (
+        slot != NULL && slot->mark != LOGICAL_MARK_UNKNOWN &&
+        slot->here.kind == LOGICAL_KIND_LOGICAL) {
         log_info(
             "the copy of the logical slot \"%s\" is %sready for a failover", slot->name,
             args->copies->is_ready ? "" : "not ");
     }
 }
 
-static void keep_mark(struct local *local, struct logical_slot *slot)
+static void write_mark(struct local *local, const struct logical_slot *slot, bool is_ready)
 {
-    const enum logical_mark mark = slot->is_ready ? LOGICAL_MARK_READY : LOGICAL_MARK_UNREADY;
-    struct job *job;
-    struct mark_args *args;
+    struct job *job = job_new(local, work_mark, after_mark);
+    struct mark_args *args = job_args(job, sizeof *args);
 
-    if (slot->mark == mark) {
-        return;
-    }
-    slot->mark = mark;
-    job = job_new(local, work_mark, after_mark);
-    args = job_args(job, sizeof *args);
     job->memory = args->copies = calloc(1, sizeof *args->copies);
     ASSERT(args->copies != NULL);
     text_copy_cut(args->copies->name, sizeof args->copies->name, slot->name);
-    args->copies->is_ready = slot->is_ready;
+    args->copies->is_ready = is_ready;
     job_submit(job);
+}
+
+static void keep_mark(struct local *local, struct logical_slot *slot)
+{
+    const enum logical_mark mark = slot->is_ready ? LOGICAL_MARK_READY : LOGICAL_MARK_UNREADY;
+
+    if (slot->mark != mark) {
+        slot->mark = mark;
+        write_mark(local, slot, slot->is_ready);
+    }
 }
 
 /* The copy has moved. Where is its catalogue now? */
@@ -336,8 +344,13 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
 
     slot->was_passed = slot->must_block =
         false; /* The next primary cannot know when it is mended. */
-    if (slot->here.is_synced) {
-        slot->is_ready = true; /* PostgreSQL does all of this by itself. */
+    if (logical_is_let_go(local, slot) || logical_is_postgres_job(local, slot)) {
+        slot->copy.size = 0;
+        slot->is_ready =
+            slot->here.is_synced && !slot->here.is_temporary && logical_is_alive(&slot->here);
+        text_copy_cut(
+            slot->why, sizeof slot->why,
+            slot->here.is_temporary ? waits_for_reader : waits_for_postgres);
         return false;
     }
     /* A copy that is there already costs no restart, and the tag may be taken away again. */
@@ -369,11 +382,13 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
 static bool tend_own(struct local *local, struct logical_slot *slot)
 {
     slot->copy.size = 0;
-    slot->is_ready = false;
+    slot->is_ready = slot->is_let_go = false;
     slot->mark = LOGICAL_MARK_UNKNOWN;
+    slot->there = (struct logical_side){.kind = LOGICAL_KIND_NONE};
+    slot->orphan_ms = 0;
     if (slot->here.kind == LOGICAL_KIND_NONE) {
         slot->was_passed = false;
-        return slot->must_block ? place(local, false) : make(local, slot);
+        return slot->must_block ? place(local, false) : !slot->is_found && make(local, slot);
     }
     slot->why[0] = '\0';
     if (slot->here.kind == LOGICAL_KIND_PHYSICAL) {
@@ -390,6 +405,9 @@ void logical_next_slot(struct local *local)
     while (logical->at < logical->count) {
         struct logical_slot *slot = current(local);
 
+        if (slot->is_found && slot->here.kind == LOGICAL_KIND_PHYSICAL && !slot->here.is_unready) {
+            write_mark(local, slot, false); /* By this the next daemon finds it. */
+        }
         if (local->facts.in_recovery ? tend_copy(local, slot) : tend_own(local, slot)) {
             return;
         }

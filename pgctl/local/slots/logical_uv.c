@@ -21,7 +21,8 @@
  *
  * This file holds a round, which begins every few seconds: it asks this server, then the one that
  * is followed, for their slots. logical_slot_uv.c then does what each slot needs next, and
- * logical_promote_uv.c what a start and a promotion need.
+ * logical_promote_uv.c what a start and a promotion need. logical_found_uv.c adds the slots that
+ * have the option `failover` to those of the settings.
  */
 #include "pgctl/local/slots/logical_uv.h"
 
@@ -61,13 +62,17 @@ static bool is_in_standby_cluster(const struct local *local)
            (local->following ? local->upstream.unproven : !local->facts.writable_start);
 }
 
+bool logical_keeps_any(const struct local *local)
+{
+    return local->pg.use_slots && !is_in_standby_cluster(local);
+}
+
 bool logical_is_kept(const struct local *local, const struct conf_slot *slot)
 {
     const bool elsewhere =
         slot->cluster_type != NULL && !text_equal_nocase(slot->cluster_type, "primary");
 
-    return slot->type == CONF_SLOT_LOGICAL && !elsewhere && local->pg.use_slots &&
-           !is_in_standby_cluster(local);
+    return slot->type == CONF_SLOT_LOGICAL && !elsewhere && logical_keeps_any(local);
 }
 
 struct logical_slot *logical_find(struct logical *logical, const char *name)
@@ -102,18 +107,20 @@ void logical_take_settings(struct local *local)
     struct logical *logical = local->logical;
     uint32_t count;
     const uint32_t names_crc = hash_settings(local, &count);
-    struct logical_slot *slots = calloc(count + 1, sizeof *slots);
+    struct logical_slot *slots = calloc(count + logical->count + 1, sizeof *slots);
     struct logical_slot *slot = slots;
 
     ASSERT(slots != NULL);
     for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
         const struct conf_slot *wanted = &local->dynamic.permanent.items[i];
-        const struct logical_slot *known = logical_find(logical, wanted->name);
+        struct logical_slot *known = logical_find(logical, wanted->name);
 
         if (!logical_is_kept(local, wanted)) {
             continue;
         }
         if (known != NULL) {
+            known->is_found = known->is_let_go = false;
+            known->orphan_ms = 0;
             *slot = *known;
         }
         text_copy_cut(slot->name, sizeof slot->name, wanted->name);
@@ -121,6 +128,14 @@ void logical_take_settings(struct local *local)
         text_copy_cut(slot->plugin, sizeof slot->plugin, wanted->plugin);
         slot++;
     }
+    for (uint32_t i = 0; i < logical->count && logical_keeps_found(local); i++) {
+        if (logical->slots[i].is_found) {
+            slots[count++] = logical->slots[i];
+        }
+    }
+    /* A slot that has left the settings may have `failover`. */
+    logical->has_looked =
+        logical->has_looked && logical_keeps_found(local) && logical->names_crc == names_crc;
     free(logical->slots);
     logical->slots = slots;
     logical->count = count;
@@ -136,6 +151,9 @@ void logical_set_unmade(struct local *local, const struct logical_slot *slot, bo
     const size_t at = (size_t)(slot - local->logical->slots);
     const uint64_t bit = UINT64_C(1) << at % 64;
 
+    if (slot->is_found) {
+        return;
+    }
     if (unmade->names_crc != local->logical->names_crc) {
         *unmade = (struct pg_unmade_slots){.names_crc = local->logical->names_crc};
     }
@@ -149,7 +167,8 @@ bool logical_was_unmade(
 {
     const size_t at = (size_t)(slot - logical->slots);
 
-    return unmade->names_crc == logical->names_crc && (unmade->bits[at / 64] >> at % 64 & 1) != 0;
+    return !slot->is_found && unmade->names_crc == logical->names_crc &&
+           (unmade->bits[at / 64] >> at % 64 & 1) != 0;
 }
 
 /* Adds an SQL array with the names of the slots for which `is_listed` is true, or of all if it is
@@ -211,9 +230,10 @@ static bool is_as_set(const struct logical_slot *slot)
 {
     const size_t length = strlen(slot->plugin);
 
-    return slot->here.database[0] == '\0' || (text_equal(slot->here.database, slot->database) &&
-                                              text_starts_with(slot->here.identity, slot->plugin) &&
-                                              slot->here.identity[length] == ' ');
+    return slot->is_found || slot->here.database[0] == '\0' ||
+           (text_equal(slot->here.database, slot->database) &&
+            text_starts_with(slot->here.identity, slot->plugin) &&
+            slot->here.identity[length] == ' ');
 }
 
 static void explain_primary(const struct logical_slot *slot, char fault[PG_TEXT_SIZE])
@@ -247,7 +267,7 @@ static void explain_primary(const struct logical_slot *slot, char fault[PG_TEXT_
 
 static bool is_lacking(const struct local *local, const struct logical_slot *slot)
 {
-    return !local->slots.needs_no_copies &&
+    return !local->slots.needs_no_copies && (!slot->is_found || slot->there.has_failover) &&
            (logical_is_alive(&slot->there) || logical_is_awaited(local, slot)) &&
            !logical_is_ready(slot);
 }
@@ -258,6 +278,7 @@ static void explain_standby(
     const uint64_t now_ms = clock_boot_ms();
 
     if (!is_lacking(local, slot)) {
+        logical_explain_found(local, slot, fault);
         slot->unready_ms = 0;
         return;
     }
@@ -306,11 +327,12 @@ static void tell(struct local *local)
 {
     struct logical *logical = local->logical;
     struct pg_facts *facts = &local->facts;
-    char fault[PG_TEXT_SIZE] = "";
+    char fault[PG_TEXT_SIZE];
 
+    text_copy_cut(fault, sizeof fault, facts->in_recovery ? "" : logical->wait.text);
     facts->slots_wait = false;
-    facts->slots_unready =
-        facts->in_recovery && !local->slots.needs_no_copies && explain_trouble(local, fault);
+    facts->slots_unready = facts->in_recovery && !local->slots.needs_no_copies &&
+                           (explain_trouble(local, fault) || logical_lacks_news(local));
     facts->slots_ready = facts->in_recovery && logical->count > 0;
     for (uint32_t i = logical->count; i > 0; i--) {
         struct logical_slot *slot = &logical->slots[i - 1];
@@ -368,22 +390,53 @@ static uint64_t read_lsn(const struct sql_result *result, uint32_t row, uint32_t
     return cell != NULL && pg_lsn_parse(cell, &lsn) ? lsn : 0;
 }
 
-static void read_side(const struct sql_result *result, uint32_t row, struct logical_side *side)
-{
-    const char *identity = sql_cell(result, row, 2);
-    const char *xmin = sql_cell(result, row, 3);
-    const char *database = sql_cell(result, row, 9);
+enum column {
+    COLUMN_NAME,
+    COLUMN_PLUGIN,
+    COLUMN_IDENTITY,
+    COLUMN_CATALOG_XMIN,
+    COLUMN_RESTART_LSN,
+    COLUMN_CONFIRMED_LSN,
+    COLUMN_LOST,
+    COLUMN_UNREADY,
+    COLUMN_SYNCED,
+    COLUMN_DATABASE,
+    COLUMN_TEMPORARY,
+    COLUMN_FAILOVER,
+    COLUMN_STATE, /* Of the server that is followed. */
+    COLUMN_SNAPSHOT,
+    COLUMN_AHEAD = COLUMN_STATE, /* Of this server. */
+};
 
-    side->kind = text_equal(sql_cell(result, row, 1), "logical") ? LOGICAL_KIND_LOGICAL
-                                                                 : LOGICAL_KIND_PHYSICAL;
-    text_copy_cut(side->identity, sizeof side->identity, identity);
+static bool read_flag(const struct sql_result *result, uint32_t row, enum column column)
+{
+    return text_equal(sql_cell(result, row, column), "t");
+}
+
+/* Returns the slot of the list that this row tells of, or NULL. One with `failover` is added. */
+static struct logical_slot *read_side(
+    struct local *local, const struct sql_result *result, uint32_t row, struct logical_side *side)
+{
+    const char *name = sql_cell(result, row, COLUMN_NAME);
+    const char *plugin = sql_cell(result, row, COLUMN_PLUGIN);
+    const char *xmin = sql_cell(result, row, COLUMN_CATALOG_XMIN);
+    const char *database = sql_cell(result, row, COLUMN_DATABASE);
+    struct logical_slot *slot = logical_find(local->logical, name);
+
+    side->kind = plugin != NULL ? LOGICAL_KIND_LOGICAL : LOGICAL_KIND_PHYSICAL;
+    text_copy_cut(side->identity, sizeof side->identity, sql_cell(result, row, COLUMN_IDENTITY));
     side->catalog_xmin = xmin == NULL ? 0 : (uint32_t)strtoul(xmin, NULL, 10);
-    side->restart_lsn = read_lsn(result, row, 4);
-    side->confirmed_lsn = read_lsn(result, row, 5);
-    side->is_lost = text_equal(sql_cell(result, row, 6), "t");
-    side->is_unready = text_equal(sql_cell(result, row, 7), "t");
-    side->is_synced = text_equal(sql_cell(result, row, 8), "t");
+    side->restart_lsn = read_lsn(result, row, COLUMN_RESTART_LSN);
+    side->confirmed_lsn = read_lsn(result, row, COLUMN_CONFIRMED_LSN);
+    side->is_lost = read_flag(result, row, COLUMN_LOST);
+    side->is_unready = read_flag(result, row, COLUMN_UNREADY);
+    side->is_synced = read_flag(result, row, COLUMN_SYNCED);
+    side->is_temporary = read_flag(result, row, COLUMN_TEMPORARY);
+    side->has_failover = plugin != NULL ? read_flag(result, row, COLUMN_FAILOVER) &&
+                                              logical_may_keep(local, name, plugin, database)
+                                        : side->is_unready && logical_keeps_found(local);
     text_copy_cut(side->database, sizeof side->database, database != NULL ? database : "");
+    return slot == NULL && side->has_failover ? logical_add_found(local->logical, name) : slot;
 }
 
 static bool wants_copy(const struct logical_slot *slot)
@@ -391,27 +444,34 @@ static bool wants_copy(const struct logical_slot *slot)
     return logical_keeps_wal(&slot->here);
 }
 
-/* A row for each of these slots that exists. `own` is the slot of this node there. */
+#define SLOT_DIR "pg_catalog.concat('pg_replslot/', slot_name, '/"
+#define IS_UNREADY \
+    "(pg_catalog.pg_stat_file(" SLOT_DIR FILES_UNREADY_NAME "'), true)).size IS NOT NULL"
+
+/* A row for each slot of the list that exists, and for each that may belong in it. `own` is the
+ * slot of this node there. */
 static void add_question(const struct local *local, const char *own, struct text *sql)
 {
-    const char *path = "pg_catalog.concat('pg_replslot/', slot_name, '/";
+    const bool syncs = pg_has_synced_slots(local->data_version);
 
     text_addf(
         sql,
-        "SELECT slot_name, slot_type, pg_catalog.concat(plugin, ' ', datoid), catalog_xmin,"
+        "SELECT slot_name, plugin, pg_catalog.concat(plugin, ' ', datoid), catalog_xmin,"
         " restart_lsn, confirmed_flush_lsn,"
         " coalesce(wal_status OPERATOR(pg_catalog.=) 'lost', false),"
-        " (pg_catalog.pg_stat_file(%s" FILES_UNREADY_NAME "'), true)).size IS NOT NULL, %s,"
-        " (SELECT datname FROM pg_catalog.pg_database WHERE oid OPERATOR(pg_catalog.=) datoid)",
-        path, pg_has_synced_slots(local->data_version) ? "synced" : "false");
+        " " IS_UNREADY ", %s,"
+        " (SELECT datname FROM pg_catalog.pg_database WHERE oid OPERATOR(pg_catalog.=) datoid),"
+        " temporary, %s",
+        syncs ? "synced" : "false", syncs ? LOGICAL_HAS_FAILOVER : "false");
     if (own != NULL) {
         text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
         add_names(local->logical, wants_copy, NULL, sql);
         text_addf(
             sql,
-            ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(%sstate'), 0, %d, true),"
+            ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(" SLOT_DIR
+            "state'), 0, %d, true),"
             " 'hex') END, CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (",
-            path, SLOT_STATE_SIZE);
+            SLOT_STATE_SIZE);
         add_names(local->logical, wants_copy, NULL, sql);
         text_addf(
             sql,
@@ -428,25 +488,37 @@ static void add_question(const struct local *local, const char *own, struct text
         sql, " FROM pg_catalog.pg_get_replication_slots()"
              " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
     add_names(local->logical, NULL, own, sql);
-    text_add(sql, ")");
+    text_add(sql, syncs ? ") OR failover OR " IS_UNREADY : ")");
 }
 
-static enum status ask(
-    struct local *local, struct sql *connection, const char *own, sql_callback *callback,
-    struct err *err)
+static char *make_question(const struct local *local, const char *own)
 {
     /* The question has the names of all slots three times, each in quotes and with a comma. */
     const size_t size = 4096 + (size_t)local->logical->count * 3 * (PG_NAME_SIZE + 4);
     char *data = malloc(size);
-    enum status status;
     struct text sql;
 
     ASSERT(data != NULL);
     text_init(&sql, data, size);
     add_question(local, own, &sql);
     ASSERT(!text_overflowed(&sql));
-    status = sql_query(connection, data, LOCAL_QUERY_MS, callback, local, err);
-    free(data);
+    return data;
+}
+
+char *logical_question_here(const struct local *local)
+{
+    return make_question(local, NULL);
+}
+
+static enum status ask(
+    struct local *local, struct sql *connection, const char *own, sql_callback *callback,
+    struct err *err)
+{
+    char *question = make_question(local, own);
+    const enum status status =
+        sql_query(connection, question, LOCAL_QUERY_MS, callback, local, err);
+
+    free(question);
     return status;
 }
 
@@ -515,28 +587,27 @@ static void on_there(void *owner, const struct sql_result *result)
         logical->slots[i].copy.size = 0;
     }
     for (uint32_t i = 0; i < result->row_count; i++) {
-        const char *name = sql_cell(result, i, 0);
-        const char *state = sql_cell(result, i, 10);
-        struct logical_slot *slot = logical_find(logical, name);
+        const char *name = sql_cell(result, i, COLUMN_NAME);
+        const char *state = sql_cell(result, i, COLUMN_STATE);
+        struct logical_side side;
+        struct logical_slot *slot = read_side(local, result, i, &side);
 
         if (text_equal(name, own)) {
-            struct logical_side side;
-
-            read_side(result, i, &side);
             kept_xmin = side.catalog_xmin;
         } else if (slot != NULL) {
-            read_side(result, i, &slot->there);
+            slot->there = side;
             if (state != NULL && slot->there.kind == LOGICAL_KIND_LOGICAL &&
                 !slot_state_read(state, name, &slot->copy)) {
                 log_warning("the file of the logical slot \"%s\" is not understood", name);
             }
             /* It may have moved on between the two, and is asked for again soon. */
             if (slot->copy.restart_lsn != slot->there.restart_lsn ||
-                !slot_state_add_snapshot(sql_cell(result, i, 11), &slot->copy)) {
+                !slot_state_add_snapshot(sql_cell(result, i, COLUMN_SNAPSHOT), &slot->copy)) {
                 slot->copy.size = 0;
             }
         }
     }
+    logical_sum_up_found(local);
     for (uint32_t i = 0; i < logical->count; i++) {
         set_barrier(&logical->slots[i], kept_xmin);
     }
@@ -573,6 +644,39 @@ static void note_passed(struct logical_slot *slot, const char *is_ahead)
     slot->was_passed = slot->was_passed || (is_ahead != NULL && text_equal(is_ahead, "t"));
 }
 
+void logical_take_here(struct local *local, const struct sql_result *result)
+{
+    struct logical *logical = local->logical;
+
+    for (uint32_t i = 0; i < logical->count; i++) {
+        logical->slots[i].here = (struct logical_side){.kind = LOGICAL_KIND_NONE};
+    }
+    for (uint32_t i = 0; i < result->row_count; i++) {
+        struct logical_side side;
+        struct logical_slot *slot = read_side(local, result, i, &side);
+
+        if (slot != NULL) {
+            slot->here = side;
+            note_passed(slot, sql_cell(result, i, COLUMN_AHEAD));
+        }
+    }
+    logical->has_looked = true;
+    logical_sum_up_found(local);
+}
+
+static bool has_role(const struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+
+    return facts->in_recovery ? local->following && pg_is_streaming(facts) : facts->writable;
+}
+
+/* Of the settings, of this server, or of the primary. */
+static bool has_slots(const struct local *local)
+{
+    return local->logical->count > 0 || local->slots.failover_slots != 0;
+}
+
 static void on_here(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -586,20 +690,14 @@ static void on_here(void *owner, const struct sql_result *result)
         logical_end_round(local);
         return;
     }
-    for (uint32_t i = 0; i < logical->count; i++) {
-        logical->slots[i].here = (struct logical_side){.kind = LOGICAL_KIND_NONE};
-    }
-    for (uint32_t i = 0; i < result->row_count; i++) {
-        struct logical_slot *slot = logical_find(logical, sql_cell(result, i, 0));
-
-        if (slot != NULL) {
-            read_side(result, i, &slot->here);
-            note_passed(slot, sql_cell(result, i, 10));
-        }
+    logical_take_here(local, result);
+    if (!has_role(local)) { /* It has only looked what a promotion would have to take care of. */
+        logical->running = false;
+        return;
     }
     logical->at = 0;
     logical->has_placed = false;
-    if (local->facts.in_recovery) {
+    if (local->facts.in_recovery && has_slots(local)) {
         logical_ask_work(local);
         return;
     }
@@ -628,20 +726,23 @@ static bool is_due(const struct local *local)
 void logical_tend(struct local *local)
 {
     const struct pg_facts *facts = &local->facts;
-    const bool has_role =
-        facts->in_recovery ? local->following && pg_is_streaming(facts) : facts->writable;
     struct err err;
 
     explain_making(local);
+    if (watch_is_up(local)) {
+        free(local->logical->stopped);
+        local->logical->stopped = NULL;
+    }
     if (facts->in_recovery && local->following) {
         local->facts.unmade_slots = (struct pg_unmade_slots){.names_crc = 0};
     }
-    if (local->logical->running || local->busy || !watch_is_up(local) || !has_role ||
-        !is_due(local)) {
+    if (local->logical->running || local->busy || !watch_is_up(local) ||
+        !(has_role(local) || logical_must_look(local)) || !is_due(local)) {
         return;
     }
     logical_take_settings(local);
-    if (local->logical->count == 0) {
+    if (!has_slots(local) && !logical_must_look(local)) {
+        logical_sum_up_found(local);
         logical_end_round(local);
     } else if (ask(local, local->watch, NULL, on_here, &err) == STATUS_OK) {
         local->logical->running = true;
@@ -651,7 +752,7 @@ void logical_tend(struct local *local)
 void logical_look_again(struct local *local)
 {
     local->logical->ended_ms = 0;
-    local->facts.slots_unready = local->facts.in_recovery && local->logical->count > 0;
+    local->facts.slots_unready = local->facts.in_recovery && has_slots(local);
     local_flush(local);
 }
 
@@ -665,13 +766,16 @@ void logical_forget(struct local *local)
     local->logical->trouble_ms = 0;
     forget_barriers(local->logical);
     local->facts.slots_wait = local->facts.slots_ready = false;
-    local->facts.slots_unready = local->logical->count > 0; /* As long as nobody has looked. */
+    local->facts.slots_unready = has_slots(local); /* As long as nobody has looked. */
+    local->logical->wait = (struct logical_wait){.since_ms = 0};
     (void)problem_forget(local, PG_PROBLEM_SLOTS);
 }
 
 void logical_free(struct local *local)
 {
     slots_free(local);
+    free(local->logical->stopped);
+    local->logical->stopped = NULL;
     free(local->logical->slots);
     local->logical->slots = NULL;
     local->logical->count = 0;

@@ -39,9 +39,12 @@ struct logical_slot {
         uint32_t catalog_xmin;
         uint64_t restart_lsn;
         uint64_t confirmed_lsn;
-        bool is_lost;    /* PostgreSQL has removed WAL that it needs. */
-        bool is_unready; /* Nobody may use it yet. */
-        bool is_synced;  /* PostgreSQL itself keeps it. */
+        bool is_lost;      /* PostgreSQL has removed WAL that it needs. */
+        bool is_unready;   /* Nobody may use it yet. */
+        bool is_synced;    /* PostgreSQL itself keeps it ... */
+        bool is_temporary; /* ... and has not finished it. */
+        bool has_failover; /* It has that option, or it is a physical slot that stands for such a
+                              one. */
     } here, there;
     struct slot_state copy; /* Of the primary, for the next start; size 0: none. */
     uint64_t copy_epoch;
@@ -52,6 +55,18 @@ struct logical_slot {
     char why[PG_TEXT_SIZE]; /* Why it is not, or why the primary has none. */
     bool was_passed;        /* Primary: its subscriber has confirmed WAL that was not here yet. */
     bool must_block;        /* Primary: it was lost, and the promotion could not block its name. */
+    /* For logical_found_uv.c. */
+    bool is_found;       /* The settings do not name it. Such slots come last. */
+    bool is_let_go;      /* Standby: slots_uv.c is to drop what has this name here. */
+    uint64_t seen_epoch; /* In this epoch the upstream last had it. */
+    uint64_t orphan_ms;  /* Since when the upstream lacks it; 0: it has it. */
+};
+
+/* For subscribers_uv.c. */
+struct logical_wait {
+    uint64_t since_ms; /* The primary had `lsn` then; 0: nobody subscribes. */
+    uint64_t lsn;
+    char text[PG_TEXT_SIZE]; /* For whom a subscriber waits; "" if none does. */
 };
 
 struct logical {
@@ -72,7 +87,15 @@ struct logical {
     bool has_placed;             /* This round has begun a copy, so a restart waits for the next. */
     uint32_t working_pid;        /* A session that the restart for copies waits for; 0: none. */
     void (*settled)(struct local *local); /* The action's; called when the slots are settled. */
+    bool has_looked;      /* All slots with `failover` that this server has are in the list ... */
+    bool has_ignored;     /* ... but those that logical_may_keep() refuses, and there are some. */
+    bool postgres_copies; /* sync_replication_slots is on. */
+    struct logical_wait wait;
+    struct stopped_slots *stopped; /* Private to slots_stopped_uv.c, on the heap. */
 };
+
+/* False if this cluster keeps no logical slots at all. */
+bool logical_keeps_any(const struct local *local);
 
 /* True if this slot of the settings is a logical one that this cluster keeps. */
 bool logical_is_kept(const struct local *local, const struct conf_slot *slot);
@@ -84,11 +107,15 @@ void logical_tend(struct local *local);
 void logical_forget(struct local *local);
 void logical_free(struct local *local);
 
-/* Returns NULL if the settings do not name such a slot. */
+/* Returns NULL if the list has no such slot. */
 struct logical_slot *logical_find(struct logical *logical, const char *name);
 
 /* Takes the slots from the settings. What is known of a slot stays known while they name it. */
 void logical_take_settings(struct local *local);
+
+/* The question for the slots of this server, which the caller frees, and what takes its answer. */
+char *logical_question_here(const struct local *local);
+void logical_take_here(struct local *local, const struct sql_result *result);
 
 /* Notes in the facts whether this primary lacks the slot. */
 void logical_set_unmade(struct local *local, const struct logical_slot *slot, bool is_unmade);
@@ -134,5 +161,35 @@ void logical_end_round(struct local *local);
 
 /* Ends the round and returns true if an action has begun, or if the server is gone. */
 bool logical_is_over(struct local *local);
+
+/* --- logical_found_uv.c --- */
+
+/* SQL that is true for a row of pg_get_replication_slots() with `failover`, if the slot is finished
+ * and not only for the copy of one table. */
+#define LOGICAL_HAS_FAILOVER                                              \
+    "(failover AND NOT temporary AND confirmed_flush_lsn IS NOT NULL AND" \
+    " slot_name::pg_catalog.text OPERATOR(pg_catalog.!~) '^pg_[0-9]+_sync_')"
+
+/* True if this cluster keeps slots with `failover`, and if it keeps this one. */
+bool logical_keeps_found(const struct local *local);
+bool logical_may_keep(
+    const struct local *local, const char *name, const char *plugin, const char *database);
+/* True if this server may have such slots that are not in the list. */
+bool logical_must_look(const struct local *local);
+/* True if the primary tells of other such slots than this standby has found. */
+bool logical_lacks_news(const struct local *local);
+
+/* Both make all pointers into the list invalid. The second one takes out the slots that are gone,
+ * and sets facts.failover_slots. */
+struct logical_slot *logical_add_found(struct logical *logical, const char *name);
+void logical_sum_up_found(struct local *local);
+
+/* On a standby: true if PostgreSQL makes and moves this copy. */
+bool logical_is_postgres_job(const struct local *local, const struct logical_slot *slot);
+/* On a standby: decides `is_let_go`, and returns it. */
+bool logical_is_let_go(struct local *local, struct logical_slot *slot);
+/* On a standby: writes `fault` if this copy keeps WAL and does not move. */
+void logical_explain_found(
+    const struct local *local, const struct logical_slot *slot, char fault[PG_TEXT_SIZE]);
 
 #endif

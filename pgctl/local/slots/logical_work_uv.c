@@ -4,33 +4,40 @@
  * No change of primary needs that restart, so it ends neither a superuser's long transaction, such
  * as a dump, nor a base backup. Other sessions are not waited for: on a replica for reports there
  * is always one, and the replica would never get its copies.
+ *
+ * The same question tells whether PostgreSQL copies slots itself, which needs no restart.
  */
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "pgctl/local/slots/logical_uv.h"
 
 static const char question[] =
-    "SELECT pid FROM pg_catalog.pg_stat_activity"
+    "SELECT pg_catalog.current_setting('sync_replication_slots', true),"
+    " (SELECT pid FROM pg_catalog.pg_stat_activity"
     " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'"
     " AND pg_catalog.now() OPERATOR(pg_catalog.-) xact_start OPERATOR(pg_catalog.>) '2 s'"
     " AND (SELECT rolsuper FROM pg_catalog.pg_roles WHERE oid OPERATOR(pg_catalog.=) usesysid)"
-    " UNION ALL SELECT pid FROM pg_catalog.pg_stat_progress_basebackup ORDER BY 1 LIMIT 1";
+    " UNION ALL SELECT pid FROM pg_catalog.pg_stat_progress_basebackup ORDER BY 1 LIMIT 1)";
 
 static void on_answer(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
+    const char *copies;
     const char *pid;
 
     if (logical_is_over(local)) {
         return;
     }
-    if (result->failure != SQL_FAILURE_NONE) {
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
         log_warning("could not read which sessions are at work: %s", result->text);
         logical_end_round(local);
         return;
     }
-    pid = result->row_count > 0 ? sql_cell(result, 0, 0) : NULL;
+    copies = sql_cell(result, 0, 0);
+    local->logical->postgres_copies = copies != NULL && text_equal(copies, "on");
+    pid = sql_cell(result, 0, 1);
     local->logical->working_pid = pid != NULL ? (uint32_t)strtoul(pid, NULL, 10) : 0;
     logical_ask_there(local);
 }

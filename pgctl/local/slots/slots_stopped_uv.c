@@ -11,6 +11,8 @@
 #include "base/text.h"
 #include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/sql/slot_plan.h"
@@ -20,7 +22,7 @@ struct stopped_slot {
     struct slot_summary summary;
 };
 
-/* It is the `message` of the job, and grows with each slot. */
+/* It is the `memory` of the job, and grows with each slot. */
 struct stopped_slots {
     uint32_t count;
     struct stopped_slot items[];
@@ -59,32 +61,29 @@ void slots_stopped_read(struct local *local, job_next *next)
  * physical slot of another name does not last unless ignore_slots names it. */
 static bool may_be_of_member(const struct local *local, const char *name)
 {
-    return local->slots_known ? slots_find(local, name) != NULL
-                              : local->pg.use_slots && !slots_is_ignored(local, name, NULL, NULL);
+    return local->slots_known
+               ? slots_find(local, name) != NULL || slot_is_of_slotless(&local->slots, name)
+               : local->pg.use_slots && !slots_is_ignored(local, name, NULL, NULL);
 }
 
 static bool is_uncopied(struct local *local, const struct stopped_slot *slot)
 {
     if (slot->summary.restart_lsn == 0 || slot_is_builtin(slot->name) ||
-        logical_find(local->logical, slot->name) != NULL) {
+        slot_is_of_one_table(slot->name) || logical_find(local->logical, slot->name) != NULL ||
+        (slot->summary.has_failover && logical_must_look(local) &&
+         logical_may_keep(local, slot->name, "", NULL))) {
         return false;
     }
     return slot->summary.is_logical ||
            !(slots_is_permanent(local, slot->name) || may_be_of_member(local, slot->name));
 }
 
-void slots_stopped_take(struct local *local, const struct job *job)
+static void judge(struct local *local, const struct stopped_slots *slots)
 {
-    const struct stopped_slots *slots = job->memory;
     struct pg_facts *facts = &local->facts;
 
     facts->uncopied_slot[0] = '\0';
     facts->unmade_slots = (struct pg_unmade_slots){.names_crc = 0};
-    if (job->status != STATUS_OK) {
-        log_warning("could not read the replication slots: %s", job->err.text);
-        text_copy_cut(facts->uncopied_slot, sizeof facts->uncopied_slot, "?");
-        return;
-    }
     logical_take_settings(local);
     for (uint32_t i = 0; i < local->logical->count; i++) {
         logical_set_unmade(local, &local->logical->slots[i], true);
@@ -102,12 +101,37 @@ void slots_stopped_take(struct local *local, const struct job *job)
     }
 }
 
+void slots_stopped_take(struct local *local, struct job *job)
+{
+    struct pg_facts *facts = &local->facts;
+
+    free(local->logical->stopped);
+    local->logical->stopped = NULL;
+    if (job->status != STATUS_OK) {
+        log_warning("could not read the replication slots: %s", job->err.text);
+        text_copy_cut(facts->uncopied_slot, sizeof facts->uncopied_slot, "?");
+        facts->unmade_slots = (struct pg_unmade_slots){.names_crc = 0};
+        return;
+    }
+    local->logical->stopped = job->memory;
+    job->memory = NULL;
+    judge(local, local->logical->stopped);
+}
+
+void slots_stopped_judge(struct local *local)
+{
+    if (local->logical->stopped != NULL && watch_is_gone(local) && local->facts.was_primary) {
+        judge(local, local->logical->stopped);
+        local_flush(local);
+    }
+}
+
 void slots_stopped_warn(const struct local *local)
 {
-    if (local->facts.uncopied_slot[0] != '\0') {
+    if (local->logical->stopped != NULL && local->facts.uncopied_slot[0] != '\0') {
         log_warning(
-            "a rewind or clone removes the replication slot \"%s\" and all others that are not "
-            "in `slots`; the new primary has no copy of them",
+            "a rewind or clone removes the replication slot \"%s\"; it is not in `slots`, so the "
+            "daemon has not copied it to the new primary",
             local->facts.uncopied_slot);
     }
 }

@@ -31,6 +31,7 @@
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/slot_places.h"
 #include "pgctl/sql/slot_plan.h"
+#include "pgctl/sql/standby_slots.h"
 #include "pgctl/version.h"
 
 #define EVERY_MS 5000
@@ -410,7 +411,9 @@ enum column {
     COLUMN_HAS_XMIN,
     COLUMN_RESTART_LSN,
     COLUMN_POSTGRES_KEEPS, /* It is temporary, or PostgreSQL has copied it from the primary. */
-    COLUMN_STAYS_ALONE,    /* PostgreSQL does not copy it, and needs it for more than one table. */
+    COLUMN_CONFIRMED_LSN,  /* NULL while a logical slot is being made. */
+    COLUMN_FAILOVER,
+    COLUMN_STANDBY_SLOTS,
 };
 
 static void add_look(const struct local *local, struct text *sql)
@@ -425,11 +428,11 @@ static void add_look(const struct local *local, struct text *sql)
         " CASE WHEN datoid IS NOT NULL THEN"
         " (pg_catalog.parse_ident((pg_catalog.pg_identify_object(1262, datoid, 0)).name))[1] END,"
         " active, wal_status OPERATOR(pg_catalog.=) 'lost', xmin IS NOT NULL, restart_lsn,"
-        " temporary OR %s,"
-        " NOT %s AND slot_name::pg_catalog.text OPERATOR(pg_catalog.!~) '^pg_[0-9]+_sync_'"
+        " temporary OR %s AND pg_catalog.pg_is_in_recovery(), confirmed_flush_lsn, %s,"
+        " coalesce(pg_catalog.current_setting('" STANDBY_SLOTS_PARAMETER "', true), '')"
         " FROM (SELECT) AS server LEFT JOIN pg_catalog.pg_get_replication_slots() ON true"
         " ORDER BY slot_name",
-        syncs ? "synced" : "false", syncs ? "failover" : "false");
+        syncs ? "synced" : "false", syncs ? LOGICAL_HAS_FAILOVER : "false");
 }
 
 static bool read_flag(const struct sql_result *result, uint32_t row, enum column column)
@@ -447,9 +450,31 @@ static uint64_t read_lsn(const struct sql_result *result, uint32_t row, enum col
     return cell != NULL && pg_lsn_parse(cell, &lsn) ? lsn : 0;
 }
 
+/* True if logical_uv.c looks after this slot, or may do so when it has looked. */
+static bool is_left_to_logical(struct local *local, const struct sql_result *result, uint32_t row)
+{
+    const char *name = sql_cell(result, row, COLUMN_NAME);
+    const struct logical_slot *known = logical_find(local->logical, name);
+
+    if (known != NULL && known->is_found) {
+        return !known->is_let_go;
+    }
+    if (known == NULL && read_flag(result, row, COLUMN_FAILOVER)) {
+        if (!logical_may_keep(
+                local, name, sql_cell(result, row, COLUMN_PLUGIN),
+                sql_cell(result, row, COLUMN_DATABASE))) {
+            local->logical->has_ignored = true;
+            return false;
+        }
+        local->logical->has_looked = false;
+        local->logical->ended_ms = 0;
+    }
+    return is_logical_setting(local, name) ||
+           (logical_must_look(local) && slots_find(local, name) == NULL);
+}
+
 static void read_slot(
-    const struct local *local, const struct sql_result *result, uint32_t row,
-    struct slot_found *slot)
+    struct local *local, const struct sql_result *result, uint32_t row, struct slot_found *slot)
 {
     const char *name = sql_cell(result, row, COLUMN_NAME);
     const char *plugin = sql_cell(result, row, COLUMN_PLUGIN);
@@ -459,22 +484,24 @@ static void read_slot(
         .is_active = read_flag(result, row, COLUMN_ACTIVE),
         .is_lost = read_flag(result, row, COLUMN_LOST),
         .has_xmin = read_flag(result, row, COLUMN_HAS_XMIN),
-        .is_spared = read_flag(result, row, COLUMN_POSTGRES_KEEPS) ||
-                     is_logical_setting(local, name) ||
+        .is_spared = is_left_to_logical(local, result, row) ||
+                     read_flag(result, row, COLUMN_POSTGRES_KEEPS) ||
                      slots_is_ignored(local, name, plugin, sql_cell(result, row, COLUMN_DATABASE)),
-        .was_ours = is_logical_setting(local, name),
+        .was_ours = is_logical_setting(local, name) || logical_find(local->logical, name) != NULL,
         .restart_lsn = read_lsn(result, row, COLUMN_RESTART_LSN),
     };
     text_copy_cut(slot->name, sizeof slot->name, name);
 }
 
-/* This also sets facts.lone_slot. */
+/* This also sets facts.lone_slot. No failover loses a slot that is lost already. */
 static void read_slots(
     struct local *local, const struct sql_result *result, struct slot_scene *scene)
 {
     const bool has_heirs = local->pg.use_slots && !scene->in_recovery && local->slots.count != 0;
+    const char *subscriber = NULL;
     const char *lone = "";
 
+    local->logical->has_ignored = false;
     scene->found = calloc(result->row_count, sizeof *scene->found);
     ASSERT(scene->found != NULL);
     for (uint32_t row = 0; row < result->row_count; row++) {
@@ -486,10 +513,15 @@ static void read_slots(
         read_slot(local, result, row, slot);
         scene->found_count++;
         if (lone[0] == '\0' && has_heirs && slot->is_logical && !slot->is_spared &&
-            read_flag(result, row, COLUMN_STAYS_ALONE)) {
+            !slot->is_lost && !slot_is_of_one_table(slot->name) &&
+            read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0) {
             lone = slot->name;
         }
+        if (subscriber == NULL && slot->is_active && read_flag(result, row, COLUMN_FAILOVER)) {
+            subscriber = slot->name;
+        }
     }
+    subscribers_note_wait(local, scene, subscriber, sql_cell(result, 0, COLUMN_STANDBY_SLOTS));
     text_copy_cut(local->facts.lone_slot, sizeof local->facts.lone_slot, lone);
 }
 
@@ -573,7 +605,7 @@ bool slots_lack_room(const struct local *local)
 void slots_tend(struct local *local)
 {
     const uint64_t now_ms = clock_boot_ms();
-    char data[1024];
+    char data[1536];
     struct text sql;
 
     if (!local->slots_known || local->slots_running || local->busy || !watch_is_up(local) ||
@@ -581,6 +613,7 @@ void slots_tend(struct local *local)
         return;
     }
     ask_primary(local);
+    subscribers_tend_files(local);
     if (local->slots_ms != 0 && time_since(now_ms, local->slots_ms) < EVERY_MS) {
         return;
     }
@@ -610,6 +643,8 @@ const struct pg_slot *slots_find(const struct local *local, const char *name)
 
 void local_set_slots(struct local *local, const struct pg_slots *slots)
 {
+    const bool needed_none = local->slots.needs_no_copies;
+    const bool has_other = local->slots.failover_slots != slots->failover_slots;
     bool is_news = !local->slots_known || slots->count != local->slots.count;
 
     ASSERT(slots->count <= PG_SLOTS_MAX);
@@ -619,11 +654,12 @@ void local_set_slots(struct local *local, const struct pg_slots *slots)
 
         is_news = is_news || old == NULL || (old->absent_ms == 0) != (slot->absent_ms == 0);
     }
-    if (local->slots.needs_no_copies && !slots->needs_no_copies) {
-        logical_look_again(local);
-    }
     local->slots = *slots;
     local->slots_known = true;
+    if (!slots->needs_no_copies && (needed_none || (has_other && logical_lacks_news(local)))) {
+        logical_look_again(local);
+    }
+    slots_stopped_judge(local);
     backlog_take(local, slots->unarchived);
     if (is_news) {
         local->slots_ms = 0; /* Look at once. */

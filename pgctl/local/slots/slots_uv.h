@@ -6,6 +6,7 @@
 
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/sql/slot_plan.h"
 
 void slots_tend(struct local *local);
 /* On a primary: NULL if this is not the slot of a member. */
@@ -34,9 +35,21 @@ void slots_free(struct local *local);
 /* Reads the slots from the files of a stopped primary. `next` has to call slots_stopped_take(). */
 void slots_stopped_read(struct local *local, job_next *next);
 /* Sets facts.uncopied_slot and facts.unmade_slots. */
-void slots_stopped_take(struct local *local, const struct job *job);
+void slots_stopped_take(struct local *local, struct job *job);
+/* Sets them again. A daemon that has just started reads the files before it has the settings of the
+ * cluster. */
+void slots_stopped_judge(struct local *local);
 /* Names the slot that is about to go with the files of a former primary, if there is one. */
 void slots_stopped_warn(const struct local *local);
+
+/* --- subscribers_uv.c --- */
+
+/* Writes the configuration files again if local_lacks_slot_lines(). */
+void subscribers_tend_files(struct local *local);
+/* After each look. `subscriber` is a slot with `failover` that is being read, or NULL, and `list`
+ * is synchronized_standby_slots. */
+void subscribers_note_wait(
+    struct local *local, const struct slot_scene *scene, const char *subscriber, const char *list);
 
 /* --- readers_uv.c --- */
 

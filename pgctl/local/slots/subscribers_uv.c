@@ -1,0 +1,77 @@
+/*
+ * What the subscribers of slots with `failover` wait for; see pgctl/sql/standby_slots.h.
+ */
+#include <stdio.h>
+
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/sql/standby_slots.h"
+
+#define WAIT_MS   4000 /* A subscriber that waits for this long is worth a word. */
+#define NAME_SIZE 24   /* The sentence has room for two names of this size. */
+
+static void after_files(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+        local->conf_files->slot_lines_crc = 0; /* It is tried again. */
+        return;
+    }
+    edits_reload(local);
+}
+
+/* Files that a standby gets before it follows would end its stream. */
+void subscribers_tend_files(struct local *local)
+{
+    if ((local->facts.writable || local->following) && !local->dynamic.pause &&
+        local->sync.id == local->facts.sync_id && !local_is_writing_files(local) &&
+        local_lacks_slot_lines(local)) {
+        local_write_files(local, after_files);
+    }
+}
+
+static void explain(
+    const struct local *local, const struct slot_scene *scene, const char *subscriber,
+    const char *awaited, char text[PG_TEXT_SIZE])
+{
+    const struct slot_found *slot = slot_plan_find(scene, awaited);
+    char reader[NAME_SIZE];
+    char replica[NAME_SIZE];
+
+    text_copy_short(reader, sizeof reader, subscriber);
+    text_copy_short(replica, sizeof replica, awaited);
+    (void)snprintf(
+        text, PG_TEXT_SIZE, "the subscriber of the slot \"%s\" waits for \"%s\"%s", reader, replica,
+        slots_find(local, awaited) == NULL && (slot == NULL || slot->is_logical)
+            ? ", which is no physical slot here: remove it from " STANDBY_SLOTS_PARAMETER
+            : " of " STANDBY_SLOTS_PARAMETER ", which gets no WAL or lags: repair it");
+}
+
+void subscribers_note_wait(
+    struct local *local, const struct slot_scene *scene, const char *subscriber, const char *list)
+{
+    struct logical_wait *wait = &local->logical->wait;
+    char text[PG_TEXT_SIZE] = "";
+    char awaited[PG_NAME_SIZE];
+
+    if (subscriber == NULL || scene->in_recovery) {
+        wait->since_ms = 0;
+    } else if (wait->since_ms != 0 && time_since(scene->now_ms, wait->since_ms) < WAIT_MS) {
+        return;
+    } else {
+        if (wait->since_ms != 0 && standby_slots_find_awaited(list, scene, wait->lsn, awaited)) {
+            explain(local, scene, subscriber, awaited, text);
+        }
+        wait->since_ms = scene->now_ms;
+        wait->lsn = scene->end_lsn;
+    }
+    if (!text_equal(text, wait->text)) {
+        text_copy_cut(wait->text, sizeof wait->text, text);
+        local->logical->ended_ms = 0; /* The next round tells it. */
+    }
+}

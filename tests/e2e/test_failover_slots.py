@@ -1,0 +1,292 @@
+"""Slots with the option `failover` of PostgreSQL 17, which the settings do not name.
+
+Each test goes on with the settings that the one before has left.
+"""
+
+import contextlib
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+import subscriber
+from lab import ROOT, Lab
+from subscriber import SLOT
+
+MANAGE = "manage_synchronized_standby_slots"
+DCS = {
+    "ttl": 4,
+    "synchronous_mode": "quorum",
+    "postgresql": {"parameters": {"wal_level": "logical"}},
+}
+
+
+def programs_of(major):
+    found = subprocess.run(
+        [ROOT / "tests/get-postgres.sh", major], capture_output=True, text=True, check=True
+    )
+    return pathlib.Path(found.stdout.strip() or pytest.skip(found.stderr)) / "bin"
+
+
+@contextlib.contextmanager
+def lab_with(major, dcs):
+    programs = programs_of(major)
+    with Lab(dcs=dcs) as lab:
+        for node in lab.nodes.values():
+            node.change_settings({"postgresql": {"bin_dir": str(programs)}})
+        lab.start()
+        yield lab
+
+
+@pytest.fixture(scope="module")
+def whole_lab():
+    with lab_with("18", DCS) as lab:
+        yield lab
+
+
+@pytest.fixture(scope="module")
+def reader(whole_lab):
+    with subscriber.Subscriber(whole_lab, programs_of("18")) as reader:
+        whole_lab.wait_until_synchronous()
+        reader.subscribe(create_slot=True, failover=True)
+        yield reader
+
+
+def kind(lab, name, slot=SLOT):
+    rows = lab.try_sql(name, "SELECT slot_type FROM pg_replication_slots WHERE slot_name = %s", slot)
+    return rows and rows[0][0]
+
+
+def is_unready(lab, name):
+    return bool(re.search(r"^pgbaton_slots_unready\S* 1$", lab.rest(name, "/metrics")[1], re.M))
+
+
+def wait_for_copies(lab, slot=SLOT):
+    """A slot leaves old WAL behind when it passes such a snapshot, which otherwise takes 15 s."""
+
+    def are_ready():
+        lab.try_sql(None, "SELECT pg_current_xact_id(), pg_log_standby_snapshot()")
+        if slot != SLOT:
+            lab.try_sql(None, "SELECT pg_replication_slot_advance(%s, pg_current_wal_lsn())", slot)
+        return all(
+            kind(lab, name, slot) == "logical" and not is_unready(lab, name)
+            for name in lab.replicas()
+        )
+
+    lab.wait_for(are_ready, "copies of the slot")
+    lab.wait_until_synchronous()
+
+
+def switch_over(lab, candidate):
+    old = lab.primary()
+    lab.ctl("switchover", "--leader", old, "--candidate", candidate, "--force")
+    lab.wait_until_healthy()
+    return old
+
+
+def wait_for_words(lab, words):
+    lab.wait_for(lambda: words in " ".join(lab.ctl("list").stdout.split()), words)
+
+
+def awaited(lab):
+    return set(filter(None, lab.sql(None, "SHOW synchronized_standby_slots")[0][0].split(",")))
+
+
+def add_rows(lab, writer, count=1):
+    for row in range(count):
+        lab.sql(None, "INSERT INTO probe VALUES (%s, %s)", writer, row)
+
+
+@contextlib.contextmanager
+def disabled(lab, reader):
+    active = f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{SLOT}' AND active"
+    lab.sql(reader.dsn, "ALTER SUBSCRIPTION probes DISABLE")
+    lab.wait_for(lambda: not lab.sql(None, active), "an idle slot")
+    try:
+        yield
+    finally:
+        lab.sql(reader.dsn, "ALTER SUBSCRIPTION probes ENABLE")
+
+
+def test_the_slot_survives_a_switchover_without_sync_replication_slots(lab, reader):
+    with lab.probe() as probe:
+        wait_for_copies(lab)
+        old = switch_over(lab, lab.replicas()[0])
+        wait_for_copies(lab)
+    reader.assert_has_each_row_once()
+    lab.assert_nothing_lost(probe)
+    assert lab.sql(None, "SELECT slot_name FROM pg_replication_slots WHERE failover") == [(SLOT,)]
+    assert f'slot "{SLOT}" dropped' not in lab.nodes[old].log.read_text()
+
+
+def test_no_switchover_goes_to_a_new_replica_while_the_subscriber_is_idle(lab, reader):
+    wait_for_copies(lab)
+    primary = lab.primary()
+    new, other = lab.replicas()
+    with disabled(lab, reader):
+        add_rows(lab, "idle")
+        lab.ctl("reinit", "--force", "--wait", new)
+        lab.wait_until_synchronous()
+        lab.wait_for(lambda: kind(lab, new) == "physical", "WAL that is kept for a copy")
+        refused = lab.ctl("switchover", "--candidate", new, "--force", check=False)
+        assert refused.returncode != 0 and "logical slot" in refused.stdout + refused.stderr
+        assert lab.primary() == primary
+        lab.kill_node(primary)
+        assert lab.wait_for_another_primary(primary) == other
+    reader.assert_has_each_row_once()
+
+
+def test_a_subscriber_that_was_ahead_misses_no_commit_of_the_next_primary(lab, reader):
+    wait_for_copies(lab)
+    old = lab.primary()
+    for name in lab.replicas():
+        lab.net.cut_port(old, name, 5432)
+    lab.sql(
+        old,
+        "SET synchronous_commit = local;"
+        " INSERT INTO probe SELECT 'ahead', generate_series(1, 5000)",
+    )
+    lab.wait_for(lambda: ("ahead", 5000) in reader.rows(), "rows that no replica has")
+    lab.kill_node(old)
+    lab.wait_for_another_primary(old)
+    lab.net.heal()
+    add_rows(lab, "next", 100)
+    assert reader.assert_has_each_row_once() == 5000
+    lab.sql(reader.dsn, "DELETE FROM probe WHERE writer = 'ahead'")
+    lab.recover()
+    assert "removes the replication slot" not in lab.nodes[old].log.read_text()
+
+
+def test_a_list_of_all_members_stops_no_rows_and_list_says_who_is_awaited(lab, reader):
+    def give(slots):
+        lab.patch_config({"postgresql": {"parameters": {"synchronized_standby_slots": slots}}})
+
+    wait_for_copies(lab)
+    give("n1, n2, n3")
+    lab.wait_for(lambda: awaited(lab) == set(lab.replicas()), "a list without the primary")
+    add_rows(lab, "all members")
+    reader.assert_has_each_row_once()
+    away = lab.replicas()[0]
+    lab.stop_daemon(away)
+    add_rows(lab, "awaited")
+    wait_for_words(lab, f'the subscriber of the slot "{SLOT}" waits for "{away}"')
+    assert ("awaited", 0) not in reader.rows()
+    lab.recover()
+    reader.assert_has_each_row_once()
+    give(None)
+
+
+def test_the_subscriber_waits_for_the_synchronous_replicas_that_there_are(lab, reader):
+    status, answer = lab.rest(lab.primary(), "/config", "PATCH", {MANAGE: "sometimes"})
+    assert status == 400 and MANAGE in answer and "true or false" in answer, answer
+    lab.patch_config({MANAGE: True})
+    first, second = lab.replicas()
+    lab.wait_for(lambda: awaited(lab) == {first, second}, "all replicas")
+    lab.stop_daemon(first)
+    lab.wait_for(lambda: awaited(lab) == {second}, "the replica that is left")
+    lab.stop_daemon(second)
+    lab.wait_for(lambda: awaited(lab) == set(), "no replica")
+    add_rows(lab, "alone")
+    reader.assert_has_each_row_once()
+    lab.recover()
+    lab.wait_for(lambda: awaited(lab) == {first, second}, "all replicas again")
+
+
+@pytest.mark.long
+def test_in_strict_mode_the_subscriber_gets_nothing_that_only_the_primary_has(lab, reader):
+    lab.patch_config({MANAGE: True, "synchronous_mode_strict": True})
+    wait_for_copies(lab)
+    primary = lab.primary()
+    log, waits = lab.nodes[primary].log, f'the subscriber of the slot "{SLOT}" waits for'
+    told = log.read_text().count(waits)
+    for name in lab.replicas():
+        lab.net.cut_port(primary, name, 5432)
+    lab.sql(primary, "SET synchronous_commit = local; INSERT INTO probe VALUES ('strict', 0)")
+    wait_for_words(lab, "every commit waits")
+    lab.wait_for(lambda: log.read_text().count(waits) > told, waits)
+    assert ("strict", 0) not in reader.rows()
+    lab.recover()
+    reader.assert_has_each_row_once()
+    lab.patch_config({"synchronous_mode_strict": None})
+
+
+@pytest.mark.long
+def test_a_lost_slot_is_told_until_it_is_back_and_a_dropped_one_takes_its_copies_along(lab):
+    """A connector would make a missing slot anew, and leave out what was committed until then."""
+    lab.sql(
+        None, "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput', failover => true)"
+    )
+    wait_for_copies(lab, "cdc")
+    old, lacking = lab.primary(), lab.replicas()[0]
+    (lab.nodes[lacking].data / "pg_replslot/cdc/pgbaton.unready").touch()
+    switch_over(lab, lacking)
+    wait_for_words(lab, 'no logical slot "cdc" came through a failover')
+    lab.wait_for((lab.nodes[lacking].data / "pg_replslot/cdc/pgbaton.unready").exists, "its note")
+    lab.kill_daemon(lacking)
+    lab.recover()
+    wait_for_words(lab, 'no logical slot "cdc" came through a failover')
+    lab.wait_for(lambda: not is_unready(lab, old), "a replica that has looked")
+    switch_over(lab, old)
+    assert kind(lab, old, "cdc") == "logical"
+    lab.wait_for(lambda: kind(lab, lacking, "cdc") and is_unready(lab, lacking), "a new copy")
+    lab.sql(old, "SELECT pg_drop_replication_slot('cdc')")
+    lab.wait_for(lambda: all(kind(lab, name, "cdc") == [] for name in lab.nodes), "no copies")
+
+
+@pytest.mark.long
+def test_a_former_primary_keeps_a_slot_that_the_next_one_has_never_heard_of(lab, reader):
+    """ignore_slots hides it from the replicas, as the first seconds after it was made do."""
+    lab.patch_config({"ignore_slots": [{"name": "new"}]})
+    lab.sql(
+        None, "SELECT pg_create_logical_replication_slot('new', 'pgoutput', failover => true)"
+    )
+    wait_for_copies(lab)
+    old = switch_over(lab, lab.replicas()[0])
+    lab.patch_config({"ignore_slots": None})
+    wait_for_words(lab, f'{old}: the primary lacks the logical slot "new"')
+    assert kind(lab, old, "new") == "logical"
+    lab.patch_config({"member_slots_ttl": 1})
+    lab.wait_for(lambda: kind(lab, old, "new") == [], "the end of the copy")
+    lab.patch_config({"member_slots_ttl": None})
+
+
+@pytest.mark.long
+def test_the_subscriber_has_each_row_once_after_20_changes_of_primary(lab, reader):
+    lab.patch_config({MANAGE: True})
+    with lab.probe() as probe:
+        for change in range(20):
+            wait_for_copies(lab)
+            old = lab.primary()
+            if change % 4 == 1:
+                lab.kill_node(old)
+            elif change % 4 == 3:
+                lab.kill_postmaster(old)
+            else:
+                switch_over(lab, lab.replicas()[change % 4 // 2])
+            lab.wait_for_another_primary(old)
+            lab.recover()
+    assert reader.assert_has_each_row_once() == 0
+    lab.assert_nothing_lost(probe)
+
+
+@pytest.mark.long
+def test_copies_that_postgresql_makes_are_judged_alike(lab, reader):
+    synced = f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{SLOT}' AND synced"
+    lab.patch_config({"postgresql": {"parameters": {"sync_replication_slots": "on"}}})
+    lab.wait_for(lambda: all(lab.sql(name, synced) for name in lab.replicas()), "its copies")
+    wait_for_copies(lab)
+    new, other = lab.replicas()
+    with disabled(lab, reader):
+        add_rows(lab, "synced")
+        lab.ctl("reinit", "--force", "--wait", new)
+        lab.wait_until_synchronous()
+        lab.wait_for(lambda: lab.sql(new, synced + " AND temporary"), "an unfinished copy")
+        refused = lab.ctl("switchover", "--candidate", new, "--force", check=False)
+        assert refused.returncode != 0 and "logical slot" in refused.stdout + refused.stderr
+        old = switch_over(lab, other)
+    with lab.probe():
+        lab.wait_for(lambda: lab.sql(old, synced), "its copy on the former primary")
+        wait_for_copies(lab)
+        switch_over(lab, old)
+    reader.assert_has_each_row_once()
