@@ -310,6 +310,7 @@ void local_configure(
     }
     check_start(local);
     edits_forget_mended(local);
+    slots_stopped_judge(local);
     local_guard_configure(local);
 }
 
