@@ -22,6 +22,7 @@
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
 #include "pgctl/os/programs_sys.h"
+#include "pgctl/version.h"
 
 #define ANSWER_SIZE 1024
 #define MAJOR_FIRST 13
@@ -172,6 +173,7 @@ static enum status choose_places(
     (void)snprintf(databases_file, sizeof databases_file, "%s/databases.ini", user.home);
     plan->databases_file = tree_text(&ctl->tree, databases_file);
     plan->bin_dir = tree_text(&ctl->tree, bin_dir);
+    plan->has_failover_slots = pg_has_synced_slots(major);
     plan->data_dir = choice->data_dir != NULL ? choice->data_dir : tree_text(&ctl->tree, data_dir);
     return STATUS_OK;
 }

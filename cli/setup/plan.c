@@ -187,6 +187,12 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
     if (plan_waits_across_sites(plan)) {
         put(tree, root, "bootstrap.dcs.synchronous_cross_site", "prefer_remote");
     }
+    if (plan->has_failover_slots) {
+        put(tree, root, "bootstrap.dcs.postgresql.parameters.wal_level", "logical");
+    }
+    if (plan->has_failover_slots && plan->is_synchronous) {
+        put_truth(tree, root, "bootstrap.dcs.manage_synchronized_standby_slots", "true");
+    }
     if (initdb != NULL && encoding != NULL) {
         put(tree, encoding, "encoding", "UTF8");
         tree_append(initdb, encoding);

@@ -38,6 +38,7 @@ struct plan {
     uint32_t node_count;
     uint32_t self; /* The node on this machine. */
     bool is_synchronous;
+    bool has_failover_slots;    /* Its PostgreSQL knows logical slots with `failover`. */
     const char *vip;            /* NULL: none. */
     bool has_pgbouncers;        /* One on each node with a PostgreSQL. */
     const char *databases_file; /* There the daemon tells PgBouncer the address of the primary. */

@@ -148,6 +148,27 @@ static void test_a_failover_that_can_lose_commits_is_the_slower_one(void **state
     assert_valid(settings, plan_first(&settings->tree, &plan));
 }
 
+static void test_slots_with_failover_work_where_postgresql_has_them(void **state)
+{
+    static const char level[] = "bootstrap.dcs.postgresql.parameters.wal_level";
+    static const char manage[] = "bootstrap.dcs.manage_synchronized_standby_slots";
+    struct settings *settings = settings_new();
+    struct plan plan = example();
+    const struct node *root = plan_first(&settings->tree, &plan);
+
+    (void)state;
+    assert_true(tree_get(root, level) == NULL && tree_get(root, manage) == NULL);
+    plan.has_failover_slots = true;
+    root = plan_first(&settings->tree, &plan);
+    assert_text(root, level, "logical");
+    assert_text(root, manage, "true");
+    assert_valid(settings, root);
+    plan.is_synchronous = false;
+    root = plan_first(&settings->tree, &plan);
+    assert_text(root, level, "logical");
+    assert_valid(settings, root);
+}
+
 /* n2 and n3 were replaced since the settings of this node were made. */
 static void test_a_new_node_knows_all_nodes_that_this_one_reaches(void **state)
 {
@@ -329,6 +350,7 @@ int main(void)
         cmocka_unit_test(test_an_address_of_the_node_itself_moves),
         cmocka_unit_test(test_a_host_name_stands_wherever_an_address_does),
         cmocka_unit_test(test_a_failover_that_can_lose_commits_is_the_slower_one),
+        cmocka_unit_test(test_slots_with_failover_work_where_postgresql_has_them),
         cmocka_unit_test(test_addresses_that_have_moved_are_found_by_the_other_node),
         cmocka_unit_test(test_a_new_node_knows_all_nodes_that_this_one_reaches),
         cmocka_unit_test(test_a_node_that_takes_the_place_of_another_has_its_tags),
