@@ -57,8 +57,31 @@ def test_a_subscriber_that_was_ahead_of_the_next_primary_lacks_nothing_of_it(lab
         lab.net.heal()  # Not before: the kernel of the old primary would still send its last WAL.
         lab.recover()
     assert reader.assert_has_each_row_once() > 0, "the subscriber was not ahead"
-    # Its daemon has read the slots from the files before it had the settings of the cluster.
-    assert "removes the replication slot" not in lab.nodes[old].log.read_text()
+
+
+@pytest.mark.long
+def test_a_rewind_does_not_call_a_slot_of_the_settings_lost(lab):
+    """The daemon reads the slots from the files before it has the settings of the cluster."""
+    exists = "SELECT 1 FROM pg_replication_slots WHERE slot_name = 'later'"
+    old = lab.primary()
+    lab.patch_config({"slots": {"later": {"type": "physical"}}})
+    lab.wait_for(lambda: all(lab.try_sql(name, exists) for name in lab.nodes), "the slot")
+    for name in lab.replicas():
+        lab.net.cut_port(old, name, 5432)
+    lab.sql(old, "CREATE TABLE only_here AS SELECT 1")
+    lab.kill_node(old)
+    lab.wait_for_another_primary(old)
+    for name in lab.nodes.keys() - {old}:
+        lab.net.cut(old, name)
+    lab.start(old)
+    lab.wait_for(
+        lambda: (lab.state(old) or {}).get("postgresql", {}).get("wal_end"), "a look at its files"
+    )
+    lab.recover()
+    lab.patch_config({"slots": {"later": None}})
+    log = lab.nodes[old].log.read_text()
+    assert "action: rewind" in log
+    assert "removes the replication slot" not in log
 
 
 def test_a_slot_whose_copy_was_not_ready_refuses_its_subscriber_until_it_is_back(lab, reader):

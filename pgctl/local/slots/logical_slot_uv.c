@@ -206,6 +206,9 @@ static void on_placed(void *owner, const struct sql_result *result)
         note_refusal(local, result);
     } else {
         local->logical->has_placed = true;
+        if (!local->facts.in_recovery) {
+            current(local)->why[0] = '\0'; /* It may be from its time as a standby. */
+        }
     }
     local->logical->at++;
     logical_next_slot(local);
