@@ -54,7 +54,8 @@ def reader(whole_lab):
 
 
 def kind(lab, name, slot=SLOT):
-    rows = lab.try_sql(name, "SELECT slot_type FROM pg_replication_slots WHERE slot_name = %s", slot)
+    query = "SELECT slot_type FROM pg_replication_slots WHERE slot_name = %s"
+    rows = lab.try_sql(name, query, slot)
     return rows and rows[0][0]
 
 

@@ -75,7 +75,8 @@ def test_a_rewind_does_not_call_a_slot_of_the_settings_lost(lab):
         lab.net.cut(old, name)
     lab.start(old)
     lab.wait_for(
-        lambda: (lab.state(old) or {}).get("postgresql", {}).get("wal_end"), "a look at its files"
+        lambda: (state := lab.state(old)) and state["postgresql"]["wal_end"] != "0/0",
+        "a look at its files",
     )
     lab.recover()
     lab.patch_config({"slots": {"later": None}})
