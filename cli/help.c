@@ -170,7 +170,7 @@ static const struct help {
      "What was written on a replica that you have promoted by hand is discarded."},
     {"demote-cluster",
      "Turns this cluster into a standby cluster, which replicates from another cluster or from "
-     "its WAL archive. Use it to move the primary to another site, or when a lost site is back.",
+     "its WAL archive. Use it to move the primary to that cluster, or when a lost cluster is back.",
      {"demote-cluster --host 10.2.0.1,10.2.0.2,10.2.0.3"},
      "This cluster takes no more writes. If the other one has a primary already, commits that "
      "only this cluster has are lost."},
@@ -178,7 +178,7 @@ static const struct help {
      "Turns this standby cluster into a cluster with a primary of its own. Use it when the other "
      "site is lost, or after `demote-cluster` there.",
      {"promote-cluster"},
-     "If the other site still has a primary, both take writes (split brain), so stop or demote it "
+     "If the other cluster still has a primary, both take writes (split brain), so stop or demote it "
      "first. Commits that it has not sent yet are lost."},
     {"show-config",
      "Prints the configuration that all nodes share, as YAML. `edit-config` changes it. What "

@@ -209,7 +209,7 @@ int rolling_send(struct ctl *ctl, const struct selection *selection, const struc
     if (waits_for_other_site(ctl, ordered.members[ordered.count - 1])) {
         return ctl_error(
             "a restart is still pending: a standby cluster can take a lower value only after the "
-            "primary of the other site has it; restart that site with this value first");
+            "primary of the other cluster has it; restart that cluster with this value first");
     }
     status = find_pending(ctl, &ordered, &again);
     if (status != CTL_OK || again.count == 0) {

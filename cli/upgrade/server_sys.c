@@ -94,7 +94,8 @@ struct finding {
 static const struct finding findings[] = {
     FINDING(
         "SELECT '' WHERE pg_is_in_recovery()", true,
-        "a standby cluster has the version of its other site: upgrade that one, and build this one "
+        "a standby cluster has the version of the cluster that it follows: upgrade that one, and "
+        "build this one "
         "anew",
         ""),
     /* pg_upgrade finds such a name only when the cluster has stopped, and does not say which it is.

@@ -468,7 +468,7 @@ static void drop_stranded(struct ha *ha)
             STALLED_COPY_MS) {
         action_stop_server(
             ha, PG_STOP_KILL,
-            "the cluster is promoted, and its copy of the other site stands still");
+            "the cluster is promoted, and its copy of the other cluster stands still");
     }
 }
 

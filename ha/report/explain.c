@@ -105,7 +105,8 @@ static void explain_change(const struct ha *ha, struct text *out)
         text_addf(out, "\"%s\" is taking over", ha_name(ha, cluster->last.node));
         if (cluster->last.standby && grantee != NULL && grantee->why_failed[0] != '\0') {
             text_addf(
-                out, ", but cannot follow the other site: %s; correct this%s", grantee->why_failed,
+                out, ", but cannot follow the other cluster: %s; correct this%s",
+                grantee->why_failed,
                 grantee->data == PG_DATA_VALID ? ", or run `" CTL_NAME " promote-cluster` here"
                                                : "");
         } else if (!cluster->last.standby && cluster->served.epoch != 0 && taken_ms >= STEP_MS) {
@@ -301,15 +302,16 @@ static void explain_standby(
         status->why_failed[0] == '\0') {
         text_add(
             out,
-            WORDS_NO_WAL_FROM_SITE ": if no site has a primary, run `" CTL_NAME
+            WORDS_NO_WAL_FROM_SITE ": if neither cluster has a primary, run `" CTL_NAME
                                    " promote-cluster` on one of them; otherwise look at its log");
     } else if (
         !status->streaming && status->restores_wal && member->leader && ha->cluster.last.standby &&
         status->why_failed[0] == '\0' && status->trouble[0] == '\0' &&
         is_on_own_timeline(ha, status)) {
         text_add(
-            out, "has got no WAL from the other site since its demotion: promote that site; if it "
-                 "has a primary already and this lasts, build this site anew");
+            out,
+            "has got no WAL from the other cluster since its demotion: promote that one; if it "
+            "has a primary already and this lasts, build this cluster anew");
     } else if (
         should_stream(ha) && !status->streaming &&
         (!status->restores_wal || status->why_failed[0] != '\0')) {
@@ -528,7 +530,7 @@ static void explain_server(
     } else if (member->leader && ha_is_changing_kind(ha) && status->why_failed[0] != '\0') {
         text_addf(
             out,
-            "stays the primary, because it cannot follow the other site: %s; correct "
+            "stays the primary, because it cannot follow the other cluster: %s; correct "
             "this, or run `" CTL_NAME " promote-cluster`",
             status->why_failed);
     } else {

@@ -136,7 +136,7 @@ static void tell_dangers(const struct ha *ha, struct text *out)
         text_addf(
             out,
             "two machines stream under the name \"%s\", so it is no synchronous standby: rename "
-            "the copy, or the node of the other site",
+            "the copy, or the node of the other cluster",
             twin);
     } else if (facts->wal_lacks_room && is_up) {
         text_add(

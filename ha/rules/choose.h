@@ -7,10 +7,10 @@
  * members into candidates, and everything here depends only on these.
  *
  * Nodes are compared by (epoch of the newest marker in their WAL, LSN), then by whether they are
- * ready, whether they have the logical slots, by their site, and by failover_priority. Of those
- * that are not ready, the one that is ready first goes before the priority. Timelines are not
- * compared, because two nodes that were promoted apart from each other can take the same one (rule
- * 9).
+ * ready, whether they have the logical slots and no known flaw, by their site, and by
+ * failover_priority. Of those that are not ready, the one that is ready first goes before the
+ * priority. Timelines are not compared, because two nodes that were promoted apart from each other
+ * can take the same one (rule 9).
  */
 #ifndef PGBATON_HA_CHOOSE_H
 #define PGBATON_HA_CHOOSE_H

@@ -166,7 +166,7 @@ def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_back
     wait_until_archived(lab, fill_segment(lab), segments[1])
     lab.wait_for(lambda: f"up to {segments[0]}: make a new backup" in lab.ctl("list").stdout, "it")
     lab.patch_config({"standby_cluster": {"restore_command": f"cp {lab.dir}/archive/%f %p"}})
-    lab.wait_for(lambda: "the other site would lose commits" in lab.ctl("list").stdout, "a refusal")
+    lab.wait_for(lambda: "the other cluster would lose commits" in lab.ctl("list").stdout, "a refusal")
     lab.sql(primary, "INSERT INTO rows VALUES (3)")
     back_up(lab, "backup")
     lab.wait_for(lambda: any(m["role"] == "standby_leader" for m in lab.members().values()), "it")

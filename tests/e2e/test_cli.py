@@ -781,7 +781,7 @@ def test_a_standby_cluster_is_told_that_the_other_site_needs_a_lower_value_first
     cluster.view["members"][0]["role"] = "standby_leader"
     cluster.answer_all("POST /restart", 200, "restarted successfully")
     cluster.answer_all("GET /patroni", 200, STREAMING | {"pending_restart": True})
-    refused(cluster.ctl("restart", "demo", "--force"), "restart that site with this value first")
+    refused(cluster.ctl("restart", "demo", "--force"), "restart that cluster with this value first")
     assert cluster.changes == [f"{name} /restart" for name in ("n2", "n3", "n1")]
 
 

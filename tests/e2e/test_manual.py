@@ -19,7 +19,7 @@ ELSEWHERE = {
     r"sudo systemctl stop pgbaton": "the last test of this file",
     r"sudo pgbatonctl (member replace|recover)": "test_setup.py",
     r"sudo pgbatonctl upgrade": "test_major_upgrade.py",
-    r"sudo pgbatonctl (promote|demote)-cluster": "test_sites.py",
+    r"sudo pgbatonctl (promote|demote)-cluster": "test_standby_cluster.py",
     r"sudo pgbatonctl state load": "test_cli.py",
     r"touch COPY|postgres -D COPY| +-c recovery_target": "test_why.py",
     r"sudo pgbatonctl adopt": "from_patroni.py",

@@ -513,9 +513,10 @@ static void on_command(struct local *local, const struct sql_result *result)
     /* A replica takes all WAL that it receives for archived. */
     if (local->action.demotion == PG_DEMOTION_TAKEN_OVER) {
         local_fail(
-            local, "this site lost its primary during demote-cluster, so the archive may lack its "
-                   "last commits: before you promote the other site, run promote-cluster here, "
-                   "then demote-cluster again");
+            local,
+            "this cluster lost its primary during demote-cluster, so the archive may lack its "
+            "last commits: before you promote the other cluster, run promote-cluster here, "
+            "then demote-cluster again");
         return;
     }
     take_command(local, sql_cell(result, 0, 0));

@@ -559,14 +559,14 @@ static void await_done(struct local *local)
     if (backlog->gap[0] != '\0') {
         local_fail(
             local,
-            "the archive may lack %s, so the other site would lose commits: make a new "
+            "the archive may lack %s, so the other cluster would lose commits: make a new "
             "backup, and restore it there",
             backlog->gap);
     } else if (backlog->done_timeline == local->facts.position.timeline) {
         backlog->next(local);
     } else if (time_since(clock_boot_ms(), local->step_ms) >= DEMOTE_MS) {
         local_fail(
-            local, "WAL of an earlier primary is not archived yet, so the other site would lose "
+            local, "WAL of an earlier primary is not archived yet, so the other cluster would lose "
                    "commits: see whether archive_command works");
     } else {
         step_poll(local, POLL_MS, await_done);

@@ -206,7 +206,7 @@ def test_a_demotion_that_is_refused_costs_no_logical_slot():
         lab.patch_config({"standby_cluster": nobody, "slots": {"spare": None, "late": feed}})
         lab.wait_for(lambda: not has_slot(replica, "spare"), "a look at the slots")
         lab.wait_for(lambda: has_slot(replica, "feed") and has_slot(replica, "late"), "both slots")
-        assert "cannot follow the other site" in lab.ctl("list").stdout
+        assert "cannot follow the other cluster" in lab.ctl("list").stdout
 
 
 def demote_while_the_line_stands_still(lab):
@@ -425,8 +425,8 @@ def test_a_site_that_was_promoted_for_a_test_says_that_it_follows_no_more(archiv
     lab.ctl("promote-cluster", "--force")
     lab.wait_until_healthy()
     lab.ctl("demote-cluster", "--force", "--restore-command", f"cp {lab.dir}/archive/%f %p")
-    lab.wait_for(lambda: "build this site anew" in lab.ctl("list").stdout, "a word about it")
-    assert "has got no WAL from the other site" in lab.ctl("promote-cluster", "--force").stdout
+    lab.wait_for(lambda: "build this cluster anew" in lab.ctl("list").stdout, "a word about it")
+    assert "has got no WAL from the other cluster" in lab.ctl("promote-cluster", "--force").stdout
 
 
 @pytest.mark.long
