@@ -188,6 +188,8 @@ bootstrap:
     #synchronous_node_count: 1
     # Commits wait only, or first, for replicas in the site of the primary (local) or in other sites (remote). With balanced the sites take turns. (any|local_only|remote_only|prefer_local|prefer_remote|balanced; default any; reload)
     #synchronous_cross_site: any
+    # With true, the subscriber of a slot with failover gets a commit only when all synchronous replicas have it. It needs synchronous_mode, and PostgreSQL 17 or later. (default false; reload)
+    #manage_synchronized_standby_slots: false
     # With synchronous_mode a lost primary is replaced before its lease has ended, and for that time it may still be read. With true the next primary waits. (default false; reload)
     #strict_reads: false
     # A primary without a majority keeps serving while every member that runs PostgreSQL answers it. (default false; reload)

@@ -432,8 +432,14 @@ static void read_key(
 static bool was_any_value_taken(const char *path)
 {
     static const char *const names[] = {
-        "vip",  "vip_interface",         "pgbouncer", "tags.novote", "retry_timeout",
-        "site", "synchronous_cross_site"};
+        "vip",
+        "vip_interface",
+        "pgbouncer",
+        "tags.novote",
+        "retry_timeout",
+        "site",
+        "synchronous_cross_site",
+        "manage_synchronized_standby_slots"};
     static const char *const endings[] = {
         ".sslmode", ".sslnegotiation", ".gssencmode", ".channel_binding"};
     bool found = text_starts_with(path, "pgbouncer.");
