@@ -230,7 +230,12 @@ def test_a_lost_slot_is_told_until_it_is_back_and_a_dropped_one_takes_its_copies
     lab.wait_for(lambda: not is_unready(lab, old), "a replica that has looked")
     switch_over(lab, old)
     assert kind(lab, old, "cdc") == "logical"
-    lab.wait_for(lambda: kind(lab, lacking, "cdc") and is_unready(lab, lacking), "a new copy")
+    # A replica that has not seen the slot on this primary would keep its copy, as a way back.
+    slot = "FROM pg_replication_slots WHERE slot_name = 'cdc'"
+    moved = f"SELECT 1 {slot} AND confirmed_flush_lsn >= %s"
+    end = lab.sql(old, "SELECT (pg_replication_slot_advance('cdc', pg_current_wal_lsn())).end_lsn")
+    third, = set(lab.replicas()) - {lacking}
+    lab.wait_for(lambda: lab.try_sql(third, moved, end[0][0]), "a copy that has moved")
     lab.sql(old, "SELECT pg_drop_replication_slot('cdc')")
     lab.wait_for(lambda: all(kind(lab, name, "cdc") == [] for name in lab.nodes), "no copies")
 
