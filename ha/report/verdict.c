@@ -244,9 +244,13 @@ static void drop_symptoms(
 {
     const bool commits_wait = text_starts_with(primary->problem, WORDS_COMMITS_WAIT);
     const char *paused = commits_wait || primary->waits_for_none ? find_paused(view) : NULL;
+    /* These are no symptoms, and may say that commits are lost. */
+    const bool says_more = primary->status.why_unfit[0] != '\0' ||
+                           primary->status.cause[0] != '\0' ||
+                           (primary->status.progress[0] != '\0' && !commits_wait);
     struct text text;
 
-    if (primary->status.state != HA_STATE_RUNNING || primary->status.why_unfit[0] != '\0' ||
+    if (primary->status.state != HA_STATE_RUNNING || says_more ||
         (paused == NULL && !is_closed_to_all(reach))) {
         return;
     }

@@ -143,6 +143,8 @@ static void test_a_closed_port_is_named_in_the_place_of_what_follows(void **stat
     expect(1, "no other node can connect to port", VERDICT_WRONG);
     assert_true(text_starts_with(view.members[0].problem, "every commit waits"));
     assert_null(strstr(view.members[0].problem, "repair"));
+    text_copy_cut(lab_node(lab, 1)->pg.facts.progress, PG_TEXT_SIZE, "commits may be lost");
+    expect(1, "commits may be lost; and its PostgreSQL runs, but no other node", VERDICT_WRONG);
 }
 
 static void test_a_replica_whose_port_is_closed_comes_last(void **state)
