@@ -24,7 +24,9 @@ bool check_forecast(struct check *check, const struct node *cluster)
     if (!takes_over) {
         check_help(check, "%s", member_field(forecast, "help"));
     } else if (loses_slots) {
-        check_help(check, "name each logical slot in `slots`, and wait until its copies are ready");
+        check_help(
+            check, "name each logical slot in `slots`, or make it with failover (PostgreSQL 17 and "
+                   "later), and wait until its copies are ready");
     } else if (is_slow) {
         check_help(check, OUTLOOK_REPLAY_HELP);
     }

@@ -118,7 +118,7 @@ static void make_node(struct world *world, uint32_t number)
     node->number = number;
     node->witness = (world->swarm.witness_mask >> number & 1) != 0;
     (void)snprintf(node->name, sizeof node->name, "%c%u", node->witness ? 'w' : 'n', number);
-    (void)snprintf(node->address, sizeof node->address, "%s:7000", node->name);
+    text_print(node->address, sizeof node->address, "%s:7000", node->name);
     node->clock = (struct sim_clock){
         .from_us = world->now_us,
         .local_us = prng_between(&world->prng, 1, 1000) * SECOND,
