@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "api/http/listen_sys.h"
+#include "base/assert.h"
 #include "base/notify_sys.h"
 
 #define FIRST_FD 3 /* As sd_listen_fds(3) says. */
@@ -14,7 +15,7 @@
 #define WAIT_MS  1000
 
 static struct listen_sockets taken;
-static bool systemd_has_some;
+static struct listen_sockets given; /* systemd has copies of them. */
 
 void kept_take(void)
 {
@@ -30,7 +31,7 @@ void kept_take(void)
             }
         }
     }
-    systemd_has_some = taken.count > 0;
+    given = taken;
     (void)unsetenv("LISTEN_PID"); /* If this process starts over, the numbers mean other files. */
 }
 
@@ -67,15 +68,22 @@ int kept_find(const struct sockaddr *address, socklen_t size)
 void kept_give(const int fds[], uint32_t count)
 {
     notify_with_files("FDSTORE=1" NAME, fds, count); /* It notices those that it has already. */
-    systemd_has_some = true;
+    ASSERT(count <= LISTEN_MAX);
+    memcpy(given.fds, fds, count * sizeof *fds);
+    given.count = count;
+}
+
+struct listen_sockets kept_all(void)
+{
+    return given;
 }
 
 void kept_drop(void)
 {
     listen_close(&taken);
-    if (systemd_has_some) {
+    if (given.count > 0) {
         notify_state("FDSTOREREMOVE=1" NAME);
         notify_wait(WAIT_MS);
-        systemd_has_some = false;
+        given.count = 0;
     }
 }

@@ -10,6 +10,8 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
+#include "api/http/listen_sys.h"
+
 /* Takes the sockets from systemd. Call it when the process starts, before it starts others: they
  * must not inherit the sockets. */
 void kept_take(void);
@@ -24,6 +26,9 @@ int kept_find(const struct sockaddr *address, socklen_t size);
 
 /* Gives copies to systemd, for the next daemon. */
 void kept_give(const int fds[], uint32_t count);
+
+/* Those of which systemd has copies. The next daemon cannot listen without them. */
+struct listen_sockets kept_all(void);
 
 /* Nobody keeps any socket any more, so that the addresses are free. */
 void kept_drop(void);
