@@ -30,6 +30,9 @@ struct daemon {
     uv_signal_t on_term;
     uv_signal_t on_int;
     uv_signal_t on_hup;
+    uv_signal_t on_usr2;
+    uv_signal_t on_child;
+    bool was_told_to_stop;
     int exit_status;
     bool closing;
     uint64_t idle_ms; /* How long the loop has waited so far. */

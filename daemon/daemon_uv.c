@@ -25,6 +25,7 @@
 #include "daemon/events_uv.h"
 #include "daemon/limit_sys.h"
 #include "daemon/memory_sys.h"
+#include "daemon/replace_sys.h"
 #include "daemon/surroundings_uv.h"
 #include "raft/store_lmdb.h"
 
@@ -163,6 +164,7 @@ static void on_stop_signal(uv_signal_t *handle, int number)
 
     log_info("signal %d: stopping", number);
     notify_state("STOPPING=1");
+    daemon->was_told_to_stop = true;
     if (daemon->mover != NULL) {
         daemon_stop(daemon, 0);
         return;
@@ -184,6 +186,25 @@ static void on_reload_signal(uv_signal_t *handle, int number)
         return;
     }
     daemon_reload(daemon);
+}
+
+static void on_replace_signal(uv_signal_t *handle, int number)
+{
+    const struct daemon *daemon = handle->data;
+
+    if (daemon->was_told_to_stop) {
+        log_info("signal %d is ignored, because this daemon is stopping", number);
+        return;
+    }
+    replace_now();
+}
+
+static void on_child_signal(uv_signal_t *handle, int number)
+{
+    (void)number;
+    if (!replace_reap()) {
+        (void)uv_signal_stop(handle); /* It never fails. */
+    }
 }
 
 /* `waiting` becomes one of those that need a restart; "" if none does. */
@@ -331,6 +352,8 @@ void daemon_stop(struct daemon *daemon, int exit_status)
     uv_close((uv_handle_t *)&daemon->on_term, NULL);
     uv_close((uv_handle_t *)&daemon->on_int, NULL);
     uv_close((uv_handle_t *)&daemon->on_hup, NULL);
+    uv_close((uv_handle_t *)&daemon->on_usr2, NULL);
+    uv_close((uv_handle_t *)&daemon->on_child, NULL);
     events_close(daemon);
     move_close(daemon);
     machine_close(daemon);
@@ -412,6 +435,9 @@ static enum status start(struct daemon *daemon, struct err *err)
     open_signal(daemon, &daemon->on_term, on_stop_signal, SIGTERM);
     open_signal(daemon, &daemon->on_int, on_stop_signal, SIGINT);
     open_signal(daemon, &daemon->on_hup, on_reload_signal, SIGHUP);
+    open_signal(daemon, &daemon->on_usr2, on_replace_signal, SIGUSR2);
+    open_signal(daemon, &daemon->on_child, on_child_signal, SIGCHLD);
+    on_child_signal(&daemon->on_child, SIGCHLD); /* Some may have ended already. */
     machine_open(daemon);
 
     status = daemon_open_engine(daemon, err);
@@ -479,6 +505,7 @@ int daemon_main(const char *conf_path, char *const argv[])
         log_critical("%s", err.text);
         return 1;
     }
+    replace_offer();
     notify_state("READY=1");
     if (daemon->mover == NULL) {
         rc = uv_prepare_start(&daemon->before_wait, on_before_wait);

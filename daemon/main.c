@@ -18,6 +18,7 @@
 #include "daemon/generate_sys.h"
 #include "daemon/init_sys.h"
 #include "daemon/parameters_sys.h"
+#include "daemon/replace_sys.h"
 #include "pgctl/os/priority_sys.h"
 #include "pgctl/os/programs_sys.h"
 
@@ -134,6 +135,7 @@ int main(int argc, char *argv[])
     if (arguments.task == RUN) {
         init_if_first_process();
         origin_note();
+        replace_prepare(argv);
         priority_raise_own(); /* After the next line only root may write our files in /proc. */
     }
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* Passwords are in our memory. Never refused. */

@@ -50,14 +50,16 @@ getent passwd postgres >/dev/null ||
     useradd -M -g postgres -o -r -d /var/lib/pgsql -s /bin/bash -c "PostgreSQL Server" -u 26 postgres
 
 %post
-# Nothing starts before there are settings. On an upgrade only the daemon is replaced: systemd starts the
-# new one at once, and PostgreSQL keeps running.
+# Nothing starts before there are settings. On an upgrade only the daemon is replaced, and PostgreSQL
+# keeps running.
 if [ "$1" -gt 1 ] && systemctl --quiet is-active pgbaton.service; then
     systemctl daemon-reload
     settings=/etc/pgbaton/pgbaton.yaml
     if [ -e $settings ] && ! pgbaton --validate-config $settings; then
         echo "The old pgbaton keeps running, because the new one may not start with $settings." >&2
         echo "Correct it, and then run: pgbatonctl restart-daemon" >&2
+    elif [ -e $settings ]; then
+        pgbatonctl -c $settings restart-daemon || : # It says what is wrong.
     else
         echo "Replacing the daemon of pgbaton. PostgreSQL keeps running, so systemd's warnings"
         echo "about a killed main process and left-over processes are expected."

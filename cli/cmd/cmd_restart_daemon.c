@@ -1,12 +1,14 @@
 /*
  * Replaces the daemon of this node while PostgreSQL runs on. A daemon that is asked to end stops
- * its server, so this one is killed, and systemd starts the next. Everything that could keep the
- * next one from starting is checked first: without a daemon the guard fences a primary.
+ * its server, so this one is asked to become the next one (daemon/replace_sys.h). If it cannot, or
+ * if the unit has changed, it is killed, and systemd starts the next. Everything that could keep
+ * the next one from starting is checked first: without a daemon the guard fences a primary.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -16,7 +18,10 @@
 
 #define OUTPUT_SIZE  4096
 #define PATIENCE_MS  30000
+#define ANSWER_MS    5000
 #define POLL_SECONDS 0.1
+
+#define NOTE "/run/" PRODUCT_NAME "-unit/sha256" /* In the RuntimeDirectory of the unit. */
 
 /* Lines of "Name=value". The kill ends only the daemon, and the next one follows, if the service
  * has these. */
@@ -24,10 +29,21 @@
 #define RESTARTS   "Restart=always\n"
 #define KEEPS_REST "KillMode=process\n"
 
+/* What daemon/replace_sys.c tells systemd. */
+#define OFFERS    "StatusText=running since "
+#define REPLACING "StatusText=replacing "
+
+enum outcome {
+    REPLACED,
+    NO_ANSWER,
+    NONE_RUNS,
+};
+
 static bool show_service(char output[OUTPUT_SIZE])
 {
     const char *const show[] = {
-        "systemctl", "show", "--property=MainPID,ActiveState,Restart,KillMode", PRODUCT_NAME, NULL};
+        "systemctl", "show", "--property=MainPID,ActiveState,Restart,KillMode,StatusText",
+        PRODUCT_NAME, NULL};
 
     return run_program(show, output, OUTPUT_SIZE) == 0;
 }
@@ -63,34 +79,136 @@ static int check_settings(const char *path)
     return CTL_OK;
 }
 
-static int replace(const char *before)
+/*
+ * Prints a hash of what systemd would give to a new process. It fails if systemd has not read the
+ * unit as it is, or if a start does more than to run the daemon. The service's own user makes the
+ * note, so a file that only root may read gives two hashes that differ.
+ */
+static bool hash_unit(char hash[OUTPUT_SIZE])
+{
+    static const char script[] =
+        "set -e\n"
+        "show() { timeout 10 systemctl show --value --property=\"$1\" " PRODUCT_NAME "; }\n"
+        "unit=$(timeout 10 systemctl cat " PRODUCT_NAME ")\n"
+        "[ \"$(show NeedDaemonReload)\" = no ]\n"
+        "show ExecStart | grep -q '^{ path=[^ ]*/" PRODUCT_NAME " ;'\n"
+        "! echo \"$unit\" | grep -qE '^ *(ExecStartPre|ExecCondition|[A-Za-z]*Credential)' || "
+        "exit\n"
+        "{\n"
+        "    set +e\n"
+        "    show InvocationID\n"
+        "    echo \"$unit\" | grep -vE '^(#|$)'\n"
+        "    timeout 10 systemctl show-environment\n"
+        "    id \"$(show User)\"\n"
+        "    show EnvironmentFiles | sed 's/ (ignore_errors=.*//' |\n"
+        "        while IFS= read -r files; do (IFS=; cat $files </dev/null); done\n"
+        "} 2>&1 | sha256sum\n";
+    const char *const shell[] = {"sh", "-c", script, NULL};
+
+    return run_program(shell, hash, OUTPUT_SIZE) == 0;
+}
+
+/* Without a hash it leaves no note. One of an earlier start fits no later one. */
+static int note_unit(void)
+{
+    char hash[OUTPUT_SIZE];
+    struct err err;
+
+    if (hash_unit(hash) && file_replace(NOTE, hash, strlen(hash), 0600, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return CTL_OK;
+}
+
+static bool unit_is_as_noted(void)
+{
+    char noted[OUTPUT_SIZE];
+    char hash[OUTPUT_SIZE];
+    struct err err;
+
+    return file_read(NOTE, noted, sizeof noted, NULL, &err) == STATUS_OK && hash_unit(hash) &&
+           text_equal(hash, noted);
+}
+
+static int send_signal(const char *option)
 {
     /* Newer versions call it --kill-whom, and take this for its abbreviation. */
-    const char *const end[] = {"systemctl",     "kill",       "--kill-who=main",
-                               "--signal=KILL", PRODUCT_NAME, NULL};
-    const uint64_t begun_ms = clock_boot_ms();
+    const char *const send[] = {"systemctl", "kill", "--kill-who=main", option, PRODUCT_NAME, NULL};
     char output[OUTPUT_SIZE];
 
-    if (run_program(end, output, sizeof output) != 0) {
+    if (run_program(send, output, sizeof output) != 0) {
         output[strcspn(output, "\n")] = '\0';
         return ctl_error("could not end the daemon, which needs root: %s", output);
     }
+    return CTL_OK;
+}
+
+/* Waits for a new daemon. It gives up early if `answer_ms` pass and the old one has not stirred. */
+static enum outcome await_daemon(const char *before, uint64_t answer_ms)
+{
+    const uint64_t begun_ms = clock_boot_ms();
+    char now[OUTPUT_SIZE];
+
     while (time_since(clock_boot_ms(), begun_ms) < PATIENCE_MS && prompt_pause(POLL_SECONDS)) {
-        if (show_service(output) && strstr(output, RUNS) != NULL && !text_equal(output, before)) {
-            (void)printf("A new daemon runs on this node.\n");
-            return CTL_OK;
+        if (!show_service(now)) {
+            continue;
+        }
+        if (text_equal(now, before)) {
+            if (time_since(clock_boot_ms(), begun_ms) >= answer_ms) {
+                return NO_ANSWER;
+            }
+        } else if (strstr(now, RUNS) != NULL && strstr(now, REPLACING) == NULL) {
+            return REPLACED;
         }
     }
-    return ctl_error("no new daemon runs yet; `journalctl -u " PRODUCT_NAME "` says why");
+    return NONE_RUNS;
+}
+
+static int replace(const char *before)
+{
+    enum outcome outcome = NO_ANSWER;
+    const char *why = "the running daemon does not answer";
+
+    if (strstr(before, OFFERS) == NULL) {
+        why = "the running daemon cannot replace itself";
+    } else if (!unit_is_as_noted()) {
+        why = "only a new process gets all that the unit sets now";
+    } else if (send_signal("--signal=USR2") == CTL_OK) {
+        outcome = await_daemon(before, ANSWER_MS);
+    } else {
+        return CTL_FAILED;
+    }
+    if (outcome == NO_ANSWER) {
+        if (send_signal("--signal=KILL") != CTL_OK) {
+            return CTL_FAILED;
+        }
+        (void)fprintf(
+            stderr,
+            "The daemon was killed, because %s. PostgreSQL keeps running, so systemd's warnings "
+            "about a killed main process and left-over processes are expected.\n",
+            why);
+        outcome = await_daemon(before, PATIENCE_MS);
+    }
+    if (outcome != REPLACED) {
+        return ctl_error("no new daemon runs yet; `journalctl -u " PRODUCT_NAME "` says why");
+    }
+    (void)printf("A new daemon runs on this node.\n");
+    return CTL_OK;
 }
 
 int cmd_restart_daemon(struct ctl *ctl, int argc, char **argv)
 {
     char service[OUTPUT_SIZE];
-    const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
+    bool only_notes = false;
+    /* The unit calls this after each start. It is not for people, so --help does not show it. */
+    const struct options_spec specs[] = {OPTION_FLAG("note-unit", 0, &only_notes, NULL)};
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
     if (!call.ok || call.count != 0) {
         return ctl_call_usage(&call, "restart-daemon");
+    }
+    if (only_notes) {
+        return note_unit();
     }
     if (!show_service(service)) {
         return ctl_error("this command needs systemd; without it, kill the daemon alone with "

@@ -179,7 +179,7 @@ def test_an_upgrade_costs_no_failover_and_no_error_that_a_client_sees(cluster, t
     with clients(cluster, tmp_path):
         for name in sorted(NAMES, key=lambda name: name == primary):
             daemon = cluster[name].service("MainPID")
-            install(cluster[name], find_package(PACKAGES))
+            assert "are expected" in install(cluster[name], find_package(PACKAGES))
             cluster[name].wait_for(
                 lambda: cluster[name].service("MainPID") not in (daemon, "0"), 10, "new daemon")
             cluster.wait_until_healthy()
@@ -189,24 +189,64 @@ def test_an_upgrade_costs_no_failover_and_no_error_that_a_client_sees(cluster, t
 
 def test_an_upgrade_leaves_the_old_daemon_running_if_the_new_one_would_not_start(cluster):
     machine = cluster[cluster.primary()]
-    daemon = machine.service("MainPID")
+    daemon = machine.service("StatusText")
     machine.run("cp", "--preserve", SETTINGS, "/root/settings")
     machine.run("sh", "-c", f"echo 'log: {{level: loud}}' >>{SETTINGS}")
     machine.run("dpkg-reconfigure", "pgbaton")
-    assert machine.service("MainPID") == daemon
+    assert machine.service("StatusText") == daemon
     machine.run("cp", "--preserve", "/root/settings", SETTINGS)
     machine.run("dpkg-reconfigure", "pgbaton")
-    machine.wait_for(lambda: machine.service("MainPID") not in (daemon, "0"), 10, "new daemon")
+    assert machine.service("StatusText") != daemon
     cluster.wait_until_healthy()
 
 
-def test_restart_daemon_leaves_the_primary_running(cluster):
+def cursor(machine):
+    return machine.run("journalctl", "--quiet", "--lines=0", "--show-cursor").split()[-1]
+
+
+def warnings(machine, after):
+    """A busy machine is no fault of the product."""
+    machine.run("journalctl", "--sync")
+    said = machine.run("journalctl", "--quiet", "--priority=warning", f"--after-cursor={after}")
+    return [line for line in said.splitlines() if "the loop was busy" not in line]
+
+
+def test_the_next_upgrade_and_restart_daemon_leave_no_warning_in_the_journal(cluster, tmp_path):
+    primary, package = cluster.primary(), f"/packages/{find_package(PACKAGES).name}"
+    history = cluster[primary].run("pgbatonctl", "history", "-f", "json")
+    cursors = {name: cursor(machine) for name, machine in cluster.machines.items()}
+    with clients(cluster, tmp_path):
+        for machine in cluster.machines.values():
+            daemon, server = machine.service("MainPID"), postmaster(machine)
+            for command in (["dpkg", "--install", package], ["pgbatonctl", "restart-daemon"]):
+                since = machine.service("StatusText")
+                said = machine.run(*command)
+                assert "A new daemon runs" in said and "are expected" not in said, said
+                assert machine.service("StatusText") != since
+                machine.run("test", f"/proc/{daemon}/exe", "-ef", "/usr/bin/pgbaton")
+                cluster.wait_until_healthy()
+            assert (machine.service("MainPID"), postmaster(machine)) == (daemon, server)
+    assert cluster[primary].run("pgbatonctl", "history", "-f", "json") == history
+    for name, machine in cluster.machines.items():
+        assert not warnings(machine, cursors[name])
+
+
+def test_restart_daemon_kills_the_daemon_if_a_variable_of_the_unit_has_changed(cluster):
     name = cluster.primary()
-    machine = cluster[name]
-    daemon, server = machine.service("MainPID"), postmaster(machine)
-    assert "A new daemon runs" in machine.run("pgbatonctl", "restart-daemon")
-    assert machine.service("MainPID") not in (daemon, "0")
-    cluster.wait_until_healthy()
+    machine, folder = cluster[name], "/etc/systemd/system/pgbaton.service.d"
+    server = postmaster(machine)
+    machine.run("mkdir", "-p", folder)
+    machine.run("tee", f"{folder}/file.conf", typed="[Service]\nEnvironmentFile=/etc/colour\n")
+    machine.run("systemctl", "daemon-reload")
+    for colour, is_killed in (("red", True), ("red", False), ("blue", True)):
+        machine.run("tee", "/etc/colour", typed=f"COLOUR={colour}\n")
+        daemon, before = machine.service("MainPID"), cursor(machine)
+        assert ("are expected" in machine.run("pgbatonctl", "restart-daemon")) == is_killed
+        assert (machine.service("MainPID") != daemon) == is_killed
+        assert any("left-over" in line for line in warnings(machine, before)) == is_killed
+        variables = machine.run("cat", f"/proc/{machine.service('MainPID')}/environ")
+        assert f"COLOUR={colour}" in variables
+        cluster.wait_until_healthy()
     assert (cluster.primary(), postmaster(machine)) == (name, server)
 
 
@@ -246,7 +286,10 @@ def test_postgresql_has_its_cgroup_although_systemd_has_removed_the_empty_one(cl
     machine.run("kill", "-INT", postmaster(machine))
     machine.wait_for(
         lambda: machine.run("cat", f"/sys/fs/cgroup{group}/cgroup.procs") == "", 60, "stop")
-    machine.run("pgbatonctl", "restart-daemon")
+    daemon = machine.service("MainPID")
+    machine.run("systemctl", "kill", "--kill-whom=main", "--signal=KILL", "pgbaton")
+    machine.wait_for(lambda: machine.service("MainPID") not in (daemon, "0")
+                     and machine.service("ActiveState") == "active", 60, "new daemon")
     assert not machine.has(f"/sys/fs/cgroup{group}")
     machine.run("pgbatonctl", "resume", "--wait")
     cluster.wait_until_healthy()
@@ -320,3 +363,22 @@ def test_removing_the_package_hands_over_and_purging_it_leaves_the_data(cluster)
     assert machine.run(*search, ok=1) == "" and machine.has("/var/lib/postgresql/15/own.pgpass")
     assert not machine.has("/etc/pgbaton") and not machine.has("/var/lib/pgbaton")
     assert machine.has(f"{DATA}/PG_VERSION")
+
+
+def test_a_start_under_setup_logs_no_refusal(tmp_path):
+    network = net.Net(["n1"])
+    with contextlib.ExitStack() as stack:
+        stack.callback(network.close)
+        machine = Machine(network, "n1", debian(), tmp_path)
+        stack.callback(machine.stop)
+        install(machine, find_package(PACKAGES))
+        machine.run("systemctl", "disable", "--now", "postgresql")
+        for command in (["pgbatonctl", "setup", f"n1={network.addresses['n1']}"],
+                        ["systemctl", "restart", "pgbaton"], ["pgbatonctl", "restart-daemon"]):
+            machine.run(*command)
+            machine.wait_for(
+                lambda: '"running"' in machine.run("pgbatonctl", "list", "-f", "json", ok=None),
+                120, "primary")
+        machine.run("journalctl", "--sync")
+        said = machine.run("journalctl", "--unit=pgbaton")
+        assert "replacing this daemon" in said and "access is denied" not in said.lower(), said

@@ -1,38 +1,79 @@
-"""`pgbatonctl restart-daemon` with a stand-in for systemctl. install.py has the real one."""
+"""`pgbatonctl restart-daemon` with a stand-in for systemctl, and a daemon that replaces itself.
 
+install.py has the real systemd.
+"""
+
+import os
+import pathlib
+import shutil
+import signal
 import subprocess
 
 import pytest
 
-from lab import BUILD, ROOT
+from lab import BUILD, ROOT, Lab
 
+# A daemon takes SIGUSR2 unless the file `hangs` is there.
 SYSTEMCTL = """#!/bin/sh
 cd "$(dirname "$0")"
-case $1 in
-show) cat service ;;
-kill) echo "$*" >killed && sed -i s/MainPID=7/MainPID=8/ service ;;
+case "$*" in
+"show --value"*) sed -n "s/^${3#*=}=//p" properties ;;
+"show "*) cat service ;;
+cat*) cat unit ;;
+kill*USR2*) echo "$*" >>killed && { [ -e hangs ] || sed -i 's/since 1/since 2/' service; } ;;
+kill*) echo "$*" >>killed && sed -i s/MainPID=7/MainPID=8/ service ;;
 esac
 """
 SHIPPED = "MainPID=7\nActiveState=active\nRestart=always\nKillMode=process\n"
+OFFERS = SHIPPED + "StatusText=running since 1\n"
+PROPERTIES = """InvocationID=1
+NeedDaemonReload=no
+User=postgres
+ExecStart={ path=/usr/bin/pgbaton ; argv[]=/usr/bin/pgbaton }
+EnvironmentFiles=variables (ignore_errors=no)
+"""
+KILL = "kill --kill-who=main --signal=KILL pgbaton\n"
+ASK = KILL.replace("KILL", "USR2")
 
 
-def restart_daemon(folder, service=SHIPPED, more_settings=""):
+def restart_daemon(folder, service=SHIPPED, more_settings="", before=":"):
+    """`before` is a line of shell that runs first. Both have a /run of their own."""
     (folder / "systemctl").write_text(SYSTEMCTL)
     (folder / "systemctl").chmod(0o755)
     (folder / "service").write_text(service)
+    (folder / "properties").write_text(PROPERTIES)
+    (folder / "variables").write_text("A=1\n")
+    shutil.copy(ROOT / "conf/pgbaton.service", folder / "unit")
     settings = (ROOT / "conf/n1.yaml").read_text()
     file = folder / "pgbaton.yaml"
     file.touch(mode=0o600)
     file.write_text(settings.replace("change-me", "9f2c7d1e8b6a4035") + more_settings)
+    script = ('mount -t tmpfs tmpfs /run; mkdir /run/pgbaton-unit; note() { "$@" --note-unit; }; '
+              f'{before}; exec "$@"')
     return subprocess.run(
-        [BUILD / "pgbatonctl", "-c", file, "restart-daemon"], capture_output=True, text=True,
+        ["unshare", "--mount", "sh", "-ec", script, "sh",
+         "pgbatonctl", "-c", file, "restart-daemon"], capture_output=True, text=True, cwd=folder,
         env={"PATH": f"{folder}:{BUILD}:/usr/bin:/bin"}, timeout=60, check=False)
 
 
-def test_only_the_daemon_is_killed(tmp_path):
-    result = restart_daemon(tmp_path)
+@pytest.mark.parametrize("service, before, signals", [
+    (OFFERS, 'note "$@"', ASK),
+    (OFFERS, 'note "$@"; echo "# Only a comment." >>unit', ASK),
+    (SHIPPED, 'note "$@"', KILL),
+    (OFFERS, ":", KILL),
+    (OFFERS, 'note "$@"; echo Nice=5 >>unit', KILL),
+    (OFFERS, 'note "$@"; echo A=2 >variables', KILL),
+    (OFFERS, 'note "$@"; sed -i s/ID=1/ID=2/ properties', KILL),
+    (OFFERS, 'sed -i s/Reload=no/Reload=yes/ properties; note "$@"', KILL),
+    (OFFERS, 'sed -i s,bin/pgbaton,bin/wrapper, properties; note "$@"', KILL),
+    (OFFERS, 'echo ExecStartPre=prepare >>unit; note "$@"', KILL),
+    (OFFERS, 'note "$@"; touch hangs', ASK + KILL),
+])
+def test_the_daemon_is_killed_only_if_it_cannot_replace_itself(tmp_path, service, before, signals):
+    result = restart_daemon(tmp_path, service, before=before)
     assert (result.returncode, result.stdout) == (0, "A new daemon runs on this node.\n"), result
-    assert (tmp_path / "killed").read_text() == "kill --kill-who=main --signal=KILL pgbaton\n"
+    assert (tmp_path / "killed").read_text() == signals
+    assert ("warnings" in result.stderr) == (KILL in signals)
 
 
 @pytest.mark.parametrize("service, more_settings, reason", [
@@ -46,3 +87,54 @@ def test_nothing_is_killed_if_no_new_daemon_would_take_over(
     result = restart_daemon(tmp_path, service, more_settings)
     assert result.returncode == 1 and reason in result.stderr, result
     assert not (tmp_path / "killed").exists()
+
+
+def looks(pid):
+    """What a process hands to its next program, and the files of the store that it has open."""
+    folder = pathlib.Path(f"/proc/{pid}")
+    status = [line for line in (folder / "status").read_text().splitlines()
+              if line.startswith(("SigBlk", "SigIgn", "Cap", "Uid", "Umask"))]
+    files = sorted(os.path.realpath(fd) for fd in (folder / "fd").glob("*")
+                   if os.path.realpath(fd).endswith(".mdb"))
+    assert files
+    return status, files, (folder / "limits").read_text(), os.sched_getscheduler(pid)
+
+
+def test_sigusr2_makes_the_daemon_the_installed_program(tmp_path):
+    program = tmp_path / "pgbaton"
+
+    def install():
+        program.unlink(missing_ok=True)
+        shutil.copy(BUILD / "pgbaton", program)
+
+    install()
+    (tmp_path / "pgbaton-guard").symlink_to(BUILD / "pgbaton-guard")
+    with Lab(names=("n1",), dcs={"ttl": 10}, daemon=(str(program),)) as lab:
+        node = lab.nodes["n1"]
+        node.change_settings({"postgresql": {"environment": {"OLD_SETTING": "1"}}})
+        lab.start()
+        lab.wait_until_healthy()
+        node.change_settings({"postgresql": {"environment": None}})
+        pid, guard = node.daemon.pid, node.guard()
+        before = looks(pid)
+        [child] = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        with lab.undisturbed():
+            for count in (2, 3):
+                install()
+                lab.signal_daemon("n1", signal.SIGUSR2)
+                lab.wait_for(lambda n=count: node.log.read_text().count(
+                    "raft: became leader") == n, "the new daemon")
+                lab.wait_until_healthy()
+                assert program.samefile(f"/proc/{pid}/exe")
+        assert (looks(pid), node.guard()) == (before, guard)
+        assert b"OLD_SETTING" not in pathlib.Path(f"/proc/{pid}/environ").read_bytes()
+
+        os.kill(guard, signal.SIGKILL)
+        lab.wait_for(lambda: not os.path.exists(f"/proc/{child}"), "no zombie of the old guard")
+        lab.wait_for(lambda: node.guard() not in (None, guard) and lab.is_healthy(), "a new guard")
+
+        server = node.postmaster()
+        program.unlink()
+        lab.signal_daemon("n1", signal.SIGUSR2)
+        assert node.daemon.wait(timeout=60) == 1
+        assert f'could not run "{program}"' in node.log.read_text() and node.postmaster() == server
