@@ -203,8 +203,9 @@ def test_the_rpm_package_replaces_only_the_daemon(tmp_path):
         machine.wait_for(lambda: '"running"' in machine.run("pgbatonctl", "list", "-f", "json", ok=None),
                          SECONDS, "primary")
         daemon, server = machine.service("MainPID"), machine.run("pgrep", "-o", "postgres$")
-        machine.run("rpm", "--upgrade", "--nodeps", "--force", path)
-        machine.wait_for(lambda: machine.service("MainPID") not in (daemon, "0"), 60, "new daemon")
+        since = machine.service("StatusText")
+        assert "A new daemon runs" in machine.run("rpm", "--upgrade", "--nodeps", "--force", path)
+        assert machine.service("MainPID") == daemon and machine.service("StatusText") != since
         assert machine.run("pgrep", "-o", "postgres$") == server
         machine.run("rpm", "--erase", "pgbaton")
         assert machine.run("pgrep", "postgres$", ok=1) == ""

@@ -60,7 +60,7 @@ class Playbook:
         return done.stdout
 
     def processes(self):
-        return {name: (machine.service("MainPID"),
+        return {name: (machine.service("MainPID") + machine.service("StatusText"),
                        machine.run("head", "-1", f"{DATA}/postmaster.pid"))
                 for name, machine in self.cluster.machines.items()}
 

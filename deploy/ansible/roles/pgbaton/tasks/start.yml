@@ -17,7 +17,9 @@
 - name: Find out whether the daemon is older than its settings or its program
   ansible.builtin.shell: |
     pid=$(systemctl show --value --property MainPID pgbaton)
-    since=$(systemctl show --value --timestamp=us+utc --property ExecMainStartTimestamp pgbaton)
+    # A daemon that has replaced itself is younger than its process.
+    since=$(systemctl show --value --property StatusText pgbaton | sed -n 's/^running since //p')
+    : "${since:=$(systemctl show --value --timestamp=us+utc --property ExecMainStartTimestamp pgbaton)}"
     if [ "$pid" != 0 ] && { [ -n "$(find /etc/pgbaton/pgbaton.yaml -newerct "$since")" ] ||
         [ ! "/proc/$pid/exe" -ef /usr/bin/pgbaton ]; }; then
         echo older
