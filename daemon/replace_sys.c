@@ -44,7 +44,7 @@ static void set_number(const char *name, long number)
 }
 
 /* Arranges the files as systemd does for a new daemon. The numbers ascend, so that no socket lands
- * on one that has yet to move. LMDB, for one, leaves a file open across execve(). */
+ * on one that has yet to move. No program may inherit a socket by its old number. */
 static void take_sockets(const char *numbers)
 {
     int next = FIRST_FD;

@@ -200,12 +200,14 @@ int cmd_restart_daemon(struct ctl *ctl, int argc, char **argv)
 {
     char service[OUTPUT_SIZE];
     bool only_notes = false;
-    /* The unit calls this after each start. It is not for people, so --help does not show it. */
-    const struct options_spec specs[] = {OPTION_FLAG("note-unit", 0, &only_notes, NULL)};
+    const struct options_spec specs[] = {
+        OPTION_FLAG(
+            "note-unit", 0, &only_notes, "replace nothing; systemd runs this at each start"),
+    };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
     if (!call.ok || call.count != 0) {
-        return ctl_call_usage(&call, "restart-daemon");
+        return ctl_call_usage(&call, "restart-daemon [OPTION]...");
     }
     if (only_notes) {
         return note_unit();

@@ -3,6 +3,7 @@
 install.py has the real systemd.
 """
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -90,13 +91,15 @@ def test_nothing_is_killed_if_no_new_daemon_would_take_over(
 
 
 def looks(pid):
-    """What a process hands to its next program, and the files of the store that it has open."""
+    """What a process hands to the programs that it starts."""
     folder = pathlib.Path(f"/proc/{pid}")
     status = [line for line in (folder / "status").read_text().splitlines()
               if line.startswith(("SigBlk", "SigIgn", "Cap", "Uid", "Umask"))]
-    files = sorted(os.path.realpath(fd) for fd in (folder / "fd").glob("*")
-                   if os.path.realpath(fd).endswith(".mdb"))
-    assert files
+    files = set()
+    for info in (folder / "fdinfo").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            if not int(info.read_text().split()[3], 8) & os.O_CLOEXEC:
+                files.add(os.readlink(folder / "fd" / info.name))
     return status, files, (folder / "limits").read_text(), os.sched_getscheduler(pid)
 
 
