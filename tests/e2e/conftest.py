@@ -13,7 +13,8 @@ import net
 from lab import BUILD, POSTGRES_PROGRAMS, Lab
 
 # Workers take whole files. If a long one came last, the other workers would have nothing to do.
-LONGEST = ("layouts", "faults", "sites", "failover", "locks", "old_files", "sync", "pause",
+LONGEST = ("layouts", "faults", "standby_cluster", "failover_slots", "failover", "locks",
+           "old_files", "sync", "verdict", "pause",
            "switchover", "permanent_slots", "manual", "status_page_states", "upgrade", "rejoin",
            "without_quorum", "orderly", "shutdown", "backup", "prepare", "why", "setup_again")
 
