@@ -167,6 +167,10 @@ void cascade_explain(const struct ha *ha, struct text *out);
 void copies_tick(struct ha *ha);
 /* True if this replica has to restart now, for copies of logical slots. */
 MUST_CHECK bool copies_begin_restart(struct ha *ha);
+/* True from then until it streams again, unless that fails or takes long. Its status says so. */
+bool copies_is_restarting(const struct ha *ha);
+#define COPIES_RESTARTING \
+    "the daemon restarts its PostgreSQL to load copies of logical slots: this is planned, so wait"
 
 /* --- hold.c --- */
 

@@ -314,6 +314,7 @@ static void explain_standby(
             "has a primary already and this lasts, build this cluster anew");
     } else if (
         should_stream(ha) && !status->streaming &&
+        !text_equal(status->trouble, COPIES_RESTARTING) &&
         (!status->restores_wal || status->why_failed[0] != '\0')) {
         text_addf(
             out, "does not stream from the primary; if this lasts: %s",
@@ -538,6 +539,19 @@ static void explain_server(
     }
 }
 
+/* The replica itself gives the reason only if this lasts. */
+static void explain_copies(const struct ha *ha, const struct ha_status *status, struct text *out)
+{
+    if (status->slots_unready && status->streaming && !status->nofailover) {
+        text_addf(
+            out,
+            "a failover to it would lose a logical slot, because its copy is not ready yet: %s",
+            status->slots_wait && !ha->dynamic.pause
+                ? "wait until the daemon has restarted its PostgreSQL to load the copy"
+                : "wait; if this lasts, the reason appears here");
+    }
+}
+
 void explain_member(
     const struct ha *ha, const struct ha_member_view *member, char *sentence, size_t size)
 {
@@ -576,6 +590,9 @@ void explain_member(
     }
     if (text.length == 0 && status->settings_refused[0] != '\0') {
         text_addf(&text, "a setting is not in effect: %s", status->settings_refused);
+    }
+    if (text.length == 0 && member->fresh && !member->leader) {
+        explain_copies(ha, status, &text);
     }
     if (text.length == 0 && member->leader && ha->dynamic.pause && ha->cluster.pause_index == 0 &&
         !leader_all_know(ha, COMMAND_PAUSE)) {

@@ -296,9 +296,9 @@ static void add_cost(const struct ha *ha, const struct forecast *forecast, struc
         text_add(out, ".");
     }
     if (forecast->slot[0] != '\0') {
-        text_addf(out, " The logical slot \"%s\" is lost.", forecast->slot);
+        text_addf(out, " The logical slot \"%s\" would be lost.", forecast->slot);
     } else if (forecast->slots_at_risk) {
-        text_add(out, " A logical slot is lost, because its copy there is not ready.");
+        text_add(out, " A logical slot would be lost, because its copy there is not ready.");
     }
 }
 

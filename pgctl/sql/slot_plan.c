@@ -111,7 +111,8 @@ static const char *why_drop(const struct slot_scene *scene, const struct slot_fo
         return "it has lost its WAL";
     }
     return slot->has_xmin && wish->is_elsewhere
-               ? "it would keep dead rows for a reader that streams from another server"
+               ? "its reader now streams from another server. That is routine, and keeps the slot "
+                 "from holding back VACUUM"
                : NULL;
 }
 

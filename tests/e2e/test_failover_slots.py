@@ -121,6 +121,20 @@ def test_the_slot_survives_a_switchover_without_sync_replication_slots(lab, read
     assert f'slot "{SLOT}" dropped' not in lab.nodes[old].log.read_text()
 
 
+@pytest.mark.long
+def test_a_switchover_just_after_a_clone_waits_for_the_restart_that_loads_the_copy(lab, reader):
+    new = lab.replicas()[0]
+    with lab.probe():
+        wait_for_copies(lab)
+        lab.ctl("reinit", "--force", "--wait", new)
+        # The slot leaves the WAL from before the clone behind when it passes such a snapshot.
+        for _ in range(2):
+            lab.sql(None, "SELECT pg_current_xact_id(), pg_log_standby_snapshot()")
+        switch_over(lab, new)
+    assert kind(lab, new) == "logical"
+    reader.assert_has_each_row_once()
+
+
 def test_no_switchover_goes_to_a_new_replica_while_the_subscriber_is_idle(lab, reader):
     wait_for_copies(lab)
     primary = lab.primary()

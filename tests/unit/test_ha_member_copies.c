@@ -4,6 +4,8 @@
  */
 #include "ha/ha.h"
 
+#include <string.h>
+
 #include "ha/ha_impl.h"
 #include "tests/lib/ha_lab.h"
 
@@ -164,6 +166,84 @@ static void test_no_replica_restarts_in_a_pause(void **state)
     assert_int_equal(starts(2), before);
 }
 
+static void lack_copies(uint64_t id)
+{
+    lab_node(lab, id)->pg.facts.slots_unready = true;
+    lab_run(lab, 1000);
+}
+
+/* n2 would go first, but the switchover keeps it from that. */
+static void test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_waits_for(
+    void **state)
+{
+    uint64_t before[2];
+
+    (void)state;
+    running(3);
+    before[0] = starts(2);
+    before[1] = starts(3);
+    lack_copies(2);
+    lack_copies(3);
+    lab_switchover(lab, PRIMARY, PRIMARY, 3, 7);
+    lab_run(lab, 500);
+    wish(2);
+    wish(3);
+    lab_run(lab, 5000);
+    assert_int_equal(starts(2), before[0]);
+    assert_int_equal(starts(3), before[1] + 1);
+    lab_node(lab, 3)->pg.facts.slots_unready = false;
+    lab_run(lab, 5000);
+    assert_int_equal(lab_primary(lab), 3);
+}
+
+static void test_no_replica_restarts_during_a_switchover_that_can_go_on(void **state)
+{
+    uint64_t before;
+
+    (void)state;
+    running(3);
+    before = starts(2);
+    lab_node(lab, PRIMARY)->pg.prepare_ms = 6000;
+    lack_copies(2);
+    lab_switchover(lab, PRIMARY, PRIMARY, 0, 7);
+    wish(2);
+    lab_run(lab, 5000);
+    assert_int_equal(starts(2), before);
+}
+
+static struct ha_view view;
+
+static void assert_told(uint64_t id, const char *words)
+{
+    ha_view(lab_node(lab, PRIMARY)->ha, lab->now_ms, &view);
+    assert_int_equal(view.members[id - 1].id, id);
+    assert_non_null(strstr(view.members[id - 1].problem, words));
+}
+
+static void test_people_read_of_a_missing_copy_and_of_the_restart_for_it(void **state)
+{
+    uint64_t before;
+
+    (void)state;
+    running(3);
+    lab_run(lab, 10000);
+    before = starts(2);
+    lack_copies(2);
+    lack_copies(3);
+    assert_told(2, "would lose a logical slot, because its copy is not ready yet");
+    assert_non_null(strstr(view.forecast.text, "A logical slot would be lost"));
+    wish(2);
+    for (uint32_t i = 0; i < 2000 && starts(2) == before; i++) {
+        lab_step(lab);
+    }
+    lab_node(lab, 2)->pg.gets_no_wal = true;
+    lab_node(lab, 2)->pg.upstream = 0;
+    lab_run(lab, 3000);
+    assert_told(2, "the daemon restarts its PostgreSQL to load copies");
+    lab_run(lab, 30000);
+    assert_told(2, "does not stream from the primary");
+}
+
 static bool is_promoting(const struct lab *cluster)
 {
     return cluster->nodes[1].pg.action.kind == PG_ACTION_PROMOTE ||
@@ -197,6 +277,10 @@ int main(void)
         cmocka_unit_test(test_a_nofailover_replica_restarts_only_for_a_candidate_behind_it),
         cmocka_unit_test(test_a_candidate_does_not_wait_for_a_nofailover_replica_that_is_away),
         cmocka_unit_test(test_no_replica_restarts_in_a_pause),
+        cmocka_unit_test(
+            test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_waits_for),
+        cmocka_unit_test(test_no_replica_restarts_during_a_switchover_that_can_go_on),
+        cmocka_unit_test(test_people_read_of_a_missing_copy_and_of_the_restart_for_it),
         cmocka_unit_test(test_the_next_primary_knows_which_slots_a_dead_one_never_made),
     };
 

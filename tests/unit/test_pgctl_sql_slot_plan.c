@@ -1,5 +1,7 @@
 #include "pgctl/sql/slot_plan.h"
 
+#include <string.h>
+
 #include "base/attr.h"
 #include "pgctl/slot_places.h"
 #include "tests/lib/test.h"
@@ -49,6 +51,22 @@ static uint32_t assert_plan(const struct slot_scene *scene, const char *expected
     }
     assert_string_equal(data, expected);
     return plan.needed;
+}
+
+static void test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine(void **state)
+{
+    struct slot_found found = FOUND(.name = "n3", .has_xmin = true);
+    const struct slot_wish wish = {.name = "n3", .is_kept = true, .is_elsewhere = true};
+    struct slot_scene scene = scene_of(&found, 1);
+    struct slot_step steps[2];
+    struct slot_plan plan = {.steps = steps};
+
+    (void)state;
+    scene.wishes = &wish;
+    scene.wish_count = 1;
+    slot_plan_make(&scene, &plan);
+    assert_int_equal(plan.count, 1);
+    assert_non_null(strstr(steps[0].why, "That is routine"));
 }
 
 static void test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause(void **state)
@@ -197,6 +215,7 @@ static void test_the_slot_for_the_copy_of_one_table_is_known_by_its_name(void **
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine),
         cmocka_unit_test(test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause),
         cmocka_unit_test(test_a_standby_keeps_logical_slots_until_it_follows_another_primary),
         cmocka_unit_test(test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not),
