@@ -75,6 +75,7 @@ static void tell_faults(const struct ha *ha, struct text *out)
     if (out->length == 0) {
         cascade_explain(ha, out);
     }
+    offer(out, copies_is_restarting(ha) ? COPIES_RESTARTING : "");
     offer(out, ha->settings.fault);
     offer(out, facts->problems[PG_PROBLEM_QUERY]);
     offer(out, stall_explain_replay(ha));
