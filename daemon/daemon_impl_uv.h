@@ -96,6 +96,10 @@ struct daemon {
         uint64_t refusals_before;
         char failure[1024];            /* Lines; "": the settings were taken. */
         char waiting[HA_SETTING_SIZE]; /* A setting that needs a new daemon; "": none. */
+        char mistakes[1024];           /* Lines: those of the file that was read last. */
+        bool has_new_mistake;
+        uint32_t known_count;
+        uint64_t known[PROBLEMS_MAX]; /* Their hashes. */
     } reloaded;
 
     uint64_t hba_names;    /* The last hba_names_fingerprint() of all lines. */
@@ -123,6 +127,9 @@ void daemon_closed_part(struct daemon *daemon);
 /* Call the first one before each reload, and the second one for each thing that has failed. */
 void reload_begin(struct daemon *daemon);
 void reload_add_failure(struct daemon *daemon, const char *text);
+
+/* Call this with the problems of each file that is taken, the one at the start too. */
+void reload_note_mistakes(struct daemon *daemon, const struct problems *problems);
 
 /* The caller with this id gets its answer from reload_answer(), which is called before each wait.
  */

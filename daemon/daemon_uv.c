@@ -240,6 +240,7 @@ static bool load_again(
         return false;
     }
     daemon_report_problems(problems, true);
+    reload_note_mistakes(daemon, problems);
     report_changes(running, &fresh->conf, waiting);
     problems_init(problems);
     conf_keep_running(&fresh->conf, &fresh->tree, running, daemon->conf_path, problems);
@@ -406,6 +407,7 @@ static enum status start(struct daemon *daemon, struct err *err)
     if (status != STATUS_OK) {
         return ERR(err, INVALID, "the settings cannot be used");
     }
+    reload_note_mistakes(daemon, &daemon->problems);
     if (!text_copy(daemon->data_dir, sizeof daemon->data_dir, daemon->conf.conf.raft.data_dir)) {
         return ERR(err, INVALID, "raft.data_dir: too long");
     }

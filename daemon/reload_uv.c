@@ -12,6 +12,9 @@
 
 #define ANSWER_SIZE 8192
 
+/* A release has started with such a file, so it is taken all the same: see conf/problem.h. */
+#define HAS_MISTAKES "the daemon has taken a file with mistakes; correct them, and reload again:\n"
+
 /* NULL: PostgreSQL is being asked. */
 static const char *find_refusals(const struct daemon *daemon)
 {
@@ -33,21 +36,58 @@ void reload_begin(struct daemon *daemon)
     }
 }
 
-void reload_add_failure(struct daemon *daemon, const char *text)
+static void add_line(char *lines, size_t size, const char *text)
 {
     static const char more[] = "the log of the daemon has more\n";
-    char *failure = daemon->reloaded.failure;
-    const size_t used = strlen(failure);
+    const size_t used = strlen(lines);
     struct text rest;
 
-    if (text_ends_with(failure, more)) {
+    if (text_ends_with(lines, more)) {
         return;
     }
-    text_init(&rest, &failure[used], sizeof daemon->reloaded.failure - used);
-    if (strlen(text) + 1 + sizeof more <= sizeof daemon->reloaded.failure - used) {
+    text_init(&rest, &lines[used], size - used);
+    if (strlen(text) + 1 + sizeof more <= size - used) {
         text_addf(&rest, "%s\n", text);
     } else {
         text_add(&rest, more);
+    }
+}
+
+void reload_add_failure(struct daemon *daemon, const char *text)
+{
+    add_line(daemon->reloaded.failure, sizeof daemon->reloaded.failure, text);
+}
+
+/* Without "file:line", because a mistake that moves to another line is not new. */
+static uint64_t hash_mistake(const char *text)
+{
+    const char *rest = strstr(text, ": ");
+
+    rest = rest == NULL ? text : rest;
+    return hash64(HASH64_SEED, rest, strlen(rest));
+}
+
+void reload_note_mistakes(struct daemon *daemon, const struct problems *problems)
+{
+    struct reloaded *last = &daemon->reloaded;
+    const struct reloaded before = *last;
+
+    last->mistakes[0] = '\0';
+    last->has_new_mistake = false;
+    last->known_count = 0;
+    for (uint32_t i = 0; i < problems->count; i++) {
+        const uint64_t hash = hash_mistake(problems->items[i].text);
+        bool is_known = false;
+
+        if (!problems->items[i].is_mistake) {
+            continue;
+        }
+        for (uint32_t k = 0; k < before.known_count; k++) {
+            is_known = is_known || before.known[k] == hash;
+        }
+        last->has_new_mistake = last->has_new_mistake || !is_known;
+        last->known[last->known_count++] = hash;
+        add_line(last->mistakes, sizeof last->mistakes, problems->items[i].text);
     }
 }
 
@@ -72,6 +112,8 @@ void reload_answer(struct daemon *daemon)
     text_init(&text, answer, sizeof answer);
     if (last->failure[0] != '\0') {
         text_addf(&text, "reload failed: %s", last->failure);
+    } else if (last->has_new_mistake) {
+        text_addf(&text, "reload failed: " HAS_MISTAKES "%s%s", last->mistakes, refusals);
     } else if (refusals[0] != '\0') {
         text_addf(
             &text, "reload %s PostgreSQL refuses these settings, and all others are in effect:\n%s",
@@ -83,6 +125,8 @@ void reload_answer(struct daemon *daemon)
             "reload scheduled, but %s takes effect only when the daemon starts again; run "
             "`" CTL_NAME " restart-daemon` there",
             last->waiting);
+    } else if (last->mistakes[0] != '\0') {
+        text_addf(&text, "reload scheduled, but " HAS_MISTAKES "%s", last->mistakes);
     } else {
         text_add(&text, "reload scheduled");
     }
