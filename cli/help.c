@@ -125,7 +125,9 @@ static const struct help {
      "file. Without MEMBER it reloads all members.",
      {"reload ha"},
      "New settings take effect at once, so a mistake in pg_hba can lock clients out. A daemon "
-     "whose file is not valid keeps its old settings."},
+     "that could not start with its file keeps its old settings. It takes a file with a lesser "
+     "mistake, such as a wrong site or vip, and may then run without that setting. The command "
+     "names the mistake, and fails unless the daemon had it already."},
     {"reinit",
      "Replaces the data of a replica by a new copy. Use it when `list` says that the replica "
      "cannot follow the primary, or when its files are damaged.",

@@ -66,7 +66,13 @@ static void check_entry(struct check *check, const struct check_member *member, 
         check_add(
             check, CHECK_WARNING, "restart", member->name,
             "new settings wait for a restart of PostgreSQL");
-        check_help(check, "`" CTL_NAME " restart %s %s`", scope, member->name);
+        check_help(
+            check, "%s`" CTL_NAME " restart %s %s`",
+            strstr(problem, "will not start again") != NULL
+                ? "first correct what keeps it from starting, as the line about this member says; "
+                  "then "
+                : "",
+            scope, member->name);
     }
 }
 

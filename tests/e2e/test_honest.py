@@ -36,6 +36,45 @@ def test_reload_fails_for_settings_that_are_not_taken(lab, change, words):
     assert lab.rest("n3", "/reload", "POST") == (202, "reload scheduled")
 
 
+def test_reload_fails_for_a_new_mistake_and_warns_of_an_old_one(lab):
+    node = lab.nodes["n3"]
+    before = node.settings_file.read_text()
+    node.change_settings({"site": ["a", "b"]})
+    try:
+        done = lab.ctl("reload", "demo", "n3", "--force", check=False)
+        assert done.returncode == 1 and "Failed: reload for member n3: " in done.stdout, done
+        assert ": site: " in done.stdout
+        node.settings_file.write_text("# The mistake moves.\n" + node.settings_file.read_text())
+        out = lab.ctl("reload", "demo", "n3", "--force").stdout
+        assert "Warning: on member n3" in out and ": site: " in out
+    finally:
+        node.settings_file.write_text(before)
+    assert lab.rest("n3", "/reload", "POST") == (202, "reload scheduled")
+
+
+def test_check_names_a_line_with_which_postgresql_would_not_start_again(lab):
+    name = next(name for name in lab.nodes if name != lab.primary())
+    file = lab.nodes[name].data / "postgresql.auto.conf"
+    before = file.read_text()
+
+    def add(lines):
+        file.write_text(before + lines)
+        lab.sql(name, "SELECT pg_reload_conf()")
+
+    try:
+        add("work_mem = '64 megs'\n")
+        for command in ("list", "check"):
+            wait_for_output(lab, command, r"auto.conf:\d+: invalid value for work_mem; correct")
+        add("shared_preload_libraries = 'plpgsql, no_such'\n")
+        wait_for_output(lab, "check", '"no_such" is not installed', "PostgreSQL; first correct")
+        # PostgreSQL calls these lines errors too, but starts with them.
+        add("shared_preload_libraries = 'plpgsql'\ndefault_text_search_config = 'else.where'\n")
+        wait_for_output(lab, "check", "restart of PostgreSQL; `pgbatonctl restart")
+    finally:
+        add("")
+    lab.wait_for(lambda: "not in effect" not in lab.ctl("list").stdout, "no more complaint")
+
+
 def test_one_mistake_in_edit_config_hides_no_other(lab):
     before = lab.rest("n1", "/config")
     done = lab.ctl("edit-config", "--force", "-s", "ttll=5", "-p", "max_connections=many",

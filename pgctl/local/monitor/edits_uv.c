@@ -53,11 +53,34 @@ static const char query[] =
     " WHERE sourcefile OPERATOR(pg_catalog.=) pg_catalog.current_setting('config_file'))"
     " ORDER BY seqno DESC LIMIT 1) AS wrong ON true";
 
-/* The server keeps its old rules, but would not start with this line. One that only can never
- * match, such as `hostssl` without TLS, does no harm. */
-static const char access_query[] =
-    "SELECT pg_catalog.current_setting('hba_file'), line_number, error"
+/*
+ * A line with which the server runs on, but would not start again:
+ *
+ * - One of pg_hba.conf. One that only can never match, such as `hostssl` without TLS, does no harm.
+ * - A wrong value. A right one that waits for a restart has the same error, so such parameters are
+ *   left out. So are those that our session judges by its database or its transaction.
+ * - A library that waits for a restart and is not there, if it has only one place to be.
+ */
+static const char start_query[] =
+    "WITH line AS MATERIALIZED (SELECT sourcefile, sourceline, pg_catalog.lower(name) AS name,"
+    " setting, error OPERATOR(pg_catalog.~) 'could not be applied' AS fails"
+    " FROM pg_catalog.pg_show_all_file_settings())"
+    " SELECT pg_catalog.current_setting('hba_file'), line_number, error"
     " FROM pg_catalog.pg_hba_file_rules() WHERE error OPERATOR(pg_catalog.!~) 'cannot match'"
+    " UNION ALL SELECT sourcefile, sourceline, pg_catalog.concat('invalid value for ', name)"
+    " FROM line WHERE fails AND name OPERATOR(pg_catalog.!~)"
+    " '^(default_(table|text_search)|transaction_|client_encoding|role$)'"
+    " AND (SELECT context FROM pg_catalog.pg_show_all_settings() s WHERE pg_catalog.lower(s.name)"
+    " OPERATOR(pg_catalog.=) line.name) OPERATOR(pg_catalog.<>) 'postmaster'"
+    " UNION ALL SELECT sourcefile, sourceline,"
+    " pg_catalog.format('the library \"%s\" is not installed on this node', library[1])"
+    " FROM line, pg_catalog.regexp_matches(setting,"
+    " '(?:^|,)[ \"]*(?:[$]libdir/)?([[:alnum:]_-]+)(?=[ \"]*(?:,|$))', 'g') AS library"
+    " WHERE fails AND name OPERATOR(pg_catalog.=) 'shared_preload_libraries'"
+    " AND NOT EXISTS (SELECT FROM line WHERE name OPERATOR(pg_catalog.=) 'dynamic_library_path')"
+    " AND (SELECT (pg_catalog.pg_stat_file("
+    "pg_catalog.format('%s/%s.so', c.setting, library[1]), true)).size"
+    " FROM pg_catalog.pg_config() c WHERE c.name OPERATOR(pg_catalog.=) 'PKGLIBDIR') IS NULL"
     " LIMIT 1";
 
 enum column {
@@ -139,8 +162,8 @@ static void tell_line(struct local *local, const struct sql_result *result)
 
     if (why == NULL) {
         set_problem(
-            local, local->edits->wrong_access[0] != '\0' ? local->edits->wrong_access
-                                                         : local->edits->mended);
+            local, local->edits->stops_start[0] != '\0' ? local->edits->stops_start
+                                                        : local->edits->mended);
     } else if (file == NULL) {
         set_problem(local, why); /* It names the file, which is missing. */
     } else {
@@ -244,20 +267,20 @@ static bool has_old_address(const struct local *local)
 
 /* --- The question. --- */
 
-static void on_access(void *owner, const struct sql_result *result)
+static void on_start_line(void *owner, const struct sql_result *result)
 {
     struct edits *edits = ((struct local *)owner)->edits;
 
     if (result->failure != SQL_FAILURE_NONE) {
-        log_debug("it is not known whether pg_hba.conf has errors: %s", result->text);
+        log_debug("it is not known whether a line would prevent a start: %s", result->text);
     } else if (result->row_count == 0) {
-        edits->wrong_access[0] = '\0';
+        edits->stops_start[0] = '\0';
     } else {
         text_print(
-            edits->wrong_access, sizeof edits->wrong_access,
+            edits->stops_start, sizeof edits->stops_start,
             "%s:%s: %s; correct this line, or PostgreSQL will not start again",
             base_name(sql_cell(result, 0, 0)), sql_cell(result, 0, 1), sql_cell(result, 0, 2));
-        text_flatten(edits->wrong_access);
+        text_flatten(edits->stops_start);
     }
 }
 
@@ -304,7 +327,7 @@ void edits_watch(struct local *local)
         return;
     }
     if (!local->closely && !local->busy) {
-        (void)watch_ask(local, access_query, on_access);
+        (void)watch_ask(local, start_query, on_start_line);
     }
     if (!watch_ask(local, query, on_answer)) { /* Asked again with the next status. */
         return;

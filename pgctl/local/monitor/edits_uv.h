@@ -12,7 +12,7 @@ struct edits {
     uint64_t asked_ms;
     int64_t conf_wall_ms;      /* The settings that were read then have been compared with ours. */
     char mended[PG_TEXT_SIZE]; /* Which line it has made a comment; "" if none. */
-    char wrong_access[PG_TEXT_SIZE]; /* A wrong line of pg_hba.conf; "" if there is none. */
+    char stops_start[PG_TEXT_SIZE]; /* A line that would prevent a start; "" if there is none. */
 };
 
 /* Keeps PG_PROBLEM_EDIT, and the parameters of the daemon in effect. It is called with each answer
