@@ -158,6 +158,7 @@ static int check_answer(const struct change *change, const struct node *cluster)
 
 static int ask_candidate(struct change *change, const struct node *cluster)
 {
+    const struct node *leader = member_find_leader(cluster);
     char question[QUESTION_SIZE];
     char why[QUESTION_SIZE];
     struct text text;
@@ -171,6 +172,15 @@ static int ask_candidate(struct change *change, const struct node *cluster)
     text_init(&others, why, sizeof why);
     text_add(&text, "Candidate ");
     count = list_candidates(cluster, change->site, &text, &others);
+    if (count == 0 && why[0] == '\0' && change->site != NULL && leader != NULL &&
+        is_in_site(leader, change->site)) {
+        return ctl_error(
+            "No candidates found to %s to: \"%s\" is the %s there already, and there is no "
+            "other member in that site",
+            change->action, member_field(leader, "name"),
+            text_equal(member_field(leader, "role"), "standby_leader") ? "standby leader"
+                                                                       : "primary");
+    }
     if (count == 0 && (change->planned || change->force || why[0] == '\0')) {
         return ctl_error(
             "No candidates found to %s to: %s", change->action,

@@ -655,6 +655,13 @@ def test_what_cannot_work_is_refused_before_it_is_sent(cluster, words, text):
     assert cluster["n1"].calls() == []
 
 
+def test_a_switchover_to_the_site_of_the_primary_alone_names_it(cluster):
+    for member in cluster.view["members"]:
+        member["site"] = "dc2" if member["name"] == "n1" else "dc1"
+    refused(cluster.ctl("switchover", "--site", "dc2", "--force"),
+            'No candidates found to switchover to: "n1" is the primary there already')
+
+
 def test_no_candidates_and_pause_are_refused_in_known_words(cluster):
     cluster.view["pause"] = True
     refused(cluster.ctl("switchover", "--candidate", "n2", "--scheduled", "2030-01-01T00:00",
