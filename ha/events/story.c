@@ -165,9 +165,9 @@ static const char *judge(const struct event_change *change, const struct event_c
     if (change->choice.request_id != 0 || text_equal(change->from, change->to)) {
         return "could have taken over too";
     }
-    return candidate->lsn < change->start_lsn
-               ? "had less WAL"
-               : "had no less WAL, but lost on another point, such as failover_priority";
+    return candidate->lsn < change->start_lsn ? "had less WAL"
+                                              : "had no less WAL, but lost on another point, or on "
+                                                "the fixed order that breaks a tie";
 }
 
 void story_add_candidate(

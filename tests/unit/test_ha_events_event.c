@@ -230,6 +230,23 @@ static void test_bytes_that_are_cut_or_of_another_cluster_are_refused(void **sta
     assert_int_equal(store.change_count, 0);
 }
 
+/* The record does not say which point has decided, so the sentence names none. */
+static void test_a_candidate_with_as_much_wal_may_have_lost_a_tie(void **state)
+{
+    static const struct event_change change = {
+        .head.id = 1, .from = "n2", .to = "n1", .start_lsn = 16};
+    static const struct event_candidate candidate = {.name = "n3", .lsn = 16};
+    char sentence[256];
+    struct text out;
+
+    (void)state;
+    text_init(&out, sentence, sizeof sentence);
+    story_add_candidate(&change, &candidate, &out);
+    assert_string_equal(
+        sentence, "had no less WAL, but lost on another point, or on the fixed order that breaks "
+                  "a tie (at 0/10)");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -241,6 +258,7 @@ int main(void)
         cmocka_unit_test_setup(test_a_report_without_a_change_is_announced, set_up),
         cmocka_unit_test_setup(test_a_full_store_comes_back_whole_from_its_file, set_up),
         cmocka_unit_test_setup(test_bytes_that_are_cut_or_of_another_cluster_are_refused, set_up),
+        cmocka_unit_test(test_a_candidate_with_as_much_wal_may_have_lost_a_tie),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
