@@ -404,7 +404,7 @@ static int send_change(struct ctl *ctl, const struct change *change)
     if (change->planned) {
         ctl_put_text(ctl, body, "leader", change->leader);
     }
-    if (change->candidate[0] != '\0') {
+    if (change->candidate != NULL && change->candidate[0] != '\0') {
         ctl_put_text(ctl, body, "candidate", change->candidate);
     }
     if (change->planned && change->site != NULL) {
