@@ -219,7 +219,9 @@ def test_the_way_back_ends_the_workers_that_wait_for_a_lost_one(programs):
             assert all(pool.map(lambda each, late: each.read_until(f"(Waiting for {late})"),
                                 (first, keeper), (other.name, primary)))
         succeed([Command(lab, name, "--bin-dir", programs, "--back") for name in lab.nodes])
+        lab.wait_for(lambda: all(lab.status(name, "/patroni") for name in lab.nodes), "daemons")
         assert [status for status, _ in finish([first, keeper])] == [1, 1]
+        lab.start()  # finish() obeys a worker's last request to stop the daemon, however old it is.
         lab.wait_for(lambda: all(lab.status(name, "/patroni") for name in lab.nodes), "daemons")
         lab.wait_for(lambda: lab.rest(primary, "/config", "PATCH", {"pause": None})[0] == 200,
                      "end of the pause")

@@ -141,7 +141,7 @@ def test_after_a_shutdown_each_majority_serves(shape):
     lab = shape
     old, near, far = lab.split()
     with no_crash(lab):
-        stop_together(lab, lab.nodes)
+        stop_together(lab, [old, *near, *far])  # An earlier replica would go without the last WAL.
         lab.boot(*near, *far)
         assert lab.settle() != old
         lab.boot(old)
