@@ -262,7 +262,7 @@ bool datadir_has(const struct ha *ha, uint32_t asked)
 const char *datadir_explain(const struct ha *ha, uint32_t asked)
 {
     static const char *const texts[] = {
-#define X(name, test, text) text,
+#define X(name, test, text) (text),
         FLAW_MAP(X)
 #undef X
     };
