@@ -33,7 +33,7 @@ struct err {
 PRINTF(3, 4)
 enum status err_set(struct err *err, enum status status, const char *format, ...);
 
-/* Puts "context: " before the text of the error. If the result is too long, its end is cut. */
+/* Puts "context: " before the text of the error. If that is too long, "[...]" shows a gap. */
 PRINTF(2, 3) void err_add_context(struct err *err, const char *format, ...);
 
 #define ERR(err, code, ...) err_set((err), STATUS_##code, __VA_ARGS__)

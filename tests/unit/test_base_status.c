@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "tests/lib/test.h"
 
 static void test_err_says_what_happened(void **state)
@@ -38,7 +39,7 @@ static void test_err_may_be_made_of_its_own_text(void **state)
     assert_int_equal(err.status, STATUS_FULL);
 }
 
-static void test_long_texts_are_cut_at_the_end(void **state)
+static void test_a_long_text_keeps_its_remedy(void **state)
 {
     char longer[2 * sizeof((struct err *)0)->text];
     struct err err;
@@ -46,11 +47,14 @@ static void test_long_texts_are_cut_at_the_end(void **state)
     (void)state;
     memset(longer, 'x', sizeof longer);
     longer[sizeof longer - 1] = '\0';
-    (void)ERR(&err, INVALID, "%s", longer);
-    assert_int_equal(strlen(err.text), sizeof err.text - 1);
+    (void)ERR(&err, INVALID, "\"%s\" is no directory: make it", longer);
+    assert_non_null(strstr(err.text, "[...]"));
+    assert_true(text_ends_with(err.text, "is no directory: make it"));
     err_add_context(&err, "line %d", 3);
-    assert_int_equal(strlen(err.text), sizeof err.text - 1);
-    assert_memory_equal(err.text, "line 3: xxx", 11);
+    assert_true(text_starts_with(err.text, "line 3: \"xxx"));
+    assert_true(text_ends_with(err.text, ": make it"));
+    (void)ERR(&err, INVALID, "one\ntwo");
+    assert_string_equal(err.text, "one\ntwo");
 }
 
 int main(void)
@@ -59,7 +63,7 @@ int main(void)
         cmocka_unit_test(test_err_says_what_happened),
         cmocka_unit_test(test_context_goes_before_the_text),
         cmocka_unit_test(test_err_may_be_made_of_its_own_text),
-        cmocka_unit_test(test_long_texts_are_cut_at_the_end),
+        cmocka_unit_test(test_a_long_text_keeps_its_remedy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
