@@ -99,7 +99,8 @@ static bool is_in_allowed_site(const struct ha *ha, uint64_t node, uint64_t prim
 }
 
 /* `serves`: the primary runs. Else it is about to start, and whoever can follow it will. `any`: a
- * tag nosync does not matter, if the primary sees how far the node is. */
+ * tag nosync does not matter, if the node is in no cascade, so that a primary sees how far it is.
+ */
 static bool can_be_waited_for(
     const struct ha *ha, uint64_t node, uint64_t primary, bool serves, bool any)
 {
@@ -108,7 +109,7 @@ static bool can_be_waited_for(
 
     if (node == primary || member == NULL || member->witness ||
         !is_in_allowed_site(ha, node, primary) || !finds_name(ha, primary, member->name) ||
-        status == NULL || (status->nosync && !(any && status->upstream == primary)) ||
+        status == NULL || (status->nosync && !(any && status->upstream == ha->cluster.last.node)) ||
         status->leaving || status->data != PG_DATA_VALID || status->member.data_dir_id == 0 ||
         status->system_identifier != ha->cluster.system_identifier) {
         return false;

@@ -187,6 +187,19 @@ static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
         "may be synchronous, and synchronous_mode_strict is on.");
 }
 
+static void test_in_strict_mode_a_nosync_replica_keeps_the_commits_going(void **state)
+{
+    (void)state;
+    place("abc", HA_SYNC_ON);
+    lab->dynamic.sync_strict = true;
+    lab_node(lab, 3)->ha->settings.nosync = lab_node(lab, 3)->settings.nosync = true;
+    settle();
+    assert_comes_true(
+        "dca", FORECAST_OK, "If dca is lost now, n2 takes over, and no commit is lost.");
+    lab_run(lab, 8000);
+    assert_true(lab_node(lab, 2)->ha->covered_epoch == lab_node(lab, 2)->ha->cluster.epoch);
+}
+
 static void test_failsafe_mode_bears_the_loss_of_witnesses(void **state)
 {
     (void)state;
@@ -262,6 +275,7 @@ int main(void)
         cmocka_unit_test(test_a_member_that_is_off_already_has_no_vote_to_give),
         cmocka_unit_test(test_a_primary_that_has_all_votes_needs_no_other_site),
         cmocka_unit_test(test_commits_wait_in_strict_mode_if_no_replica_is_left),
+        cmocka_unit_test(test_in_strict_mode_a_nosync_replica_keeps_the_commits_going),
         cmocka_unit_test(test_failsafe_mode_bears_the_loss_of_witnesses),
         cmocka_unit_test(test_a_standby_cluster_loses_no_commit),
         cmocka_unit_test(test_sites_are_listed_only_if_the_members_differ),
