@@ -752,14 +752,16 @@ static void check_extras(struct conf *conf, struct problems *problems)
     if (problems->error_count > errors) {
         conf->vip = NULL;
         problem_warning(
-            problems, tree_get(conf->root, "vip"), "is left out until that is corrected");
+            problems, tree_get(conf->root, "vip"),
+            "is left out until the problem in the message before this one is corrected");
     }
     errors = problems->error_count;
     check_pgbouncer(conf, problems);
     if (problems->error_count > errors) {
         conf->pgbouncer.hosts = NULL;
         problem_warning(
-            problems, tree_get(conf->root, "pgbouncer"), "is left out until that is corrected");
+            problems, tree_get(conf->root, "pgbouncer"),
+            "is left out until the problem in the message before this one is corrected");
     }
     errors = problems->error_count;
     check_site(conf, problems);
@@ -790,7 +792,7 @@ static void check(
     } else if (is_given(conf, "postgresql")) {
         problem_error(
             problems, tree_get(conf->root, "postgresql"),
-            "a witness runs no PostgreSQL; remove this section, or witness: true");
+            "a witness runs no PostgreSQL; remove this section, or remove witness: true");
     }
 }
 

@@ -40,7 +40,11 @@ static enum status read_into(
                                 ? NULL
                                 : tree_get(effective->dynamic.postgresql, "parameters");
     free(known);
-    return tree_full(&tree) ? ERR(err, FULL, "the settings of PostgreSQL are too large") : status;
+    return tree_full(&tree)
+               ? ERR(err, FULL,
+                     "the settings of PostgreSQL are too large; shorten the longest lists, such as "
+                     "parameters or pg_hba, with edit-config or in the settings file of this node")
+               : status;
 }
 
 enum status conf_effective_create(

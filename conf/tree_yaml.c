@@ -271,7 +271,8 @@ static enum status take_scalar(struct reader *reader, const yaml_event_t *event,
         strstr(text, "\\U00") != NULL) {
         return refuse(
             reader, event,
-            "in a file with pairs such as \\ud83d\\udc68, put this text in \"double quotes\" too",
+            "this text has a Unicode escape outside of double quotes, while the file has escapes "
+            "such as \\ud83d\\udc68 inside of them; put this text in \"double quotes\" too",
             err);
     }
     if (strlen(text) != event->data.scalar.length) {

@@ -213,5 +213,8 @@ enum status adopt_settings(
     tree_put_path(tree, root, "raft.data_dir", tree_string(tree, ADOPT_STORE_DIR));
     tree_put_path(tree, root, "raft.password", tree_copy(tree, tree_get(shared, "raft.password")));
     tree_put_path(tree, root, "bootstrap.dcs", tree_copy(tree, tree_get(shared, "bootstrap.dcs")));
-    return tree_full(tree) ? ERR(err, FULL, "the settings are too large") : STATUS_OK;
+    return tree_full(tree) ? ERR(err, FULL,
+                                 "the settings are too large; shorten long lists in those of "
+                                 "Patroni, such as pg_hba")
+                           : STATUS_OK;
 }

@@ -59,7 +59,11 @@ int arrival_watch(struct ctl *ctl)
         progress_show_line(&progress, ctl->settings.own_name, line);
         if (time_since(clock_boot_ms(), changed_ms) >= STILL_MS || !prompt_pause(POLL_SECONDS)) {
             progress_clear(&progress);
-            (void)printf("%s does not stream yet: %s\n", ctl->settings.own_name, line);
+            (void)printf(
+                "%s does not stream yet: %s\nThis command waits no longer. To see how it goes on, "
+                "run `" CTL_NAME
+                " list`, and read the log of the daemon here: journalctl -u " PRODUCT_NAME "\n",
+                ctl->settings.own_name, line);
             return CTL_OK;
         }
     }

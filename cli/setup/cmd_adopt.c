@@ -363,7 +363,8 @@ static void say_cluster_differences(const struct adoption *job)
 static void say_how_to_go_on(const struct adoption *job)
 {
     (void)printf(
-        "Each node has its settings. Now let " PRODUCT_NAME " take over. PostgreSQL runs on:\n\n"
+        "Each node has its settings. Now let " PRODUCT_NAME
+        " take over. PostgreSQL keeps running:\n\n"
         "    patronictl pause --wait                  on one machine\n"
         "    sudo systemctl disable --now %-11s on each machine\n"
         "    sudo systemctl enable --now " PRODUCT_NAME "      on each machine, first on %s\n"
@@ -412,7 +413,11 @@ static enum status find_others(
 
         if (!nodes_host(member_field(member, "api_url"), host, sizeof host) ||
             !place_find_address(host, number, PLAN_ADDRESS_SIZE)) {
-            return ERR(err, NOT_FOUND, "nobody knows the address of %s", name);
+            return ERR(
+                err, NOT_FOUND,
+                "this machine finds no IP address for %s, whose REST API is at \"%s\"; check its "
+                "restapi.connect_address, and the name server or /etc/hosts here",
+                name, member_field(member, "api_url"));
         }
         if (!text_equal(name, own_name(job))) {
             *item++ = (struct handout_item){.name = name, .address = number, .text = text};

@@ -99,8 +99,10 @@ static enum status find_self(struct plan *plan, struct err *err)
     if (plan->self == plan->node_count) {
         place_own_address(own, sizeof own);
         return ERR(
-            err, INVALID, "no node has an address of this machine, such as %s",
-            own[0] == '\0' ? "none: its network is down" : own);
+            err, INVALID, "no node has an address of this machine, %s%s",
+            own[0] == '\0' ? "and none was found here; check its network with `ip address`"
+                           : "such as ",
+            own);
     }
     if (plan->nodes[plan->self].witness) {
         return ERR(err, INVALID, "this machine is the witness; begin on one that has a PostgreSQL");

@@ -528,7 +528,7 @@ static enum status receive(struct channel *channel, size_t length, uint64_t end_
                 ? input->length < length
                 : input->length == 0 || memchr(buffer_bytes(input), '\n', input->length) == NULL)) {
         if (input->length > HANDOUT_BYTES_MAX) {
-            return ERR(err, INVALID, "the answer is too long");
+            return ERR(err, INVALID, "the answer is too long; are both machines of one version?");
         }
         status = wait_for(channel, wanted(channel), end_ms, err);
         if (status == STATUS_OK) {
@@ -553,7 +553,7 @@ static enum status read_answer(
     end = memchr(buffer_bytes(input), '\n', input->length);
     length = (size_t)(end - (const char *)buffer_bytes(input));
     if (length >= sizeof line) {
-        return ERR(err, INVALID, "the answer is too long");
+        return ERR(err, INVALID, "the answer is too long; are both machines of one version?");
     }
     memcpy(line, buffer_bytes(input), length);
     line[length] = '\0';

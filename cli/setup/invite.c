@@ -295,7 +295,9 @@ int invite_as(
     }
     if (!invite_find_own_address(root, own, sizeof own)) {
         return ctl_error(
-            "%s: none of its addresses is one of this machine that others reach", invite_path(ctl));
+            "%s names no address of this machine that other machines can reach; correct "
+            "raft.self_addr there",
+            invite_path(ctl));
     }
     handout.address = own;
     handout_make_code(code);

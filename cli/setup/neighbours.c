@@ -144,7 +144,11 @@ enum status neighbours_let_in(
         status = change_shared(ctl, &change, &shared, err);
     }
     if (status != STATUS_OK) {
-        err_add_context(err, "could not let %s into pg_hba", node->name);
+        err_add_context(
+            err,
+            "could not add pg_hba lines for %s to the configuration of the cluster through the "
+            "REST API",
+            node->name);
         return status;
     }
     node->access = access_change(&ctl->tree, own, &change);

@@ -440,5 +440,9 @@ enum status plan_other(
         move_both(
             tree, root, "postgresql.listen", "postgresql.connect_address", node, POSTGRESQL_PORT);
     }
-    return tree_full(tree) ? ERR(err, FULL, "the settings are too large") : STATUS_OK;
+    return tree_full(tree) ? ERR(err, FULL,
+                                 "the settings file for %s would be too large; shorten long lists, "
+                                 "such as pg_hba",
+                                 node->name)
+                           : STATUS_OK;
 }

@@ -103,7 +103,7 @@ static void try_own_server(struct run *run)
     const struct conf_user *user = &run->trial->postgresql->superuser;
     const char *lines[PID_LINES] = {NULL};
     char text[4 * PLACE_PATH_SIZE];
-    struct here_login login = {.why = "it has no socket and no address"};
+    struct here_login login = {.why = "it listens on no socket and no address"};
     char *rest = text;
 
     if (!read_in_data_dir(run, "postmaster.pid", text, sizeof text)) {
@@ -120,8 +120,8 @@ static void try_own_server(struct run *run)
     }
     tell(
         run, login.failure != SQL_FAILURE_STARTING,
-        "\"%s\" cannot log in at PostgreSQL of this machine: %s. Correct "
-        "postgresql.authentication.superuser",
+        "\"%s\" cannot log in at PostgreSQL of this machine: %s. Check "
+        "postgresql.authentication.superuser, pg_hba, and where PostgreSQL listens",
         user->username, login.why);
 }
 
@@ -270,7 +270,11 @@ bool trial_passes(const struct adopt_trial *trial)
 
     if (!read_in_data_dir(&run, "PG_VERSION", version, sizeof version) ||
         stat(data_dir, &info) != 0) {
-        tell(&run, false, "%s has no data, so nothing was tried", data_dir);
+        tell(
+            &run, false,
+            "%s has no data, so ports and logins were not tested on this machine. If this node "
+            "should have data, check postgresql.data_dir",
+            data_dir);
         return true;
     }
     if (info.st_uid != trial->user->uid) {

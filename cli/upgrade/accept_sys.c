@@ -103,8 +103,10 @@ static enum status leave_out(
     status =
         settings_comment_out(text, unknown->line, &out) && stat(unknown->file, &info) == 0
             ? file_replace(unknown->file, changed, out.length, (info.st_mode & 0777) | 0600, err)
-            : ERR(err, INVALID, "line %u of \"%s\" cannot be left out", unknown->line,
-                  unknown->file);
+            : ERR(err, INVALID,
+                  "PostgreSQL %u has no parameter %s, and line %u of the copy \"%s\" could not be "
+                  "commented out: remove the parameter from the configuration of the old version",
+                  upgrade->to, unknown->name, unknown->line, unknown->file);
     free(changed);
     free(text);
     return status;

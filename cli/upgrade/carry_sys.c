@@ -57,7 +57,10 @@ static enum status write_moved(
     ASSERT(moved != NULL);
     text_init(&out, moved, COPY_BYTES);
     moves_apply(&copying->moves, text, &out);
-    status = text_overflowed(&out) ? ERR(err, FULL, "\"%s\" would be too large", to)
+    status = text_overflowed(&out) ? ERR(err, FULL,
+                                         "the copy \"%s\" would be larger than %zu MB with the new "
+                                         "paths in it: shorten the original",
+                                         to, COPY_BYTES >> 20)
                                    : file_replace(to, moved, out.length, mode, err);
     free(moved);
     return status;
@@ -115,7 +118,11 @@ static enum status copy_entry(
 
     if (snprintf(to, sizeof to, "%s%s", copying->to, entry->fts_path + strlen(copying->from)) >=
         (int)sizeof to) {
-        return ERR(err, INVALID, "a path in \"%s\" is too long", copying->from);
+        return ERR(
+            err, INVALID,
+            "a path in \"%s\" is too long: its copy would have %d bytes or more. Rename or remove "
+            "that file",
+            copying->from, PATH_MAX);
     }
     switch (entry->fts_info) {
     case FTS_D:

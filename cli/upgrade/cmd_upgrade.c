@@ -616,7 +616,9 @@ static enum status keep_first(void *owner, char *text, struct err *err)
     }
     return text_starts_with(text, direction(job->request))
                ? STATUS_OK
-               : ERR(err, INVALID, "the other node goes in the other direction: see --back");
+               : ERR(err, INVALID,
+                     "one of the two nodes was given --back and the other was not; run exactly the "
+                     "command that the other node shows");
 }
 
 static bool has_come(struct job *job)
@@ -673,10 +675,12 @@ static int await_first(struct job *job)
     while (ask_health(job->ctl, member_find(job->cluster, job->first), "/health") == 0) {
         if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
             return ctl_error(
-                "%s does not start. %s", job->first,
+                "the daemon of %s still does not answer; read the output of the command there. %s",
+                job->first,
                 job->request->back
-                    ? "When it runs, start this node: sudo systemctl enable --now " PRODUCT_NAME
-                    : "When it goes on, run the same command here again");
+                    ? "When that daemon runs, start this node: sudo systemctl enable "
+                      "--now " PRODUCT_NAME
+                    : "If it has ended, run it there again. Then run the same command here again");
         }
         (void)has_come(job);
         if (is_late(&late_ms)) {
@@ -747,7 +751,10 @@ static int follow(struct job *job)
     }
     job->first = strchr(job->what, ' ') + 1;
     if (member_find(job->cluster, job->first) == NULL) {
-        return ctl_error("nobody here knows %s as a member of the cluster", job->first);
+        return ctl_error(
+            "the node at the address after --from is %s, which is no member of this node's "
+            "cluster; check that address",
+            job->first);
     }
     return note_anew(job) == CTL_OK ? follow_when_told(job) : CTL_FAILED;
 }
@@ -913,9 +920,9 @@ static int go_back(struct job *job)
         return return_alone(job, primary);
     }
     if (find_cluster(job, NULL) != CTL_OK) {
-        return ctl_error(
-            "this node has changed to the new version already. Let it start, and then the others "
-            "that have: sudo systemctl enable --now " PRODUCT_NAME);
+        return ctl_error("--back needs a running cluster. Start the daemon here, then on each "
+                         "other node that has changed to the new version, and run this command "
+                         "again. To start it: sudo systemctl enable --now " PRODUCT_NAME);
     }
     if (upgrade_node_ask(&job->node) != CTL_OK) {
         return CTL_FAILED;

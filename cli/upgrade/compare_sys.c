@@ -183,7 +183,9 @@ static uint32_t tell(
                 of_defaults ? "The new version has other defaults:" : "This differs from before:");
         }
         if (is_there && text_equal(old.value, now.value)) {
-            print_line(old.name, old.value, "the same, but that belongs to the old version");
+            print_line(
+                old.name, old.value,
+                "unchanged, but it names a path of the old version; correct it before --done");
         } else {
             print_line(old.name, old.value, is_there ? now.value : "gone");
         }
@@ -217,7 +219,10 @@ enum status compare_tell(const struct upgrade *upgrade, FILE *notes, struct err 
 
     if (fseek(notes, 0, SEEK_SET) != 0 || getdelim(&before, &size, '\0', notes) <= 0) {
         free(before);
-        return ERR(err, IO, "the facts of the old server cannot be read");
+        return ERR(
+            err, IO,
+            "the temporary file with the settings of the old server cannot be read; compare them "
+            "yourself");
     }
     status = read_new(upgrade, &after, err);
     for (int tries = 0; status == STATUS_OK && tries < SLOT_TRIES && lacks_slot(before, after);

@@ -277,7 +277,9 @@ enum status dirs_each(const char *dir, dirs_visitor *visit, void *context, struc
             break;
         }
         if (snprintf(path, sizeof path, "%s/%s", dir, entry->d_name) >= (int)sizeof path) {
-            status = ERR(err, INVALID, "a path in \"%s\" is too long", dir);
+            status =
+                ERR(err, INVALID, "a path in \"%s\" is too long: it has %d bytes or more", dir,
+                    PATH_MAX);
         } else if (!text_equal(entry->d_name, ".") && !text_equal(entry->d_name, "..")) {
             status = visit(path, entry->d_name, context, err);
         }
@@ -517,8 +519,8 @@ enum status dirs_remove_old(const struct upgrade *upgrade, struct err *err)
     if (status == STATUS_OK && dirs_lies_in(upgrade->old_wal, upgrade->new_wal)) {
         status =
             ERR(err, INVALID,
-                "the new version has its WAL in \"%s\" too, so remove \"%s\" yourself, and run "
-                "this again",
+                "the new version has its WAL in \"%s\" too, so nothing was removed. Keep that "
+                "directory, remove only the old data directory \"%s\" yourself, and run this again",
                 upgrade->old_wal, upgrade->old_data);
     }
     if (status == STATUS_OK && !dirs_config_is_shared(upgrade) &&

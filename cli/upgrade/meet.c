@@ -17,8 +17,10 @@ static enum status find_address(
     return nodes_host(member_field(member, "api_url"), host, sizeof host) &&
                    place_find_address(host, address, PLAN_ADDRESS_SIZE)
                ? STATUS_OK
-               : ERR(err, NOT_FOUND, "nobody knows the address of %s",
-                     member_field(member, "name"));
+               : ERR(err, NOT_FOUND,
+                     "this machine finds no IP address for %s, whose REST API is at \"%s\"; check "
+                     "its restapi.connect_address, and the name server or /etc/hosts here",
+                     member_field(member, "name"), member_field(member, "api_url"));
 }
 
 enum status meet_prepare(

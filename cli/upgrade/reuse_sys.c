@@ -389,6 +389,9 @@ static enum status read_own_controldata(
     return status == STATUS_OK ? controldata_parse(text, control, err) : status;
 }
 
+/* The daemon goes on with its next replica method. */
+#define MUST_COPY ", so the daemon copies everything to this replica with pg_basebackup"
+
 /* Whether the files of the tables are the same, and the rest belongs to this cluster. */
 static enum status compare(struct query *query, const struct upgrade *upgrade, struct err *err)
 {
@@ -408,14 +411,17 @@ static enum status compare(struct query *query, const struct upgrade *upgrade, s
     if (!controldata_has_all(&own, &primary)) {
         return ERR(
             err, REFUSED,
-            "\"%s\" was not stopped at the same checkpoint as the primary before the upgrade",
+            "\"%s\" was not stopped at the same checkpoint as the primary before the "
+            "upgrade" MUST_COPY,
             old_data);
     }
     status = query_run(query, "SELECT system_identifier FROM pg_catalog.pg_control_system()", err);
     return status != STATUS_OK ||
                    controldata_is_identifier(query_value(query, 0, 0), upgraded.system_identifier)
                ? status
-               : ERR(err, REFUSED, "the primary has another database than that of the upgrade");
+               : ERR(err, REFUSED,
+                     "the primary has another system identifier than the data that pg_upgrade "
+                     "made" MUST_COPY);
 }
 
 /*
@@ -447,7 +453,9 @@ static enum status make_links(
         char to[PATH_SIZE + LINE_SIZE];
 
         if (name == NULL || name[strcspn(name, "\n")] != '\n') {
-            status = ERR(err, INVALID, "\"%s\" is not a list of files", list);
+            status =
+                ERR(err, INVALID,
+                    "the list of files from the primary, \"%s\", is damaged" MUST_COPY, list);
             break;
         }
         name[strcspn(name, "\n")] = '\0';

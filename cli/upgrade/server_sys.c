@@ -29,7 +29,11 @@ enum status server_find(
     for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
         lines[i] = strsep(&at, "\n");
         if (lines[i] == NULL) {
-            return ERR(err, INVALID, "\"%s\" does not say where PostgreSQL listens", path);
+            return ERR(
+                err, INVALID,
+                "\"%s\" does not say where PostgreSQL listens; if it is just starting, wait and "
+                "try again",
+                path);
         }
     }
     if (lines[4][0] == '\0') {
@@ -208,7 +212,10 @@ enum status server_check_replica(const struct upgrade *upgrade, struct err *err)
             &server, "template1", "SELECT pg_tablespace_size('pg_default') / 1048576", &query,
             err) != STATUS_OK) {
         query_close(query);
-        (void)printf("The extensions of this node and its room are not checked: %s\n", err->text);
+        (void)printf(
+            "PostgreSQL on this node could not be asked, so the command goes on without checking "
+            "extensions and free disk space here: %s\n",
+            err->text);
         return STATUS_OK;
     }
     if (statvfs(upgrade->old_data, &volume) == 0 &&

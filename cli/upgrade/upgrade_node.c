@@ -639,7 +639,7 @@ int upgrade_node_reuse(struct ctl *ctl, const struct node *leader, const char *o
     text_init(&text, options, sizeof options);
     session_add_options(&session, &text);
     if (ctl->settings.path == NULL || load(ctl->settings.path, &file) != CTL_OK) {
-        return ctl_error("this needs the settings of the node");
+        return ctl_error("--reuse needs the settings file of this node; name it with -c");
     }
     if (upgrade_node_read(ctl, &before) != CTL_OK) {
         return CTL_FAILED;
@@ -679,7 +679,11 @@ static int work_swap_back(void *argument)
 int upgrade_node_unleave(struct upgrade_node *node, bool is_replica)
 {
     if (upgrade_node_is_in_use(node)) {
-        return ctl_error("\"%s\" is in use, so this node cannot go on", node->upgrade.new_data);
+        return ctl_error(
+            "a daemon has already used the new data directory \"%s\", so this node cannot repeat "
+            "the interrupted step of the upgrade. In this case a further run does not help, so use "
+            "--back",
+            node->upgrade.new_data);
     }
     if (swap_is_done(node->settings) && as_owner_of_settings(node, work_swap_back) != CTL_OK) {
         return CTL_FAILED;

@@ -135,7 +135,7 @@ enum status upgrade_find(
     }
     if (to <= upgrade->from) {
         return ERR(
-            err, INVALID, "the data are of version %u; --to names a newer one", upgrade->from);
+            err, INVALID, "the data are of version %u; give a newer one with --to", upgrade->from);
     }
     if (upgrade->old_programs[0] == '\0') {
         return ERR(err, NOT_FOUND, "the programs of PostgreSQL %u are missing", upgrade->from);
