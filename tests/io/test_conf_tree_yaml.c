@@ -411,7 +411,7 @@ static void test_a_pair_of_json_is_one_letter_in_double_quotes_only(void **state
         {"a: \"\\\\" PAIR "\"",                        "\\" MAN,    NULL                                   },
         {"b: \"" PAIR "\"\na: \"\\\\ud83d\\\\udc68\"", PAIR,        NULL                                   },
         {"a: '" PAIR "'",                              PAIR,        NULL                                   },
-        {"b: \"" PAIR "\"\na: '" PAIR "'",             NULL,        "f.yaml:2: in a file with pairs"       },
+        {"b: \"" PAIR "\"\na: '" PAIR "'",             NULL,        "f.yaml:2: this text has a Unicode"    },
         {"b: \"" PAIR "\"\na: \"\\ud83d\"",            NULL,        "f.yaml:2: not valid YAML: this escape"},
         {"a: \"\\udc68\\ud83d\"",                      NULL,        "f.yaml:1: not valid YAML: this escape"},
     };
