@@ -124,8 +124,9 @@ const char *auth_text(enum auth_verdict verdict)
                "one";
     case AUTH_PURPOSE:
         return "client certificate required: the purposes of yours do not include clientAuth, and "
-               "it is no server certificate of a member; give ctl.certfile one with clientAuth, "
-               "or name this one as ctl.certfile on every node, and reload";
+               "it is no server certificate of a member; give ctl.certfile one with clientAuth. A "
+               "node also accepts its own ctl.certfile, so you may instead set that to this "
+               "certificate on every node, and reload";
     case AUTH_PAGE:
         return "Access is denied: a web page may not change anything here, unless it came from "
                "this node and has a "

@@ -680,7 +680,10 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
             api_handle(server->api, &call, &made, &action);
             begin(server, &asker, &made, &action, NULL);
         } else {
-            tell(server, &asker, 501, "a node does not take this request from another node");
+            tell(
+                server, &asker, 501,
+                "the member does not take this request through another node: send it to its own "
+                "API address");
         }
     }
     passed_free(memory);

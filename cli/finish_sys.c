@@ -71,7 +71,11 @@ enum status finish_read(
     status = length < 0 ? ERR(err, IO, "%s", strerror(errno))
                         : tree_json_parse(tree, text, (size_t)length, note, err);
     if (status != STATUS_OK) {
-        err_add_context(err, "\"%s\" cannot be read; without it this begins anew", finish->note);
+        err_add_context(
+            err,
+            "nothing was done, because the progress file \"%s\" of an earlier run cannot be read "
+            "(if you remove it, the command begins anew)",
+            finish->note);
     }
     free(text);
     (void)close(fd);

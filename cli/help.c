@@ -45,7 +45,10 @@ static const struct help {
      "None. It changes nothing."},
     {"list",
      "Shows the role, state and lag of each member. The lines below the table say what is wrong "
-     "and what helps, and what happens if the primary is lost now.",
+     "and what helps, and what happens if the primary is lost now. With --extended, the column "
+     "Rings names the means of fencing, such as a kernel timer or a watchdog, that can end "
+     "PostgreSQL on that member if its guard process cannot. It only informs: `check` says what "
+     "needs action.",
      {"list", "list --extended --watch 5"},
      ONLY_READS},
     {"topology",
@@ -55,7 +58,7 @@ static const struct help {
      ONLY_READS},
     {"history",
      "Shows when the primary has changed, at which WAL position, and why. `pgbatonctl why` tells "
-     "one such change in full.",
+     "one such change in full, and whether it has lost commits.",
      {"history"},
      ONLY_READS},
     {"why",

@@ -75,15 +75,15 @@ static const struct {
     const char *name;
     const char *instead;
 } missing[] = {
-    {"status",  "\"list\" shows the members, and \"check\" finds what is wrong"               },
+    {"status",  "\"list\" shows the members, and \"check\" finds what is wrong"             },
     {"promote",
-     "\"switchover\" makes another member the primary. If there is none, \"failover\" does so"},
-    {"demote",  "\"switchover\" makes another member the primary"                             },
+     "\"switchover\" makes another member the primary. If there is no primary: \"failover\""},
+    {"demote",  "\"switchover\" makes another member the primary"                           },
     {"start",
-     "\"systemctl start pgbaton\" on the node starts the daemon, and this starts PostgreSQL"  },
+     "\"systemctl start pgbaton\" on the node starts the daemon, and this starts PostgreSQL"},
     {"stop",    "\"systemctl stop pgbaton\" on the node stops the daemon and PostgreSQL, and another "
              "node takes\n"
-             "over. After \"pause\" you may stop PostgreSQL alone"                },
+             "over. After \"pause\" you may stop PostgreSQL alone"              },
 };
 
 static int no_command(const char *typed)

@@ -86,7 +86,7 @@ function wire(member, cluster) {
     const lag = cluster.forecast?.candidates.find(({ name }) => name === member.name)?.lag_bytes ?? member.lag;
     const replayLag = member.replay_lag;
     if (member.role === "witness") {
-        return html("div", "wire idle", html("span", "mode", "no data"), html("span", "lag"));
+        return html("div", "wire idle", html("span", "mode", "needs no WAL"), html("span", "lag"));
     }
     const flows = member.state === "streaming";
     const [mode, style] = flows && member.role in MODES

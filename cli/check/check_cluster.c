@@ -85,8 +85,8 @@ static void check_failover(struct check *check, const struct node *cluster)
     }
     check_add(
         check, CHECK_WARNING, "failover", "", "no node can take over: %s",
-        cannot.length == 0 ? "there is no other one" : reasons);
-    check_help(check, "add a node, or repair one of these");
+        cannot.length == 0 ? "there is no other node" : reasons);
+    check_help(check, "add a node, or repair a replica if there is one");
 }
 
 static const struct node *any_state(const struct check_member members[], uint32_t count)
@@ -144,7 +144,8 @@ static void check_votes(struct check *check, const struct check_member members[]
             check, "%s",
             count_lost(members, count, false) > 0 || (lost > 0 && count > votes)
                 ? "start the daemons that are stopped, and they get their votes back"
-                : "add a node; one without PostgreSQL is enough: `witness: true`");
+                : "add nodes until three have a vote; one of the three may be without PostgreSQL: "
+                  "`witness: true`");
         return;
     }
     if (lost > 0) {
@@ -212,7 +213,7 @@ static void check_ttl(
     const double limit = ttl * (is_proven ? 0.3 : 0.5);
     uint64_t silence_ms;
     uint64_t watched_ms;
-    char bytes[200];
+    char bytes[256];
     struct text seen;
 
     if (ttl <= 0) {
@@ -231,7 +232,9 @@ static void check_ttl(
         }
         text_addf(&seen, " was %.1f s, and %.3g s is usual", (double)silence_ms / 1000, ttl / 10);
         if ((double)silence_ms / 1000 > limit) {
-            text_add(&seen, "; `" CTL_NAME " why --all` tells what came of it");
+            text_add(
+                &seen, "; `" CTL_NAME " why --all` tells whether that silence caused a failover; "
+                       "if it caused a needless one, raise ttl");
         }
     }
     check_add(

@@ -176,9 +176,10 @@ static void check_data_dir(struct check *check, const struct here *here)
             check, CHECK_WARNING, "directory", "",
             "postgresql.data_dir: %s has a database that is not of this cluster", dir->path);
         check_help(
-            check, "that is right if the nodes are to take over a primary and its replicas; "
+            check, "that is right if pgbaton is to manage an existing primary and its replicas; "
                    "otherwise only one node may bring data into a new cluster, so on all others "
-                   "give a directory that does not exist yet");
+                   "give a directory that does not exist yet. Data with another system identifier "
+                   "than the cluster's are not replaced automatically");
     }
 }
 

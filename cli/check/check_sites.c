@@ -55,7 +55,7 @@ static void check_site(struct check *check, const struct node *site, uint64_t al
     if (!text_equal(state, "no_primary")) {
         text_add(&text, member_field(site, "text"));
     } else if (has_half) {
-        text_add(&text, "Without it no majority is left.");
+        text_addf(&text, "If %s is lost, no majority is left.", name);
     } else {
         return;
     }

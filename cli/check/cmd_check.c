@@ -354,7 +354,9 @@ static void check_settings(
         tell_problems(check, &problems, false);
     }
     if (check->counts[CHECK_WRONG] + check->counts[CHECK_WARNING] == 0) {
-        check_add(check, CHECK_OK, "settings", "", "%s", path == NULL ? "the environment" : path);
+        check_add(
+            check, CHECK_OK, "settings", "", "%s",
+            path == NULL ? "read from environment variables, without a file" : path);
     }
 }
 

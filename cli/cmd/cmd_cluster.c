@@ -113,7 +113,8 @@ static int wait_for_role(struct ctl *ctl, const struct change *change)
             memcpy(said, line, sizeof said);
         }
         if (!prompt_pause(POLL_SECONDS)) {
-            return ctl_error("the change goes on; `list` shows how far it is");
+            return ctl_error("this command was interrupted while it waited, but the cluster goes "
+                             "on changing its role; `list` shows how far it is");
         }
         ctl->tree = before;
     }

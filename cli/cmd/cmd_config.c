@@ -290,8 +290,9 @@ static void tell_ttl(const struct edited *edited, const struct node *wanted)
         step == NULL ? "" : "at most ", (wait_ms + 999) / 1000,
         takes_steps ? "Until then ttl rises in steps that at most double it, so a mistake that is "
                       "corrected soon costs little"
-                    : "A failover before that may take as long, and begins this wait again. A "
-                      "further change of ttl waits, too");
+                    : "Until then a lease of the primary may run for the longer of the old and the "
+                      "new ttl, so a failover may take that long. After a failover the wait for "
+                      "the new ttl begins again. A further change of ttl waits for this one");
 }
 
 /* Somebody else was faster. True if that changed other settings, so that the same difference is

@@ -111,8 +111,9 @@ static void tell_if_pause_stays(struct ctl *ctl, const char *scope)
             return;
         }
     } while (clock_boot_ms() < deadline_ms && prompt_pause(POLL_SECONDS / 5));
-    (void)printf(
-        "But the pause has not ended yet, so there is no automatic failover: see `list`\n");
+    (void)printf("But the pause has not ended yet, so there is no automatic failover. You need not "
+                 "repeat the command. A primary that is down or is stopping can delay the end of "
+                 "the pause: see `list`\n");
 }
 
 static int change_pause(struct ctl *ctl, int argc, char **argv, bool pause)
