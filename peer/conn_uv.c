@@ -264,7 +264,11 @@ static enum status check_greeting(struct conn *conn, const struct frame *frame, 
         return ERR(err, REFUSED, "it did not greet");
     }
     if (frame->sender_id != raft_id(conn->peer_address)) {
-        return ERR(err, REFUSED, "its id is not that of its address \"%s\"", conn->peer_address);
+        return ERR(
+            err, REFUSED,
+            "the node id that it sends is not that of its address \"%s\"; no setting causes this: "
+            "check which program runs there",
+            conn->peer_address);
     }
     if (frame->sender_id == conn->settings.self->id) {
         return ERR(err, REFUSED, "it has our own address \"%s\"", conn->peer_address);

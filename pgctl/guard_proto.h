@@ -68,20 +68,20 @@ enum guard_type {
     X(TREE_LEFT, "processes of a PostgreSQL are left")                            \
     X(EPOCH_NEEDED, "a writable start needs an epoch")                            \
     X(EPOCH_UNWANTED, "a standby start takes epoch 0")                            \
-    X(EPOCH_LOW, "the guard has seen a higher epoch")                             \
-    X(EPOCH_ENDED, "this epoch has ended")                                        \
-    X(FENCED, "the fence of this epoch has begun")                                \
-    X(NOT_ARMED, "no deadline is armed for this epoch")                           \
+    X(EPOCH_LOW, "the request is older than the last change of primary")          \
+    X(EPOCH_ENDED, "this node's term as the primary has ended")                   \
+    X(FENCED, "the fencing of this primary has begun")                            \
+    X(NOT_ARMED, "this node has no lease for this term as the primary")           \
     X(NOT_RUNNING, "PostgreSQL is not running")                                   \
     X(ENDING, "what is left of PostgreSQL is being killed")                       \
-    X(DEADLINE_PAST, "the deadline is over, or too near to stop PostgreSQL")      \
+    X(DEADLINE_PAST, "the primary's lease has run out, or is about to")           \
     X(DEADLINE_INVALID, "the fence is behind the deadline, or it is too far off") \
     X(WATCHDOG, "the watchdog is required and cannot be used")                    \
     X(EXECUTE, "the program could not be started")                                \
     X(ADOPT, "the process is not one to adopt")                                   \
     X(LEAVING, "the guard is about to exit")                                      \
     X(UNKNOWN, "the guard does not know this request")                            \
-    X(FREED, "this pause is over for the guard")                                  \
+    X(FREED, "this pause has ended on this node: resume, and pause again")        \
     X(ENDED_BEFORE, "PostgreSQL had ended before this pause")                     \
     X(ADDRESS, "the address cannot be set")                                       \
     X(NOT_FROZEN, "PostgreSQL is not frozen")                                     \

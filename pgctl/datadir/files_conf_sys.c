@@ -640,7 +640,7 @@ enum status files_write_private(
     if (as_user) {
         files_act_end(files);
     } else if (status == STATUS_OK && chown(path, files->user.uid, files->user.gid) == -1) {
-        status = files_sys_err(err, "give away", path);
+        status = files_sys_err(err, "make PostgreSQL's user the owner of", path);
     }
     return status;
 }
@@ -674,7 +674,7 @@ enum status files_make_private_dir(const struct files *files, const char *path, 
     if (as_user) {
         files_act_end(files);
     } else if (status == STATUS_OK && lchown(path, files->user.uid, files->user.gid) == -1) {
-        status = files_sys_err(err, "give away", path);
+        status = files_sys_err(err, "make PostgreSQL's user the owner of", path);
     }
     return status;
 }

@@ -159,7 +159,7 @@ static enum status make_one_dir(const struct files *files, const char *path, str
         return errno == EEXIST ? STATUS_OK : files_sys_err(err, "create directory", path);
     }
     if (files->change_user && chown(path, files->user.uid, files->user.gid) == -1) {
-        return files_sys_err(err, "give away directory", path);
+        return files_sys_err(err, "make PostgreSQL's user the owner of", path);
     }
     return STATUS_OK;
 }
@@ -597,8 +597,9 @@ static void find_lost(const struct files *files, struct files_look *look)
                    : "the control file is missing or cut short";
     } else if (!look->server_runs && files_wal_is_unmounted(files)) {
         look->lost = PG_LOST_DISK;
-        what = "the link pg_wal leads below a mount point: mount its disk, or if the WAL has left "
-               "that disk, delete the file \"volume\" in raft.data_dir";
+        what = "pg_wal is on a volume that is not mounted: mount its disk; or, if you have moved "
+               "the WAL off it for good, delete the daemon's list of mount points, the file "
+               "\"volume\" in raft.data_dir";
     } else if (look->is_backup || !lacks_wal(files)) { /* An archive may have a backup's WAL. */
         look->lost = lacks_tablespace(files, look) ? PG_LOST_DISK : PG_LOST_NOTHING;
         return;

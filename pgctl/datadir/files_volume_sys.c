@@ -214,7 +214,9 @@ enum status files_check_mount(const struct files *files, uint64_t mount_id, stru
     return mount_id == 0 || files_find_mount(files) == mount_id
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "the data directory is on another volume now, and nothing there was touched");
+                     "the data directory is on another volume now, because one was mounted or "
+                     "unmounted meanwhile; nothing there was touched: check that the right volume "
+                     "is mounted");
 }
 
 /* A copy may have only begun. */

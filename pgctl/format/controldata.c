@@ -8,6 +8,8 @@
 #include "base/text.h"
 #include "pgctl/format/wal.h"
 
+#define ADVICE "; run it by hand, and check that postgresql.bin_dir has the version of the data"
+
 #define VALUE_SIZE 128
 
 static const char *const state_names[] = {
@@ -161,26 +163,26 @@ enum status controldata_parse(const char *text, struct controldata *control, str
         return ERR(err, CORRUPT, CONTROLDATA_DAMAGED);
     }
     if (!get_u64(text, "Database system identifier", &control->system_identifier)) {
-        return ERR(err, INVALID, "pg_controldata printed no system identifier");
+        return ERR(err, INVALID, "pg_controldata printed no system identifier" ADVICE);
     }
     if (!get_state(text, &control->state)) {
-        return ERR(err, INVALID, "pg_controldata printed no state that is known");
+        return ERR(err, INVALID, "pg_controldata printed no state that is known" ADVICE);
     }
     for (size_t i = 0; i < ARRAY_SIZE(lsns); i++) {
         if (!get_lsn(text, lsns[i].label, lsns[i].lsn)) {
-            return ERR(err, INVALID, "pg_controldata printed no \"%s\"", lsns[i].label);
+            return ERR(err, INVALID, "pg_controldata printed no \"%s\"" ADVICE, lsns[i].label);
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(numbers); i++) {
         if (!get_u32(text, numbers[i].label, numbers[i].number)) {
-            return ERR(err, INVALID, "pg_controldata printed no \"%s\"", numbers[i].label);
+            return ERR(err, INVALID, "pg_controldata printed no \"%s\"" ADVICE, numbers[i].label);
         }
     }
     if (!get_switches(text, control)) {
-        return ERR(err, INVALID, "pg_controldata printed nothing about hints and checksums");
+        return ERR(err, INVALID, "pg_controldata printed nothing about hints and checksums" ADVICE);
     }
     if (control->page_bytes < 512 || control->segment_bytes < control->page_bytes) {
-        return ERR(err, INVALID, "pg_controldata printed impossible sizes of WAL");
+        return ERR(err, INVALID, "pg_controldata printed impossible sizes of WAL" ADVICE);
     }
     return STATUS_OK;
 }

@@ -22,8 +22,10 @@
 #define ANNOUNCEMENTS 5
 #define FOR_EVER      0xFFFFFFFFU
 
-#define GIVE_RIGHT "give it the file vip.conf of the examples, and restart it"
-#define NO_RIGHT   "the service may not set addresses; " GIVE_RIGHT
+#define GIVE_RIGHT                                                            \
+    "copy vip.conf (packages have it in /usr/share/doc/pgbaton/examples) to " \
+    "/etc/systemd/system/pgbaton.service.d, run systemctl daemon-reload, and restart the service"
+#define NO_RIGHT "the service may not set addresses; " GIVE_RIGHT
 
 struct place {
     int family;

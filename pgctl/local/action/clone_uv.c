@@ -118,7 +118,11 @@ static void after_last_look(struct local *local, struct job *job)
 
     watch_look_done(local, &args->look);
     if (args->look.data != PG_DATA_VALID) {
-        local_fail(local, "the new data directory is %s", pg_data_name(args->look.data));
+        local_fail(
+            local,
+            "the new data directory is %s, although the program that made it reported success: "
+            "check that program and its options",
+            pg_data_name(args->look.data));
         return;
     }
     local->up.control_mtime_ns = args->look.control_mtime_ns;
@@ -980,7 +984,9 @@ void action_clone(struct local *local)
         local->facts.data == PG_DATA_UNKNOWN) {
         local_finish(
             local, PG_RESULT_REFUSED, (struct pg_position){0},
-            "the data directory is %s: it is left alone", pg_data_name(local->facts.data));
+            "the data directory is %s, so it is left alone, and no clone replaces it: repair it, "
+            "or move it away",
+            pg_data_name(local->facts.data));
         return;
     }
     lost_keep(local, begin);

@@ -331,7 +331,9 @@ static void after_limit(struct local *local, const struct run_result *result)
 
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
-        local_fail(local, "could not limit pg_logical_emit_message in the new cluster: %s", why);
+        local_fail(
+            local, "after initdb, postgres --single failed to restrict pg_logical_emit_message: %s",
+            why);
         return;
     }
     step_next(local);

@@ -88,16 +88,22 @@ static void on_position(struct local *local, const struct sql_result *result)
     struct pg_position position = {0};
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
-        local_fail(local, "could not read the position of the marker: %s", result->text);
+        local_fail(
+            local, "could not read its WAL position after its first write as the primary: %s",
+            result->text);
         return;
     }
     if (!pg_lsn_parse(sql_cell(result, 0, 0), &position.lsn) ||
         !wal_segment_timeline(sql_cell(result, 0, 1), &position.timeline)) {
-        local_fail(local, "the position of the marker is not understood");
+        local_fail(
+            local,
+            "PostgreSQL reported no valid WAL position after its first write as the primary");
         return;
     }
     if (local->status.armed_epoch != local->action.epoch) {
-        local_fail(local, "its guard was killed, and no other one has a deadline for it");
+        local_fail(
+            local, "its guard was killed (pgbaton-guard, the process that fences PostgreSQL), and "
+                   "it must not serve without fencing; the daemon starts a new guard");
         return;
     }
     local->facts.in_recovery = false;
@@ -146,7 +152,7 @@ static void on_marked(struct local *local, const struct sql_result *result)
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {
-        local_fail(local, "could not write the marker: %s", result->text);
+        local_fail(local, "its first write as the primary failed: %s", result->text);
         return;
     }
     /* The control file shows the old timeline until a checkpoint; the file's name does not. */
@@ -267,7 +273,11 @@ static void on_skipped(struct local *local, const struct sql_result *result)
     if (lacks_locks(local, result)) {
         step_poll(local, REPLAY_POLL_MS, action_write_marker);
     } else if (result->failure != SQL_FAILURE_NONE) {
-        local_fail(local, "could not skip WAL that subscribers have passed: %s", result->text);
+        local_fail(
+            local,
+            "pg_switch_wal() failed, which a new primary runs so that logical subscribers miss "
+            "none of its commits: %s",
+            result->text);
     } else {
         release_writes(local);
     }

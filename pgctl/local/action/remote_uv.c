@@ -65,7 +65,7 @@ static void tell_diverged(struct local *local)
     local_finish(
         local, PG_RESULT_DIVERGED,
         (struct pg_position){.timeline = end.timeline, .lsn = local->remote_lsn},
-        "its WAL ends at %s of timeline %" PRIu32 ", and \"%s\" has other WAL behind %s", ours,
+        "its WAL ends at %s of timeline %" PRIu32 ", and \"%s\" has other WAL after %s", ours,
         end.timeline, local->action.upstream.name, fork);
 }
 

@@ -339,7 +339,9 @@ static void after_control(struct local *local, const struct run_result *result)
 
     if (!run_succeeded(result) || controldata_warns(result->errors) ||
         controldata_parse(result->output, &control, &err) != STATUS_OK) {
-        local_fail(local, "pg_controldata does not tell where the recovery before pg_rewind ended");
+        local_fail(
+            local, "pg_controldata gave no usable answer after the crash recovery that precedes "
+                   "pg_rewind; the daemon tries again");
     } else if (control.timeline < local->rewind->timeline) {
         job_submit_action(job_new(local, work_spoil, after_spoil));
     } else {

@@ -46,6 +46,10 @@
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/version.h"
 
+#define STANDBY_FIRST                                                                            \
+    ", so it cannot start directly as the primary; the daemon starts it as a standby, which it " \
+    "can then promote"
+
 /*
  * A standby that has not reached consistency may need WAL of its upstream for that, which it is
  * given only after this action: so it does not wait longer than this for connections.
@@ -152,14 +156,19 @@ static void wait_until_up(struct local *local)
         return;
     }
     if (local->status.adopted) {
-        local_fail(local, "PostgreSQL ended while it was starting, and somebody else started it");
+        local_fail(
+            local,
+            "PostgreSQL ended while it was starting, and somebody else started it again; the "
+            "daemon has taken that server over. Do not start it with pg_ctl or another service");
         return;
     }
     if (facts->run == PG_RUN_UP && facts->sql_ok) {
         if (!is_writable_start(local)) {
             local_ok(local);
         } else if (facts->in_recovery) {
-            local_fail(local, "PostgreSQL was started writable, and is in recovery");
+            local_fail(
+                local, "PostgreSQL was started as the primary, but has come up as a read-only "
+                       "standby, so the daemon gives up this start: see PostgreSQL's log");
         } else {
             action_write_marker(local);
         }
@@ -459,8 +468,7 @@ static void write_files(struct local *local)
     /* It would go on writing on a timeline that is another server's. */
     if (is_writable_start(local) && !measure_was_primary(local)) {
         local_finish(
-            local, PG_RESULT_REFUSED, (struct pg_position){0},
-            "it was a standby: it must start as one and be promoted");
+            local, PG_RESULT_REFUSED, (struct pg_position){0}, "it was a standby" STANDBY_FIRST);
         return;
     }
     local_cut_off(local);
@@ -525,8 +533,7 @@ static void begin_start(struct local *local)
     if (local->control_known && is_writable_start(local) && measure_was_primary(local) &&
         local->facts.wal_end.timeline > local->control.timeline) {
         /* No search reads the timeline before, and crash recovery would end at a damage there. */
-        local_fail(
-            local, "it has had no checkpoint since its promotion, so it replays as a standby");
+        local_fail(local, "it has had no checkpoint since its promotion" STANDBY_FIRST);
     } else if (local->control_known) {
         step_poll(local, SEARCH_POLL_MS, show_search);
         measure_confirm(local, write_files);

@@ -125,7 +125,9 @@ static void on_archiver(void *owner, const struct sql_result *result)
     if (was_primary && !local->following) {
         text_copy_cut(
             fault, sizeof fault,
-            "WAL from when it was the primary is not archived yet, and waits for the next primary");
+            "WAL from when it was the primary is not archived yet, and waits for the next primary: "
+            "as soon as this node follows one, that primary archives it, or a gap is reported "
+            "here");
     } else if (was_primary && local->backlog->has_successor) {
         /* As a primary it would offer these files again, and the archive might refuse them. */
         job_submit(job_new(local, work_give_up, after_give_up));

@@ -197,8 +197,9 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         if (local->facts.keeps_clients_out) {
             set_problem(
                 local, REFUSED_CLIENTS,
-                NO_CLIENTS " until it has caught up, because one held up its replay; "
-                           "its log names the pid");
+                NO_CLIENTS
+                " until it has caught up: the daemon keeps them out, because it had to kill a "
+                "session that held up this replica; the daemon's log names the pid");
         }
         return;
     }

@@ -226,7 +226,9 @@ static void on_role(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
         give_up(local, result->text);
     } else if (text_equal(sql_cell(result, 0, 0), "on")) {
-        give_up(local, "it is a standby with less WAL, so a promotion there would lose commits");
+        give_up(
+            local, "that server is a standby with less WAL than this node, so a promotion there "
+                   "would lose commits; wait until it has caught up, or repair its replication");
     } else {
         note_ahead(local);
     }

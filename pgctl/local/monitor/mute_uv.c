@@ -130,7 +130,8 @@ static void tell(struct local *local, struct pg_position position, uint64_t repl
     if (!facts->mute && local->up.is_locked) {
         text_copy_cut(
             facts->progress, sizeof facts->progress,
-            "lets nobody in; it may have a lock on the catalogue that only the next primary ends");
+            "lets nobody in, perhaps because the old primary had locked the catalogue; such a lock "
+            "ends by itself when this node is promoted or follows the next primary");
         facts->progress_ms = clock_boot_ms();
     } else if (!facts->mute) {
         log_warning("PostgreSQL lets nobody in: a transaction with more than 64 subtransactions "

@@ -137,7 +137,9 @@ static void ask_cause(struct local *local)
     char query[QUERY_BYTES];
 
     if (!local->control_known) {
-        local_fail(local, "replay is paused, and the control file, which may say why, is not read");
+        local_fail(
+            local, "replay is paused, and the daemon cannot tell whether it may resume it, because "
+                   "it has no answer from pg_controldata: check that this program works there");
         return;
     }
     write_query(&local->control, query);

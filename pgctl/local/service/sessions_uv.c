@@ -258,9 +258,10 @@ static void spare(
             (long)session->pid, session->client);
     }
     text_print(
-        sentence, sizeof sentence, "session %ld of %.*s (%s) holds up %s: wait, or end it",
+        sentence, sizeof sentence, "session %ld of %.*s (%s) holds up %s: wait, or end session %ld",
         (long)session->pid, (int)role_length, session->client,
-        session->activity[0] != '\0' ? session->activity : "at work", obstacle->what);
+        session->activity[0] != '\0' ? session->activity : "at work", obstacle->what,
+        (long)session->pid);
     sessions_tell(local, sentence);
 }
 

@@ -16,7 +16,9 @@
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 
-static const char waits_for_restart[] = "it waits for a restart of this replica";
+static const char waits_for_restart[] =
+    "it waits for a restart of this replica, which the daemon does by itself, one replica at a "
+    "time, unless the cluster is paused";
 static const char waits_for_reader[] =
     "this replica lacks old WAL for it, until its subscriber reads on";
 static const char waits_for_upstream[] = "the replica from which it streams has no copy yet";
