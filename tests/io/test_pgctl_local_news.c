@@ -132,7 +132,9 @@ static void test_a_primary_that_is_started_just_before_a_pause_ends_is_found(voi
     action.id = next_id++;
     action.fence_at_ms = action.deadline_ms = 0;
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
-    assert_string_equal(a->done.text, "somebody has started PostgreSQL meanwhile");
+    assert_string_equal(
+        a->done.text,
+        "somebody has started PostgreSQL meanwhile; the daemon tries again by itself");
 }
 
 static int set_up(void **state)
