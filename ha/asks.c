@@ -339,7 +339,8 @@ static bool may_be_decided(const struct ha *ha)
 static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
 {
     if (may_be_decided(ha) || (era_needs_failover(ha) && ask->was_sent)) {
-        return "status unknown";
+        return "status unknown: the change may still take effect, so check for that before you "
+               "repeat it";
     }
     if (era_needs_failover(ha)) {
         return "nothing was changed: the members that run can elect no leader; `" CTL_NAME

@@ -203,8 +203,9 @@ static const char *judge_data(const struct ha *ha)
 }
 
 #define NOT_QUIET                                                                                \
-    "nothing was changed: the old primary may still run, because a member has just started, or " \
-    "hears a leader or a primary; look at `" CTL_NAME " list`, and " WORDS_TRY_AGAIN
+    "nothing was changed, because the old primary may still run: a member has just started and " \
+    "cannot tell yet, or has just heard that primary or a Raft leader; look at `" CTL_NAME       \
+    " list`, and " WORDS_TRY_AGAIN
 
 static const char *plan_failover(const struct ha *ha, struct ha_era *era)
 {

@@ -726,7 +726,7 @@ static void describe_rules(const struct ha *ha, struct text *text)
     text_addf(text, "commits of %s waited for ", ha_name(ha, newest->owner));
     describe_rule(ha, newest, text);
     for (uint32_t i = ha->cluster.sync_count - 1; i > 0; i--) {
-        text_add(text, ", older commits for ");
+        text_add(text, ", and before that for ");
         describe_rule(ha, &ha->cluster.sync[i - 1], text);
     }
 }

@@ -165,9 +165,10 @@ static const char *judge(const struct event_change *change, const struct event_c
     if (change->choice.request_id != 0 || text_equal(change->from, change->to)) {
         return "could have taken over too";
     }
-    return candidate->lsn < change->start_lsn ? "had less WAL"
-                                              : "had no less WAL, but lost on another point, or on "
-                                                "the fixed order that breaks a tie";
+    return candidate->lsn < change->start_lsn
+               ? "had less WAL"
+               : "had no less WAL, but ranked lower, for example by replay time, site or "
+                 "failover_priority, or lost a tie";
 }
 
 void story_add_candidate(

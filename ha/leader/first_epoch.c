@@ -191,7 +191,10 @@ static void find_untold_primary(const struct ha *ha, bool writable_known, char *
         }
         if (status->run != PG_RUN_STOPPED && !status->writable && !status->in_recovery) {
             text_print(
-                reason, size, "PostgreSQL of \"%s\" does not tell whether it is writable",
+                reason, size,
+                "PostgreSQL of \"%s\" does not tell whether it is writable: it may still be "
+                "starting; if this lasts, look at its log, and check "
+                "postgresql.authentication.superuser there",
                 ha_name(ha, node));
             return; /* Perhaps the one that others stream from. */
         }
@@ -300,7 +303,8 @@ uint64_t first_epoch_find_primary(const struct ha *ha)
 
 bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size)
 {
-    static const char what[] = "the last primary has not told yet where its WAL ends";
+    static const char what[] =
+        "that node may be the last primary, and has not told yet where its WAL ends";
     /* The cluster has made these data itself, from a backup. As for initdb a majority is enough. */
     const bool is_new =
         ha->cluster.init_node != 0 && find_pledge(ha, ha->cluster.init_node) != NULL;

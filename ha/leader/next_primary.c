@@ -355,7 +355,8 @@ static bool grant_old_again(struct ha *ha)
     }
     grant(
         ha, last->node, BASIS_TIME,
-        runs_unguarded      ? "the primary keeps running, and its fencing works again"
+        runs_unguarded ? "the primary keeps running: it was without automatic fencing for a while, "
+                         "which is now on again"
         : is_suspended(old) ? "the primary was suspended, and goes on"
                             : "the primary still serves");
     return true;

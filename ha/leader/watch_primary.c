@@ -224,9 +224,9 @@ static void after_planned_stop(
         hand_over(
             ha, ha->cluster.last.node, stopped,
             ha_is_changing_kind(ha) ? "the cluster becomes a standby cluster"
-            : request_is_due(ha)    ? "a restart of the primary was under way, and came before the "
-                                      "switchover or failover"
-                                    : "restart");
+            : request_is_due(ha) ? "the primary was being restarted, so the switchover or failover "
+                                   "was not carried out: ask again"
+                                 : "restart");
         return;
     }
     if (may_stay && leader_why_stay(ha, 0) != NULL) {
@@ -447,11 +447,12 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
         leader_revoke(ha, why);
     } else if (files == FILES_UNKNOWN && !has_kept_watch(ha)) {
         leader_revoke(
-            ha, "the last primary was down, and not every node has told where its WAL ends");
+            ha, "the last primary was down and might be out of date, so the WAL of the nodes was "
+                "compared first");
     } else if (files == FILES_UNTOLD) {
         leader_revoke(
-            ha, "the last primary was down, and a member that was removed meanwhile may have had "
-                "newer commits");
+            ha, "the last primary was down and a member was removed, so the WAL of the nodes was "
+                "compared first");
     } else if (leader_hopeless_in_place(ha, stopped)) {
         text_print(
             reason, sizeof reason, "%s; its crash recovery of %llu MB would take too long", why,
@@ -587,8 +588,8 @@ void watch_primary_tick(struct ha *ha)
     }
     if (cluster->phase == CLUSTER_SERVING && runs_unguarded(ha)) {
         leader_revoke(
-            ha, "the primary ran without automatic fencing, so it had to be stopped or confirmed "
-                "first");
+            ha, "the change was needed because the primary had no automatic fencing, as after a "
+                "start by hand");
         return;
     }
     /* It is granted again and keeps its sessions. Its files then have an epoch of the new era, so

@@ -234,7 +234,7 @@ static void prepare(struct ha *ha)
     }
     if (facts->run == PG_RUN_STOPPED && may_have_written(ha)) {
         postgres_refuse_grant(
-            ha, epoch, "it was down, and may have taken writes since it was chosen");
+            ha, epoch, "its promotion was interrupted, so the choice is made again");
         ha->grant.tries_again = true;
         return;
     }

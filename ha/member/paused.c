@@ -81,7 +81,10 @@ static void stop_standby(struct ha *ha, const char *why)
     if (ha->dynamic.pause) {
         grantee_stop(ha, why);
     } else {
-        action_stop_server(ha, PG_STOP_FAST, "it was started as a standby, and is the primary");
+        action_stop_server(
+            ha, PG_STOP_FAST,
+            "this node is the primary, but its PostgreSQL was started as a standby during the "
+            "pause");
     }
 }
 
@@ -105,7 +108,10 @@ static void plan_primary(struct ha *ha)
         return;
     }
     if (runs && ha->stopped.epoch == ha->cluster.epoch) {
-        action_stop_server(ha, PG_STOP_KILL, why);
+        action_stop_server(
+            ha, PG_STOP_KILL,
+            "somebody started it again during the pause, while a change or a restart of the "
+            "primary was under way");
         return;
     }
     /* Even when the pause ends: only a server that is known to be the primary gets a lease. */

@@ -468,7 +468,8 @@ static void drop_stranded(struct ha *ha)
             STALLED_COPY_MS) {
         action_stop_server(
             ha, PG_STOP_KILL,
-            "the cluster is promoted, and its copy of the other cluster stands still");
+            "its clone from the other cluster made no progress, and is given up because this "
+            "cluster was promoted");
     }
 }
 

@@ -70,7 +70,7 @@ enum choose_lasts {
       "start the other nodes, or name a candidate in a failover")                                  \
     X(TOO_FAR_BEHIND, PASSES, "lags more than maximum_lag_on_failover",                            \
       "name a candidate in a failover")                                                            \
-    X(NO_FOLLOWER, PASSES, "would be without replicas, because replication log-ins fail",          \
+    X(NO_FOLLOWER, PASSES, "would be without replicas: the replication role cannot log in",        \
       "name a candidate in a failover")                                                            \
     X(NO_SLOTS, PASSES, "has no usable copy of a logical slot yet",                                \
       "name a candidate in a failover")

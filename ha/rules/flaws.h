@@ -23,8 +23,9 @@
     X(TEAR_OPEN, is_tear_open, "it is not known yet whether it has lost WAL")                     \
     X(TEARABLE, may_be_torn, "its tables may have changes of all WAL that it ever had")           \
     X(ACROSS_TEAR, is_across_tear,                                                                \
-      "a primary had lost WAL earlier, so this node or the present primary may be damaged: run "  \
-      "pg_amcheck on both first")                                                                 \
+      "but first copy its data directory, which may have the only sound tables, because a "       \
+      "primary had lost WAL and was then promoted again. troubleshooting.md tells how to choose " \
+      "the data to keep")                                                                         \
     X(DIVERGED, has_diverged, "the server that it was to follow has other WAL")                   \
     X(EMPTY_FORK, has_empty_fork, "only a recovery has written to it since it followed")          \
     X(ARCHIVE_BRANCH, has_archive_branch, "what it has beside the line came from an archive")     \

@@ -961,8 +961,8 @@ static void begin_era(struct cluster *cluster, const struct command *command, ui
         cluster->pause_index = 0;
         text_copy_cut(
             cluster->revoke_reason, sizeof cluster->revoke_reason,
-            cluster->era_has_kept ? "the cluster went on without a quorum"
-                                  : "a node went on alone");
+            cluster->era_has_kept ? "an operator ran `failover` or `recover` without a quorum"
+                                  : "an operator ran `recover` without a quorum");
     }
 }
 

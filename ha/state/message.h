@@ -77,7 +77,7 @@ enum ha_member_state {
     X(SETTING, "keep_primary_after_crash is set")       \
     X(SLOT, "a failover would lose a replication slot") \
     X(ARCHIVE, "WAL waits there for the archive")       \
-    X(UNKNOWN, "its daemon asked for that; see its log")
+    X(UNKNOWN, "of a reason that only a newer pgbaton version knows")
 
 enum ha_stay {
 #define X(code, text) HA_STAY_##code,

@@ -18,7 +18,8 @@
     X(RESUMED, "resumed", "went on with all its sessions")                             \
     X(REPLACED, "replaced", "was killed, because another node took over")              \
     X(TIMED_OUT, "timed out", "was killed, because no majority came in retry_timeout") \
-    X(STOPPED, "stopped", "was killed, because it had to stop while it was frozen")    \
+    X(STOPPED, "stopped",                                                              \
+      "was killed, because a stop was asked for, or it could not remain the primary")  \
     X(UNKNOWN, "unknown", "ended in a way that only a newer version knows")
 
 enum ha_suspension_state {
