@@ -213,8 +213,8 @@ static void test_the_candidate_refuses_if_only_another_member_hears_the_primary(
     lab_daemon_starts(lab, 4);
     lab_run(lab, 15000);
     assert_int_equal(lab_primary(lab), OLD);
-    assert_refuses(false, "hears a leader or a primary");
-    assert_refuses(true, "hears a leader or a primary");
+    assert_refuses(false, "heard that primary or a Raft leader");
+    assert_refuses(true, "heard that primary or a Raft leader");
 }
 
 static void test_an_election_gets_ten_seconds(void **state)

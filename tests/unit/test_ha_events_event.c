@@ -243,8 +243,8 @@ static void test_a_candidate_with_as_much_wal_may_have_lost_a_tie(void **state)
     text_init(&out, sentence, sizeof sentence);
     story_add_candidate(&change, &candidate, &out);
     assert_string_equal(
-        sentence, "had no less WAL, but lost on another point, or on the fixed order that breaks "
-                  "a tie (at 0/10)");
+        sentence, "had no less WAL, but ranked lower, for example by replay time, site or "
+                  "failover_priority, or lost a tie (at 0/10)");
 }
 
 int main(void)

@@ -308,8 +308,8 @@ static void test_the_proof_names_an_older_rule_that_still_counts(void **state)
     lab_until(lab, first_node_waits_for_the_third, TTL_MS);
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
-    assert_non_null(
-        strstr(lab_cluster(lab)->last.proof, "commits of n1 waited for n3, older commits for n2;"));
+    assert_non_null(strstr(
+        lab_cluster(lab)->last.proof, "commits of n1 waited for n3, and before that for n2;"));
 }
 
 static void test_the_next_primary_does_not_wait_for_a_standby_that_hangs(void **state)
