@@ -58,7 +58,7 @@ static const struct help {
      ONLY_READS},
     {"history",
      "Shows when the primary has changed, at which WAL position, and why. `pgbatonctl why` tells "
-     "one such change in full, and whether it has lost commits.",
+     "one such change in full, and whether it has lost commits. With --verbose, the column Begins tells when it became safe to promote the new primary.",
      {"history"},
      ONLY_READS},
     {"why",

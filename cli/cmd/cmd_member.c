@@ -30,7 +30,7 @@ static bool says(const struct node *member, const char *key)
 static const char *vote_of(const struct node *member)
 {
     if (!says(member, "in_raft")) {
-        return "no (removed or not joined)";
+        return "no member";
     }
     if (says(member, "voter")) {
         return "yes";

@@ -63,13 +63,13 @@ static const struct column history_columns[] = {
 
 /* The key is that of a grant in GET /state. */
 static const struct column grant_columns[] = {
-    {"epoch",  "Epoch",           TABLE_RIGHT, SHOWN},
-    {"at",     "Timestamp",       TABLE_LEFT,  SHOWN},
-    {"name",   "New Leader",      TABLE_LEFT,  SHOWN},
-    {"begins", "Safe to promote", TABLE_LEFT,  SHOWN},
-    {"served", "Served",          TABLE_LEFT,  SHOWN},
-    {"reason", "Reason",          TABLE_LEFT,  SHOWN},
-    {"proof",  "Proof",           TABLE_LEFT,  SHOWN},
+    {"epoch",  "Epoch",      TABLE_RIGHT, SHOWN},
+    {"at",     "Timestamp",  TABLE_LEFT,  SHOWN},
+    {"name",   "New Leader", TABLE_LEFT,  SHOWN},
+    {"begins", "Begins",     TABLE_LEFT,  SHOWN},
+    {"served", "Served",     TABLE_LEFT,  SHOWN},
+    {"reason", "Reason",     TABLE_LEFT,  SHOWN},
+    {"proof",  "Proof",      TABLE_LEFT,  SHOWN},
 };
 
 /* The key is that of GET /lost; the member's name comes first. */

@@ -482,7 +482,7 @@ def test_verbose_history_prints_each_grant_with_its_proof(cluster):
         grant | {"epoch": 3, "name": "n3", "reason": "n2 was silent", "served": False}]})
     lines = well(cluster.ctl("history", "--verbose")).splitlines()
     assert [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line] == [
-        ["Epoch", "Timestamp", "New Leader", "Safe to promote", "Served", "Reason", "Proof"],
+        ["Epoch", "Timestamp", "New Leader", "Begins", "Served", "Reason", "Proof"],
         ["1", at, "n1", "old primary gone", "true", "first", ""],
         ["2", at, "n2", "with the proof", "true", "n1 was silent", proof],
         ["3", at, "n3", "after the lease", "false", "n2 was silent", ""]]
