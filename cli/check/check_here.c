@@ -1,6 +1,7 @@
 #include "cli/check/check_here.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/name.h"
@@ -9,6 +10,8 @@
 
 #define SLOW_SYNC_MS 50
 #define POOL_WAIT_S  5 /* A switchover holds clients back for less. */
+
+#define WRONG_PASSWORD "28P01" /* The SQLSTATE, which no language changes. */
 
 /* --- Addresses and ports. --- */
 
@@ -262,10 +265,27 @@ void check_installed(
     }
 }
 
-void check_login(struct check *check, const struct here_login *login)
+/* A new postgresql.pg_hba replaces the whole file, so one line there would lock all clients out. */
+static void advise_login(struct check *check, const struct here_login *login)
 {
     char address[HBA_ADDRESS_SIZE];
 
+    if (strstr(login->why, WRONG_PASSWORD) != NULL) {
+        check_help(
+            check, "the role must have the password that postgresql.authentication names on all "
+                   "nodes: run ALTER ROLE on the primary, or correct the settings and reload");
+        return;
+    }
+    check_help(
+        check, "%s, and add \"host %s %s %s scram-sha-256\" to the lines that are there",
+        login->has_lines ? "change the settings file of each node at postgresql.pg_hba"
+                         : "edit pg_hba.conf on each node (or postgresql.pg_hba, if `" CTL_NAME
+                           " show-config` has that key)",
+        login->replicates ? "replication" : "all", login->user, hba_address(login->from, address));
+}
+
+void check_login(struct check *check, const struct here_login *login)
+{
     switch (login->failure) {
     case SQL_FAILURE_NONE:
         check_add(
@@ -293,14 +313,7 @@ void check_login(struct check *check, const struct here_login *login)
             check, login->replicates ? CHECK_WRONG : CHECK_WARNING, "login", login->member,
             "refuses \"%s\" from this node, which needs it %s: %s", login->user,
             login->replicates ? "to follow that one" : "for pg_rewind", login->why);
-        check_help(
-            check,
-            "the passwords must be the same on all nodes; if they are, %s, and in "
-            "postgresql.pg_hba add \"host %s %s %s scram-sha-256\"",
-            login->has_lines ? "change the settings file of each node"
-                             : "`" CTL_NAME " edit-config`",
-            login->replicates ? "replication" : "all", login->user,
-            hba_address(login->from, address));
+        advise_login(check, login);
         return;
     }
     UNREACHABLE();

@@ -538,6 +538,14 @@ static void test_a_login_tells_what_a_failover_would_need(void **state)
                              .failure = SQL_FAILURE_AUTH,
                              .has_lines = true});
     expect(fixture, CHECK_WARNING, "change the settings file of each node");
+    begin(fixture);
+    check_login(
+        &fixture->check, &(struct here_login){
+                             .member = "n2",
+                             .user = "rep",
+                             .failure = SQL_FAILURE_AUTH,
+                             .why = "FATAL:  28P01: password authentication failed"});
+    expect(fixture, CHECK_WARNING, "run ALTER ROLE on the primary");
 }
 
 static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest_one(void **state)
