@@ -203,6 +203,16 @@ def test_a_closed_rest_port_a_dead_pgbouncer_and_a_failing_callback(lab):
     expect_well(lab)
 
 
+def test_a_missing_certificate_is_named_before_the_next_start(lab):
+    replica = lab.replicas()[0]
+    lab.sql(replica, "ALTER SYSTEM SET ssl = on")
+    lab.sql(replica, "SELECT pg_reload_conf()")
+    expect(lab, replica, 'ssl is on, but ssl_cert_file "server.crt" does not exist', "warning")
+    lab.sql(replica, "ALTER SYSTEM RESET ssl")
+    lab.sql(replica, "SELECT pg_reload_conf()")
+    expect_well(lab)
+
+
 @pytest.mark.long
 def test_an_expired_certificate(lab):
     replica = lab.replicas()[0]

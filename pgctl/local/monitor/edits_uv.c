@@ -59,6 +59,7 @@ static const char query[] =
  * - One of pg_hba.conf. One that only can never match, such as `hostssl` without TLS, does no harm.
  * - A wrong value. A right one that waits for a restart has the same error, so such parameters are
  *   left out. So are those that our session judges by its database or its transaction.
+ * - `ssl` without its certificate or key. A reload only logs that, and keeps what it had.
  * - A library that waits for a restart and is not there, if it has only one place to be.
  */
 static const char start_query[] =
@@ -72,6 +73,12 @@ static const char start_query[] =
     " '^(default_(table|text_search)|transaction_|client_encoding|role$)'"
     " AND (SELECT context FROM pg_catalog.pg_show_all_settings() s WHERE pg_catalog.lower(s.name)"
     " OPERATOR(pg_catalog.=) line.name) OPERATOR(pg_catalog.<>) 'postmaster'"
+    " UNION ALL SELECT sourcefile, sourceline, pg_catalog.format('ssl is on, but %s \"%s\" does"
+    " not exist', key, pg_catalog.current_setting(key))"
+    " FROM line, pg_catalog.unnest('{ssl_cert_file,ssl_key_file}'::pg_catalog.text[]) AS key"
+    " WHERE name OPERATOR(pg_catalog.=) 'ssl' AND setting OPERATOR(pg_catalog.~*) '^(on|t|y|1)'"
+    " AND pg_catalog.current_setting('ssl')::pg_catalog.bool"
+    " AND (pg_catalog.pg_stat_file(pg_catalog.current_setting(key), true)).size IS NULL"
     " UNION ALL SELECT sourcefile, sourceline,"
     " pg_catalog.format('the library \"%s\" is not installed on this node', library[1])"
     " FROM line, pg_catalog.regexp_matches(setting,"
