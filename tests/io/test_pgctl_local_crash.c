@@ -296,6 +296,8 @@ static void test_a_start_that_alter_system_prevents_is_followed_by_one_without(v
     assert_non_null(
         strstr(a->facts.problems[PG_PROBLEM_ALTER_SYSTEM], "what ALTER SYSTEM set last"));
     assert_true(file_has(a, "postgresql.auto.conf.refused", "nowhere"));
+    local_ask_reload(a->local);
+    WAIT_FOR(a, a->facts.problems[PG_PROBLEM_ALTER_SYSTEM][0] == '\0');
     /* What was not the reason comes back. */
     sql(a, "ALTER SYSTEM SET work_mem = '6MB'", NULL, 0);
     do_stop(a, PG_STOP_FAST);

@@ -74,7 +74,10 @@ static void after_auto(struct local *local, struct job *job)
     if (args->took_back) {
         (void)problem_set(
             local, PG_PROBLEM_ALTER_SYSTEM,
-            "what ALTER SYSTEM set last, because PostgreSQL did not start with it: %s", why);
+            "what ALTER SYSTEM set last, because PostgreSQL did not start with it: %s; "
+            "postgresql.auto.conf.refused has those lines, and a reload of the daemon ends this "
+            "notice",
+            why);
         act_log(
             "settings",
             "PostgreSQL did not start; it is started again without what ALTER SYSTEM has set since "

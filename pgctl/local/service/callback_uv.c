@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
@@ -101,6 +102,7 @@ static const char *action_name(enum pg_callback callback)
 void local_ask_reload(struct local *local)
 {
     local->callbacks->reload_asked = true;
+    (void)problem_forget(local, PG_PROBLEM_ALTER_SYSTEM);
     note_result(local, "", 0);
     if (local->went_back) {
         check_forget(local); /* What kept the server from starting may be gone by now. */
