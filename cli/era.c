@@ -79,7 +79,7 @@ bool era_confirm(const char *name, const char *what)
         "- The machines of the members that are not heard are off, or their services have been "
         "stopped for over a minute. A machine that is frozen or cut off is not down.\n"
         "- Nobody has run `recover` or `failover` on those machines.\n");
-    (void)snprintf(question, sizeof question, "Are both true? Is %.60s to %s?", name, what);
+    (void)snprintf(question, sizeof question, "Are both true? Is %.63s to %s?", name, what);
     return prompt_confirm(question);
 }
 

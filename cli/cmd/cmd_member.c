@@ -102,7 +102,7 @@ static bool is_confirmed(const struct node *member)
     char question[QUESTION_SIZE];
 
     (void)snprintf(
-        question, sizeof question, "Are you sure you want to remove member %.60s from the cluster?",
+        question, sizeof question, "Are you sure you want to remove member %.63s from the cluster?",
         member_field(member, "name"));
     return prompt_confirm(question);
 }

@@ -30,7 +30,9 @@ static bool look(struct ctl *ctl, char line[LINE_SIZE])
     for (size_t i = 0; i < ARRAY_SIZE(fields) && line[0] == '\0'; i++) {
         text_copy_cut(
             line, LINE_SIZE,
-            member == NULL ? "it is not a member yet" : member_field(member, fields[i]));
+            cluster == NULL  ? "its daemon does not answer yet"
+            : member == NULL ? "it is not a member yet"
+                             : member_field(member, fields[i]));
     }
     has_arrived = text_equal(member_field(member, "state"), "streaming");
     ctl->tree = before;

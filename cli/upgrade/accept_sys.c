@@ -154,7 +154,7 @@ static enum status check_key(const struct upgrade *upgrade, const char *paramete
     return access(path, R_OK) == 0
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "the new version would not find its %s at \"%.300s\": give the whole path",
+                     "the new version would not find its %s at \"%s\": give the whole path",
                      parameter, path);
 }
 
@@ -204,7 +204,7 @@ enum status accept_libraries(
         if (name[0] != '\0' && !has_library(dir, name)) {
             return ERR(
                 err, INVALID,
-                "%s names \"%.100s\", which is not installed for PostgreSQL %u on this node", user,
+                "%s names \"%s\", which is not installed for PostgreSQL %u on this node", user,
                 name, upgrade->to);
         }
     }

@@ -51,7 +51,7 @@ static enum status run_controldata(
     (void)snprintf(program, sizeof program, "%s/pg_controldata", programs);
     return run_program((const char *const[]){program, data, NULL}, output, CONTROL_BYTES) == 0
                ? STATUS_OK
-               : ERR(err, IO, "%s %s failed: %.200s", program, data, output);
+               : ERR(err, IO, "%s %s failed: %s", program, data, output);
 }
 
 static enum status keep_controldata(
@@ -297,7 +297,7 @@ enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
                 "tar", "--create", "--file", archive, "--directory", upgrade->new_data,
                 "--no-recursion", "--dereference", "--null", "--files-from", names, NULL},
             output, sizeof output) != 0) {
-        status = ERR(err, IO, "tar failed: %.200s", output);
+        status = ERR(err, IO, "tar failed: %s", output);
     }
     status = status != STATUS_OK ? status : sync_file(links, err);
     return status != STATUS_OK ? status : sync_file(archive, err);
@@ -527,7 +527,7 @@ static enum status fill(struct query *query, const struct upgrade *upgrade, stru
                                        "tar", "--extract", "--keep-directory-symlink", "--file",
                                        archive, "--directory", new_data, NULL},
                                    output, sizeof output) != 0) {
-        status = ERR(err, IO, "tar failed: %.200s", output);
+        status = ERR(err, IO, "tar failed: %s", output);
     }
     if (status != STATUS_OK) {
         return status;

@@ -152,7 +152,7 @@ enum status server_check(const struct server *server, struct err *err)
             text_copy_short(value, sizeof value, query_value(query, 0, 0));
             text_flatten(value);
             if (finding->is_refusal) {
-                status = ERR(err, INVALID, "%s%.80s%s", finding->before, value, finding->after);
+                status = ERR(err, INVALID, "%s%s%s", finding->before, value, finding->after);
             } else {
                 (void)printf("%s%s%s\n", finding->before, value, finding->after);
             }

@@ -120,7 +120,7 @@ static void tell_dangers(const struct ha *ha, struct text *out)
     if (facts->fsync_off) {
         text_add(
             out, "fsync is off: a power cut destroys its data, and commits that it has "
-                 "acknowledged");
+                 "acknowledged; turn it on");
     } else if (facts->set_read_only && is_up) {
         text_add(out, OBSTACLES_READ_ONLY);
     } else if (facts->has_sync_option && ha->dynamic.sync_mode != HA_SYNC_OFF) {

@@ -93,7 +93,7 @@ enum status tree_adopt(struct tree *tree, pid_t server_pid, const char *data_dir
     }
     if (data_dir[0] != '\0' && (stat(data_dir, &wanted) == -1 || !is_same(&wanted, &tree->cwd))) {
         return ERR(
-            err, INVALID, "process %d runs in \"%.80s\", not in \"%.80s\"", (int)server_pid, cwd,
+            err, INVALID, "process %d runs in \"%s\", not in \"%s\"", (int)server_pid, cwd,
             data_dir);
     }
     tree->server_pid = server_pid;

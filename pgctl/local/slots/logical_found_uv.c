@@ -16,7 +16,6 @@
  * A standby asks its upstream only if one of them has such slots, which the primary tells in its
  * status. So a cluster without them pays nothing.
  */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -146,22 +145,22 @@ void logical_explain_found(
     const struct local *local, const struct logical_slot *slot, char fault[PG_TEXT_SIZE])
 {
     if (slot->here.is_synced && !slot->here.is_temporary && local->upstream.is_standby) {
-        (void)snprintf(
+        text_print(
             fault, PG_TEXT_SIZE,
-            "its copy of the logical slot \"%.30s\" keeps WAL, because PostgreSQL cannot move it "
+            "its copy of the logical slot \"%s\" keeps WAL, because PostgreSQL cannot move it "
             "behind a replica: remove replicatefrom, or reinit",
             slot->name);
     } else if (
         slot->here.is_synced && !slot->here.is_temporary && !local->logical->postgres_copies) {
-        (void)snprintf(
+        text_print(
             fault, PG_TEXT_SIZE,
-            "its copy of the logical slot \"%.30s\" keeps WAL, because PostgreSQL no longer moves "
+            "its copy of the logical slot \"%s\" keeps WAL, because PostgreSQL no longer moves "
             "it: turn sync_replication_slots on, or run reinit",
             slot->name);
     } else if (slot->orphan_ms != 0 && !slot->is_let_go && !slot->here.is_synced) {
-        (void)snprintf(
+        text_print(
             fault, PG_TEXT_SIZE,
-            "the primary lacks the logical slot \"%.30s\": to get it back, switch over to this "
+            "the primary lacks the logical slot \"%s\": to get it back, switch over to this "
             "replica; its copy is dropped after member_slots_ttl",
             slot->name);
     }
