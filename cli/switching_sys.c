@@ -31,8 +31,7 @@ static void call_off(struct switching *switching)
         switching->has_told = true;
         (void)fputs(
             "\nThe switchover is called off, unless the primary is stopping already. Another "
-            "Ctrl-C "
-            "ends only this command.\n",
+            "Ctrl-C ends only this command.\n",
             stderr);
     }
     switching->is_called_off =

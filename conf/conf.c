@@ -317,8 +317,7 @@ static void check_apart(const struct conf *conf, struct problems *problems)
         problem_error(
             problems, tree_get(conf->root, "raft.data_dir"),
             "is inside postgresql.data_dir, which a clone empties, so this node is never rewound "
-            "or "
-            "cloned by itself; give a directory outside, such as /var/lib/" PRODUCT_NAME);
+            "or cloned by itself; give a directory outside, such as /var/lib/" PRODUCT_NAME);
     }
 }
 
@@ -994,8 +993,7 @@ void conf_check_new(const struct conf *conf, struct tree *tree, struct problems 
         problem_warning(
             problems, tree_get(conf->root, "raft.self_addr"),
             "there is no raft.partner_addrs, so this node makes a cluster of its own; list the "
-            "other "
-            "nodes if it is to be one of several");
+            "other nodes if it is to be one of several");
     }
     check_first_settings(conf, tree, problems);
 }

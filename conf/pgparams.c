@@ -574,8 +574,7 @@ static void adjust_to_role(struct builder *builder)
             problem_notice(
                 builder->problems, NULL,
                 "hot_standby_feedback is on in spite of the settings, because the copies of "
-                "logical "
-                "slots need it");
+                "logical slots need it");
         }
         put(builder, "hot_standby_feedback", "on", false);
     }

@@ -196,8 +196,7 @@ static void tell_dropped(struct conns *conns, uint64_t now_ms)
     ip_print(&conns->dropped_from, address, sizeof address);
     log_warning(
         "http: closed %u connections to make room for others, the last one from %s: too many "
-        "callers "
-        "are slow or do not close their connections",
+        "callers are slow or do not close their connections",
         conns->dropped, address);
     conns->dropped = 0;
     conns->warned_ms = now_ms;

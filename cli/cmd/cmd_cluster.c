@@ -186,8 +186,8 @@ static int run(struct ctl *ctl, const char *name, const struct change *change)
     if (!change->demotes && leader == NULL && tree_child(cluster, "system_identifier") == NULL) {
         return ctl_error(
             "this cluster has no data yet that could be promoted: the first copy of the other "
-            "cluster "
-            "is not complete; `list` says why. If that cluster is lost, begin with a backup");
+            "cluster is not complete; `list` says why. If that cluster is lost, begin with a "
+            "backup");
     }
     if (leader != NULL && text_equal(member_field(leader, "role"), role_after(change)) &&
         (change->demotes || !is_to_follow(ctl))) {

@@ -106,8 +106,7 @@ static bool is_meant(const struct node *state, const char *name)
 
     (void)printf(
         "Use this only if a majority of the voters is lost for good. What they have and %s lacks "
-        "is "
-        "lost.\n",
+        "is lost.\n",
         name);
     if (end[0] != '\0') {
         (void)printf(

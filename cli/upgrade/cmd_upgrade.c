@@ -531,8 +531,7 @@ static int work_upgrade(void *argument)
     }
     if (!choose_keeper(job)) {
         (void)ctl_error("no replica that may take over has got the last commits, so there would be "
-                        "no way back. "
-                        "Repair a replica and try it again, or add --no-way-back");
+                        "no way back. Repair a replica and try it again, or add --no-way-back");
         if (upgrade_node_undo(&job->node) == CTL_OK) {
             (void)upgrade_node_remove(&job->node);
         }

@@ -99,8 +99,7 @@ static const struct finding findings[] = {
     FINDING(
         "SELECT '' WHERE pg_is_in_recovery()", true,
         "a standby cluster has the version of the cluster that it follows: upgrade that one, and "
-        "build this one "
-        "anew",
+        "build this one anew",
         ""),
     /* pg_upgrade finds such a name only when the cluster has stopped, and does not say which it is.
      * Who may create databases may choose it. */
@@ -115,8 +114,7 @@ static const struct finding findings[] = {
         "SELECT slot_name FROM pg_replication_slots WHERE plugin IS NOT NULL AND NOT temporary",
         true, "an upgrade loses the logical slot \"",
         "\", and its subscriber would miss changes: stop the writers, let it catch up, take it out "
-        "of "
-        "`slots` and drop it; make it again afterwards"),
+        "of `slots` and drop it; make it again afterwards"),
     FINDING(
         "SELECT string_agg(subname, ', ') FROM pg_subscription WHERE subenabled HAVING count(*) > "
         "0",
@@ -132,8 +130,7 @@ static const struct finding findings[] = {
     FINDING(
         "SELECT '' WHERE current_setting('archive_command') ~ 'pgbackrest'", false,
         "After the upgrade pgBackRest archives nothing until you change pg1-path on each node and "
-        "run "
-        "stanza-upgrade",
+        "run stanza-upgrade",
         ""),
 };
 

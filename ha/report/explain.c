@@ -164,8 +164,7 @@ void explain_cluster(const struct ha *ha, uint64_t now_ms, char *sentence, size_
         text_addf(
             &text,
             "the node at %s belongs to another cluster, and clients may write to both: decide "
-            "which "
-            "one stays, and on each node of the other one stop the daemon, empty its "
+            "which one stays, and on each node of the other one stop the daemon, empty its "
             "raft.data_dir, and start it",
             ha->raft.foreign_partner);
     }

@@ -90,8 +90,7 @@ static void on_mended(void *owner, const struct sql_result *result)
     } else if (result->row_count > 0) {
         log_info(
             "in the database \"%s\" the rights on pg_logical_emit_message stay as they are, and "
-            "are "
-            "left out of dumps from now on, because those would fail in PostgreSQL 17",
+            "are left out of dumps from now on, because those would fail in PostgreSQL 17",
             local->rights->database);
     }
     end_visit(local);

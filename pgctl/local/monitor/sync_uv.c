@@ -699,8 +699,7 @@ const char *sync_explain(struct local *local)
     }
     return rule->strict
                ? WORDS_COMMITS_WAIT ", because too few synchronous standbys get WAL: repair them, "
-                                    "or "
-                                    "run edit-config -s synchronous_mode_strict=false"
+                                    "or run edit-config -s synchronous_mode_strict=false"
                : WORDS_COMMITS_WAIT ", because too few synchronous standbys get WAL: repair them";
 }
 
