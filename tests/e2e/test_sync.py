@@ -62,6 +62,14 @@ def test_commits_do_not_wait_for_a_name_that_another_machine_uses_too(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
 
 
+def known_end(lab, replica):
+    """Where the WAL of the primary ends, as far as this replica has heard."""
+    _, cluster = lab.rest(replica, "/cluster")
+    [own] = [one for one in cluster["members"] if one["name"] == replica]
+    high, low = own["lsn"].split("/")
+    return (int(high, 16) << 32) + int(low, 16) + own["lag"]
+
+
 @pytest.mark.parametrize("has_slot", [False, True])
 @pytest.mark.long
 def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up(has_slot):
@@ -83,6 +91,10 @@ def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up
             told = f'end or rename "{replicas[0]}" from'
             lab.wait_for(lambda: all(told in json.dumps(lab.rest(name, "/cluster")).replace("\\", "")
                                      for name in replicas), "a warning on all nodes")
+            # The warning may be from a look before the commit, and a later position is not.
+            lab.sql(primary, "CREATE TABLE later ()")
+            [(end,)] = lab.sql(primary, "SELECT pg_current_wal_lsn() - '0/0'")
+            lab.wait_for(lambda: all(known_end(lab, name) >= end for name in replicas), "news")
             lab.kill_node(primary)
         finally:
             receiver.kill()
