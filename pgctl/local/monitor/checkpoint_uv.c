@@ -52,7 +52,7 @@ static void on_checkpoint(void *owner, const struct sql_result *result)
             "checkpoint done after %llu ms",
             (unsigned long long)time_since(clock_boot_ms(), local->checkpoint->began_ms));
     } else {
-        log_warning("checkpoint failed: %s", result->text);
+        watch_warn(local, "checkpoint failed", result);
     }
     drop(local);
 }

@@ -374,7 +374,7 @@ static void on_holders(void *owner, const struct sql_result *result)
                 "raise max_locks_per_transaction, restart PostgreSQL, and roll them back");
         }
     } else if (result->failure != SQL_FAILURE_NONE) {
-        log_warning("it is not known who has all locks: %s", result->text);
+        watch_warn(local, "it is not known who has all locks", result);
     } else if (sessions_end_rows(local, result, &obstacle)) {
         local->held->signalled_ms = clock_boot_ms();
     }
@@ -400,7 +400,7 @@ static void on_fillers(void *owner, const struct sql_result *result)
     };
 
     if (result->failure != SQL_FAILURE_NONE) {
-        log_warning("it is not known who has temporary files: %s", result->text);
+        watch_warn(local, "it is not known who has temporary files", result);
         return;
     }
     (void)sessions_end_rows(local, result, &obstacle);

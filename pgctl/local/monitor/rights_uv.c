@@ -49,9 +49,8 @@ static const char mend[] =
 
 static void on_right(void *owner, const struct sql_result *result)
 {
-    (void)owner;
     if (result->failure != SQL_FAILURE_NONE) {
-        log_warning("it is not known what PUBLIC may do: %s", result->text);
+        watch_warn(owner, "it is not known what PUBLIC may do", result);
     } else if (result->row_count > 0) {
         log_warning("everybody who may log in can end all servers with a message of 1 GB; limit "
                     "pg_logical_emit_message in each database, as docs/security.md shows");

@@ -193,8 +193,7 @@ static void on_checkpoint(void *owner, const struct sql_result *result)
 
     connect_close(&local->sync_names->sql);
     if (result->failure != SQL_FAILURE_NONE) {
-        log_warning(
-            "synchronous commits need a checkpoint to begin, and it failed: %s", result->text);
+        watch_warn(local, "synchronous commits need a checkpoint to begin, and it failed", result);
         return;
     }
     local->sync_names->was_off = false;
@@ -207,7 +206,7 @@ static void on_released(void *owner, const struct sql_result *result)
     struct local *local = owner;
 
     if (result->failure != SQL_FAILURE_NONE) {
-        log_warning("commits that wait now may have to wait for the next commit: %s", result->text);
+        watch_warn(local, "commits that wait now may have to wait for the next commit", result);
     }
     connect_close(&local->sync_names->sql);
 }
@@ -268,7 +267,7 @@ static void on_names(void *owner, const struct sql_result *result)
         result->failure == SQL_FAILURE_TIMEOUT || result->failure == SQL_FAILURE_TOO_MANY;
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         !pg_lsn_parse(sql_cell(result, 0, 2), &lsn)) {
-        log_warning("synchronous_standby_names could not be read: %s", result->text);
+        watch_warn(local, "synchronous_standby_names could not be read", result);
         /* The session of the status query may be older than the access lines. */
         (void)connect_other_way(local, local->sync_names->sql, result->failure, result->text);
         connect_close(&local->sync_names->sql);

@@ -274,14 +274,25 @@ void watch_hang_up(struct local *local)
     local->facts.sql_ok = false;
 }
 
+/* A server that is stopped ends our sessions too. */
+static bool is_being_stopped(const struct local *local)
+{
+    return local->busy && local->action.kind == PG_ACTION_STOP;
+}
+
+void watch_warn(const struct local *local, const char *what, const struct sql_result *result)
+{
+    log_write(is_being_stopped(local) ? LOG_DEBUG : LOG_WARNING, "%s: %s", what, result->text);
+}
+
 /* The same words once a minute: what is wrong with an answer is wrong with the next, too. */
 void watch_note_trouble(struct local *local, const char *what, const char *why)
 {
     char trouble[sizeof local->watcher->trouble];
 
     (void)snprintf(trouble, sizeof trouble, "%s: %s", what, why);
-    if (local->busy && local->action.kind == PG_ACTION_STOP) {
-        log_debug("%s", trouble); /* A server that is stopped ends our session too. */
+    if (is_being_stopped(local)) {
+        log_debug("%s", trouble);
         return;
     }
     if (text_equal(trouble, local->watcher->trouble) &&

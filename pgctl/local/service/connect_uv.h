@@ -71,6 +71,9 @@ void watch_hang_up(struct local *local);
 /* Warns that the status is not known. */
 void watch_note_trouble(struct local *local, const char *what, const char *why);
 
+/* Logs that a question to this server has failed. That is routine while the daemon stops it. */
+void watch_warn(const struct local *local, const char *what, const struct sql_result *result);
+
 /*
  * Opens the action's own connection: to the server of this node as its superuser, or to the
  * action's upstream. A connection of the replication user takes replication commands, and no SQL.

@@ -686,7 +686,7 @@ static void on_here(void *owner, const struct sql_result *result)
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {
-        log_warning("could not read the logical slots: %s", result->text);
+        watch_warn(local, "could not read the logical slots", result);
         logical_end_round(local);
         return;
     }

@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 
 static const char question[] =
@@ -31,7 +32,7 @@ static void on_answer(void *owner, const struct sql_result *result)
         return;
     }
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
-        log_warning("could not read which sessions are at work: %s", result->text);
+        watch_warn(local, "could not read which sessions are at work", result);
         logical_end_round(local);
         return;
     }

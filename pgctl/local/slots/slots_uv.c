@@ -580,7 +580,7 @@ static void on_look(void *owner, const struct sql_result *result)
 
     local->slots_running = false;
     if (result->failure != SQL_FAILURE_NONE || result->row_count == 0) {
-        log_warning("could not read the replication slots: %s", result->text);
+        watch_warn(local, "could not read the replication slots", result);
         return;
     }
     if (local->busy) {
