@@ -39,12 +39,18 @@ if [ "${JOBS:-1}" -gt 1 ]; then
             }'
     exit
 fi
+# A postmaster that is killed leaves its shared memory behind. In namespaces it ends with the test.
+own_memory='mount -t tmpfs tmpfs /dev/shm && exec "$@"'
+isolated() { unshare --ipc --mount sh -c "$own_memory" sh "$@"; }
+isolate=isolated
+isolated true 2>/dev/null || isolate='' # Only root may have them.
+
 passed=0
 failed=0
 all_skipped=0
 for program in "$@"; do
     log=$program.log
-    CMOCKA_MESSAGE_OUTPUT=TAP timeout -k 5 "$limit" "$program" >"$log" 2>&1
+    $isolate env CMOCKA_MESSAGE_OUTPUT=TAP timeout -k 5 "$limit" "$program" >"$log" 2>&1
     code=$?
     counts=$(awk -v code="$code" '
         /^1\.\.[0-9]+/ { sub(/^1\.\./, ""); planned += $1 }

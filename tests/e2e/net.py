@@ -9,6 +9,7 @@ import atexit
 import contextlib
 import ctypes
 import fcntl
+import functools
 import itertools
 import os
 import re
@@ -22,7 +23,7 @@ import weakref
 PREFIX = "pgb"
 SUBNET = "10.77.0."
 SWITCH = "switch"
-CLONE_NEWNET = 0x40000000
+CLONE_NEWIPC, CLONE_NEWNET = 0x08000000, 0x40000000
 PR_SET_CHILD_SUBREAPER = 36
 PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH = 0x4206, 0x4207, 17
 WAIT_FOR_THREADS = 0x40000000  # __WALL
@@ -43,10 +44,15 @@ def run(*command):
     return done.stdout
 
 
-def _enter(fd):
-    if _libc.setns(fd, CLONE_NEWNET) == -1:
+def _call(name, *arguments):
+    """Calls a function of the C library that must succeed."""
+    if getattr(_libc, name)(*arguments) == -1:
         number = ctypes.get_errno()
-        raise OSError(number, f"setns: {os.strerror(number)}")
+        raise OSError(number, f"{name}: {os.strerror(number)}")
+
+
+def _enter(fd):
+    _call("setns", fd, CLONE_NEWNET)
 
 
 def _names():
@@ -63,10 +69,24 @@ def adopt_orphans():
 
     PostgreSQL takes a zombie for the living owner of its lock file, and init can be slow.
     """
-    if _libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == -1:
-        number = ctypes.get_errno()
-        raise OSError(number, f"prctl: {os.strerror(number)}")
+    _call("prctl", PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     signal.signal(signal.SIGCHLD, lambda *_: _reap_orphans())
+
+
+@functools.cache
+def _own_segments():
+    """Gives us System V shared memory of our own, which the kernel removes when we end.
+
+    A postmaster that is killed leaves its segment behind, and a machine has room for only 4,096.
+    """
+    _call("unshare", CLONE_NEWIPC)
+
+
+def _memory_files(pid):
+    """The files of PostgreSQL in /dev/shm that the process uses. They outlive it if it is killed."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/maps", "rb") as maps:
+        return re.findall(rb"/dev/shm/PostgreSQL\.\d+$", maps.read(), re.MULTILINE)
+    return []
 
 
 def popen_in_session(command, **options):
@@ -110,18 +130,27 @@ def _is_left(pid):
     return not _is_popens(pid) and os.path.exists(f"/proc/{pid}")
 
 
+def _signal_all(pids, number):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
 def kill_all(name, spare=(), deadline=60):
     """SIGKILL to every process in the namespace until none is left. None sees another one end."""
     end = time.monotonic() + deadline
-    killed = set()
+    killed, files = set(), set()
     while (left := set(_pids(name)) - set(spare)) or any(map(_is_left, killed)):
         if time.monotonic() > end:
             raise TimeoutError(f"processes {left or killed} in {name} do not go away")
-        for number, pid in itertools.product((signal.SIGSTOP, signal.SIGKILL), left):
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, number)
+        _signal_all(left, signal.SIGSTOP)
+        files.update(*map(_memory_files, left))
+        _signal_all(left, signal.SIGKILL)
         killed |= left
         time.sleep(0.005)
+    for path in files:
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(path)
 
 
 def _remove(name):
@@ -130,9 +159,7 @@ def _remove(name):
 
 
 def _ptrace(request, thread):
-    if _libc.ptrace(request, thread, None, None) == -1:
-        number = ctypes.get_errno()
-        raise OSError(number, f"ptrace: {os.strerror(number)}")
+    _call("ptrace", request, thread, None, None)
 
 
 @contextlib.contextmanager
@@ -206,6 +233,7 @@ class Net:
             raise PermissionError("network namespaces need root")
         sweep()
         adopt_orphans()
+        _own_segments()
         self.prefix = f"{PREFIX}{os.getpid()}-{next(_numbers)}-"
         self.addresses = {name: f"{SUBNET}{i}" for i, name in enumerate(names, 1)}
         self.addresses["client"] = f"{SUBNET}100"

@@ -178,6 +178,17 @@ def test_a_node_that_is_killed_has_no_process_left_but_the_probe(lab):
         (lab.nodes["n1"].data / "postmaster.pid").unlink()
 
 
+def test_a_node_that_is_killed_leaves_no_shared_memory_on_the_machine(lab):
+    node = lab.nodes["n1"]
+    maps = pathlib.Path(f"/proc/{node.postmaster()}/maps").read_text()
+    files = [word for word in maps.split() if word.startswith("/dev/shm/")]
+    assert files
+    assert os.readlink(f"/proc/{node.postmaster()}/ns/ipc") != os.readlink(f"/proc/{os.getppid()}/ns/ipc")
+    lab.kill_node("n1")
+    (node.data / "postmaster.pid").unlink()
+    assert not any(map(os.path.exists, files))
+
+
 def test_a_postmaster_can_be_killed_by_itself(lab):
     lab.kill_postmaster("n2")
     lab.wait_for(lambda: lab.nodes["n2"].postmaster() is None, "the postmaster gone")

@@ -1,5 +1,6 @@
 """The last line of `make check` counts what its steps did, and what they did not do."""
 
+import os
 import pathlib
 import subprocess
 import sys
@@ -38,3 +39,14 @@ def test_the_last_line_has_all_counts(tmp_path, steps, passed, failed, skipped, 
     assert done.stdout.splitlines()[-1] == f"{passed} passed, {failed} failed, {skipped} skipped"
     assert words in done.stdout
     assert (done.returncode != 0) == (failed > 0)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+def test_the_shared_memory_of_a_test_program_ends_with_it(tmp_path):
+    file = pathlib.Path(f"/dev/shm/pgbaton-test-{os.getpid()}")
+    program = tmp_path / "tap"
+    program.write_text(f"#!/bin/sh -e\nreadlink /proc/self/ns/ipc >ipc\n: >{file}\necho 1..1\necho ok 1\n")
+    program.chmod(0o755)
+    subprocess.run([TESTS / "run-tests.sh", "600", program], cwd=tmp_path, check=True)
+    assert (tmp_path / "ipc").read_text().strip() != os.readlink("/proc/self/ns/ipc")
+    assert not file.exists()
