@@ -306,7 +306,7 @@ def measure(cluster, scenario, number, log_folder):
 def keep_logs(cluster, folder):
     """All that the logs say, for a run that failed."""
     folder.mkdir(parents=True, exist_ok=True)
-    for path in cluster.dir.rglob("*.log"):
+    for path in lab.files_below(cluster.dir, "*.log"):
         name = "-".join(path.relative_to(cluster.dir).parts)
         (folder / name).write_bytes(path.read_bytes())
 

@@ -17,6 +17,7 @@ import collections
 import contextlib
 import csv
 import errno
+import fnmatch
 import http.client
 import itertools
 import json
@@ -95,6 +96,12 @@ def clean_environment():
 def own_by_postgres(path):
     user = pwd.getpwnam("postgres")
     os.chown(path, user.pw_uid, user.pw_gid)
+
+
+def files_below(folder, pattern="*"):
+    """Of a folder that is in use. Path.rglob() fails if a folder below it vanishes meanwhile."""
+    return sorted(pathlib.Path(parent, name) for parent, _, names in os.walk(folder)
+                  for name in fnmatch.filter(names, pattern))
 
 
 def said(line):
@@ -380,7 +387,7 @@ class Lab:
         return [(str(path.relative_to(self.dir)), tail(path)) for path in self._log_files()]
 
     def _log_files(self):
-        return [path for path in sorted(self.dir.rglob("*.log")) if not self._is_probe(path)]
+        return [path for path in files_below(self.dir, "*.log") if not self._is_probe(path)]
 
     def _is_probe(self, path):
         return any(probe.log == path for probe in self.probes)

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 import release_settings
-from lab import BUILD, Lab, now
+from lab import BUILD, Lab, files_below, now
 from release import (
     DCS, LEVEL_5, RELEASES, install, primary_last, replace_daemon, switch, upgrade
 )
@@ -129,7 +129,7 @@ def test_a_clone_that_the_release_has_begun_is_made_again(release):
         shutil.rmtree(node.data)
         node.change_settings({"postgresql": {"basebackup": [{"max-rate": "32k"}]}})
         lab.start(name)
-        lab.wait_for(lambda: any(node.data.rglob("backup_label")), "a clone under way")
+        lab.wait_for(lambda: files_below(node.data, "backup_label"), "a clone under way")
         lab.kill_node(name)
         assert os.path.lexists(node.raft / "partial")
         node.change_settings({"postgresql": {"basebackup": None}})

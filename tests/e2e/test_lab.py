@@ -244,6 +244,21 @@ def test_what_a_living_run_has_is_not_swept_away(lab):
     assert os.path.isdir(lab.dir)
 
 
+def test_logs_are_collected_although_a_folder_vanishes(shared, monkeypatch):
+    gone = shared.dir / "gone"
+    gone.mkdir()
+    scandir = os.scandir
+
+    def too_late(path):
+        if pathlib.Path(path) == gone:
+            gone.rmdir()
+        return scandir(path)
+
+    monkeypatch.setattr(os, "scandir", too_late)
+    assert str(shared.nodes["n1"].log.relative_to(shared.dir)) in dict(shared.logs())
+    assert not gone.exists()
+
+
 def test_changes_of_settings_are_merged_like_a_patch():
     base = {"ttl": 2, "postgresql": {"parameters": {"a": 1, "b": 2}}}
     change = {"ttl": None, "postgresql": {"parameters": {"b": 3}}, "new": True}
