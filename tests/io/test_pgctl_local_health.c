@@ -13,6 +13,7 @@
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgctl/os/proc_sys.h"
 #include "tests/lib/query.h"
 
 /* It lives, and time alone changes nothing: what does is seen within a second or two. */
@@ -93,6 +94,31 @@ static void wait_for_status_queries(const struct node_under_test *node, uint32_t
     }
 }
 
+/* The daemon makes no log-in and no commit, as if all connections were in use. */
+static void hold_back_probes(void)
+{
+    WAIT_FOR(a, a->local->probe->sql == NULL);
+    a->local->probe->ended_ms = clock_boot_ms() + PATIENCE_MS;
+}
+
+/* Stops the WAL writer, unless that catches it in the middle of a flush. */
+static bool stop_idle_wal_writer(pid_t pid)
+{
+    char is_idle[8];
+
+    assert_int_equal(kill(pid, SIGSTOP), 0);
+    WAIT_FOR(a, proc_is_stopped(pid));
+    sql(a,
+        "SELECT wait_event IS NOT DISTINCT FROM 'WalWriterMain' FROM pg_stat_activity"
+        " WHERE backend_type = 'walwriter'",
+        is_idle, sizeof is_idle);
+    if (strcmp(is_idle, "t") == 0) {
+        return true;
+    }
+    assert_int_equal(kill(pid, SIGCONT), 0);
+    return false;
+}
+
 /* An open transaction leaves such WAL, too. But then the WAL writer takes it in the end. */
 static void test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk(void **state)
 {
@@ -100,15 +126,14 @@ static void test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk(void
 
     (void)state;
     sql(a, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'", pid, sizeof pid);
-    WAIT_SQL(
-        a, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'walwriter'",
-        "WalWriterMain");
-    assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGSTOP), 0);
+    hold_back_probes();
+    WAIT_FOR(a, stop_idle_wal_writer((pid_t)strtol(pid, NULL, 10)));
     sql(a, "SET synchronous_commit = off; SELECT pg_logical_emit_message(true, 'test', 'late')",
         NULL, 0);
     WAIT_FOR(a, a->local->up.memory.wal_waits);
     wait_for_status_queries(a, 1);
     assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGCONT), 0);
+    a->local->probe->ended_ms = 0;
     assert_int_equal(a->facts.wal_stood_ms, 0);
 }
 
@@ -125,9 +150,7 @@ static void test_wal_that_stands_still_is_noticed(void **state)
 
     (void)state;
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'", "2");
-    /* The daemon makes no log-in, as if all connections were in use. */
-    WAIT_FOR(a, a->local->probe->sql == NULL);
-    a->local->probe->ended_ms = clock_boot_ms() + PATIENCE_MS;
+    hold_back_probes();
     for (uint32_t tries = 0; tries < 20 && a->facts.wal_stood_ms == 0; tries++) {
         sql(a,
             "SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'"
