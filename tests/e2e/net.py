@@ -83,9 +83,10 @@ def _own_segments():
 
 
 def _memory_files(pid):
-    """The files of PostgreSQL in /dev/shm that the process uses. They outlive it if it is killed."""
-    with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/maps", "rb") as maps:
-        return re.findall(rb"/dev/shm/PostgreSQL\.\d+$", maps.read(), re.MULTILINE)
+    """The files of PostgreSQL in /dev/shm that the process uses. A kill leaves them behind."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        with open(f"/proc/{pid}/maps", "rb") as maps:
+            return re.findall(rb"/dev/shm/PostgreSQL\.\d+$", maps.read(), re.MULTILINE)
     return []
 
 

@@ -183,7 +183,7 @@ def test_a_node_that_is_killed_leaves_no_shared_memory_on_the_machine(lab):
     maps = pathlib.Path(f"/proc/{node.postmaster()}/maps").read_text()
     files = [word for word in maps.split() if word.startswith("/dev/shm/")]
     assert files
-    assert os.readlink(f"/proc/{node.postmaster()}/ns/ipc") != os.readlink(f"/proc/{os.getppid()}/ns/ipc")
+    assert not os.path.samefile(f"/proc/{node.postmaster()}/ns/ipc", f"/proc/{os.getppid()}/ns/ipc")
     lab.kill_node("n1")
     (node.data / "postmaster.pid").unlink()
     assert not any(map(os.path.exists, files))

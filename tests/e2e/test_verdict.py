@@ -8,7 +8,8 @@ import psycopg2
 import pytest
 
 import pooler
-from lab import BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, REST_PORT, Lab, dsn, files_below, own_by_postgres
+from lab import (BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, REST_PORT, Lab, dsn, files_below,
+                 own_by_postgres)
 
 VIP = "10.77.0.50"
 DCS = {"postgresql": {"parameters": {"max_connections": 25, "log_connections": "on"}}}
@@ -91,7 +92,8 @@ def test_a_firewall_before_the_primary(lab):
         assert "repair" not in expect(lab, primary, "no other node can connect to port", "wrong")
     expect_well(lab)
     # The knocks have started no process, not even with log_connections.
-    logs = "".join(path.read_text() for path in files_below(lab.nodes[lab.replicas()[0]].dir, "*.log"))
+    replica = lab.nodes[lab.replicas()[0]]
+    logs = "".join(path.read_text() for path in files_below(replica.dir, "*.log"))
     assert "connection received" in logs
     assert logs.count(f"connection received: host={lab.nodes[primary].address}") <= 1
 

@@ -45,7 +45,8 @@ def test_the_last_line_has_all_counts(tmp_path, steps, passed, failed, skipped, 
 def test_the_shared_memory_of_a_test_program_ends_with_it(tmp_path):
     file = pathlib.Path(f"/dev/shm/pgbaton-test-{os.getpid()}")
     program = tmp_path / "tap"
-    program.write_text(f"#!/bin/sh -e\nreadlink /proc/self/ns/ipc >ipc\n: >{file}\necho 1..1\necho ok 1\n")
+    program.write_text(
+        f"#!/bin/sh -e\nreadlink /proc/self/ns/ipc >ipc\n: >{file}\necho 1..1\necho ok 1\n")
     program.chmod(0o755)
     subprocess.run([TESTS / "run-tests.sh", "600", program], cwd=tmp_path, check=True)
     assert (tmp_path / "ipc").read_text().strip() != os.readlink("/proc/self/ns/ipc")
