@@ -93,6 +93,24 @@ static void want_slot(const char *name, uint64_t lsn, uint64_t absent_ms)
     local_set_slots(b->local, &slots);
 }
 
+/* A member cannot stream without its slot, and a reload often follows the start of a primary. */
+static void test_slots_are_made_right_after_an_action_that_came_between(void **state)
+{
+    const struct pg_slots slots = {
+        .count = 4, .items = {{.name = "w"}, {.name = "x"}, {.name = "y"}, {.name = "z"}}
+    };
+
+    (void)state;
+    log_text[0] = '\0';
+    local_set_slots(b->local, &slots);
+    WAIT_FOR(b, count_in_log("replication slot made: w") == 1);
+    b->local->slots_ms = UINT64_MAX; /* The regular look does not come. */
+    b->local->busy = true;           /* A real reload may be over before the next slot is made. */
+    WAIT_FOR(b, !b->local->slots_running);
+    b->local->busy = false;
+    WAIT_FOR(b, count_in_log("replication slot made: z") == 1);
+}
+
 static void test_a_standby_keeps_the_wal_that_a_member_lacks(void **state)
 {
     const char *names = "SELECT string_agg(slot_name::text, ' ') FROM pg_replication_slots";
@@ -319,6 +337,7 @@ int main(void)
         cmocka_unit_test(test_an_archive_is_out_of_the_files_before_a_promotion),
         cmocka_unit_test(test_a_standby_says_why_it_gets_no_wal),
         cmocka_unit_test(test_cut_ends_the_stream_for_good),
+        cmocka_unit_test(test_slots_are_made_right_after_an_action_that_came_between),
         cmocka_unit_test(test_a_standby_keeps_the_wal_that_a_member_lacks),
         cmocka_unit_test(test_a_slot_is_kept_for_a_member_that_is_absent_but_not_for_ever),
         cmocka_unit_test(test_pre_promote_can_refuse),

@@ -384,8 +384,11 @@ static void take_step(struct local *local)
     struct err err;
 
     local->slots_running = false;
-    if (round->at == round->plan.count || local->busy || !watch_is_up(local) ||
-        local->dynamic.pause != round->scene.is_paused) {
+    if (round->at == round->plan.count) {
+        return;
+    }
+    if (local->busy || !watch_is_up(local) || local->dynamic.pause != round->scene.is_paused) {
+        local->slots_ms = 0; /* A member may be waiting for its slot. */
         return;
     }
     text_init(&sql, data, sizeof data);
