@@ -44,15 +44,19 @@ def test_a_killed_backend_does_not_move_the_primary_to_replicas_that_are_behind_
     def forecast():
         return lab.rest(primary, "/forecast")[1]
 
+    def foresees_long_replay():
+        """Until a replica has reported all its WAL, there may be no successor."""
+        seen = forecast()
+        return seen["replay_bytes"] > 60000000 and all(
+            each["replay_ms"] > 3000 for each in seen["candidates"])
+
     with stopped([startup_of(lab, name) for name in replicas]):
         lab.sql(primary, f"CREATE TABLE behind AS {FILLER} FROM generate_series(1, 80)")
         lab.sql(primary, "CHECKPOINT")
         lab.wait_until_replicated()
-        lab.wait_for(lambda: all(each["replay_ms"] > 3000 for each in forecast()["candidates"]),
-                     "a forecast of a long replay")
-        assert forecast()["replay_bytes"] > 60000000
+        lab.wait_for(foresees_long_replay, "a forecast of a long replay")
+        lab.wait_for(lambda: "It first has to replay" in lab.ctl("list").stdout, "the same in list")
         listed = lab.ctl("list").stdout
-        assert "It first has to replay" in listed
         checked = lab.ctl("check", check=False).stdout
         for name in replicas:
             assert f"{name}: before a promotion it has to replay" in listed
