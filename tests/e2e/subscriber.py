@@ -84,7 +84,11 @@ class Subscriber:
         """What is on the primary is here, once. More may be here: what a failover has lost."""
         lab = self.lab
         primary = lab.wait_for_primary()
-        expected = set(lab.sql(primary, "SELECT writer, id FROM probe"))
+
+        def committed():
+            return set(lab.sql(primary, "SELECT writer, id FROM probe"))
+
+        expected = committed()
 
         def has_all():
             return expected <= set(self.rows())
@@ -95,7 +99,8 @@ class Subscriber:
         lacks = sorted(expected - set(rows))
         assert not lacks, f"the subscriber lacks {len(lacks)} rows: {lacks[:10]}"
         assert len(rows) == len(set(rows)), "the subscriber has rows twice"
-        return len(set(rows) - expected)
+        # The last commit of a probe that was stopped may have ended since the first look.
+        return len(set(rows) - committed())
 
 
 def copies_are_ready(lab):
