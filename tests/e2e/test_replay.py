@@ -57,6 +57,7 @@ def test_a_killed_backend_does_not_move_the_primary_to_replicas_that_are_behind_
         lab.wait_for(foresees_long_replay, "a forecast of a long replay")
         lab.wait_for(lambda: "It first has to replay" in lab.ctl("list").stdout, "the same in list")
         listed = lab.ctl("list").stdout
+        assert "It first has to replay" in listed
         checked = lab.ctl("check", check=False).stdout
         for name in replicas:
             assert f"{name}: before a promotion it has to replay" in listed
