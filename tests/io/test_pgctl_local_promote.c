@@ -111,6 +111,24 @@ static void test_slots_are_made_right_after_an_action_that_came_between(void **s
     WAIT_FOR(b, count_in_log("replication slot made: z") == 1);
 }
 
+/* On a slow disk a slot's own query may have ended the session, which others need too. */
+static void test_slots_wait_for_the_regular_look_after_a_lost_session(void **state)
+{
+    const struct pg_slots slots = {
+        .count = 4, .items = {{.name = "p"}, {.name = "q"}, {.name = "r"}, {.name = "s"}}
+    };
+
+    (void)state;
+    log_text[0] = '\0';
+    local_set_slots(b->local, &slots);
+    WAIT_FOR(b, count_in_log("replication slot made: p") == 1);
+    b->local->watch_up = false;
+    WAIT_FOR(b, !b->local->slots_running);
+    b->local->watch_up = true;
+    assert_int_not_equal(b->local->slots_ms, 0);
+    WAIT_FOR(b, count_in_log("replication slot made: s") == 1);
+}
+
 static void test_a_standby_keeps_the_wal_that_a_member_lacks(void **state)
 {
     const char *names = "SELECT string_agg(slot_name::text, ' ') FROM pg_replication_slots";
@@ -338,6 +356,7 @@ int main(void)
         cmocka_unit_test(test_a_standby_says_why_it_gets_no_wal),
         cmocka_unit_test(test_cut_ends_the_stream_for_good),
         cmocka_unit_test(test_slots_are_made_right_after_an_action_that_came_between),
+        cmocka_unit_test(test_slots_wait_for_the_regular_look_after_a_lost_session),
         cmocka_unit_test(test_a_standby_keeps_the_wal_that_a_member_lacks),
         cmocka_unit_test(test_a_slot_is_kept_for_a_member_that_is_absent_but_not_for_ever),
         cmocka_unit_test(test_pre_promote_can_refuse),

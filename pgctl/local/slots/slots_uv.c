@@ -384,10 +384,10 @@ static void take_step(struct local *local)
     struct err err;
 
     local->slots_running = false;
-    if (round->at == round->plan.count) {
-        return;
+    if (round->at == round->plan.count || !watch_is_up(local)) {
+        return; /* If a slow disk has ended the session, other queries get their turn first. */
     }
-    if (local->busy || !watch_is_up(local) || local->dynamic.pause != round->scene.is_paused) {
+    if (local->busy || local->dynamic.pause != round->scene.is_paused) {
         local->slots_ms = 0; /* A member may be waiting for its slot. */
         return;
     }
