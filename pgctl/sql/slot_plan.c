@@ -62,7 +62,18 @@ static uint64_t last_use(
     return known != NULL ? known->used_ms : 0;
 }
 
-void slot_plan_remember(struct slot_scene *scene, const struct slot_scene *before)
+static bool makes(const struct slot_plan *plan, const char *name)
+{
+    for (uint32_t i = 0; i < plan->count; i++) {
+        if (plan->steps[i].verb == SLOT_MAKE && text_equal(plan->steps[i].name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void slot_plan_remember(
+    struct slot_scene *scene, const struct slot_scene *before, const struct slot_plan *planned)
 {
     const bool is_new_start = before == NULL || before->start_id != scene->start_id;
 
@@ -71,7 +82,7 @@ void slot_plan_remember(struct slot_scene *scene, const struct slot_scene *befor
         const struct slot_found *known = before == NULL ? NULL : slot_plan_find(before, slot->name);
 
         slot->was_ours = slot->was_ours || find_wish(scene, slot->name) != NULL ||
-                         (known != NULL && known->was_ours);
+                         (known != NULL && known->was_ours) || makes(planned, slot->name);
         slot->used_ms = last_use(scene, slot, known, is_new_start && known == NULL);
         slot->has_failed = known != NULL && known->has_failed;
     }

@@ -85,8 +85,10 @@ bool slot_is_of_slotless(const struct pg_slots *slots, const char *name);
 /* NULL if the server has no such slot. */
 struct slot_found *slot_plan_find(const struct slot_scene *scene, const char *name);
 
-/* Fills in what is known from the last look. `before` is NULL at the first look of a daemon. */
-void slot_plan_remember(struct slot_scene *scene, const struct slot_scene *before);
+/* Fills in what is known from the last look, and from the plan that followed it. `before` is NULL
+ * at the first look of a daemon, and `planned` is empty then. */
+void slot_plan_remember(
+    struct slot_scene *scene, const struct slot_scene *before, const struct slot_plan *planned);
 
 /* Drops come first, because they make room. */
 void slot_plan_make(const struct slot_scene *scene, struct slot_plan *plan);

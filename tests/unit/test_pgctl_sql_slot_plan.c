@@ -18,6 +18,8 @@
         __VA_ARGS__ \
     }
 
+static const struct slot_plan no_steps;
+
 static struct slot_scene scene_of(struct slot_found *found, uint32_t count)
 {
     return (struct slot_scene){
@@ -99,7 +101,7 @@ static void test_a_standby_keeps_logical_slots_until_it_follows_another_primary(
 
     (void)state;
     scene.in_recovery = true;
-    slot_plan_remember(&scene, NULL);
+    slot_plan_remember(&scene, NULL, &no_steps);
     assert_plan(&scene, "");
     scene.follows = true;
     assert_plan(&scene, "drop subscription");
@@ -122,13 +124,32 @@ static void test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_
     (void)state;
     before.wishes = &member;
     before.wish_count = 1;
-    slot_plan_remember(&before, NULL);
+    slot_plan_remember(&before, NULL, &no_steps);
     assert_plan(&before, "");
     scene.now_ms += PATIENCE_MS - 1;
-    slot_plan_remember(&scene, &before);
+    slot_plan_remember(&scene, &before, &no_steps);
     assert_plan(&scene, "drop removed, drop never_read");
     scene.now_ms++;
     assert_plan(&scene, "drop barman, drop removed, drop found, drop never_read");
+}
+
+static void test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_leaves(void **state)
+{
+    struct slot_found found[] = {
+        FOUND(.name = "barman", .is_active = true), FOUND(.name = "n2", .is_active = true)};
+    const struct slot_wish member = {.name = "n2", .is_kept = true, .is_made = true};
+    struct slot_scene before = scene_of(NULL, 0);
+    struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
+    struct slot_step step;
+    struct slot_plan planned = {.steps = &step};
+
+    (void)state;
+    before.wishes = &member;
+    before.wish_count = 1;
+    slot_plan_make(&before, &planned);
+    slot_plan_remember(&scene, &before, &planned);
+    found[0].is_active = found[1].is_active = false;
+    assert_plan(&scene, "drop n2");
 }
 
 static void test_a_slot_that_is_first_seen_after_a_restart_may_have_had_a_reader(void **state)
@@ -138,10 +159,10 @@ static void test_a_slot_that_is_first_seen_after_a_restart_may_have_had_a_reader
     struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
 
     (void)state;
-    slot_plan_remember(&scene, &before);
+    slot_plan_remember(&scene, &before, &no_steps);
     assert_plan(&scene, "drop barman");
     scene.start_id++;
-    slot_plan_remember(&scene, &before);
+    slot_plan_remember(&scene, &before, &no_steps);
     assert_plan(&scene, "");
 }
 
@@ -219,6 +240,7 @@ int main(void)
         cmocka_unit_test(test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause),
         cmocka_unit_test(test_a_standby_keeps_logical_slots_until_it_follows_another_primary),
         cmocka_unit_test(test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not),
+        cmocka_unit_test(test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_leaves),
         cmocka_unit_test(test_a_slot_that_is_first_seen_after_a_restart_may_have_had_a_reader),
         cmocka_unit_test(test_slots_move_forward_as_far_as_the_wal_goes),
         cmocka_unit_test(test_without_room_the_first_slots_are_made_and_the_others_still_move),

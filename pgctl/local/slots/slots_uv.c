@@ -560,7 +560,7 @@ static void plan_round(struct local *local, const struct sql_result *result)
     wish_permanent(local, &wishes);
     scene.wish_count = wishes.count;
     read_slots(local, result, &scene);
-    slot_plan_remember(&scene, round->has_looked ? &round->scene : NULL);
+    slot_plan_remember(&scene, round->has_looked ? &round->scene : NULL, &round->plan);
     free(round->plan.steps);
     round->plan.steps = calloc(scene.found_count + scene.wish_count + 1, sizeof *round->plan.steps);
     ASSERT(round->plan.steps != NULL);
