@@ -141,7 +141,8 @@ def test_after_a_shutdown_each_majority_serves(shape):
     lab = shape
     old, near, far = lab.split()
     with no_crash(lab):
-        stop_together(lab, [old, *near, *far])  # An earlier replica would go without the last WAL.
+        # A replica that handles its signal before the primary would go without the last WAL.
+        stop_together(lab, [old, *near, *far], pause=0.2)
         lab.boot(*near, *far)
         assert lab.settle() != old
         lab.boot(old)
