@@ -39,6 +39,7 @@ LOGS = lab.ROOT / "build/bench/application-logs"
 BEGIN = "<!-- `make bench BENCH=--application` writes from here. -->\n"
 END = "<!-- `make bench BENCH=--application` writes to here. -->\n"
 OVERHEAD = "overhead"
+USUAL_SYSTEMS = ["pgbaton", "patroni-fastest"]
 USUAL_WAYS = ["address", "haproxy", "pgbouncer"]
 # All in seconds.
 CAP = 45  # Patroni's failover, the checks of its HAProxy and the pauses of a pool fit into it.
@@ -68,7 +69,8 @@ Cell = tuple[str, str]  # A way and a driver.
 
 def arguments(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench.py --application", description=__doc__)
-    parser.add_argument("--systems", nargs="+", choices=list(deployments.SYSTEMS))
+    parser.add_argument("--systems", nargs="+", choices=list(deployments.SYSTEMS),
+                        help=f"(default {' '.join(USUAL_SYSTEMS)})")
     parser.add_argument("--ways", nargs="+", choices=list(WAYS),
                         help=f"(default {' '.join(USUAL_WAYS)})")
     parser.add_argument("--drivers", nargs="+", choices=list(DRIVERS))
@@ -78,8 +80,8 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--cap", type=int, default=CAP, metavar="SECONDS",
                         help=f"how long a run waits for the throughput (default {CAP})")
     parser.add_argument("--apart", action="store_true",
-                        help="each way and driver gets a fault of its own, and so has the cores "
-                        "to itself; this takes six times as long")
+                        help="each driver gets a fault of its own, and so has the cores to "
+                        "itself; this takes twice as long")
     parser.add_argument("--timeline", action="store_true",
                         help="print where the time of each run goes")
     parser.add_argument("--report", action="store_true",
@@ -90,7 +92,7 @@ def arguments(words: list[str]) -> argparse.Namespace:
     if options.report and not RESULTS.exists():
         parser.error(f"--report: there is no {RESULTS}; measure first")
     options.is_whole = not (options.systems or options.ways or options.drivers or options.faults)
-    for name, usual in (("systems", deployments.SYSTEMS), ("ways", USUAL_WAYS),
+    for name, usual in (("systems", USUAL_SYSTEMS), ("ways", USUAL_WAYS),
                         ("drivers", DRIVERS), ("faults", [*FAULTS, OVERHEAD])):
         setattr(options, name, list(dict.fromkeys(getattr(options, name) or usual)))
     return options
@@ -235,10 +237,9 @@ class System:
         self.found["ways"] = [way for way in self.options.ways if way in self.deployment.ways]
         return self.deployment
 
-    def groups(self) -> list[list[Cell]]:
-        """The applications that go through a fault together."""
-        cells = list(itertools.product(self.found.get("ways", []), self.options.drivers))
-        return [[cell] for cell in cells] if self.options.apart or not cells else [cells]
+    def offers(self, way: str) -> bool:
+        """A cluster that has never started may offer any way, so each of its runs fails."""
+        return way in self.found.get("ways", WAYS)
 
     def run(self, name: str, cells: list[Cell]) -> None:
         fault, cap = FAULTS[name], self.options.cap
@@ -265,6 +266,14 @@ class System:
         self.attempt(f"{what}-repair", STEP, repair)
 
 
+def groups(options: argparse.Namespace) -> list[tuple[str, list[Cell]]]:
+    """The applications that go through a fault together. Each way has a fault of its own, because
+    a system with more ways would otherwise have more logins on the same cores."""
+    drivers = [[driver] for driver in options.drivers] if options.apart else [options.drivers]
+    return [(way, [(way, driver) for driver in together])
+            for together, way in itertools.product(drivers, options.ways)]
+
+
 def measure_all(options: argparse.Namespace, results: Result, save: Callable[[], None]) -> None:
     """The systems take turns, so that each primary grows steady while the others are measured."""
     with contextlib.ExitStack() as undo:
@@ -277,11 +286,12 @@ def measure_all(options: argparse.Namespace, results: Result, save: Callable[[],
         for system in chosen:
             if OVERHEAD in options.faults and isinstance(system.deployment, deployments.Baton):
                 print(f"{system.found['title']}: {OVERHEAD}", flush=True)
-                system.found[OVERHEAD] = system.attempt(OVERHEAD, STEP, overhead.measure)
+                system.found[OVERHEAD] = system.attempt(
+                    OVERHEAD, STEP * options.runs, lambda on: overhead.measure(on, options.runs))
                 save()
         for name in [name for name in options.faults if name != OVERHEAD] * options.runs:
-            for system in chosen:
-                for cells in system.groups():
+            for (way, cells), system in itertools.product(groups(options), chosen):
+                if system.offers(way):
                     system.run(name, cells)
                     save()
 
@@ -334,8 +344,8 @@ def failures(results: Result) -> list[str]:
 
 def publish(page: pathlib.Path, results: Result) -> None:
     versions = ", ".join(f"{title} {version}" for title, version in results["versions"].items())
-    company = "each application by itself" if results["apart"] else "all applications at once"
-    lines = [f"Runs of each fault: {results['runs']}, with {company}.", f"{versions}."]
+    company = "each driver by itself" if results["apart"] else "both drivers at once"
+    lines = [f"Runs of each fault and way: {results['runs']}, with {company}.", f"{versions}."]
     lines += [f"Failed: {failure[:200]}" for failure in failures(results)]
     notes = "".join(f"- {line}\n" for line in lines)
     report.replace(page, BEGIN, END, f"{summary(results)}\n{notes}{report.machine_text(results)}")

@@ -52,8 +52,8 @@ def arguments():
     large = [condition.name for condition in production.CONDITIONS]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--production", action="store_true",
-                        help=f"the conditions of a large server, beside {systems.RELEASE} and "
-                        "Patroni at its fastest; a run takes at most 18 minutes. Only --runs, "
+                        help="the conditions of a large server, beside "
+                        "Patroni at its fastest; a run takes at most 12 minutes. Only --runs, "
                         "--only, --systems, --budget and --report apply")
     parser.add_argument("--runs", type=int,
                         help="of each scenario (default 5, and 1 with --production)")

@@ -6,7 +6,9 @@ import concurrent.futures
 import contextlib
 import hashlib
 import hmac
+import itertools
 import os
+import statistics
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -87,16 +89,17 @@ LOADS: dict[str, Callable[[Any, Result], contextlib.AbstractContextManager[None]
 }
 
 
-def measure(deployment: deployments.Deployment) -> Result:
-    """For each load: the figures of figures.idle(), and the longest answer of a daemon."""
+def measure(deployment: deployments.Deployment, runs: int) -> Result:
+    """For each load and run: the figures of figures.idle(), and a daemon's longest answer."""
     cluster = deployment.cluster
     cluster.sql(None, f"CREATE ROLE {ROLE} LOGIN PASSWORD %s", cheap_secret())
     deployment.wait_until_served_for(production.CALM)
     epoch = cluster.epoch()
     left = "SELECT count(*) FROM pg_stat_activity WHERE usename = %s"
     results: Result = {}
-    for title, load in LOADS.items():
-        found: Result = results.setdefault(title, {})
+    for (title, load), _ in itertools.product(LOADS.items(), range(runs)):
+        found: Result = {}
+        results.setdefault(title, []).append(found)
         with contextlib.ExitStack() as undo:
             conditions.time_liveness(cluster, undo, found)
             with load(cluster, found):
@@ -107,10 +110,11 @@ def measure(deployment: deployments.Deployment) -> Result:
     return results
 
 
-def cost(found: Result, role: str, key: str) -> float:
-    """The sum over daemon and guard, on that node of the role where it is largest."""
-    return float(max(sum(program[key] for program in node["programs"].values())
-                     for node in found["nodes"].values() if node["role"] == role))
+def cost(runs: list[Result], role: str, key: str) -> float:
+    """The median of the sum over daemon and guard, on that node of the role where it is largest."""
+    return float(statistics.median(
+        max(sum(program[key] for program in node["programs"].values())
+            for node in run["nodes"].values() if node["role"] == role) for run in runs))
 
 
 def table(measured: dict[str, Result]) -> str:
@@ -129,8 +133,10 @@ def table(measured: dict[str, Result]) -> str:
                 else f"{(cost(found, role, key) - cost(idle, role, key)) / unit:+.1f}"
                 for role, key, unit in columns
             ]
-            reached = f" ({found['rate']:.0f} reached)" if "rate" in found else ""
-            rows.append([system, load + reached, *cells, f"{found['stall'] * 1000:.0f}"])
+            rates = [run["rate"] for run in found if "rate" in run]
+            reached = f" ({statistics.median(rates):.0f} reached)" if rates else ""
+            stalls = report.median_and_range([run["stall"] for run in found])
+            rows.append([system, load + reached, *cells, stalls])
     head = ["daemon and guard", "load", "primary, % of a core", "replica, % of a core",
-            "primary, MB", "replica, MB", "longest answer to `/liveness`, ms"]
+            "primary, MB", "replica, MB", "longest answer to `/liveness`, s"]
     return str(report.table(head, rows))

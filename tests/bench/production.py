@@ -35,7 +35,7 @@ RESULTS = lab.ROOT / "build/bench/production.json"
 LOGS = lab.ROOT / "build/bench/production-logs"
 BEGIN = "<!-- `make bench BENCH=--production` writes from here. -->\n"
 END = "<!-- `make bench BENCH=--production` writes to here. -->\n"
-SYSTEMS = ["pgbaton", "patroni-fastest", "release"]
+SYSTEMS = ["pgbaton", "patroni-fastest"]
 
 SESSIONS = 4
 WINDOW = 2.0  # Throughput is what is acknowledged in this many seconds.
