@@ -226,36 +226,36 @@ e2e:
 e2e-patroni: deps
 	@$(call install_packages,patroni)
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/from_patroni.py
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/setup/from_patroni.py
 
 # Clusters of every release are upgraded, and what their users wrote is replayed against this build.
 e2e-releases: deps
 	@$(call install_packages,releases)
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra tests/e2e/releases.py
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra tests/e2e/upgrades/releases.py
 
 # The recipes of docs/backup.md with Debian's pgBackRest, and all recipes of the manual on one cluster.
 e2e-backup: deps
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 1200 $(PYTHON) -m pytest -q tests/e2e/pgbackrest.py tests/e2e/recipes.py
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 1200 $(PYTHON) -m pytest -q tests/e2e/backup/pgbackrest.py tests/e2e/backup/recipes.py
 
 # The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
 e2e-install: deps deb rpm
 	@$(call install_packages,machines)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q \
-		tests/e2e/install.py tests/e2e/appliance.py tests/e2e/production.py tests/e2e/playbook.py
+		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py)
 
 # The commands of the README, each in an empty Debian 12, from a clone of what is committed.
 e2e-fresh:
 	@$(call install_packages,machines)
-	@$(PYTHON) -m pytest -q -ra tests/e2e/fresh.py
+	@$(PYTHON) -m pytest -q -ra tests/e2e/packages/fresh.py
 
 # The image and compose.yaml, with Debian's Podman.
 e2e-containers:
 	@$(call install_packages,containers)
-	@$(PYTHON) -m pytest -q tests/e2e/containers.py
+	@$(PYTHON) -m pytest -q tests/e2e/packages/containers.py
 
 # arm64, old libraries, Debian 13, and PostgreSQL 13 to 19; or some of it: make portable PARTS="rhel9 pg19"
 portable: deps
@@ -277,9 +277,9 @@ drill:
 		tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
 
 # Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 MODE=async SOAK=load|chores|healthy
-soak: SOAK_load := tests/e2e/soak.py
-soak: SOAK_healthy := tests/e2e/soak_healthy.py
-soak: SOAK_chores := tests/e2e/soak_chores.py
+soak: SOAK_load := tests/e2e/soak/soak.py
+soak: SOAK_healthy := tests/e2e/soak/soak_healthy.py
+soak: SOAK_chores := tests/e2e/soak/soak_chores.py
 soak:
 	@$(MAKE) --no-print-directory MODE=debug all
 	@PGBATON_BUILD=$(abspath $(OUT)) MINUTES=$(MINUTES) MODE=$(REPLICATION) SEED=$(SEED) $(PYTHON) -m pytest -q -s \
@@ -288,13 +288,13 @@ soak:
 # A logical subscriber over many changes of the primary: make failovers ROUNDS=20
 failovers:
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/failovers.py
+	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/soak/failovers.py
 
 # Planned changes of the primary that no client of PgBouncer notices: make switchovers ROUNDS=100
 switchovers: ROUNDS := 100
 switchovers:
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/switchovers.py
+	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/soak/switchovers.py
 
 # Everything a change must pass; ends in "N passed, N failed, N skipped".
 check:
@@ -331,7 +331,7 @@ docs: $(OUT)/tests/io/test_conf_load_sys $(OUT)/tests/io/test_conf_limits all
 # Take docs/status-page.png anew, from a real cluster.
 picture:
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/e2e/picture.py
+	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/e2e/monitoring/picture.py
 
 # Format all C files in place.
 fmt:

@@ -8,7 +8,7 @@
 #include "cli/output/visible.h"
 
 /* The parameters with the context "postmaster" in PostgreSQL 13 to 18, and in common extensions.
- * tests/e2e/test_cli_terminal.py holds them against the installed server. */
+ * tests/e2e/commands/test_cli_terminal.py holds them against the installed server. */
 static const char *const at_start[] = {
     "archive_mode",
     "autovacuum_freeze_max_age",

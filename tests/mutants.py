@@ -1554,7 +1554,7 @@ IO_TESTS = {
     "one-way-only": "test_peer_mesh_uv",
 }
 
-# Bugs that show only in a whole cluster: the file in tests/e2e, and words of the test's name.
+# Bugs that show only in a whole cluster: the file below tests/e2e, and words of the test's name.
 E2E_TESTS = {
     "refusal-too-many": ("test_logins.py", "all_in_use"),
     "refusal-despite-clients": ("test_logins.py", "clients_get_in"),
@@ -1675,7 +1675,8 @@ def fails_end_to_end(file, words):
     built = make("all", f"FOLDERS={FOLDERS} cli")
     if built.returncode != 0:
         raise RunnerError(f"the programs do not compile: {built.stderr[-300:]}")
-    found = run([sys.executable, "-m", "pytest", "-q", f"tests/e2e/{file}", "-k", words], E2E_SECONDS)
+    [path] = TREE.glob(f"tests/e2e/*/{file}")
+    found = run([sys.executable, "-m", "pytest", "-q", path, "-k", words], E2E_SECONDS)
     outcome = re.search(r"^1 (passed|failed), \d+ deselected", found.stdout, re.MULTILINE)
     if outcome is None:
         raise RunnerError(f"the test did not run: {found.stdout[-200:]}{found.stderr[-200:]}")

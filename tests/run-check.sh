@@ -29,7 +29,7 @@ versions() {
         postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
         if [ -n "$postgres" ]; then
             pytest_step "e2e-$major" 900 env "PG=$postgres" \
-                "$python" -m pytest -q -ra tests/e2e/versions.py
+                "$python" -m pytest -q -ra tests/e2e/platforms/versions.py
         else
             skip "e2e-$major" "$(cat "$logs/get-postgres.log")"
         fi
@@ -75,7 +75,7 @@ arm64() {
     fi
     step arm64-build 1800 tests/portable/build.sh arm64
     pytest_step arm64-start 300 env "PGBATON_BUILD=$PWD/build/portable/arm64/bin" \
-        "$python" -m pytest -q -ra tests/e2e/other_build.py -k a_daemon_starts
+        "$python" -m pytest -q -ra tests/e2e/platforms/other_build.py -k a_daemon_starts
 }
 
 rest() {
@@ -133,7 +133,8 @@ pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
     "FAULTS=isolate kill-the-postmaster delay-packets set-the-clock upgrade cut-the-power damage-the-raft-store" \
     "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
 # These restart the daemon of a primary within its lease. Beside two other clusters that may take too long.
-restarts="tests/e2e/test_access.py tests/e2e/test_address.py tests/e2e/test_daemon.py"
+restarts="tests/e2e/security/test_access.py tests/e2e/clients/test_address.py
+    tests/e2e/daemon/test_daemon.py"
 pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
 # These leave the least time to the simulator, so they come when it has done most of its work.
 pytest_step e2e 3000 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n $((2 * cores)) \
@@ -142,7 +143,7 @@ pytest_step e2e 3000 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -
 finish rest
 
 # These leave no processor to others.
-pytest_step soak 1200 "$python" -m pytest -q -ra -s tests/e2e/soak.py
+pytest_step soak 1200 "$python" -m pytest -q -ra -s tests/e2e/soak/soak.py
 if [ "${FUZZ:-0}" = 1 ]; then
     counted fuzz 3600 $(make_ fuzz)
 fi

@@ -20,7 +20,7 @@ import time
 import traceback
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
+sys.path.insert(0, str(HERE.parent / "e2e/lab"))
 # Before anything reads the clock or starts a server: breakdown.py compares their log lines.
 os.environ["TZ"] = "UTC"
 time.tzset()

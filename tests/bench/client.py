@@ -6,7 +6,7 @@ KIND is "each": one connection string for each host, tried side by side as a goo
 or "libpq": one connection string, possibly with several hosts, left to libpq; or "steady": the
 same, with a fixed number of rows a second for as long as the server keeps up.
 
-The log is that of tests/e2e/probe.py. Rows are paced, unlike there, so that a cluster on a
+The log is that of tests/e2e/lab/probe.py. Rows are paced, unlike there, so that a cluster on a
 small machine is idle but for them; the pace bounds how exactly a gap is known.
 """
 
@@ -18,7 +18,7 @@ import time
 
 import psycopg2
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e/lab"))
 
 import probe  # noqa: E402
 

@@ -9,7 +9,7 @@ import time
 import psycopg2
 import yaml
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e/lab"))
 
 import lab  # noqa: E402
 

@@ -5,12 +5,16 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import threading
 
 import pytest
 
-import net
-from lab import BUILD, POSTGRES_PROGRAMS, Lab
+# The folders sort the files by subject. Each module is imported by its own name, wherever it lies.
+sys.path[:0] = sorted({str(path.parent) for path in pathlib.Path(__file__).parent.glob("*/*.py")})
+
+import net  # noqa: E402
+from lab import BUILD, POSTGRES_PROGRAMS, Lab  # noqa: E402
 
 # Workers take whole files. If a long one came last, the other workers would have nothing to do.
 LONGEST = ("layouts", "restore", "faults", "standby_cluster", "failover_slots", "failover", "locks",

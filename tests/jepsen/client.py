@@ -19,7 +19,7 @@ from psycopg2 import extensions
 
 import edn
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e/lab"))
 
 import probe  # noqa: E402
 

@@ -9,7 +9,7 @@ import types
 
 import pytest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e/lab"))
 
 import net  # noqa: E402
 from disk import Disk  # noqa: E402

@@ -29,7 +29,7 @@ done
 e2e() {
     e2e_step=$1 file=$2
     shift 2
-    pytest_step "$e2e_step" 3600 env "$@" "$python" -m pytest -q -ra "tests/e2e/$file"
+    pytest_step "$e2e_step" 3600 env "$@" "$python" -m pytest -q -ra "tests/e2e/platforms/$file"
 }
 
 system() {

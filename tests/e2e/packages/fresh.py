@@ -15,7 +15,7 @@ import pytest
 
 from whole_machine import ENTER, bootstrap
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 USER = "dba"
 DEMO = "/var/tmp/pgbaton-demo"
 SERVERS = {"pgbaton", "pgbaton-guard", "postgres", "haproxy"}

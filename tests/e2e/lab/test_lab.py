@@ -291,3 +291,12 @@ def test_the_exit_status_of_a_child_that_ends_at_once_is_kept(monkeypatch):
     net.adopt_orphans()
     monkeypatch.setattr(subprocess, "Popen", Slow)
     assert net.popen_in_session(["false"]).wait() == 1
+
+
+def test_no_module_hides_another_one():
+    """The benchmarks and the drills have the lab in their path, and tests have both in theirs."""
+    tests = pathlib.Path(__file__).resolve().parents[2]
+    ours = [path.name for path in tests.glob("e2e/*/*.py")]
+    for others in ("bench", "jepsen"):
+        names = ours + [path.name for path in (tests / others).glob("*.py")]
+        assert [name for name in set(names) if names.count(name) > 1] == []

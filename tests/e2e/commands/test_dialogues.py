@@ -1,6 +1,6 @@
 """Each dialogue of pgbatonctl in a real terminal: answered wrongly and rightly, and broken off.
 
-tests/e2e/test_cli.py has the rest, with answers from a pipe.
+tests/e2e/commands/test_cli.py has the rest, with answers from a pipe.
 """
 
 import contextlib

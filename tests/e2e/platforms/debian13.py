@@ -22,6 +22,6 @@ def test_the_package_is_built_and_its_cluster_fails_over(tmp_path, monkeypatch):
                     "tests/install-packages.sh /tmp/lab.txt")
         system.type("sudo apt-get install --yes --no-install-recommends ./build/deb/pgbaton_*.deb")
         print(system.type("sudo PGBATON_BUILD=/usr/bin PG=/usr/lib/postgresql/17 "
-                          "python3 -m pytest -q tests/e2e/other_build.py"))
+                          "python3 -m pytest -q tests/e2e/platforms/other_build.py"))
     finally:
         system.stop()

@@ -17,11 +17,13 @@ from typing import Any, Iterator
 
 import yaml
 
-import release_settings
-from lab import PATIENCE, ROOT, Lab, clean_environment
-from name_server import DOMAIN, NameServer
-from release import FOLDER, RELEASES, Release, run, switch
-from release_usage import User
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
+
+import release_settings  # noqa: E402
+from lab import PATIENCE, ROOT, Lab, clean_environment  # noqa: E402
+from name_server import DOMAIN, NameServer  # noqa: E402
+from release import FOLDER, RELEASES, Release, run, switch  # noqa: E402
+from release_usage import User  # noqa: E402
 
 SNAPSHOT_ENTRIES = 256  # A daemon takes a snapshot after so many entries.
 NEWER_POSTGRESQL = "18"

@@ -19,7 +19,7 @@ import net
 from release import NEWEST
 from whole_machine import Machine, make_debian
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 PACKAGES = ROOT / "build/deb"
 SUITE = "bookworm"  # The samples name its PostgreSQL.
 EXAMPLES = "/usr/share/doc/pgbaton/examples"

@@ -11,7 +11,7 @@ import pytest
 from lab import Lab
 from test_prepare import log_from_now, preparing
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "bench"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
 import disks  # noqa: E402
 
 DEADLINE = 20  # Seconds. The disks need more than twice as long for the table.

@@ -15,7 +15,7 @@ import threading
 import pytest
 import yaml
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 BUILD = pathlib.Path(os.environ.get("PGBATON_BUILD", "build/debug")).absolute()
 CTL = BUILD / "pgbatonctl"
 SYSTEM_IDENTIFIER = "7415036829190013573"

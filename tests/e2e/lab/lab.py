@@ -39,7 +39,7 @@ import yaml
 import net
 from probe import ANSWER_SECONDS
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("PGBATON_BUILD", ROOT / "build/debug")).absolute()
 POSTGRES_PROGRAMS = pathlib.Path(os.environ.get("PG", "/usr/lib/postgresql/15")).absolute() / "bin"
 
