@@ -6,6 +6,8 @@ import pathlib
 import subprocess
 import time
 
+MIRROR = pathlib.Path(__file__).resolve().parents[2] / "portable/mirror.sh"
+
 # The packages that the tests install are in the cache of apt, because the machines are offline.
 FILL_CACHE = """
 mkdir "$1/packages"
@@ -41,7 +43,7 @@ BOOT = ENTER + "exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin /s
 
 def bootstrap(folder, suite, *options):
     """The smallest Debian, in `folder`. The options are those of mmdebstrap."""
-    mirror = "http://deb.debian.org/debian"
+    mirror = subprocess.check_output([MIRROR], text=True).strip()
     subprocess.run(["nice", "mmdebstrap", "--variant=minbase", "--dpkgopt=force-unsafe-io", *options,
                     suite, folder, mirror], check=True, timeout=900)
 
