@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 import manual
-from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from empty_machine import SETTINGS, empty_machines, read_code, wait_for, wait_until_whole
 from lab import PATIENCE, POSTGRES_PROGRAMS, merge
 from manual import generate, here
 
@@ -63,19 +63,7 @@ class Cluster:
         self.names = set(NAMES)
 
     def whole(self):
-        """Waits until commits wait for all replicas. Returns the primary, and then the replicas."""
-        found = {}
-
-        def is_whole():
-            found.clear()
-            found.update(members(self.machines[min(self.names)]))
-            states = sorted((member["Role"], member["State"]) for member in found.values())
-            return set(found) == self.names and states == [
-                ("Leader", "running"), *[("Quorum Standby", "streaming")] * (len(found) - 1)]
-
-        wait_for(is_whole, "whole cluster")
-        names = sorted(found, key=lambda name: found[name]["Role"] != "Leader")
-        return [self.machines[name] for name in names]
+        return wait_until_whole([self.machines[name] for name in sorted(self.names)])
 
     def invite(self, machine, line, guests):
         inviting = machine.popen(*line.split())

@@ -16,7 +16,7 @@ import time
 import yaml
 
 import net
-from lab import BUILD, PATIENCE, POLL_SECONDS, clean_environment
+from lab import BUILD, PATIENCE, POLL_SECONDS, SLOW_POLL_SECONDS, clean_environment
 
 SETTINGS = "etc/pgbaton/pgbaton.yaml"
 
@@ -123,12 +123,34 @@ def read_code(process):
 
 
 def wait_for(condition, what):
-    end = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < end, f"no {what}"
-        time.sleep(POLL_SECONDS)
+    """The first true value of `condition`. Each question starts programs, so they become rarer."""
+    begun = time.monotonic()
+    while not (value := condition()):
+        waited = time.monotonic() - begun
+        assert waited < PATIENCE, f"no {what}"
+        time.sleep(min(POLL_SECONDS + waited / 8, SLOW_POLL_SECONDS))
+    return value
 
 
 def members(machine):
     status, said = machine.run("pgbatonctl", "list", "-f", "json")
     return {m["Member"]: m for m in json.loads(said)} if status == 0 else {}
+
+
+def wait_until_whole(machines):
+    """Until commits wait for all replicas. Returns the primary, and then the replicas.
+
+    Each machine must see it so, because a command goes by what its own node has heard.
+    """
+    def primary_at(machine):
+        roles = {name: (row["Role"], row["State"]) for name, row in members(machine).items()}
+        others = [name for name in roles if roles[name] != ("Quorum Standby", "streaming")]
+        is_whole = set(roles) == {each.name for each in machines} and len(others) == 1
+        return is_whole and roles[others[0]] == ("Leader", "running") and others[0]
+
+    def agreed():
+        name = primary_at(machines[0])
+        return name and all(primary_at(machine) == name for machine in machines[1:]) and name
+
+    primary = wait_for(agreed, "whole cluster")
+    return sorted(machines, key=lambda machine: machine.name != primary)

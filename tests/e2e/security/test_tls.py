@@ -15,7 +15,9 @@ import yaml
 import authority
 import manual
 import net
-from empty_machine import SETTINGS, Machine, empty_machines, members, read_code, wait_for
+from empty_machine import (
+    SETTINGS, Machine, empty_machines, members, read_code, wait_for, wait_until_whole
+)
 from lab import BUILD, PATIENCE, merge
 from manual import here
 from release import RELEASES
@@ -68,17 +70,7 @@ class Cluster:
         return [self.machines[name] for name in self.names]
 
     def whole(self):
-        """Waits until all replicas stream. Returns the primary, and then the replicas."""
-        found = {}
-
-        def is_whole():
-            found.clear()
-            found.update(members(self.first))
-            return sorted((member["Role"], member["State"]) for member in found.values()) == [
-                ("Leader", "running"), *[("Quorum Standby", "streaming")] * (len(self.names) - 1)]
-
-        wait_for(is_whole, "whole cluster")
-        return sorted(self.nodes, key=lambda node: found[node.name]["Role"] != "Leader")
+        return wait_until_whole(self.nodes)
 
     def change(self, change):
         for node in self.nodes:
