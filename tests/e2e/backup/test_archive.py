@@ -54,7 +54,7 @@ def lose_primary_with_backlog(lab):
 def test_the_next_primary_archives_what_the_old_one_has_left(lab):
     old, segments = lose_primary_with_backlog(lab)
     lab.start(old)
-    lab.wait_until_healthy()
+    lab.wait_until_synchronous()
     # The backlog passes on, with the history that the second primary could not archive either.
     timeline = lab.members()[lab.primary()]["timeline"]
     segments += [f"{timeline:08X}.history", fill_segment(lab)]

@@ -43,6 +43,13 @@ def is_restored(lab, name):
     return rows == [(1,), (2,)]
 
 
+def is_known_to_run(lab, name):
+    """A session may see the server before its daemon has looked, and has told the others."""
+    views = (lab.rest(asked, "/cluster")[1]["members"] for asked in lab.nodes)
+    return all(any(one["name"] == name and one["state"] in ("running", "in archive recovery")
+                   for one in view) for view in views)
+
+
 def follow_the_archive(lab, name):
     """The tag nostream: no connection to the primary, and no slot there."""
     lab.nodes[name].change_settings({"tags": {"nostream": True}})
@@ -84,6 +91,7 @@ def test_a_cluster_without_data_goes_on_with_a_backup():
         lab.start()
         for name in lab.nodes:
             lab.wait_for(lambda name=name: is_restored(lab, name), f"{name} from the backup")
+        lab.wait_for(lambda: is_known_to_run(lab, "n2"), "n2 in the view of each node")
         assert lab.primary() is None
         lab.ctl("failover", "--candidate", "n2", "--force")
         lab.wait_until_healthy()

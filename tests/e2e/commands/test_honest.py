@@ -90,6 +90,7 @@ def test_one_mistake_in_edit_config_hides_no_other(lab):
 def test_why_tells_that_a_switchover_was_cancelled(lab):
     later = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=1)
     lab.ctl("switchover", "--force", "--scheduled", later.isoformat(timespec="seconds"))
+    lab.wait_for(lambda: "scheduled_switchover" in lab.rest("n1", "/cluster")[1], "the schedule")
     lab.ctl("flush", "demo", "switchover")
     wait_for_output(lab, "why", "a switchover was asked for, but it was not carried out: .*deleted")
 

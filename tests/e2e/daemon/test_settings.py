@@ -181,7 +181,8 @@ def test_what_a_new_node_refuses_does_not_stop_a_member(tmp_path, password, ttl,
     assert f"ERROR: {tmp_path}/witness.yaml:" in refused.stderr
     assert path in refused.stderr
 
-    run_until(witness(tmp_path, "8c2f51d07be94a3617f0d2c95be8a640", "2"), "forms a new cluster")
+    sound = witness(tmp_path, "8c2f51d07be94a3617f0d2c95be8a640", "2")
+    assert "forms a new cluster" in run_until(sound, "became leader")  # Now its store has it.
     log = run_until(witness(tmp_path, password, ttl), "became leader")
     assert re.search(rf"WARNING: .*{re.escape(path)}", log)
 

@@ -94,7 +94,7 @@ def test_in_a_pause_alter_system_stays(lab):
     lab.ctl("resume", "--wait")
     wait_for_names(lab, primary, lambda names: names == USERS_NAMES, "the names of the settings")
     told = "may set that parameter: synchronous_standby_names = ''"
-    assert told in lab.nodes[primary].log.read_text()
+    lab.wait_for(lambda: told in lab.nodes[primary].log.read_text(), "the line in the log")
 
 
 def test_a_member_with_any_letters_is_a_synchronous_standby_and_takes_over():

@@ -114,7 +114,7 @@ def test_a_forgotten_slot_on_a_small_disk(lab):
 
 def test_a_replica_without_the_vip_or_the_right_to_set_it(lab):
     primary = lab.primary()
-    flawed = cluster(lab)["forecast"]["successor"]
+    flawed = lab.wait_for(lambda: cluster(lab)["forecast"]["successor"], "a successor")
     node = lab.nodes[flawed]
     assert [each.get("vip") for each in cluster(lab)["members"] if "vip" in each] == [VIP]
     restart(lab, flawed, {"vip": None})
@@ -156,7 +156,8 @@ def test_a_line_that_only_the_primary_has_in_pg_hba_conf(lab):
     file.write_text(before + "host all app 192.0.2.0/24 scram-sha-256\n")
     lab.sql(primary, "SELECT pg_reload_conf()")
     expect(lab, replica, "(1 here, 2 there)", "warning")
-    assert "But clients may then be kept out" in lab.ctl("list").stdout
+    # The forecast says so only when the other replica has been found to lack the line too.
+    lab.wait_for(lambda: "But clients may then be kept out" in lab.ctl("list").stdout, "it")
     file.write_text(before)
     lab.sql(primary, "SELECT pg_reload_conf()")
     expect_well(lab)

@@ -93,6 +93,7 @@ def test_two_nodes_get_a_witness_and_keep_what_their_files_do_not_say():
 
         # Only a server that the daemon has started shows what the daemon gives it.
         lab["n2"].run("pgbatonctl", "reinit", "n2", "--force", "--wait")
+        lab.wait_for(lambda: lab.members()["n2"]["state"] == "streaming", "n2 in the view of n1")
         lab["n2"].run("pgbatonctl", "switchover", "--force")
         lab.wait_until_healthy()
         lab.sql("n2", "COPY (SELECT 1) TO PROGRAM 'cat >$WALG_PLACE/seen'")

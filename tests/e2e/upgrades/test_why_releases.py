@@ -21,8 +21,14 @@ def test_one_new_node_explains_a_failover_among_old_ones():
         lab.wait_until_replicated()
         lab.kill_postmaster(old)
         lab.wait_for(lambda: lab.epoch() > 1 and lab.is_healthy(), "the next epoch")
-        change = json.loads(lab.ctl("why", "-f", "json").stdout)
-        assert (change["from"], change["cause"], change["loss"]["state"]) == (old, "died", "none")
 
+        def explained():
+            """The change is read anew each time, because what nodes tell later completes it."""
+            change = json.loads(lab.ctl("why", "-f", "json").stdout)
+            facts = (change.get("from"), change.get("cause"), change.get("loss", {}).get("state"))
+            return facts == (old, "died", "none") and change
+
+        lab.wait_for(explained, "the cause and the loss")
         upgrade(lab, other)
-        lab.wait_for(lambda: change in lab.rest(other, "/events")[1]["events"], "the same event")
+        lab.wait_for(lambda: explained() in lab.rest(other, "/events")[1]["events"],
+                     "the same event")
