@@ -258,8 +258,7 @@ def test_a_rewind_fetches_from_the_archive_the_wal_that_it_lacks(lab, repository
     lab.sql(old.name, "CHECKPOINT")
     lab.kill_node(old.name)
     (old.data / "pg_wal" / segment).unlink(missing_ok=True)
-    lab.net.heal()
-    lab.wait_for_another_primary(old.name)
+    lab.wait_for_another_primary(old.name)  # The cut stays, or the kernel delivers the last WAL.
     begin = len(old.log.read_text())
     lab.recover()
     log = old.log.read_text()[begin:]
