@@ -142,11 +142,19 @@ def make_cluster(tmp_path):
         node.close()
 
 
+RESERVED = []  # Sockets that keep their ports until the tests end.
+
+
 def dead_url():
-    """An address of this machine where nobody listens."""
-    with socket.socket() as unused:
-        unused.bind(("127.0.0.1", 0))
-        return f"http://127.0.0.1:{unused.getsockname()[1]}"
+    """An address of this machine where nobody listens. A server that is told its port may.
+
+    The socket stays bound, so the kernel gives the port to no server of another test.
+    """
+    unused = socket.socket()
+    RESERVED.append(unused)
+    unused.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    unused.bind(("127.0.0.1", 0))
+    return f"http://127.0.0.1:{unused.getsockname()[1]}"
 
 
 def well(result):

@@ -39,8 +39,9 @@ class Command:
         self.lab, self.name, self.options, self.code, self.said = lab, name, options, code, ""
         folder = lab.dir / "bin"
         folder.mkdir(exist_ok=True)
-        (folder / "systemctl").write_text("#!/bin/sh\nexit 127\n")
-        (folder / "systemctl").chmod(0o755)
+        if not (folder / "systemctl").exists():  # The command of another node may be running it.
+            (folder / "systemctl").write_text("#!/bin/sh\nexit 127\n")
+            (folder / "systemctl").chmod(0o755)
         env = clean_environment()
         env["PATH"] = f"{folder}:{env['PATH']}"
         self.process = lab.net.popen(
