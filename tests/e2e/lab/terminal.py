@@ -8,9 +8,8 @@ import signal
 import termios
 import time
 
+from lab import PATIENCE
 from net import popen_in_session
-
-SECONDS = 20  # For the next words of the program.
 
 CTRL_C, CTRL_D = "\x03", "\x04"
 
@@ -55,7 +54,7 @@ class Terminal:
 
     def see(self, text):
         """Waits until this appears after what was seen before."""
-        end = time.monotonic() + SECONDS
+        end = time.monotonic() + PATIENCE
         while text not in self.screen[self.read:]:
             assert self.more(end), f"{text!r} does not come after: {self.screen}"
         self.read = self.screen.index(text, self.read) + len(text)
@@ -68,7 +67,7 @@ class Terminal:
 
     def end(self):
         """The exit status."""
-        end = time.monotonic() + SECONDS
+        end = time.monotonic() + PATIENCE
         while self.more(end):
             pass
-        return self.process.wait(SECONDS)
+        return self.process.wait(PATIENCE)

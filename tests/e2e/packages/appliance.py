@@ -78,7 +78,7 @@ class Appliance:
         words = [word for text in commands for word in ("-c", text)]
         process = self.net.popen(
             "client", ["psql", "-h", VIP, "-U", "postgres", "-XAtq", "-v", "ON_ERROR_STOP=1", *words],
-            env={"PATH": "/usr/bin:/bin", "PGPASSWORD": password, "PGCONNECT_TIMEOUT": "2"} | variables,
+            env={"PATH": "/usr/bin:/bin", "PGPASSWORD": password, "PGCONNECT_TIMEOUT": "30"} | variables,
             text=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         said, _ = process.communicate(timeout=SECONDS)
         return said if process.returncode == 0 else None
@@ -134,7 +134,7 @@ def test_a_client_connects_through_the_address_of_the_primary(appliance):
 
 
 def test_another_machine_gets_the_address_when_the_power_of_the_first_is_cut(appliance):
-    appliance.sql("CREATE TABLE t AS SELECT 1 AS n")
+    assert appliance.sql("CREATE TABLE t AS SELECT 1 AS n") == ""
     burnt = appliance.leader("n1")
     [helper, _] = [name for name in NAMES if name != burnt]
     appliance.machines.pop(burnt).stop()

@@ -112,7 +112,7 @@ def orders(site):
 
     def order():
         while not done.wait(0.2):
-            answers.append(site.sql("INSERT INTO orders VALUES (0)", PGCONNECT_TIMEOUT="30"))
+            answers.append(site.sql("INSERT INTO orders VALUES (0)"))
 
     with futures.ThreadPoolExecutor() as pool:
         client = pool.submit(order)

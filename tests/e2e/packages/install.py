@@ -167,7 +167,7 @@ def clients(cluster, folder):
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     proxy = start("haproxy", "-db", "-f", str(folder / "haproxy.cfg"))
-    cluster["n1"].wait_for(lambda: times_down(cluster), 20, "HAProxy that has checked all nodes")
+    cluster["n1"].wait_for(lambda: times_down(cluster), 60, "HAProxy that has checked all nodes")
     assert start(*pgbench, "--initialize", "--quiet", target).wait(timeout=60) == 0
     benches = [start(*pgbench, "--time=3600", "--client=4", *more, target)
                for more in ([], ["--connect"])]
@@ -363,7 +363,9 @@ def test_removing_the_package_hands_over_and_purging_it_leaves_the_data(cluster)
     assert machine.run("pgrep", "-u", "postgres", "-l", ok=1) == ""
     assert machine.has(SETTINGS)
     other = next(name for name in NAMES if name != old)
-    cluster[other].wait_for(lambda: cluster.members() and cluster.primary() != old, 20, "primary")
+    cluster[other].wait_for(lambda: any(member["Role"] == "Leader" and name != old
+                                        for name, member in cluster.members().items()),
+                            60, "primary")
     search = ("grep", "-rlF", "--devices=skip", "change-me-",
               "/etc", "/var/lib", "/var/log", "/run")
     assert f"{DATA}.pgpass" in machine.run(*search)

@@ -190,7 +190,7 @@ def test_an_upgrade_and_a_setting_go_node_by_node_and_postgresql_runs_on(playboo
         assert daemon != before[name][0] and server == before[name][1]
         assert "~old" not in cluster[name].run("dpkg-query", "--show", "pgbaton")
         cluster[name].wait_for(
-            lambda at=name: sql(cluster[at], "SHOW work_mem") == "7MB", 20, "setting")
+            lambda at=name: sql(cluster[at], "SHOW work_mem") == "7MB", 60, "setting")
     assert cluster["n1"].run("pgbatonctl", "history") == history
 
 

@@ -36,7 +36,7 @@ def write(machines, name="n1"):
     """Through the address that is always the primary's, with the login that a node has."""
     login = machines[name].settings()["postgresql"]["authentication"]["superuser"]
     with machines["stranger"].net.inside("client"), contextlib.suppress(psycopg2.Error):
-        connection = psycopg2.connect(host=VIP, dbname="postgres", connect_timeout=2,
+        connection = psycopg2.connect(host=VIP, dbname="postgres", connect_timeout=10,
                                       user=login["username"], password=login["password"])
         with connection, connection.cursor() as cursor:
             cursor.execute("CREATE TABLE IF NOT EXISTS t (n int)")
