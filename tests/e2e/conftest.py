@@ -67,13 +67,15 @@ def server_port():
     """The port of a PostgreSQL without a daemon. Its only user is dba."""
     folder = pathlib.Path(net.make_dir())
     shutil.chown(folder, "postgres")
-    with socket.socket() as unused:
-        unused.bind(("127.0.0.1", 0))
-        port = unused.getsockname()[1]
+    # PostgreSQL can bind beside this socket, and the kernel gives its port to no other program.
+    reserved = socket.socket()
+    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reserved.bind(("127.0.0.1", 0))
+    port = reserved.getsockname()[1]
     user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "--"]
     subprocess.run([*user, POSTGRES_PROGRAMS / "initdb", "-D", folder / "data", "-U", "dba", "-N",
                     "-A", "trust"], check=True, capture_output=True)
-    with subprocess.Popen(
+    with reserved, subprocess.Popen(
         [*user, POSTGRES_PROGRAMS / "postgres", "-D", folder / "data", "-p", str(port), "-F",
          "-k", folder, "-c", "max_connections=123"], stderr=subprocess.PIPE, text=True) as server:
         assert any("ready to accept" in line for line in server.stderr)
@@ -84,7 +86,9 @@ def server_port():
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport():
+def pytest_runtest_makereport(item):
     report = (yield).get_result()
-    if report.failed and Lab.current is not None:
-        report.sections.extend(Lab.current.logs())
+    # The lab of a module is not the current one after a test that had its own.
+    labs = [Lab.current, *(getattr(item, "funcargs", None) or {}).values()]
+    if report.failed and (lab := next((each for each in labs if isinstance(each, Lab)), None)):
+        report.sections.extend(lab.logs())

@@ -195,7 +195,8 @@ def stop_some_daemons(lab, name, rng, undo):
 
 @fault(costs_rows=False, hits_one=False, spares_primary=True, stops=True)
 def stop_all_replicas(lab, name, rng, undo):
-    names = lab.replicas()
+    primary = lab.primary()  # After an earlier fault there may be none.
+    names = [each for each in lab.nodes if each != primary]
     return stop_in_order(lab, rng.sample(names, len(names)), rng, undo)
 
 

@@ -34,6 +34,7 @@ import urllib.request
 import uuid
 
 import psycopg2
+import psycopg2.errors
 import yaml
 
 import net
@@ -514,7 +515,11 @@ class Lab:
         return None
 
     def primary(self):
-        """The node that says it is the primary, None if there is none. Two are a failure."""
+        """The node that says it is the primary, None if there is none. Two are a failure.
+
+        This is one look. With synchronous commits a primary says no while its rounds are late by a
+        third of `ttl`, so take wait_for_primary() there.
+        """
         self.primary_checks += 1
         found = [name for name in self.nodes if self.status(name, "/primary") == 200]
         if len(found) > 1:
@@ -526,12 +531,16 @@ class Lab:
 
     def members(self):
         """Name to member of GET /cluster, as the first node that answers sees it."""
-        for name in self.nodes:
-            with contextlib.suppress(OSError, http.client.HTTPException):
-                status, cluster = self.rest(name, "/cluster", timeout=ANSWER_LATEST)
-                if status == 200:
-                    return {member["name"]: member for member in cluster["members"]}
-        return {}
+        views = map(self.members_seen_by, self.nodes)
+        return next((view for view in views if view is not None), {})
+
+    def members_seen_by(self, name):
+        """The same as this node sees it, None if it does not answer."""
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            status, cluster = self.rest(name, "/cluster", timeout=ANSWER_LATEST)
+            if status == 200:
+                return {member["name"]: member for member in cluster["members"]}
+        return None
 
     def state(self, name):
         """GET /state of a node, None if it does not answer."""
@@ -541,12 +550,22 @@ class Lab:
 
     def voters(self):
         """The names of the members that count in a majority, as the primary sees them."""
-        primary = self.primary()
-        state = primary and self.state(primary)
-        return {m["name"] for m in state["members"] if m["voter"]} if state else set()
+        return {m["name"] for m in self._state_of_the_primary()["members"] if m["voter"]}
 
     def epoch(self):
-        return self.state(self.wait_for_primary())["epoch"]["number"]
+        return self._state_of_the_primary()["epoch"]["number"]
+
+    def _state_of_the_primary(self):
+        return self.wait_for(lambda: (name := self.primary()) and self.state(name), "a primary")
+
+    def wait_until_applied(self):
+        """Until all nodes have applied what the primary has, such as a change of the settings."""
+        index = self._state_of_the_primary()["raft"]["applied_index"]
+
+        def has_applied(name):
+            return (state := self.state(name)) and state["raft"]["applied_index"] >= index
+
+        self.wait_for(lambda: all(map(has_applied, self.nodes)), f"entry {index} everywhere")
 
     def wait_until_replicated(self, standbys=None, replayed=False):
         """Until the standbys have on their disks what the primary has written up to now.
@@ -572,10 +591,18 @@ class Lab:
         members = self.members() if primary else {}
         return (
             set(members) == set(self.nodes)
-            and members[primary]["role"] == "leader"
-            and all(self._streams(m, members[primary]) for n, m in members.items() if n != primary)
+            and self._all_follow(members, primary)
+            # Tests send it their requests, and it may hear of a replica later than the first node.
+            and self._all_follow(self.members_seen_by(primary) or {}, primary)
             # HTTP says what a member reported last; the health check, what it is now.
             and all(self.status(n, "/replica") == 200 for n in members if n != primary)
+        )
+
+    def _all_follow(self, members, primary):
+        return (
+            members.keys() >= self.nodes.keys()
+            and members[primary]["role"] == "leader"
+            and all(self._streams(members[n], members[primary]) for n in self.nodes if n != primary)
         )
 
     @staticmethod
@@ -608,7 +635,8 @@ class Lab:
         assert status == 200, answer
 
     def replicas(self):
-        primary = self.primary()
+        """It waits for a primary. Without one, every node would pass for a replica."""
+        primary = self.wait_for_primary()
         return [name for name in self.nodes if name != primary]
 
     def wait_for(self, condition, what):
@@ -705,8 +733,8 @@ class Lab:
                 return cursor.fetchall() if cursor.description else []
 
     def try_sql(self, target, query, *values, where="client"):
-        """The same, None if there is no connection or it breaks."""
-        with contextlib.suppress(psycopg2.OperationalError):
+        """The same, None if there is no connection, it breaks, or a table is not there yet."""
+        with contextlib.suppress(psycopg2.OperationalError, psycopg2.errors.UndefinedTable):
             return self.sql(target, query, *values, where=where)
         return None
 
@@ -793,14 +821,14 @@ class Lab:
     @contextlib.contextmanager
     def undisturbed(self):
         """Whatever happens in the block costs the primary nothing, and no row."""
-        primary = self.primary()
+        primary = self.wait_for_primary()
         epoch = self.epoch()
         postmaster = self.nodes[primary].postmaster()
         with self.probe() as probe:
             yield primary
             done = now()
             self.wait_for(lambda: probe.wrote_since(done), "writes all the time")
-        assert (self.primary(), self.epoch()) == (primary, epoch)
+        assert (self.wait_for_primary(), self.epoch()) == (primary, epoch)
         assert self.nodes[primary].postmaster() == postmaster
         probe.assert_unbroken()
         self.assert_nothing_lost(probe)

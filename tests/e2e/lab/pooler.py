@@ -75,7 +75,7 @@ def pgbouncers(lab):
 
 
 def change(lab, how):
-    old = lab.primary()
+    old = lab.wait_for_primary()
     epoch = lab.epoch()
     how(old)
     lab.wait_for(lambda: lab.primary() and lab.epoch() > epoch, "the next epoch")
