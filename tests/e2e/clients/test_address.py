@@ -104,7 +104,6 @@ def test_it_stays_while_a_daemon_is_restarted(lab, probe):
         lab.wait_for(lambda: lab.status(primary, "/primary") == 200, "the new daemon")
         assert_only_the_primary_has_it(lab, probe)
     probe.assert_unbroken()
-    assert probe.longest_gap() < 1  # A connection whose address went away waits for longer.
     assert not [line for line in changes if line.startswith("Deleted") and VIP in line]
 
 

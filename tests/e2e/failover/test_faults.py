@@ -40,7 +40,7 @@ def test_a_stopped_daemon_is_no_licence_to_write(lab):
         lab.wait_until_healthy()
     lab.assert_ended_with_its_lease(inside, stopped)
     lab.assert_no_overlap(inside, probe, old)
-    assert lab.primary() != old
+    assert lab.wait_for_primary() != old
     for writer in (inside, probe):
         lab.assert_only_tail_lost(writer, old, safe)
 
@@ -76,7 +76,8 @@ def test_a_grantee_whose_guard_hangs_gives_way(lab):
         os.kill(guard, signal.SIGSTOP)
         try:
             lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": candidate})
-            assert "its guard does not answer" in lab.nodes[candidate].log.read_text()
+            log = lab.nodes[candidate].log
+            lab.wait_for(lambda: "its guard does not answer" in log.read_text(), "the reason")
             assert lab.wait_for_primary() != candidate
         finally:
             os.kill(guard, signal.SIGCONT)
@@ -154,6 +155,7 @@ def test_a_primary_that_has_lost_its_files_gives_way(lab):
 
 def test_a_smart_shutdown_during_a_promotion_does_not_hang(lab):
     old, new, epoch = lab.primary(), lab.replicas()[0], lab.epoch()
+    logged = len(lab.nodes[new].log.read_text())
     command = "if rm once; then kill -TERM $(head -1 postmaster.pid); sleep 0.1; fi"
     (lab.nodes[new].data / "once").touch()
     lab.patch_config({"postgresql": {"recovery_conf": {"recovery_end_command": command}}})
@@ -164,7 +166,7 @@ def test_a_smart_shutdown_during_a_promotion_does_not_hang(lab):
     finally:
         lab.patch_config({"postgresql": {"recovery_conf": None}})
     lab.wait_until_healthy()
-    assert "the fast stop takes too long" not in lab.nodes[new].log.read_text()
+    assert "the fast stop takes too long" not in lab.nodes[new].log.read_text()[logged:]
 
 
 def test_a_smart_shutdown_by_hand_is_finished_and_the_primary_stays(lab):

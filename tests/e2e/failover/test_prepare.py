@@ -62,13 +62,13 @@ def evict(path):
 
 def make_cold_candidate(lab):
     """The primary has one table only in its buffers, one only in the kernel, and one nowhere."""
-    first = lab.primary()
+    first = lab.wait_for_primary()
     for table in TABLES:
         lab.sql(first, f"CREATE TABLE IF NOT EXISTS {table} WITH (autovacuum_enabled = off) AS"
                        " SELECT n, repeat('x', 500) FROM generate_series(1, 2000) n")
     lab.ctl("restart", "--force", first)  # That empties its buffers.
     lab.wait_until_healthy()
-    old, candidate = lab.primary(), lab.replicas()[0]
+    old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     lab.sql(old, "SELECT count(*) FROM buffered")
     lab.sql(old, "CHECKPOINT")
     lab.wait_until_replicated(replayed=True)
@@ -102,7 +102,7 @@ def test_a_prewarm_timeout_of_zero_leaves_the_cache_cold(lab):
 
 
 def test_the_primary_serves_while_the_candidate_replays(lab):
-    old, candidate = lab.primary(), lab.replicas()[0]
+    old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     with ThreadPoolExecutor() as pool:
         with stopped(lab, candidate, "startup"):
             lab.sql(old, "CREATE TABLE behind AS SELECT generate_series(1, 50000)")
@@ -114,7 +114,8 @@ def test_the_primary_serves_while_the_candidate_replays(lab):
 
 
 def test_the_primary_serves_while_another_replica_gets_its_wal(lab):
-    old, (candidate, other) = lab.primary(), lab.replicas()
+    lab.wait_until_synchronous()  # Else commits may wait for the other replica alone.
+    old, (candidate, other) = lab.wait_for_primary(), lab.replicas()
     with ThreadPoolExecutor() as pool:
         with stopped(lab, other, "walreceiver"):
             done = pool.submit(switch_over, lab, old, candidate)
@@ -125,7 +126,7 @@ def test_the_primary_serves_while_another_replica_gets_its_wal(lab):
 
 @pytest.mark.long
 def test_a_replay_that_is_paused_does_not_hold_up_a_switchover_for_ever(lab):
-    old, candidate = lab.primary(), lab.replicas()[0]
+    old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     log = log_from_now(lab, old)
     lab.sql(candidate, "SELECT pg_wal_replay_pause()")
     switch_over(lab, old, candidate)
@@ -136,18 +137,19 @@ def assert_refused(lab, old, candidate, reason):
     epoch, postmaster = lab.epoch(), lab.nodes[old].postmaster()
     status, text = lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": candidate})
     assert status == 503 and reason in text, text
-    assert (lab.primary(), lab.epoch(), lab.nodes[old].postmaster()) == (old, epoch, postmaster)
+    assert lab.wait_for_primary() == old
+    assert (lab.epoch(), lab.nodes[old].postmaster()) == (epoch, postmaster)
 
 
 def test_a_candidate_that_never_catches_up_is_refused(lab):
-    old, candidate = lab.primary(), lab.replicas()[0]
+    old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     with stopped(lab, candidate, "startup"):
         assert_refused(lab, old, candidate, f'"{candidate}" does not catch up in replay')
 
 
 @pytest.mark.long
 def test_a_paused_candidate_with_much_to_replay_is_refused(lab):
-    old, candidate = lab.primary(), lab.replicas()[0]
+    old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     lab.sql(candidate, "SELECT pg_wal_replay_pause()")
     try:
         lab.sql(old, "SELECT pg_logical_emit_message(true, 'test', repeat('x', 1000000))"
@@ -168,7 +170,7 @@ def test_a_primary_without_its_programs_is_refused_until_its_daemon_is_stopped()
             node.change_settings({"postgresql": {"bin_dir": str(node.dir / "bin")}})
         lab.start()
         lab.wait_until_healthy()
-        old, candidate = lab.primary(), lab.replicas()[0]
+        old, candidate = lab.wait_for_primary(), lab.replicas()[0]
         for program in (lab.nodes[old].dir / "bin").iterdir():
             program.unlink()
         assert_refused(lab, old, candidate, "pg_controldata does not run on the primary")
@@ -177,7 +179,7 @@ def test_a_primary_without_its_programs_is_refused_until_its_daemon_is_stopped()
 
 
 def test_a_long_checkpoint_is_followed_by_another_one_before_the_stop(lab):
-    old, candidate = lab.primary(), lab.replicas()[0]
+    old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     log = log_from_now(lab, old)
     with ThreadPoolExecutor() as pool:
         with stopped(lab, old, "checkpointer"):
@@ -191,7 +193,7 @@ def test_a_long_checkpoint_is_followed_by_another_one_before_the_stop(lab):
 def switch_over_in_segment(lab, used):
     """Returns the place in its segment at which the new timeline begins."""
     lab.wait_until_synchronous()
-    old, candidate = lab.primary(), lab.replicas()[0]
+    old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     lab.sql(old, "SELECT pg_switch_wal()")
     lab.sql(old, "SELECT pg_logical_emit_message(true, 'test', repeat('x', %s))", used)
     switch_over(lab, old, candidate)
@@ -217,7 +219,7 @@ def test_a_connector_that_streams_transactions_gets_no_padding(lab):
 
 
 def test_ctrl_c_leaves_the_primary_as_it_was(lab):
-    old, epoch = lab.primary(), lab.epoch()
+    old, epoch = lab.wait_for_primary(), lab.epoch()
     node = lab.nodes[old]
     ran = node.home / "before_stop_ran"
     node.change_settings({"postgresql": {"before_stop": f"touch {ran}"}})
@@ -234,7 +236,7 @@ def test_ctrl_c_leaves_the_primary_as_it_was(lab):
             assert terminal.end() == -signal.SIGINT and "failed" not in terminal.screen
         lab.wait_for(lambda: 'action="call off" done' in log(), "the end of the preparation")
         session.cursor().execute("CREATE TABLE goes_on ()")
-    assert (lab.primary(), lab.epoch()) == (old, epoch) and not ran.exists()
+    assert (lab.wait_for_primary(), lab.epoch()) == (old, epoch) and not ran.exists()
     switch_over(lab, old, lab.replicas()[0])
     assert ran.exists()
 
@@ -250,7 +252,7 @@ def test_with_an_archive_the_stop_has_little_of_a_segment_left_to_send():
                 "parameters": {"archive_mode": "on", "archive_command": "true"}}})
         lab.start()
         lab.wait_until_healthy()
-        old, candidate = lab.primary(), lab.replicas()[0]
+        old, candidate = lab.wait_for_primary(), lab.replicas()[0]
         gate = lab.nodes[old].home / "gate"
         lab.sql(old, "SELECT pg_switch_wal()")
         done = pool.submit(switch_over, lab, old, candidate)

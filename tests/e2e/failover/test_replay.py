@@ -50,18 +50,19 @@ def test_a_killed_backend_does_not_move_the_primary_to_replicas_that_are_behind_
         return seen["replay_bytes"] > 60000000 and all(
             each["replay_ms"] > 3000 for each in seen["candidates"])
 
+    def list_tells_it():
+        listed = lab.ctl("list").stdout
+        return "It first has to replay" in listed and all(
+            f"{name}: {warning}" in listed for name in replicas)
+
+    warning = "before a promotion it has to replay"
     with stopped([startup_of(lab, name) for name in replicas]):
         lab.sql(primary, f"CREATE TABLE behind AS {FILLER} FROM generate_series(1, 80)")
         lab.sql(primary, "CHECKPOINT")
         lab.wait_until_replicated()
         lab.wait_for(foresees_long_replay, "a forecast of a long replay")
-        lab.wait_for(lambda: "It first has to replay" in lab.ctl("list").stdout, "the same in list")
-        listed = lab.ctl("list").stdout
-        assert "It first has to replay" in listed
-        checked = lab.ctl("check", check=False).stdout
-        for name in replicas:
-            assert f"{name}: before a promotion it has to replay" in listed
-        assert checked.count("before a promotion it has to replay") == 2
+        lab.wait_for(list_tells_it, "the same in list")
+        lab.wait_for(lambda: lab.ctl("check", check=False).stdout.count(warning) == 2, "check")
         metrics = lab.rest(replicas[0], "/metrics")[1]
         assert float(re.search(r"^pgbaton_replay_seconds\S+ (\S+)", metrics, re.M)[1]) > 3
         epoch = lab.epoch()

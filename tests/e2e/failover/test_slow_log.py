@@ -47,7 +47,7 @@ def test_all_links_down_for_a_second_cause_no_failover():
     with Lab(dcs={"synchronous_mode": "quorum", "retry_timeout": 300}) as lab:
         lab.start()
         lab.wait_until_synchronous()
-        primary, (first, second), epoch = lab.primary(), lab.replicas(), lab.epoch()
+        primary, (first, second), epoch = lab.wait_for_primary(), lab.replicas(), lab.epoch()
         lab.wait_while(lambda: lab.epoch() == epoch, STEADY_SECONDS, "the epoch has changed")
         # The link between the replicas comes back first, so they could replace the primary.
         links = [(first, second), (primary, first), (primary, second)]
@@ -63,5 +63,5 @@ def test_all_links_down_for_a_second_cause_no_failover():
                 lab.wait_for(lambda: probe.wrote_since(healed), "writes after the outage")
                 lab.wait_while(lambda: lab.epoch() == epoch, 2 * TTL, "the epoch has changed")
             session.cursor().execute("SELECT 1")
-        assert lab.primary() == primary
+        assert lab.wait_for_primary() == primary
         lab.assert_nothing_lost(probe)

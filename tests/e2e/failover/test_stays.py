@@ -105,5 +105,5 @@ def test_a_switchover_waits_for_the_archiver_and_makes_no_gap(lab):
     lab.wait_for(lambda: lab.sql(old, archived) == [(True,)], "an archiver that works")
     lab.ctl("switchover", "--force")
     (lab.dir / "slow").unlink()
-    assert lab.primary() != old
+    assert lab.wait_for_primary() != old
     wait_until_archived(lab, *segments)

@@ -106,7 +106,8 @@ def test_a_jump_of_the_clock_freezes_it_until_the_next_round(lab):
         resumed = suspension(lab, primary)["resumed"]
         lab.nodes[primary].hardware.behave(clock_ahead=60)
         lab.wait_for(lambda: suspension(lab, primary)["resumed"] > resumed, "a thaw")
-        assert "because the wall clock has jumped" in lab.nodes[primary].log.read_text()
+        log = lab.nodes[primary].log
+        lab.wait_for(lambda: "because the wall clock has jumped" in log.read_text(), "the reason")
     lab.nodes[primary].hardware.behave()
 
 
@@ -183,7 +184,7 @@ def test_beside_an_older_guard_or_daemon_the_fence_stops_it_as_before():
 
         # Each start of PostgreSQL brings the new guard.
         primary = lab.replicas()[0]
-        lab.ask(primary, "/restart", {})
+        assert lab.rest(primary, "/restart", "POST", {})[0] == 200
         lab.wait_until_healthy()
         switch(lab, primary)
         assert lab.state(primary)["guard"]["can_freeze"]

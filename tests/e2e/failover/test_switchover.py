@@ -159,7 +159,7 @@ def test_a_rolling_restart_with_a_switchover_costs_one_gap_and_no_row(lab):
         lab.wait_for(lambda: probe.wrote_since(done), "writes after the restart")
     lab.assert_nothing_lost(probe)
     assert len(reigns([probe])) == 2
-    assert lab.primary() != old and lab.epoch() == epoch + 1
+    assert lab.wait_for_primary() != old and lab.epoch() == epoch + 1
     assert all(node.postmaster() != before[name] for name, node in lab.nodes.items())
 
 

@@ -26,8 +26,7 @@ def replicas_that_let_nobody_in(lab):
         lab.wait_for(lambda: lab.ctl("list").stdout.count("subtransactions") == len(replicas),
                      "replicas that say why they let nobody in")
         lab.sql(primary, "INSERT INTO rows VALUES (1)")
-        behind = "SELECT 1 FROM pg_stat_replication WHERE flush_lsn < pg_current_wal_flush_lsn()"
-        lab.wait_for(lambda: not lab.sql(primary, behind), "the row on the replicas")
+        lab.wait_until_replicated()
         yield
 
 

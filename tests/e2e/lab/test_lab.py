@@ -101,7 +101,8 @@ def test_a_pulled_cable_cuts_too(lab):
     lab.net.link_down("n2")
     assert not heard_by(lab, "n1", "n2")
     lab.net.heal()
-    assert heard_by(lab, "n1", "n2", patience=PATIENCE)
+    # The bridge drops packets until the kernel has told it of the link.
+    lab.wait_for(lambda: heard_by(lab, "n1", "n2"), "a datagram")
 
 
 def test_a_probe_measures_the_gap_of_its_writes(lab):
@@ -221,8 +222,8 @@ def test_pgbench_writes_for_as_long_as_its_block_lasts(lab):
 
 def test_what_a_dead_run_left_is_swept_away(tmp_path):
     # A process that is over, and a lab under its name with a process that goes on.
-    dead = subprocess.Popen(["true"])
-    dead.wait()
+    # It ends only when all is in place, because other test processes sweep too.
+    dead = subprocess.Popen(["cat"], stdin=subprocess.PIPE)
     name = f"{net.PREFIX}{dead.pid}-1-n1"
     folder = pathlib.Path(f"/tmp/{net.PREFIX}{dead.pid}-x")
     folder.mkdir()
@@ -232,6 +233,7 @@ def test_what_a_dead_run_left_is_swept_away(tmp_path):
     end = time.monotonic() + PATIENCE
     while left not in net.run("ip", "netns", "pids", name).split():
         assert time.monotonic() < end
+    dead.communicate()
     net.sweep()
     assert not os.path.exists(f"/proc/{left}")
     assert name not in net.run("ip", "netns", "list")

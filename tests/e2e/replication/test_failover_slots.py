@@ -98,7 +98,7 @@ def wait_for_round(lab, name):
 
 
 def switch_over(lab, candidate):
-    old = lab.primary()
+    old = lab.wait_for_primary()
     lab.ctl("switchover", "--leader", old, "--candidate", candidate, "--force")
     lab.wait_until_healthy()
     return old
@@ -141,7 +141,7 @@ def test_the_slot_survives_a_switchover_without_sync_replication_slots(lab, read
 
 def test_a_slot_that_was_just_made_again_sends_no_rows_from_before_it(lab, reader):
     wait_for_copies(lab)
-    old, new = lab.primary(), lab.replicas()[0]
+    old, new = lab.wait_for_primary(), lab.replicas()[0]
     before = "INSERT INTO probe SELECT 'before', generate_series(1, 50)"
     with disabled(lab, reader):
         # With little of the segment used, the switchover is quicker than the replica's next look.
@@ -160,13 +160,13 @@ def test_a_slot_that_was_just_made_again_sends_no_rows_from_before_it(lab, reade
 
 def test_a_switchover_just_after_a_slot_was_made_waits_for_its_copy_or_is_refused(lab, reader):
     wait_for_copies(lab)
-    old, new = lab.primary(), lab.replicas()[0]
+    old, new = lab.wait_for_primary(), lab.replicas()[0]
     wait_for_round(lab, new)
     make_slot(lab, "fresh")
     status, answer = lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": new})
     lab.wait_until_healthy()
     assert kind(lab, lab.primary(), "fresh") == "logical"
-    assert status == 200 or ("logical slot" in answer and lab.primary() == old), answer
+    assert status == 200 or ("logical slot" in answer and lab.wait_for_primary() == old), answer
     wait_for_copies(lab, "fresh")
     lab.sql(None, "SELECT pg_drop_replication_slot('fresh')")
     lab.wait_for(lambda: all(kind(lab, name, "fresh") == [] for name in lab.nodes), "no copies")
@@ -188,7 +188,7 @@ def test_a_switchover_just_after_a_clone_waits_for_the_restart_that_loads_the_co
 
 def test_no_switchover_goes_to_a_new_replica_while_the_subscriber_is_idle(lab, reader):
     wait_for_copies(lab)
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
     new, other = lab.replicas()
     with disabled(lab, reader):
         add_rows(lab, "idle")
@@ -197,15 +197,17 @@ def test_no_switchover_goes_to_a_new_replica_while_the_subscriber_is_idle(lab, r
         lab.wait_for(lambda: kind(lab, new) == "physical", "WAL that is kept for a copy")
         refused = lab.ctl("switchover", "--candidate", new, "--force", check=False)
         assert refused.returncode != 0 and "logical slot" in refused.stdout + refused.stderr
-        assert lab.primary() == primary
+        assert lab.wait_for_primary() == primary
         lab.kill_node(primary)
         assert lab.wait_for_another_primary(primary) == other
     reader.assert_has_each_row_once()
 
 
 def test_a_subscriber_that_was_ahead_misses_no_commit_of_the_next_primary(lab, reader):
+    # Otherwise the primary writes alone if the subscriber is slow, and then no replica takes over.
+    lab.patch_config({"synchronous_mode_strict": True})
     wait_for_copies(lab)
-    old = lab.primary()
+    old = lab.wait_for_primary()
     for name in lab.replicas():
         lab.net.cut_port(old, name, 5432)
     lab.sql(
@@ -221,6 +223,7 @@ def test_a_subscriber_that_was_ahead_misses_no_commit_of_the_next_primary(lab, r
     assert reader.assert_has_each_row_once() == 5000
     lab.sql(reader.dsn, "DELETE FROM probe WHERE writer = 'ahead'")
     lab.recover()
+    lab.patch_config({"synchronous_mode_strict": None})
     assert "removes the replication slot" not in lab.nodes[old].log.read_text()
 
 
@@ -244,7 +247,7 @@ def test_a_list_of_all_members_stops_no_rows_and_list_says_who_is_awaited(lab, r
 
 
 def test_the_subscriber_waits_for_the_synchronous_replicas_that_there_are(lab, reader):
-    status, answer = lab.rest(lab.primary(), "/config", "PATCH", {MANAGE: "sometimes"})
+    status, answer = lab.rest(lab.wait_for_primary(), "/config", "PATCH", {MANAGE: "sometimes"})
     assert status == 400 and MANAGE in answer and "true or false" in answer, answer
     lab.patch_config({MANAGE: True})
     first, second = lab.replicas()
@@ -263,7 +266,7 @@ def test_the_subscriber_waits_for_the_synchronous_replicas_that_there_are(lab, r
 def test_in_strict_mode_the_subscriber_gets_nothing_that_only_the_primary_has(lab, reader):
     lab.patch_config({MANAGE: True, "synchronous_mode_strict": True})
     wait_for_copies(lab)
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
     log, waits = lab.nodes[primary].log, f'the subscriber of the slot "{SLOT}" waits for'
     told = log.read_text().count(waits)
     for name in lab.replicas():
@@ -282,7 +285,7 @@ def test_a_lost_slot_is_told_until_it_is_back_and_a_dropped_one_takes_its_copies
     """A connector would make a missing slot anew, and leave out what was committed until then."""
     make_slot(lab, "cdc")
     wait_for_copies(lab, "cdc")
-    old, lacking = lab.primary(), lab.replicas()[0]
+    old, lacking = lab.wait_for_primary(), lab.replicas()[0]
     (lab.nodes[lacking].data / "pg_replslot/cdc/pgbaton.unready").touch()
     refused = lab.ctl("switchover", "--candidate", lacking, "--force", check=False)
     assert 'no usable copy of the logical slot "cdc"' in refused.stdout + refused.stderr
@@ -328,7 +331,7 @@ def test_the_subscriber_has_each_row_once_after_20_changes_of_primary(lab, reade
     with lab.probe() as probe:
         for change in range(20):
             wait_for_copies(lab)
-            old = lab.primary()
+            old = lab.wait_for_primary()
             if change % 4 == 1:
                 lab.kill_node(old)
             elif change % 4 == 3:
@@ -369,7 +372,7 @@ def test_a_replica_that_cannot_ask_for_the_slots_gives_the_reason():
         lab.wait_until_synchronous()
         make_slot(lab, "cdc")
         wait_for_copies(lab, "cdc")
-        primary, replica = lab.nodes[lab.primary()], lab.nodes[lab.replicas()[0]]
+        primary, replica = lab.nodes[lab.wait_for_primary()], lab.nodes[lab.replicas()[0]]
         hba = primary.data / "pg_hba.conf"
         hba.write_text(f"host all all {replica.address}/32 reject\n" + hba.read_text())
         lab.sql(None, "SELECT pg_reload_conf()")

@@ -106,7 +106,7 @@ def test_a_server_is_killed_if_other_files_are_mounted_over_its_own(lab):
     net.run("mount", "--bind", str(late), str(node.data))
     try:
         lab.wait_for(lambda: not os.path.exists(f"/proc/{postmaster}"), "the end of the server")
-        assert "another database has appeared" in node.log.read_text()
+        lab.wait_for(lambda: "another database has appeared" in node.log.read_text(), "the reason")
         lab.wait_for(lambda: "cannot be used" in lab.ctl("list").stdout, "a look at the new files")
     finally:
         net.run("umount", "--lazy", str(node.data))
@@ -313,7 +313,7 @@ def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
     with Lab(dcs=STRICT) as lab:
         lab.start()
         lab.wait_until_synchronous()
-        old = lab.primary()
+        old = lab.wait_for_primary()
         place = write_after_checkpoint(lab, old)
         if is_before_promotion:
             old = promote_without_checkpoint(lab, old)
@@ -338,7 +338,7 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
     with Lab(names=("n1", "n2"), dcs=STRICT) as lab:
         lab.start()
         lab.wait_until_synchronous()
-        old, other = lab.primary(), lab.replicas()[0]
+        old, other = lab.wait_for_primary(), lab.replicas()[0]
         place = write_after_checkpoint(lab, old)
         if is_before_promotion:
             old, other = promote_without_checkpoint(lab, old), old

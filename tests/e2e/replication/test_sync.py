@@ -13,15 +13,9 @@ import pytest
 from lab import POSTGRES_PORT, POSTGRES_PROGRAMS, Lab, dsn, now
 from test_backup import make_dir
 
+DCS = {"synchronous_mode": "quorum"}
+
 WAL_ENDS_WITH_PAGE = "SELECT mod(pg_last_wal_receive_lsn() - '0/0', 8192) = 0"
-
-
-@pytest.fixture(name="lab", scope="module")
-def synchronous_lab():
-    with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
-        lab.start()
-        lab.wait_until_healthy()
-        yield lab
 
 
 def roles(lab):
@@ -45,7 +39,7 @@ def wait_for_checks(lab, name, wanted):
 
 def test_commits_do_not_wait_for_a_name_that_another_machine_uses_too(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-    primary, (twin, other) = lab.primary(), lab.replicas()
+    primary, (twin, other) = lab.wait_for_primary(), lab.replicas()
     folder = lab.dir / "twin"
     folder.mkdir()
     source = f"{dsn(lab.node(primary).address)} user=replicator password=lab-replication"
@@ -76,7 +70,7 @@ def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up
     with Lab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
         lab.start()
         lab.wait_until_synchronous()
-        primary, replicas = lab.primary(), lab.replicas()
+        primary, replicas = lab.wait_for_primary(), lab.replicas()
         for name in replicas:
             lab.net.cut_port(primary, name, POSTGRES_PORT)
         lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
@@ -115,7 +109,7 @@ def pid_of(lab, name, kind):
 @pytest.mark.parametrize("kind", ["walreceiver", "postmaster"])
 def test_a_process_that_hangs_on_the_only_replica_with_all_commits_is_killed(lab, kind):
     lab.wait_until_synchronous()
-    old, (ahead, behind) = lab.primary(), lab.replicas()
+    old, (ahead, behind) = lab.wait_for_primary(), lab.replicas()
     pid = pid_of(lab, ahead, kind)
     lab.net.cut_port(old, behind, POSTGRES_PORT)
     lab.sql(old, f"CREATE TABLE {kind} ()")
@@ -134,7 +128,7 @@ def test_two_confirmations_without_slots_are_told_as_unsafe(lab):
 
 def test_commits_that_wait_for_a_checkpointer_are_told(lab):
     lab.wait_until_synchronous()
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
     checkpointer = pid_of(lab, primary, "checkpointer")
     os.kill(checkpointer, signal.SIGSTOP)
     try:
@@ -154,7 +148,7 @@ def test_a_new_daemon_does_not_count_on_names_that_the_checkpointer_has_not_read
     with Lab(dcs={"ttl": 10}) as lab:
         lab.start()
         lab.wait_until_healthy()
-        primary = lab.primary()
+        primary = lab.wait_for_primary()
         checkpointer = pid_of(lab, primary, "checkpointer")
         os.kill(checkpointer, signal.SIGSTOP)
         lab.patch_config({"synchronous_mode": "quorum"})
@@ -171,7 +165,7 @@ def test_a_new_daemon_does_not_count_on_names_that_the_checkpointer_has_not_read
 def test_the_connection_of_a_replica_that_has_vanished_does_not_keep_its_slot(lab):
     lab.patch_config({"postgresql": {"parameters": {"wal_sender_timeout": 0}}})
     lab.wait_until_synchronous()
-    primary, gone = lab.primary(), lab.replicas()[0]
+    primary, gone = lab.wait_for_primary(), lab.replicas()[0]
     lab.wait_for(lambda: lab.sql(primary, "SHOW wal_sender_timeout") == [("0",)], "no timeout")
     lab.net.cut_port(primary, gone, POSTGRES_PORT)
     lab.sql(primary, "CREATE TABLE unheard ()")
@@ -183,7 +177,7 @@ def test_the_connection_of_a_replica_that_has_vanished_does_not_keep_its_slot(la
 
 def test_commits_do_not_wait_for_a_replica_that_lacks_its_required_watchdog(lab):
     lab.wait_until_synchronous()
-    primary, (lacking, other) = lab.primary(), lab.replicas()
+    primary, (lacking, other) = lab.wait_for_primary(), lab.replicas()
     lab.node(lacking).change_settings({"watchdog": {"mode": "required", "device": "/nonexistent"}})
     lab.ctl("reload", "demo", lacking, "--force")
     only_other = [(f'ANY 1 ("{other}")',)]
@@ -198,7 +192,7 @@ def test_commits_do_not_wait_for_a_replica_that_lacks_its_required_watchdog(lab)
 def test_a_query_does_not_keep_a_replica_from_asking_for_a_new_stream(lab):
     lab.patch_config({"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}})
     lab.wait_until_synchronous()
-    primary, replica = lab.primary(), lab.replicas()[0]
+    primary, replica = lab.wait_for_primary(), lab.replicas()[0]
     lab.sql(primary, "CREATE ROLE analyst LOGIN PASSWORD 'secret';"
                      " CREATE TABLE read_for_long (); GRANT SELECT ON read_for_long TO analyst")
     lab.wait_until_replicated(replayed=True)
@@ -224,7 +218,7 @@ def test_names_that_were_empty_for_a_moment_while_commits_waited_end_the_proof()
     with Lab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
         lab.start()
         lab.wait_until_synchronous()
-        primary = lab.primary()
+        primary = lab.wait_for_primary()
         for name in lab.replicas():
             lab.net.cut_port(primary, name, POSTGRES_PORT)
         lab.sql(primary, "SET synchronous_commit = local; CREATE TABLE freed ()")
@@ -260,7 +254,7 @@ def test_a_replay_that_somebody_has_stopped_does_not_hold_up_a_failover(lab):
 
 def test_a_lost_node_costs_no_row(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-    old = lab.primary()
+    old = lab.wait_for_primary()
     with lab.probe() as probe:
         lab.kill_node(old)
         lab.wait_for_another_primary(old)
@@ -278,7 +272,7 @@ def test_a_replica_says_that_its_log_ins_wait_for_a_lock_that_the_primary_has_re
     lock = "SELECT 1 FROM pg_lock_status() WHERE relation = 1260 AND mode = 'AccessExclusiveLock'"
     with contextlib.ExitStack() as stack:
         session, watcher = (stack.enter_context(contextlib.closing(lab.connect(name))).cursor()
-                            for name in (lab.primary(), replica))
+                            for name in (lab.wait_for_primary(), replica))
         watcher.execute(f"PREPARE lock AS {lock}; EXECUTE lock; SELECT pg_wal_replay_resume()")
         session.execute("BEGIN; LOCK pg_authid; SELECT pg_switch_wal()")
         lab.wait_for(lambda: watcher.execute("EXECUTE lock") or watcher.fetchall(), "the lock")
@@ -300,7 +294,7 @@ def test_a_primary_that_is_lost_while_it_has_locked_the_catalogue_is_replaced(la
     """
     lab.patch_config({"synchronous_mode_strict": True})  # Else commits stop waiting for such replicas.
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-    old = lab.primary()
+    old = lab.wait_for_primary()
     oid = lab.sql(old, "SELECT %s::regclass::oid", table)[0][0]
     lock = f"SELECT 1 FROM pg_lock_status() WHERE relation = {oid} AND mode = 'AccessExclusiveLock'"
 
@@ -332,7 +326,7 @@ def test_a_primary_that_is_lost_while_it_has_locked_the_catalogue_is_replaced(la
 
 def test_a_reader_on_the_other_replica_does_not_keep_it_from_the_next_primary(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-    old = lab.primary()
+    old = lab.wait_for_primary()
     waits = "SELECT 1 FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'relation'"
     delay = {"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}}
     lab.patch_config(delay)
@@ -352,7 +346,7 @@ def test_a_reader_on_the_other_replica_does_not_keep_it_from_the_next_primary(la
 @pytest.mark.long
 def test_a_replica_does_not_go_on_confirming_commits_into_a_deleted_file(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
     lab.sql(primary, "SELECT pg_switch_wal()")
     lab.sql(primary, "CREATE TABLE confirmed AS SELECT 1 AS n")
     [(segment,)] = lab.sql(primary, "SELECT pg_walfile_name(pg_current_wal_lsn())")
@@ -362,7 +356,7 @@ def test_a_replica_does_not_go_on_confirming_commits_into_a_deleted_file(lab):
         file.unlink()
     lab.wait_for(lambda: all(file.exists() for file in files), "the segment again")
     lab.sql(primary, "INSERT INTO confirmed VALUES (2)")
-    lab.wait_until_healthy()
+    lab.wait_until_synchronous()  # Both streams have ended, so it may have written alone.
     lab.kill_node(primary)
     assert lab.sql(lab.wait_for_another_primary(primary), "SELECT sum(n) FROM confirmed") == [(3,)]
     lab.recover()
@@ -437,7 +431,7 @@ def test_it_does_not_take_over_in_an_asynchronous_cluster_either():
 
 
 def promote_with_damaged_wal(lab, promotion):
-    primary, (damaged, behind) = lab.primary(), lab.replicas()
+    primary, (damaged, behind) = lab.wait_for_primary(), lab.replicas()
     lab.sql(primary, "DROP TABLE IF EXISTS being_read, unreplayed;"
             " CREATE TABLE being_read (n int); CREATE TABLE unreplayed (n int)")
     if promotion is not is_watched:
@@ -466,7 +460,7 @@ def promote_with_damaged_wal(lab, promotion):
 @pytest.mark.long
 def test_a_promotion_that_nobody_saw_to_its_end_is_not_taken_for_a_loss_of_wal(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-    primary, (slow, behind) = lab.primary(), lab.replicas()
+    primary, (slow, behind) = lab.wait_for_primary(), lab.replicas()
     hold_next_promotion(lab, slow)
     [(startup,)] = lab.sql(slow, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
     record = lab.node(slow).data / "pgbaton.record"
@@ -487,7 +481,7 @@ def test_a_promotion_that_nobody_saw_to_its_end_is_not_taken_for_a_loss_of_wal(l
 @pytest.mark.long
 def test_a_restored_backup_does_not_pass_for_the_files_that_confirmed_commits(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-    primary, (restored, behind) = lab.primary(), lab.replicas()
+    primary, (restored, behind) = lab.wait_for_primary(), lab.replicas()
     node = lab.node(restored)
     backup = node.home / "backup"
     lab.run_program(
@@ -525,9 +519,8 @@ def test_the_mode_is_changed_while_clients_write(lab):
 
 def test_a_forged_confirmation_is_told_until_postgresql_has_forgotten_it(lab):
     """PostgreSQL keeps the highest position that anybody has confirmed in the name of a standby."""
-    lab.recover()
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
 
     def says(words):
         return words in lab.members().get(primary, {}).get("problem", "")
@@ -556,8 +549,7 @@ def warns_of_option(lab):
 
 
 def start_primary_with_option(lab):
-    lab.recover()
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
     lab.ctl("pause", "--wait")
     lab.pg_ctl(primary, "stop")
     lab.wait_for(lambda: lab.nodes[primary].postmaster() is None, "its end")

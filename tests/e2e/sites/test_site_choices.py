@@ -24,7 +24,7 @@ def test_the_primary_moves_between_sites_and_outlasts_the_loss_of_one():
         lab.nodes["w"].change_settings({"witness": True, "postgresql": None, "bootstrap": None})
         lab.start()
         lab.wait_for(lambda: count_streaming(lab) == 3, "three replicas")
-        here = SITES[lab.primary()]
+        here = SITES[lab.wait_for_primary()]
         there = "dc2" if here == "dc1" else "dc1"
         lab.wait_for(lambda: synchronous_sites(lab) == [there], "a replica in the other site")
 
@@ -46,7 +46,7 @@ def test_the_primary_moves_between_sites_and_outlasts_the_loss_of_one():
         )
 
         with lab.probe() as probe:
-            old = lab.primary()
+            old = lab.wait_for_primary()
             for name in sorted(SITES, key=lambda name: name != old):
                 if SITES[name] == there:
                     lab.kill_node(name)

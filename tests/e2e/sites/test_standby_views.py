@@ -168,7 +168,8 @@ def test_the_loss_of_the_other_cluster_and_the_promotion_are_told(sites):
     leader, replica = settle(sites)
     sites.kill_node("a1")
     sites.wait_for(lambda: sites.members()[leader].get("problem_level") == "wrong", "an alarm")
-    assert check(sites, "w")[1]["primary", leader]["State"] == "wrong"
+    sites.wait_for(lambda: check(sites, "w")[1]["primary", leader]["State"] == "wrong",
+                   "the same on the witness")
     assert metrics(sites, leader)["pgbaton_verdict"] == 1  # Clients can still read.
     assert sites.status(replica, "/replica") == sites.status(leader, "/read-only") == 200
     asked = sites.ctl("switchover", typed="\n\n\nn\n", check=False).stdout
