@@ -45,7 +45,7 @@ def lose_primary_with_backlog(lab):
     notes = [node.raft / "unarchived" for node in lab.nodes.values()]
     lab.wait_for(lambda: all(n.exists() for n in notes), "the notes")
     (lab.dir / "down").touch()
-    old, segments = lab.primary(), [fill_segment(lab), fill_segment(lab)]
+    old, segments = lab.wait_for_primary(), [fill_segment(lab), fill_segment(lab)]
     lab.kill_node(old)
     lab.wait_for_another_primary(old)
     return old, segments
@@ -56,7 +56,7 @@ def test_the_next_primary_archives_what_the_old_one_has_left(lab):
     lab.start(old)
     lab.wait_until_synchronous()
     # The backlog passes on, with the history that the second primary could not archive either.
-    timeline = lab.members()[lab.primary()]["timeline"]
+    timeline = lab.members()[lab.wait_for_primary()]["timeline"]
     segments += [f"{timeline:08X}.history", fill_segment(lab)]
     waiting = lab.nodes[old].data / "pg_wal" / "archive_status"
     lab.wait_for(lambda: not list(waiting.glob("????????????????????????.ready")), "a hand-over")
@@ -84,7 +84,7 @@ def set_command(lab, command):
 @pytest.mark.long
 def test_neither_a_pause_of_the_archiving_nor_a_refused_partial_segment_leaves_a_gap(lab):
     lab.wait_until_synchronous()
-    old = lab.primary()
+    old = lab.wait_for_primary()
     command = lab.sql(old, "SHOW archive_command")[0][0]
     wait_until_archived(lab, fill_segment(lab))
     set_command(lab, "")
@@ -118,7 +118,7 @@ def test_an_archive_that_goes_down_is_not_taken_for_one_that_has_the_files(lab):
     (lab.dir / "down").unlink()
     os.kill(lab.sql(lab.primary(), ARCHIVER)[0][0], signal.SIGHUP)  # It tries again at once.
     wait_until_archived(lab, f"{timeline}.history")
-    before, log = count_offers(lab), lab.node(lab.primary()).log
+    before, log = count_offers(lab), lab.node(lab.wait_for_primary()).log
     lab.wait_for(lambda: count_offers(lab) > before + 12 or f"refuses {segments[0]}" in log.read_text(),
                  "more attempts")
     for block in blocks:
@@ -129,7 +129,7 @@ def test_an_archive_that_goes_down_is_not_taken_for_one_that_has_the_files(lab):
 
 
 def back_up(lab, name):
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
     lab.run_program(
         primary, "pg_basebackup", f"--pgdata={make_dir(lab.dir / name)}", "--no-sync",
         "--username=replicator", f"--host={lab.nodes[primary].address}", "--wal-method=none",
@@ -142,7 +142,7 @@ def test_restore_command_tells_half_a_file_from_one_that_the_archive_has(lab):
     lab.patch_config({"postgresql": {"recovery_conf": {
         "restore_command": f"cp {lab.dir}/archive/%f %p"}}})
     old, segments = lose_primary_with_backlog(lab)
-    new, wal = lab.node(lab.primary()), lab.nodes[old].data / "pg_wal"
+    new, wal = lab.node(lab.wait_for_primary()), lab.nodes[old].data / "pg_wal"
     shutil.copy(wal / segments[0], lab.dir / "archive")
     (lab.dir / "archive" / segments[1]).write_bytes((wal / segments[1]).read_bytes()[:2**23])
     for name in segments:
@@ -160,7 +160,7 @@ def test_restore_command_tells_half_a_file_from_one_that_the_archive_has(lab):
 @pytest.mark.long
 def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_backup(lab):
     old, segments = lose_primary_with_backlog(lab)
-    primary = lab.primary()
+    primary = lab.wait_for_primary()
     (lab.nodes[primary].data / "pg_wal" / segments[0]).unlink()
     (lab.dir / "down").unlink()
     wait_until_archived(lab, fill_segment(lab), segments[1])

@@ -45,9 +45,9 @@ def is_restored(lab, name):
 
 def is_known_to_run(lab, name):
     """A session may see the server before its daemon has looked, and has told the others."""
-    views = (lab.rest(asked, "/cluster")[1]["members"] for asked in lab.nodes)
-    return all(any(one["name"] == name and one["state"] in ("running", "in archive recovery")
-                   for one in view) for view in views)
+    views = (lab.members_seen_by(asked) or {} for asked in lab.nodes)
+    states = {view.get(name, {}).get("state") for view in views}
+    return states <= {"running", "in archive recovery"}
 
 
 def follow_the_archive(lab, name):
@@ -193,7 +193,7 @@ def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():
     with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
         lab.start()
         lab.wait_until_healthy()
-        primary = lab.primary()
+        primary = lab.wait_for_primary()
         data, gate = lab.node(primary).data, lab.dir / "archive-is-slow"
         lab.ctl("pause", "--wait")
         lab.pg_ctl(primary, "stop")

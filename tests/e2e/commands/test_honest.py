@@ -53,7 +53,7 @@ def test_reload_fails_for_a_new_mistake_and_warns_of_an_old_one(lab):
 
 
 def test_check_names_a_line_with_which_postgresql_would_not_start_again(lab):
-    name = next(name for name in lab.nodes if name != lab.primary())
+    name = lab.replicas()[0]
     file = lab.nodes[name].data / "postgresql.auto.conf"
     before = file.read_text()
 
@@ -101,7 +101,7 @@ def test_the_time_without_writes_includes_commits_that_wait_for_a_replica(lab):
     lab.sql(lab.primary(), "ALTER ROLE replicator PASSWORD 'another'")
     try:
         with lab.probe() as probe:
-            lab.ctl("restart", "demo", lab.primary(), "--force")
+            lab.ctl("restart", "demo", lab.wait_for_primary(), "--force")
             restarted = now()
             lab.wait_for(lambda: probe.wrote_since(restarted), "writes again")
         wait_for_output(lab, "why", r"Writes: +stopped at .*, for \d.*waited for a synchronous")

@@ -95,6 +95,7 @@ def test_a_replica_whose_wal_is_gone_takes_no_reads_from_its_start(lab):
     lab.patch_config({"postgresql": {"remove_data_directory_on_missing_wal": False, "parameters": {
         "wal_keep_size": "16MB", "max_slot_wal_keep_size": "16MB"}}})
     lab.wait_for(lambda: lab.sql(primary, "SHOW max_slot_wal_keep_size") == [("16MB",)], "a reload")
+    lab.wait_until_applied()
     lab.stop_daemon(replica)
     for _ in range(4):
         lab.sql(primary, WAL, 1)

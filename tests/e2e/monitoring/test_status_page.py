@@ -48,7 +48,7 @@ def test_markup_in_a_tag_stays_text(lab, page):
 
 def test_one_open_page_sees_a_failover_and_then_the_end_of_its_own_node(lab, page):
     lab.wait_until_synchronous()
-    old = lab.primary()
+    old = lab.wait_for_primary()
     watched, other = lab.replicas()
     page.open("about:blank")
     page.requests.clear()

@@ -172,7 +172,7 @@ def test_a_frozen_daemon_and_a_killed_server_are_told_apart(lab):
 def test_a_lost_node_loses_nothing_with_synchronous_commits(lab):
     lab.patch_config({"synchronous_mode": "quorum"})
     lab.wait_until_synchronous()
-    old = lab.primary()
+    old = lab.wait_for_primary()
     wait_for_output(lab, "list -f json",
                     rf"If {old} is lost now, n\d takes over, and no commit is lost")
     lab.net.cut(old)
@@ -198,7 +198,7 @@ def test_events_outlast_a_restart_of_all_nodes_and_rest_in_peace(lab):
 
     def is_at_rest():
         before = files()
-        lab.wait_while(lab.primary, 1.5 * TTL, "a primary")
+        lab.wait_while(lambda: lab.epoch() == epoch, 1.5 * TTL, "the same primary")
         return files() == before
 
     epoch = lab.epoch()

@@ -152,6 +152,7 @@ def test_prepared_transactions_refuse_a_restart_that_has_no_room_for_them(lab):
         lab.patch_config({"postgresql": {"parameters": {"max_prepared_transactions": value}}})
 
     set_room(1)
+    lab.wait_until_applied()
     lab.ctl("restart", "demo", "--force")
     lab.wait_until_healthy()
     with lab.undisturbed() as name:
