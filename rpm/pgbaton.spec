@@ -91,7 +91,7 @@ fi
 * Thu Dec 31 2026 pgbaton contributors <contributors@pgbaton.invalid> - 0.4.0-1
 - Read CHANGELOG.md before you upgrade
 
-* Wed Dec 30 2026 pgbaton contributors <contributors@pgbaton.invalid> - 0.3.0-1
+* Thu Dec 31 2026 pgbaton contributors <contributors@pgbaton.invalid> - 0.3.0-1
 - Read CHANGELOG.md before you upgrade
 
 * Tue Dec 29 2026 pgbaton contributors <contributors@pgbaton.invalid> - 0.2.0-1
