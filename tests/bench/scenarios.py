@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import pathlib
 import random
+import re
 import signal
 import sys
 import time
@@ -25,9 +26,11 @@ OUTAGE_SECONDS = 5
 GAP_DEADLINE = 90
 WHOLE_DEADLINE = 90
 
-# An open connection to a node that is silent ends after a second, as it would in production.
-MULTI_HOST_OPTIONS = ("target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=1000"
+# What docs/clients.md gives a client with several hosts: its options, and those of its kernel.
+MULTI_HOST_OPTIONS = ("target_session_attrs=read-write connect_timeout=2"
                       " keepalives_idle=1 keepalives_interval=1 keepalives_count=2")
+CLIENT_KERNEL = re.findall(r"^(net\.ipv4\.\w+) = (\d+)$",
+                           (lab.ROOT / "docs/clients.md").read_text(), re.MULTILINE)
 
 # `heal` lets the old node in again; `lease`: the old primary's has to run out first;
 # `unnoticed`: clients must not notice anything; `before` runs after the checkpoint;
@@ -328,6 +331,8 @@ def attempt(cluster, scenario, number, log_folder):
 def fresh(make):
     """A cluster that is healthy, with the table of the clients."""
     with make() as cluster:
+        lab.net.run("ip", "netns", "exec", f"{cluster.net.prefix}client", "sysctl", "-w",
+                    *map("=".join, CLIENT_KERNEL))
         cluster.start()
         cluster.wait_until_healthy()
         systems.make_table(cluster)
