@@ -22,7 +22,8 @@ struct postgres {
     pid_t pid; /* Of the postmaster; 0: not started. */
 };
 
-/* A port of the loopback interface on which nobody listens now. */
+/* A port of the loopback interface on which nobody listens now. A server may bind it with
+ * SO_REUSEADDR. The kernel gives it to nobody else, even while that server is stopped. */
 uint16_t postgres_free_port(void);
 
 /* Starts another program as the same user, and returns its pid. What it prints goes to `log`. */
