@@ -30,9 +30,8 @@
 #include "daemon/replace_sys.h"
 #include "daemon/surroundings_uv.h"
 #include "daemon/tickle_uv.h"
+#include "daemon/turns.h"
 #include "raft/store_lmdb.h"
-
-#define SLOW_TURN_MS 50
 
 /* At the end the daemon waits this long for the last lines of the log. */
 #define LAST_LINES_MS 1000
@@ -479,16 +478,18 @@ static enum status start(struct daemon *daemon, struct err *err)
 static void run_loop(struct daemon *daemon)
 {
     uint64_t before_ms = clock_boot_ms();
+    struct turns turns = {0};
 
     while (uv_run(&daemon->loop, UV_RUN_ONCE) != 0) {
         const uint64_t after_ms = clock_boot_ms();
         const uint64_t idle_ms = uv_metrics_idle_time(&daemon->loop) / 1000000;
         const uint64_t busy_ms =
             time_since(time_since(after_ms, before_ms), time_since(idle_ms, daemon->idle_ms));
+        const uint64_t ttl_ms = ha_cluster(engine_ha(daemon->engine))->ttl_ms;
+        char line[TURNS_LINE_SIZE];
 
-        if (busy_ms > SLOW_TURN_MS) {
-            log_warning(
-                "the loop was busy or not scheduled for %llu ms", (unsigned long long)busy_ms);
+        if (turns_note(&turns, busy_ms, ttl_ms, after_ms, line)) {
+            log_warning("%s", line);
         }
         daemon->idle_ms = idle_ms;
         before_ms = after_ms;

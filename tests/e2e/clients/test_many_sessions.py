@@ -1,7 +1,7 @@
 """A cluster with as many sessions as large installations have.
 
 SESSIONS=2000 in the environment sets their number. With `-s` each test prints its write gap and the
-longest turn of a daemon's loop. These figures decide no test.
+slow turns that the daemons have logged. These figures decide no test.
 """
 
 import contextlib
@@ -55,7 +55,7 @@ def crowd(lab, name):
             lab.wait_for(lambda: probe.wrote_since(done), "writes")
     logs = b"".join(log.read_bytes()[size:] for log, size in sizes.items()).decode()
     turns = [int(ms) for ms in re.findall(r"not scheduled for (\d+) ms", logs)]
-    print(f"gap {probe.longest_gap():.2f} s; turns over 50 ms: {sorted(turns)}")
+    print(f"gap {probe.longest_gap():.2f} s; slow turns in the logs: {sorted(turns)}")
     assert "cannot serve" not in logs
     assert "a session does not end" not in logs
     lab.assert_nothing_lost(probe)

@@ -56,7 +56,7 @@ def report(lab, probe, checks, failed_checks):
         f"{len(probe.acknowledged())} rows of the probe, longest gap {probe.longest_gap():.2f} s\n"
         f"health checks: {checks}, not answered with 200 within a second: {failed_checks}\n"
         f"Raft leaders that stepped down: {len(in_logs(lab, '(steps down)'))}\n"
-        f"turns of a daemon's loop above 50 ms: {len(busy)}, the longest {max(busy, default=0)} ms"
+        f"the longest turn above 50 ms that a daemon has logged: {max(busy, default=0)} ms"
     )
 
 
