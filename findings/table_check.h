@@ -252,6 +252,10 @@ ROW(REPLICATION_ROLE_REFUSED, CHECK_HERE, WRONG, 0,
     "refuses \"{*role}\" from this node, which needs it to follow that one: {why}", "{advice}")
 ROW(REWIND_ROLE_REFUSED, CHECK_HERE, WARNING, 0,
     "refuses \"{*role}\" from this node, which needs it for pg_rewind: {why}", "{advice}")
+ROW(SERVER_SLOW, CHECK_HERE, WARNING, 0,
+    "takes \"{*role}\" from this node only after {ms} ms, and the daemon gives up a login after 3 s, "
+    "so while this lasts it cannot rewind or clone from there",
+    "look at the load of both machines, and at what pg_hba asks there, such as LDAP")
 ROW(SERVICE_DISABLED, CHECK_HERE, WARNING, 0,
     "the daemon does not start with this machine", "`systemctl enable pgbaton`")
 /* With --now it would stop a PostgreSQL that the daemon has taken over from that service. */

@@ -240,7 +240,13 @@ void check_login(struct check *check, const struct here_login *login)
 {
     switch (login->failure) {
     case SQL_FAILURE_NONE:
-        check_ok(check, "login", login->member, "takes \"%s\" from this node", login->user);
+        if (login->took_ms >= HERE_LOGIN_MS) {
+            check_find(
+                check, "login", login->member, FINDING_SERVER_SLOW, login->user,
+                finding_number(login->took_ms));
+        } else {
+            check_ok(check, "login", login->member, "takes \"%s\" from this node", login->user);
+        }
         return;
     case SQL_FAILURE_STARTING:
     case SQL_FAILURE_TOO_MANY:

@@ -19,6 +19,8 @@
 
 #define HERE_NOT_MEASURED UINT32_MAX
 
+#define HERE_LOGIN_MS 3000 /* The daemon gives up a login after this time. */
+
 enum here_host {
     HERE_HOST_OURS,
     HERE_HOST_LOOPBACK, /* A name that means 127.0.1.1 on this machine, as Debian's installer has
@@ -106,6 +108,8 @@ struct here_login {
     const char *from; /* Our own address, as that node sees it. */
     bool replicates;  /* Else it is the user of pg_rewind. */
     bool has_lines;   /* The settings file has a pg_hba, which wins over that of the cluster. */
+    bool is_patient;  /* It gets twice HERE_LOGIN_MS, to tell a slow server from a silent one. */
+    uint64_t took_ms;
     enum sql_failure failure;
     char why[HERE_TEXT_SIZE];
 };

@@ -269,7 +269,8 @@ static void look_at_own_name(struct look *look, const struct conf *conf)
     }
 }
 
-static void try_login(
+/* False if it was slow. Then no second one is tried at this server. */
+static bool try_login(
     struct check *check, const struct conf *conf, const struct here_server *server,
     const char *member, bool replicates)
 {
@@ -281,6 +282,7 @@ static void try_login(
         .from = postgresql->connect_address.host,
         .replicates = replicates,
         .has_lines = hba_lines(postgresql) != NULL,
+        .is_patient = true,
     };
 
     /* Without a password the settings leave it to other means, which are not ours. */
@@ -288,6 +290,7 @@ static void try_login(
         here_try_login(conf, server, &login);
         check_login(check, &login);
     }
+    return login.took_ms < HERE_LOGIN_MS;
 }
 
 static void check_own_programs(struct check *check, const struct conf *conf, uint64_t running)
@@ -341,9 +344,8 @@ static void ask_server(
     }
     if (text_equal(member->name, conf->name)) {
         check_own_programs(check, conf, member_number(postgresql, "server_version"));
-    } else {
-        try_login(check, conf, &server, member->name, true);
-        try_login(check, conf, &server, member->name, false);
+    } else if (try_login(check, conf, &server, member->name, true)) {
+        (void)try_login(check, conf, &server, member->name, false);
     }
     if (member_is_leader(entry) && conf->postgresql.superuser.password != NULL) {
         here_ask_databases(conf, &server, member->name, check);

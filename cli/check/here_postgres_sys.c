@@ -23,7 +23,6 @@
 #include "pgctl/sql/login.h"
 #include "pgctl/sql/session.h"
 
-#define LOGIN_MS  3000
 #define PATH_SIZE 1024
 #define SUBJECTS  20 /* Of one code. The last line counts the rest. */
 
@@ -39,9 +38,10 @@ static const char *or_default(const char *text, const char *fallback)
 /* --- Logins. --- */
 
 /* Until it is connected, or has its result. */
-static enum sql_failure wait_for(struct sql_pq *pq, enum sql_pq_state wanted, struct err *err)
+static enum sql_failure wait_at_most(
+    struct sql_pq *pq, enum sql_pq_state wanted, uint32_t limit_ms, struct err *err)
 {
-    const uint64_t deadline_ms = clock_boot_ms() + LOGIN_MS;
+    const uint64_t deadline_ms = clock_boot_ms() + limit_ms;
 
     while (sql_pq_step(pq) != wanted && sql_pq_state(pq) != SQL_PQ_FAILED) {
         const uint64_t left_ms = time_since(deadline_ms, clock_boot_ms());
@@ -51,11 +51,16 @@ static enum sql_failure wait_for(struct sql_pq *pq, enum sql_pq_state wanted, st
         pollfd.events =
             (short)((wait != SQL_PQ_WAIT_WRITE ? POLLIN : 0) | (wait != SQL_PQ_WAIT_READ ? POLLOUT : 0));
         if (left_ms == 0 || poll(&pollfd, 1, (int)left_ms) == 0) {
-            (void)ERR(err, TIMEOUT, "no answer within %d ms", LOGIN_MS);
+            (void)ERR(err, TIMEOUT, "no answer within %u ms", limit_ms);
             return SQL_FAILURE_TIMEOUT;
         }
     }
     return sql_pq_state(pq) == SQL_PQ_FAILED ? sql_pq_failure(pq, err) : SQL_FAILURE_NONE;
+}
+
+static enum sql_failure wait_for(struct sql_pq *pq, enum sql_pq_state wanted, struct err *err)
+{
+    return wait_at_most(pq, wanted, HERE_LOGIN_MS, err);
 }
 
 /* As the daemon connects to another node. `options` are those of a session, or "". */
@@ -89,7 +94,7 @@ static void add_session(
     const struct session session = {
         .server_major = server->major,
         .is_superuser = text_equal(user->username, conf->postgresql.superuser.username),
-        .statement_timeout_ms = LOGIN_MS,
+        .statement_timeout_ms = HERE_LOGIN_MS,
     };
 
     session_add_options(&session, options);
@@ -103,6 +108,7 @@ void here_try_login(
         login->replicates ? &postgresql->replication : &postgresql->rewind_user;
     char options[SESSION_OPTIONS_SIZE];
     struct err err = {.text = ""};
+    uint64_t start_ms;
     struct sql_pq *pq;
     struct text text;
 
@@ -111,7 +117,10 @@ void here_try_login(
         add_session(conf, server, user, &text);
     }
     pq = open_there(conf, server, user, options, login->replicates);
-    login->failure = wait_for(pq, SQL_PQ_IDLE, &err);
+    start_ms = clock_boot_ms();
+    login->failure =
+        wait_at_most(pq, SQL_PQ_IDLE, login->is_patient ? 2 * HERE_LOGIN_MS : HERE_LOGIN_MS, &err);
+    login->took_ms = clock_boot_ms() - start_ms;
     text_copy_cut(login->why, sizeof login->why, err.text);
     sql_pq_destroy(pq);
 }

@@ -562,6 +562,10 @@ static void test_a_login_tells_what_a_failover_would_need(void **state)
     expect(fixture, CHECK_WARNING, "change the settings file of each node");
     begin(fixture);
     check_login(
+        &fixture->check, &(struct here_login){.member = "n2", .user = "rep", .took_ms = 3400});
+    expect(fixture, CHECK_WARNING, "only after 3400 ms");
+    begin(fixture);
+    check_login(
         &fixture->check, &(struct here_login){
                              .member = "n2",
                              .user = "rep",
