@@ -290,31 +290,19 @@ static int set_keys(const struct site *site, bool is_new)
 {
     struct ctl *ctl = site->ctl;
     struct node *body = tree_map(&ctl->tree);
-    const struct ctl_request request = {
-        .method = "PATCH", .path = "/config", .body = body, .timeout_ms = CTL_ACTION_MS};
     const struct conf_backup *backup = &site->repository.backup;
     /* The file of pgBackRest may keep more of the backups that are there already. */
     const bool sets_keep = backup->keep == CONF_UNSET && is_new && backup->directory != NULL;
-    struct client_answer answer;
-    struct err err;
-    int status = CTL_OK;
 
     tree_put(&ctl->tree, body, BACKUP_SECTION, welcome_section(&ctl->tree, backup, sets_keep));
-    if (tree_full(&ctl->tree)) {
-        return ctl_error("out of memory");
+    if (ctl_patch_config(ctl, body) != CTL_OK) {
+        return CTL_FAILED;
     }
-    if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
-        status = ctl_fail(&err);
-    } else if (answer.code != 200) {
-        status = ctl_error("%ld, %s", answer.code, ctl_answer_text(&answer));
-    } else {
-        (void)printf("Success: backups are on, in the stanza %s.\n", backup->stanza);
-    }
-    if (status == CTL_OK && backup->keep == CONF_UNSET && !sets_keep) {
+    (void)printf("Success: backups are on, in the stanza %s.\n", backup->stanza);
+    if (backup->keep == CONF_UNSET && !sets_keep) {
         (void)printf("They expire as pgbackrest.conf says, unless you set auto_backup.keep.\n");
     }
-    client_answer_deinit(&answer);
-    return status;
+    return CTL_OK;
 }
 
 /* `restart --pending` would leave out a member that has not found out yet. */

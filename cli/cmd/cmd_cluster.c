@@ -44,11 +44,6 @@ static int send_change(struct ctl *ctl, const struct change *change)
 {
     struct node *body = tree_map(&ctl->tree);
     struct node *section = tree_map(&ctl->tree);
-    const struct ctl_request request = {
-        .method = "PATCH", .path = "/config", .body = body, .timeout_ms = CTL_ACTION_MS};
-    struct client_answer answer;
-    struct err err;
-    int status = CTL_OK;
 
     put(ctl, section, "host", change->host);
     put(ctl, section, "port", change->port);
@@ -57,16 +52,7 @@ static int send_change(struct ctl *ctl, const struct change *change)
     tree_put(
         &ctl->tree, body, "standby_cluster",
         change->demotes ? section : tree_scalar(&ctl->tree, NODE_NULL, ""));
-    if (tree_full(&ctl->tree)) {
-        return ctl_error("out of memory");
-    }
-    if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
-        status = ctl_fail(&err);
-    } else if (answer.code != 200) {
-        status = ctl_error("%ld, %s", answer.code, ctl_answer_text(&answer));
-    }
-    client_answer_deinit(&answer);
-    return status;
+    return ctl_patch_config(ctl, body);
 }
 
 static bool is_up(const struct node *member)

@@ -141,26 +141,6 @@ static struct node *complete(struct tree *tree, const struct node *config, struc
     return root;
 }
 
-static int send_patch(struct ctl *ctl, const struct node *patch)
-{
-    const struct ctl_request request = {
-        .method = "PATCH", .path = "/config", .body = patch, .timeout_ms = CTL_ACTION_MS};
-    struct client_answer answer;
-    struct err err;
-    int status = CTL_OK;
-
-    if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
-        status = ctl_fail(&err);
-    } else if (answer.code == 200) {
-        (void)printf("Configuration changed\n");
-    } else {
-        status = ctl_error(
-            "the configuration was not changed: %ld, %s", answer.code, ctl_answer_text(&answer));
-    }
-    client_answer_deinit(&answer);
-    return status;
-}
-
 static int tune(struct ctl *ctl, const struct survey *survey, bool force)
 {
     struct tree *tree = &ctl->tree;
@@ -187,7 +167,12 @@ static int tune(struct ctl *ctl, const struct survey *survey, bool force)
         (void)printf("The cluster is tuned for this size.\n");
         return CTL_OK;
     }
-    return force || prompt_confirm("Apply these values?") ? send_patch(ctl, patch) : CTL_FAILED;
+    if (!(force || prompt_confirm("Apply these values?")) ||
+        ctl_patch_config(ctl, patch) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf("Configuration changed\n");
+    return CTL_OK;
 }
 
 static int give_watchdog(struct ctl *ctl)
