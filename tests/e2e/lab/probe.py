@@ -12,6 +12,8 @@ last one only if it is "ok". Outcomes: "ok"; "refused": the server said that it
 is read-only, so the row is not there; "unknown": it may be there or not, because the connection
 broke, no answer came in time, or the answer came with a warning (a cancelled wait for
 synchronous standbys succeeds with one).
+
+A long run sets the variable PROBE_PAUSE to the seconds that the probe rests before each row.
 """
 
 import os
@@ -25,6 +27,7 @@ from psycopg2 import extensions
 CONNECT_SECONDS = 0.5
 ANSWER_SECONDS = 1.0
 RETRY_SECONDS = 0.01
+PAUSE_SECONDS = float(os.environ.get("PROBE_PAUSE", "0"))
 READ_ONLY = "25006"
 
 
@@ -128,6 +131,8 @@ def main():
         host = connection.get_dsn_parameters()["host"]
         outcome = "ok"
         while outcome == "ok":
+            if PAUSE_SECONDS:
+                time.sleep(PAUSE_SECONDS)
             row += 1
             sent = now()
             outcome, executed = write(connection, writer, row)
