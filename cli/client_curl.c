@@ -26,12 +26,17 @@ struct client {
     struct client_settings settings;
     CURL *curl;
     bool busy; /* A request is under way, and `waiting` sends another one. */
+    /* On Debian libcurl also trusts the system's directory of authorities, and reads all of it for
+     * each connection. On a slow machine that outlasts CONNECT_TIMEOUT_MS. So it is left out until
+     * a certificate is refused without it. */
+    bool needs_directory;
 };
 
 /* What a running request collects. */
 struct exchange {
     struct client_answer *answer;
     bool too_large;
+    bool is_unverified; /* The certificate of the server was refused, so nothing was sent. */
 };
 
 enum status client_create(
@@ -337,7 +342,7 @@ static const char *hint(CURLcode code, const char *url)
 
 /* Runs what was set up; tells whether a failure came before or after the request was sent. */
 static enum status perform(
-    CURL *curl, const struct client_request *request, const struct exchange *exchange,
+    CURL *curl, const struct client_request *request, struct exchange *exchange,
     const char *message, struct err *err)
 {
     const char *url = request->url;
@@ -348,6 +353,7 @@ static enum status perform(
         (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &exchange->answer->code);
         return STATUS_OK;
     }
+    exchange->is_unverified = code == CURLE_PEER_FAILED_VERIFICATION;
     if (exchange->too_large) {
         return ERR(err, INVALID, "%s: the answer is too large to come from a node", url);
     }
@@ -385,6 +391,9 @@ static enum status call(
         goto out;
     }
     curl_easy_reset(curl); /* Keeps the open connections. */
+    if (!client->needs_directory) {
+        (void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL); /* It fails only if there is none. */
+    }
     code = set_transfer(curl, &exchange, message);
     code = code != CURLE_OK ? code : curl_easy_setopt(curl, CURLOPT_RESOLVE, known);
     code = code != CURLE_OK ? code : set_security(curl, &client->settings);
@@ -400,6 +409,7 @@ static enum status call(
         goto out;
     }
     status = perform(curl, request, &exchange, message, err);
+    client->needs_directory = client->needs_directory || exchange.is_unverified;
 
 out:
     curl_slist_free_all(known);
@@ -413,6 +423,7 @@ enum status client_call(
 {
     CURL *curl = client->busy ? curl_easy_init() : client->curl;
     const bool was_busy = client->busy;
+    const bool had_directory = client->needs_directory;
     struct client_request secured = *request;
     char url[URL_SIZE];
     enum status status;
@@ -428,6 +439,10 @@ enum status client_call(
     }
     client->busy = true;
     status = call(client, curl, request, answer, err);
+    if (status == STATUS_IO && client->needs_directory != had_directory) {
+        client_answer_deinit(answer);
+        status = call(client, curl, request, answer, err);
+    }
     client->busy = was_busy;
     if (client->settings.verbose) {
         char code[16];
