@@ -54,6 +54,10 @@ static void add_advice(const struct ha *ha, bool is_failover, struct text *out)
         text_addf(
             out, "; but \"%s\" has not told yet where its WAL ends, so wait for that if you can",
             newest.untold->member.name);
+        /* A search that has failed is not repeated, and without a quorum no server is started. */
+        if (newest.untold->run == PG_RUN_STOPPED) {
+            text_add(out, ", unless its log says that the search failed");
+        }
     }
 }
 

@@ -113,18 +113,22 @@ static void switch_others_off(struct world *world)
     }
 }
 
-/* The node that `list` on this one names for the command; NULL: it names none, or says to wait. */
-static struct sim_node *read_list(const struct sim_node *node, bool is_failover)
+/* The node that `list` on this one names for the command; NULL: it names none, or says to wait.
+ * `is_wait_vain`: the operator has read in a log that a node will never tell its end of WAL. */
+static struct sim_node *read_list(const struct sim_node *node, bool is_failover, bool is_wait_vain)
 {
     static struct ha_view view;
     char words[HA_WHY_SIZE];
+    bool waits;
 
     ha_view(node->ha, clock_ms(node), &view);
+    waits = strstr(view.problem, "so wait for that") != NULL &&
+            !(is_wait_vain && strstr(view.problem, "unless its log says") != NULL);
     trace(node->world, node, "*** list: %s", view.problem);
     for (uint32_t i = 0; i < node->world->node_count; i++) {
         struct sim_node *named = &node->world->nodes[i];
 
-        if (named->up && strstr(view.problem, "so wait for that") == NULL) {
+        if (named->up && !waits) {
             (void)snprintf(
                 words, sizeof words,
                 is_failover ? "failover --candidate %s`" : "recover` on \"%s\"",
@@ -165,7 +169,7 @@ static void check_choice(struct sim_node *node, bool is_failover)
 static bool begin_era(struct world *world, bool is_failover)
 {
     struct sim_node *node = draw(world, find_running(world));
-    struct sim_node *named = read_list(node, is_failover);
+    struct sim_node *named = read_list(node, is_failover, false);
 
     switch_others_off(world);
     if (world->cluster_id != 0) {
@@ -261,6 +265,7 @@ static bool begin_era_and_die(struct sim_node *candidate)
 static void interrupt_failover(struct world *world)
 {
     struct sim_node *candidate = draw(world, find_running(world));
+    const struct pg_facts *facts = &candidate->pg.facts;
     struct sim_node *named = candidate;
     uint64_t lost;
 
@@ -276,7 +281,8 @@ static void interrupt_failover(struct world *world)
     check_choice(candidate, true);
     for (uint32_t i = 0; i < world->node_count; i++) {
         if (world->nodes[i].up) {
-            named = read_list(&world->nodes[i], false);
+            named = read_list(
+                &world->nodes[i], false, facts->control_end.lsn != 0 && facts->wal_end.lsn == 0);
             CHECK(&world->nodes[i], named != NULL, "ERA: `list` names no node for `recover`");
             check_advice(named, false);
         }

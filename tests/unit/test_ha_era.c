@@ -305,6 +305,8 @@ static void test_a_later_epoch_needs_the_option_and_more_wal_of_a_replica_does_n
     assert_list_says("`pgbatonctl failover --candidate n2`");
     heard_of(KEPT)->may_have_more = true;
     assert_list_says("but \"n3\" has not told yet");
+    heard_of(KEPT)->run = PG_RUN_STOPPED;
+    assert_list_says("if you can, unless its log says");
 
     heard_of(KEPT)->marker_epoch++;
     assert_true(discards(true) && discards(false));
