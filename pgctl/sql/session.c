@@ -73,6 +73,8 @@ static const struct option own[] = {
     {"pgaudit.log",                     "none",     NEED_SUPERUSER_THAT_POLLS    },
     {"pgaudit.role",                    "",         NEED_SUPERUSER_THAT_POLLS    },
     {"pg_stat_statements.track",        "none",     NEED_SUPERUSER_THAT_POLLS    },
+ /* On a slow machine its long queries are cancelled again and again. */
+    {"log_min_error_statement",         "panic",    NEED_SUPERUSER_THAT_POLLS    },
  /* A small query stays small. */
     {"jit",                             "off",      NEED_NOTHING                 },
     {"max_parallel_workers_per_gather", "0",        NEED_NOTHING                 },

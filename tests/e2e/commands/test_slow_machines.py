@@ -1,4 +1,4 @@
-"""The commands do not take a slow machine for a broken one."""
+"""A slow machine is not taken for a broken one, and does not fill the logs."""
 
 import json
 import os
@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from lab import PATIENCE, clean_environment
+from lab import PATIENCE, clean_environment, files_below
 from test_cli import CTL, TABLE, Cluster, make_certificate, secure, well
 
 
@@ -64,3 +64,20 @@ def test_the_authorities_of_the_system_are_read_only_if_they_are_needed(tmp_path
     finally:
         for node in cluster.nodes.values():
             node.close()
+
+
+@pytest.mark.long
+def test_a_cancelled_look_of_the_daemon_is_logged_without_its_long_query(lab):
+    primary = lab.primary()
+    session = lab.connect(primary)
+
+    def logs():
+        return "".join(path.read_text() for path in files_below(lab.nodes[primary].dir, "*.log"))
+
+    try:
+        with session.cursor() as cursor:
+            cursor.execute("BEGIN; ALTER VIEW pg_prepared_xacts OWNER TO CURRENT_USER")
+        lab.wait_for(lambda: "due to lock timeout" in logs(), "a cancelled query")
+    finally:
+        session.close()
+    assert "SET LOCAL lock_timeout" not in logs()
