@@ -256,6 +256,8 @@ def dirty_buffers(run: Run) -> None:
 
 
 def cold_replicas(run: Run) -> None:
+    """The warming has time for one table. Earlier conditions have left the other one cached."""
+    disks.evict(run.file(run.old, "big"))
     run.sql("SELECT count(filler) FROM hot")
     for name in run.replicas:
         disks.evict(run.file(name, "hot"))
