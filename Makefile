@@ -78,8 +78,8 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 # --- that `make deps` works on a machine that has neither. ---
 
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
-	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install model mutants \
-	picture portable quick rpm soak switchovers vm e2e-containers
+	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
+	mutants picture portable quick rpm soak switchovers vm e2e-containers
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -220,7 +220,7 @@ model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 e2e:
 	@$(call install_packages,backup jdbc)
 	@$(MAKE) --no-print-directory all $(DRILL)
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 7200 $(PYTHON) -m pytest -q -n $(CORES) --dist loadfile tests/e2e
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 7200 $(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
 
 # A running cluster moves from Debian's Patroni and etcd to pgbaton.
 e2e-patroni: deps
@@ -268,6 +268,11 @@ vm:
 	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
 
+# The quick start on three virtual machines, and the faults of whole machines; one: make machines ONLY=snapshot
+machines: deps deb
+	@$(call install_packages,machines vm virtual)
+	@$(PYTHON) -m pytest -v -s -k "$(ONLY)" tests/vm/hardware_faults.py
+
 # Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5
 drill:
 	@$(MAKE) --no-print-directory MODE=debug all $(DRILL)
@@ -276,14 +281,16 @@ drill:
 		NODES=$(NODES) FAULTS="$(FAULTS)" $(PYTHON) -m pytest -q -p no:cacheprovider \
 		tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
 
-# Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 MODE=async SOAK=load|chores|healthy
+# Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 MODE=async SOAK=load|chores|healthy|life
 soak: SOAK_load := tests/e2e/soak/soak.py
 soak: SOAK_healthy := tests/e2e/soak/soak_healthy.py
+soak: SOAK_life := tests/e2e/soak/soak_life.py
 soak: SOAK_chores := tests/e2e/soak/soak_chores.py
 soak:
+	@$(if $(filter life,$(SOAK)),$(call install_packages,backup))
 	@$(MAKE) --no-print-directory MODE=debug all
 	@PGBATON_BUILD=$(abspath $(OUT)) MINUTES=$(MINUTES) MODE=$(REPLICATION) SEED=$(SEED) $(PYTHON) -m pytest -q -s \
-		$(foreach name,$(or $(SOAK),load chores),$(or $(SOAK_$(name)),$(error SOAK is load, chores or healthy, not "$(name)")))
+		$(foreach name,$(or $(SOAK),load chores),$(or $(SOAK_$(name)),$(error SOAK is load, chores, healthy or life, not "$(name)")))
 
 # A logical subscriber over many changes of the primary: make failovers ROUNDS=20
 failovers:
