@@ -342,8 +342,9 @@ static void end_without_guard(struct local *local)
         return;
     }
     act_log(
-        "stop", "pgbaton-guard, the parent process of PostgreSQL, does not answer, so the daemon "
-                "ends PostgreSQL itself");
+        "stop",
+        "pgbaton-guard, the parent process of PostgreSQL, has not finished at once, so the daemon "
+        "also ends PostgreSQL itself");
     (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT);
     step_poll(local, LOCAL_POLL_MS, kill_without_guard);
 }
