@@ -21,22 +21,42 @@ show_failure() {
     sed '/^not ok [0-9]* - /q' "$1" | grep -v '^ok ' | tail -n 60
 }
 
+sum_up() {
+    echo "$passed passed, $failed failed, $all_skipped skipped"
+    [ "$failed" -eq 0 ]
+}
+
+# add_up_reports COUNT: a report that is missing is a failure. Debian's awk would hold the reports
+# back until its buffer is full, so a slow run would seem to hang, and one that is ended would lose them.
+add_up_reports() {
+    missing=$1
+    while IFS= read -r line; do
+        case $line in
+        [0-9]*' passed, '*' failed, '*' skipped')
+            # shellcheck disable=SC2086 # Numbers and words, to be split.
+            set -- $line
+            passed=$((passed + $1))
+            failed=$((failed + $3))
+            all_skipped=$((all_skipped + $5))
+            missing=$((missing - 1))
+            ;;
+        *) printf '%s\n' "$line" ;;
+        esac
+    done
+    failed=$((failed + missing))
+    sum_up
+}
+
+passed=0
+failed=0
+all_skipped=0
 limit=$1
 shift
 if [ "${JOBS:-1}" -gt 1 ]; then
     # shellcheck disable=SC2016 # For the inner shell: it prints each report in one piece.
     printf '%s\n' "$@" |
         xargs -n 1 -P "$JOBS" sh -c 'report=$(JOBS=1 "$0" "$1" "$2"); printf "%s\n" "$report"' "$0" "$limit" |
-        awk -v missing=$# '
-            /^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$/ {
-                passed += $1; failed += $3; skipped += $5; missing--; next
-            }
-            { print; fflush() }
-            END {
-                failed += missing
-                print passed + 0 " passed, " failed " failed, " skipped + 0 " skipped"
-                exit failed > 0
-            }'
+        add_up_reports $#
     exit
 fi
 # A postmaster that is killed leaves its shared memory behind. In namespaces it ends with the test.
@@ -45,9 +65,6 @@ isolated() { unshare --ipc --mount sh -c "$own_memory" sh "$@"; }
 isolate=isolated
 isolated true 2>/dev/null || isolate='' # Only root may have them.
 
-passed=0
-failed=0
-all_skipped=0
 for program in "$@"; do
     log=$program.log
     $isolate env CMOCKA_MESSAGE_OUTPUT=TAP timeout -k 5 "$limit" "$program" >"$log" 2>&1
@@ -75,5 +92,4 @@ for program in "$@"; do
         show_failure "$log" | sed 's/^/    /'
     fi
 done
-echo "$passed passed, $failed failed, $all_skipped skipped"
-[ "$failed" -eq 0 ]
+sum_up
