@@ -66,6 +66,8 @@ class Cluster(Site):
             setup.result()
         assert self.get("n1", "/config")["ttl"] == TTL
         self.wait_for(lambda: "last" in self.get("n1", "/cluster").get("backup", {}), "backup")
+        # To archive its last segment, such a machine may need more than the 30 s of a fast stop.
+        self.any().run("pgbatonctl", "edit-config", "--force", "-s", "primary_stop_timeout=300")
         self.wait_until_sound()
         role, database = re.findall('"([^"]*)"', command("psql -h"))
         assert self.sql(role, database, PGCONNECT_TIMEOUT="60") is not None
