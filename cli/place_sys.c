@@ -24,6 +24,7 @@
 
 #define USER          "postgres"
 #define UNIT_DIR      "/etc/systemd/system/" PRODUCT_NAME ".service.d"
+#define SYSTEMD_RUNS  "/run/systemd/system"
 #define FILE_SIZE_MAX ((size_t)1 << 20)
 #define OUTPUT_SIZE   256
 
@@ -390,6 +391,38 @@ static enum status run_systemctl(const char *const arguments[], struct err *err)
                      : ERR(err, REFUSED, "systemctl %s failed: %s", arguments[1], output);
 }
 
+static enum status reload_units(struct err *err)
+{
+    const char *const reload[] = {"systemctl", "daemon-reload", NULL};
+
+    return run_systemctl(reload, err);
+}
+
+static enum status add_to_unit(const char *path, const char *text, struct err *err)
+{
+    enum status status;
+
+    if (geteuid() != 0 || !file_exists("/etc/systemd/system")) {
+        return STATUS_OK;
+    }
+    status = file_make_dirs(UNIT_DIR, 0755, err);
+    if (status == STATUS_OK) {
+        status = file_replace_if_changed(path, text, strlen(text), 0644, NULL, err);
+    }
+    return status == STATUS_OK ? reload_units(err) : status;
+}
+
+static enum status remove_from_unit(const char *path, struct err *err)
+{
+    enum status status;
+
+    if (!file_exists(path)) {
+        return STATUS_OK;
+    }
+    status = file_remove(path, err);
+    return status == STATUS_OK ? reload_units(err) : status;
+}
+
 enum status place_allow_vip(struct err *err)
 {
     /* This is conf/vip.conf. */
@@ -399,30 +432,29 @@ enum status place_allow_vip(struct err *err)
         "AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW\n"
         "CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW\n"
         "RestrictAddressFamilies=AF_PACKET\n";
-    const char *const reload[] = {"systemctl", "daemon-reload", NULL};
-    enum status status;
 
-    if (geteuid() != 0 || !file_exists("/etc/systemd/system")) {
-        return STATUS_OK;
-    }
-    status = file_make_dirs(UNIT_DIR, 0755, err);
-    if (status == STATUS_OK) {
-        status = file_replace_if_changed(
-            UNIT_DIR "/vip.conf", rights, sizeof rights - 1, 0644, NULL, err);
-    }
-    return status == STATUS_OK ? run_systemctl(reload, err) : status;
+    return add_to_unit(UNIT_DIR "/vip.conf", rights, err);
 }
 
 enum status place_forbid_vip(struct err *err)
 {
-    const char *const reload[] = {"systemctl", "daemon-reload", NULL};
-    enum status status;
+    return remove_from_unit(UNIT_DIR "/vip.conf", err);
+}
 
-    if (!file_exists(UNIT_DIR "/vip.conf")) {
-        return STATUS_OK;
-    }
-    status = file_remove(UNIT_DIR "/vip.conf", err);
-    return status == STATUS_OK ? run_systemctl(reload, err) : status;
+enum status place_keep_volumes(struct err *err)
+{
+    static const char order[] =
+        "# Made by " CTL_NAME ". In a shutdown, the volume of the backups must stay until\n"
+        "# PostgreSQL has archived its last WAL to it.\n"
+        "[Unit]\n"
+        "After=remote-fs.target\n";
+
+    return file_exists(SYSTEMD_RUNS) ? add_to_unit(UNIT_DIR "/backup.conf", order, err) : STATUS_OK;
+}
+
+enum status place_forget_volumes(struct err *err)
+{
+    return remove_from_unit(UNIT_DIR "/backup.conf", err);
 }
 
 enum status place_stop(const char *service, struct err *err)

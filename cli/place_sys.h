@@ -89,6 +89,14 @@ MUST_CHECK enum status place_allow_vip(struct err *err);
 /* Takes that right away again. */
 MUST_CHECK enum status place_forbid_vip(struct err *err);
 
+/* Lets the service stop before the network volumes are unmounted, and so start after they are
+ * mounted. The unit itself does not, because each boot would wait for a volume that is unreachable.
+ * Nothing happens on a machine without systemd. */
+MUST_CHECK enum status place_keep_volumes(struct err *err);
+
+/* Takes that order away again. */
+MUST_CHECK enum status place_forget_volumes(struct err *err);
+
 /* Stops a service, also for the next start of the machine. NOT_FOUND as below. */
 MUST_CHECK enum status place_stop(const char *service, struct err *err);
 

@@ -359,9 +359,11 @@ static int enable(struct site *site, const char *directory, const char *stanza, 
                      : backup->stanza != NULL ? backup->stanza
                                               : site->ctl->settings.scope;
     text_init(&text, unmarked, sizeof unmarked);
+    /* Only root can add to the unit, and ask_server() gives root up for good. */
     if (welcome_check_names(backup, &err) != STATUS_OK ||
-        check_versions(site->ctl, &err) != STATUS_OK || ask_server(site, &err) != STATUS_OK ||
-        check_archive(site, &err) != STATUS_OK ||
+        check_versions(site->ctl, &err) != STATUS_OK ||
+        welcome_keep_volume(site->ctl, backup, &err) != STATUS_OK ||
+        ask_server(site, &err) != STATUS_OK || check_archive(site, &err) != STATUS_OK ||
         repository_check_program(
             &site->repository, (uint32_t)strtoul(told(site, COLUMN_MAJOR), NULL, 10), &err) !=
             STATUS_OK ||

@@ -6,7 +6,9 @@
 
 #include "cli/backup/repository_sys.h"
 #include "cli/member.h"
+#include "cli/place_sys.h"
 #include "cli/run_sys.h"
+#include "cli/setup/invite.h"
 #include "conf/backup.h"
 #include "conf/tree_json.h"
 #include "conf/tuning.h"
@@ -87,6 +89,23 @@ static enum status check_machine(
     return STATUS_OK;
 }
 
+enum status welcome_keep_volume(
+    const struct ctl *ctl, const struct conf_backup *backup, struct err *err)
+{
+    const char *path = ctl->settings.path;
+    const bool is_of_unit = path == NULL || text_equal(path, INVITE_DEFAULT_PATH);
+
+    return is_of_unit && backup->directory != NULL ? place_keep_volumes(err) : STATUS_OK;
+}
+
+static enum status equip(
+    const struct ctl *ctl, const struct repository *repository, const char *node, struct err *err)
+{
+    const enum status status = repository_mark(repository, node, err);
+
+    return status == STATUS_OK ? welcome_keep_volume(ctl, &repository->backup, err) : status;
+}
+
 enum status welcome_first(
     struct ctl *ctl, const char *directory, bool is_again, struct node *root, struct err *err)
 {
@@ -118,7 +137,7 @@ enum status welcome_first(
             "or another name with --cluster",
             directory, repository.backup.stanza);
     }
-    return repository_mark(&repository, member_field(root, "name"), err);
+    return equip(ctl, &repository, member_field(root, "name"), err);
 }
 
 enum status welcome_tell(struct ctl *ctl, struct text *out, struct err *err)
@@ -203,5 +222,5 @@ enum status welcome_other(
         (!has_stanza && check_shared(&repository, name, err) != STATUS_OK)) {
         return err->status;
     }
-    return repository_mark(&repository, name, err);
+    return equip(ctl, &repository, name, err);
 }

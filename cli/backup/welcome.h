@@ -17,6 +17,10 @@ struct node *welcome_section(struct tree *tree, const struct conf_backup *backup
 /* `marks` is the text of repository_read_marks(). */
 bool welcome_has_mark(const char *marks, const char *node);
 
+/* Lets the service of this node stop before the directory of the backups is unmounted. */
+MUST_CHECK enum status welcome_keep_volume(
+    const struct ctl *ctl, const struct conf_backup *backup, struct err *err);
+
 /* For `setup --backup`: adds the section to the settings `root` of the first node, and checks this
  * machine, unless the command has run before. It does nothing if `directory` is NULL. */
 MUST_CHECK enum status welcome_first(

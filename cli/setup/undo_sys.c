@@ -216,6 +216,9 @@ int undo_setup(struct ctl *ctl, bool force)
         status = status == STATUS_NOT_FOUND ? STATUS_OK : status; /* There is no systemd. */
     }
     if (status == STATUS_OK) {
+        status = place_forget_volumes(&err);
+    }
+    if (status == STATUS_OK) {
         status = watchdog_take_back(&err);
     }
     if (status == STATUS_OK) {

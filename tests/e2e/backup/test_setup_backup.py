@@ -11,6 +11,7 @@ NODES = [f"n{i}={net.SUBNET}{i}" for i in (1, 2, 3)]
 CODE = ("--code-file", "/run/code")
 JOIN = ("pgbatonctl", "join", f"{net.SUBNET}1", *CODE)
 DIRECTORY = "/var/lib/backup"
+ORDER = "etc/systemd/system/pgbaton.service.d/backup.conf"
 
 
 @pytest.fixture(name="machines", scope="module")
@@ -19,6 +20,7 @@ def machines_with_a_directory_each():
     with empty_machines(["n1", "n2", "n3", "n4"]) as machines:
         for machine in machines.values():
             (machine.root / "run/code").write_text("the-code-of-this-test-0123456789\n")
+            (machine.root / "run/systemd/system").mkdir(parents=True)
             # They share /tmp, where the locks would be.
             (machine.root / "etc/pgbackrest.conf").write_text(
                 "[global]\nlock-path=/run/postgresql\nlog-level-file=off\nrepo1-bundle=y\n")
@@ -70,6 +72,14 @@ def test_a_new_cluster_makes_its_first_backup_by_itself(machines, repository):
     assert not any(member.get("Pending restart") for member in members(machines["n1"]).values())
 
 
+def test_each_service_stops_before_the_volume_is_unmounted(machines):
+    (machines["n3"].root / ORDER).unlink()
+    finish(machines["n3"].popen("pgbatonctl", "backup", "enable"))
+    for name in ("n1", "n2", "n3"):
+        assert "[Unit]\nAfter=remote-fs.target\n" in (machines[name].root / ORDER).read_text()
+    assert not (machines["n4"].root / ORDER).exists()
+
+
 def test_a_second_cluster_of_that_name_is_refused(machines, repository):
     setup = ("pgbatonctl", "setup", f"n4={net.SUBNET}4", "--backup", str(repository.path))
     assert "has the backups of another cluster" in refuse(machines["n4"], *setup)
@@ -80,3 +90,5 @@ def test_a_node_that_joins_later_needs_the_same_directory(machines, repository):
     join_with_and_without_the_volume(machines["n4"], repository)
     finish(add)
     wait_for(lambda: members(machines["n1"]).get("n4", {}).get("State") == "streaming", "n4")
+    finish(machines["n4"].popen("pgbatonctl", "setup", "--undo", "--force"))
+    assert not (machines["n4"].root / ORDER).exists()
