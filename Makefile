@@ -270,7 +270,7 @@ vm:
 
 # The quick start on three virtual machines, and the faults of whole machines; one: make machines ONLY=snapshot
 machines: deps deb
-	@$(call install_packages,machines vm virtual)
+	@$(call install_packages,vm virtual)
 	@$(PYTHON) -m pytest -v -s -k "$(ONLY)" tests/vm/hardware_faults.py
 
 # Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5
