@@ -13,7 +13,8 @@ is read-only, so the row is not there; "unknown": it may be there or not, becaus
 broke, no answer came in time, or the answer came with a warning (a cancelled wait for
 synchronous standbys succeeds with one).
 
-A long run sets the variable PROBE_PAUSE to the seconds that the probe rests before each row.
+Two variables in seconds are for a long run beside other jobs: PROBE_PAUSE is a rest before each
+row, and PROBE_CONNECT is the time that a login may take.
 """
 
 import os
@@ -24,7 +25,7 @@ import time
 import psycopg2
 from psycopg2 import extensions
 
-CONNECT_SECONDS = 0.5
+CONNECT_SECONDS = float(os.environ.get("PROBE_CONNECT", "0.5"))
 ANSWER_SECONDS = 1.0
 RETRY_SECONDS = 0.01
 PAUSE_SECONDS = float(os.environ.get("PROBE_PAUSE", "0"))

@@ -26,10 +26,12 @@ RULES = {
     **{f"{kind}: {measure}": rule for kind in PROCESSES for measure, rule in {
         "processes": Rule(0), "memory, kB": Rule(256), "descriptors": Rule(1), "threads": Rule(0),
         "children": Rule(0)}.items()},
+    # It gives its free heap back after an action, and touches a varying part of that again.
+    "daemon: memory, kB": Rule(512),
     "Raft store in use, kB": Rule(128, 16 * MB),  # STORE_RESERVE_BYTES
     "other files beside it": Rule(0),
     "other files beside it, kB": Rule(4),
-    "events": Rule(bound=CHANGES_KEPT + 96),  # EVENT_NOTES_MAX
+    "events": Rule(bound=CHANGES_KEPT + 96 + 32),  # EVENT_NOTES_MAX, EVENT_REPORTS_MAX
     "file of the events, kB": Rule(bound=512),  # EVENT_BYTES_MAX
     "lines of the log in a calm time": Rule(bound=40),
     "pg_wal, kB": Rule(bound=384 * MB),  # Both WAL_SETTINGS, and the first one is a soft limit.

@@ -342,7 +342,8 @@ class Life:
         replica = lab.nodes[self.chance.choice([name for name in lab.nodes if name != primary])]
         self.write("disturbance", name=disturbance.__name__, primary=primary, replica=replica.name,
                    habit=habit)
-        with lab.probe() as probe, in_background(lab, habits[habit][0]):
+        with lab.probe(wait=False) as probe, in_background(lab, habits[habit][0]):
+            lab.wait_for(probe.acknowledged, "the first write")
             with self.going_on():
                 decide_entries(lab, 40)
                 disturbance(lab, replica)
@@ -375,6 +376,7 @@ def keep_logs(lab):
 def test_the_same_daemons_level_off_and_the_verdict_is_ok_between_faults(monkeypatch):
     repositories.skip_unless_it_knows_postgresql()
     monkeypatch.setenv("PROBE_PAUSE", "0.05")
+    monkeypatch.setenv("PROBE_CONNECT", "10")
     OUT.mkdir(parents=True, exist_ok=True)
     with Lab(dcs=DCS) as lab, (OUT / "record.jsonl").open("w") as record, \
             contextlib.ExitStack() as stack:

@@ -18,5 +18,5 @@ def test_what_still_rises_in_the_second_half_is_a_leak():
 
 
 def test_a_level_may_reach_its_bound_and_not_pass_it():
-    assert not levels.beyond_bounds({"events": 160, NAME: 1000})
-    assert levels.beyond_bounds({"events": 161}) == ["events is 161, and its bound is 160"]
+    assert not levels.beyond_bounds({"events": 192, NAME: 1000})
+    assert levels.beyond_bounds({"events": 193}) == ["events is 193, and its bound is 192"]
