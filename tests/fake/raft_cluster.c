@@ -33,15 +33,21 @@ NORETURN static void fail_check(
 }
 
 /* Set TRACE to see everything that happens. */
-PRINTF(2, 3) static void trace(const struct raft_cluster_node *node, const char *format, ...)
+static bool is_traced(void)
 {
     static int wanted = -1;
-    va_list args;
 
     if (wanted == -1) {
         wanted = getenv("TRACE") != NULL;
     }
-    if (wanted == 0) {
+    return wanted == 1;
+}
+
+PRINTF(2, 3) static void trace(const struct raft_cluster_node *node, const char *format, ...)
+{
+    va_list args;
+
+    if (!is_traced()) {
         return;
     }
     (void)printf("%8" PRIu64 " n%u ", node->cluster->now_ms, node->number);
@@ -109,12 +115,15 @@ static void on_send(void *owner, const struct raft_message *message)
 {
     struct raft_cluster_node *node = owner;
     struct raft_cluster *cluster = node->cluster;
-    char bytes[512];
-    struct text text;
 
-    text_init(&text, bytes, sizeof bytes);
-    raft_describe_message(&text, message);
-    trace(node, "-> %s", bytes);
+    if (is_traced()) {
+        char bytes[512];
+        struct text text;
+
+        text_init(&text, bytes, sizeof bytes);
+        raft_describe_message(&text, message);
+        trace(node, "-> %s", bytes);
+    }
     CHECK(node, message->from == node->id);
     /* A term that is not on disk is told to no one; nor is what is behind the disk acknowledged. */
     if (message->kind != RAFT_PREVOTE) {
@@ -532,12 +541,15 @@ static void take_care(struct raft_cluster_node *node)
 struct driver_result raft_cluster_feed(struct raft_cluster_node *node, struct raft_event event)
 {
     struct driver_result result;
-    char bytes[512];
-    struct text text;
 
-    text_init(&text, bytes, sizeof bytes);
-    raft_describe_event(&text, &event);
-    trace(node, "%s", bytes);
+    if (is_traced()) {
+        char bytes[512];
+        struct text text;
+
+        text_init(&text, bytes, sizeof bytes);
+        raft_describe_event(&text, &event);
+        trace(node, "%s", bytes);
+    }
     event.now_ms = node->cluster->now_ms;
     driver_feed(&node->driver, &event, &result);
     check(node);

@@ -604,9 +604,9 @@ static struct ha_raft raft_of(const struct lab *lab, uint64_t node)
             .answers = reaches(lab, node, i + 1) && !lab->nodes[i].lost_its_store &&
                        !lab->nodes[i].retired,
             .caught_up = true,
+            .address = "10.0.0.?:2222",
         };
-        (void)snprintf(
-            raft.members[i].address, sizeof raft.members[i].address, "10.0.0.%u:2222", i + 1);
+        raft.members[i].address[strlen("10.0.0.")] = (char)('1' + i); /* Formatting is slow. */
         raft.decided_ids[i] = i + 1;
         if (lab->nodes[i].lost_its_store) {
             raft.strangers[raft.stranger_count++] =
