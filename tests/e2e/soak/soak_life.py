@@ -113,7 +113,7 @@ def restart_all(lab, _):
 
 def change_a_parameter_that_needs_a_restart(lab, _):
     [(before,)] = lab.sql(None, "SHOW max_locks_per_transaction")
-    after = 65 if before == "64" else 64
+    after = int(before) + 1  # A switchover cannot put a lower one into effect.
     lab.ctl("edit-config", "-p", f"max_locks_per_transaction={after}", "--force")
     lab.wait_for(lambda: all("pending_restart" in member for member in lab.members().values()),
                  "a restart that is pending")
