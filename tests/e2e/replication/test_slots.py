@@ -95,14 +95,15 @@ def test_a_slot_whose_copy_was_not_ready_refuses_its_subscriber_until_it_is_back
         lambda: re.search(r"^pgbaton_slots_unready\S* 0$", lab.rest(unready, "/metrics")[1], re.M),
         "a copy that is known to be ready",
     )
-    log, refusal = lab.dir / "subscriber.log", "cannot use physical replication slot"
-    refusals = log.read_text().count(refusal)
+    log = lab.dir / "subscriber.log"
+    refusal = re.compile("cannot (use physical|read from logical) replication slot")
+    before = len(log.read_text())
     with lab.probe():
         subscriber.mark(lab, unready).touch()
         lab.ctl("failover", "--candidate", unready, "--force")  # A switchover is refused.
         lab.wait_for(lambda: "came through a failover" in lab.ctl("list").stdout, "words about it")
         # Until it asks the new primary, it may still apply what the old one has sent.
-        lab.wait_for(lambda: log.read_text().count(refusal) > refusals, "its error")
+        lab.wait_for(lambda: refusal.search(log.read_text(), before), "its error")
         rows = len(reader.rows())
         lab.wait_until_healthy()
         assert len(reader.rows()) == rows
