@@ -449,12 +449,13 @@ enum status place_keep_volumes(struct err *err)
         "[Unit]\n"
         "After=remote-fs.target\n";
 
-    return file_exists(SYSTEMD_RUNS) ? add_to_unit(UNIT_DIR "/backup.conf", order, err) : STATUS_OK;
+    return file_exists(SYSTEMD_RUNS) ? add_to_unit(UNIT_DIR "/pgbatonctl-backup.conf", order, err)
+                                     : STATUS_OK;
 }
 
 enum status place_forget_volumes(struct err *err)
 {
-    return remove_from_unit(UNIT_DIR "/backup.conf", err);
+    return remove_from_unit(UNIT_DIR "/pgbatonctl-backup.conf", err);
 }
 
 enum status place_stop(const char *service, struct err *err)

@@ -11,7 +11,7 @@ NODES = [f"n{i}={net.SUBNET}{i}" for i in (1, 2, 3)]
 CODE = ("--code-file", "/run/code")
 JOIN = ("pgbatonctl", "join", f"{net.SUBNET}1", *CODE)
 DIRECTORY = "/var/lib/backup"
-ORDER = "etc/systemd/system/pgbaton.service.d/backup.conf"
+ORDER = "etc/systemd/system/pgbaton.service.d/pgbatonctl-backup.conf"
 
 
 @pytest.fixture(name="machines", scope="module")
@@ -74,7 +74,10 @@ def test_a_new_cluster_makes_its_first_backup_by_itself(machines, repository):
 
 def test_each_service_stops_before_the_volume_is_unmounted(machines):
     (machines["n3"].root / ORDER).unlink()
+    own = (machines["n3"].root / ORDER).with_name("backup.conf")
+    own.write_text("# The owner's.\n")
     finish(machines["n3"].popen("pgbatonctl", "backup", "enable"))
+    assert own.read_text() == "# The owner's.\n"
     for name in ("n1", "n2", "n3"):
         assert "[Unit]\nAfter=remote-fs.target\n" in (machines[name].root / ORDER).read_text()
     assert not (machines["n4"].root / ORDER).exists()
