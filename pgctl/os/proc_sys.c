@@ -265,7 +265,22 @@ bool proc_title_is_stream(const char *title, const char *user)
            (proc_title_is_kind(title, "walsender") && strstr(title, sender) != NULL);
 }
 
-void proc_add_unsent(char *list, uint16_t port, uint32_t *hash)
+void proc_add_connection(struct proc_connections *connections, const char *title)
+{
+    const char *at = strrchr(title, '('); /* "... 10.0.0.2(4711) streaming 0/3000060" */
+    const uint16_t port = at == NULL ? 0 : (uint16_t)strtoul(at + 1, NULL, 10);
+
+    if (port != 0) {
+        connections->client_ports[port / 8] |= (uint8_t)(1U << (port % 8));
+    }
+}
+
+static bool has_client(const struct proc_connections *connections, uint16_t port)
+{
+    return (connections->client_ports[port / 8] & (1U << (port % 8))) != 0;
+}
+
+void proc_add_unsent(char *list, const struct proc_connections *connections, uint32_t *hash)
 {
     char *rest;
 
@@ -281,13 +296,14 @@ void proc_add_unsent(char *list, uint16_t port, uint32_t *hash)
         if (sscanf(
                 line, " %*u: %*[0-9A-F]:%x %*[0-9A-F]:%x %*x %x:", &local_port, &remote_port,
                 &unsent) == 3 &&
-            local_port == port && remote_port != 0 && unsent != 0) {
+            local_port == connections->server_port &&
+            has_client(connections, (uint16_t)remote_port) && unsent != 0) {
             *hash = (*hash * 31 + remote_port) * 31 + unsent;
         }
     }
 }
 
-uint32_t proc_hash_unsent(pid_t pid, uint16_t port)
+uint32_t proc_hash_unsent(pid_t pid, const struct proc_connections *connections)
 {
     static const char *const names[] = {"tcp", "tcp6"};
     uint32_t hash = 0;
@@ -299,7 +315,7 @@ uint32_t proc_hash_unsent(pid_t pid, uint16_t port)
 
         (void)snprintf(path, sizeof path, "/proc/%ld/net/%s", (long)pid, names[i]);
         if (file_read_alloc(path, CONNECTIONS_LIMIT_BYTES, &list, NULL, &err) == STATUS_OK) {
-            proc_add_unsent(list, port, &hash);
+            proc_add_unsent(list, connections, &hash);
         }
         free(list);
     }

@@ -139,15 +139,24 @@ MUST_CHECK enum status proc_end_all(
 MUST_CHECK enum status proc_end_marked(
     const char *mark, const char *spared, uint64_t limit_ms, struct err *err);
 
+/* Some TCP connections to a server, by the ports at their two ends. */
+struct proc_connections {
+    uint16_t server_port;
+    uint8_t client_ports[(UINT16_MAX + 1) / 8]; /* One bit for each. */
+};
+
+/* Adds the connection of the server's process with this title, unless it has none by TCP. */
+void proc_add_connection(struct proc_connections *connections, const char *title);
+
 /*
- * Clients are connected to this TCP port on the machine of the process. The result is a number that
- * changes when the amount of data changes that they still have to receive. It is 0 if they have
- * received everything.
+ * These connections are on the machine of the process. The result is a number that changes when the
+ * amount of data changes that their clients still have to receive. It is 0 if they have received
+ * everything.
  */
-uint32_t proc_hash_unsent(pid_t pid, uint16_t port);
+uint32_t proc_hash_unsent(pid_t pid, const struct proc_connections *connections);
 
 /* The part of it that reads one of the kernel's lists of connections. It cuts the list up. */
-void proc_add_unsent(char *list, uint16_t port, uint32_t *hash);
+void proc_add_unsent(char *list, const struct proc_connections *connections, uint32_t *hash);
 
 /*
  * True if a TCP connection to this address, made on the machine of the process, reaches this

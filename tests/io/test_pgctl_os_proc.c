@@ -574,9 +574,11 @@ static void test_a_title_that_was_cut_is_nobodys(void **state)
 static clock_t read_lists(uint32_t count, uint32_t *hash)
 {
     char *list = malloc((size_t)count * 100 + 1);
+    struct proc_connections all = {.server_port = 0x1538};
     clock_t spent = 0;
 
     assert_non_null(list);
+    memset(all.client_ports, 0xFF, sizeof all.client_ports);
     for (uint32_t done = 0; done < CONNECTIONS; done += count) {
         struct text text;
         clock_t began;
@@ -589,7 +591,7 @@ static clock_t read_lists(uint32_t count, uint32_t *hash)
         }
         assert_false(text_overflowed(&text));
         began = clock();
-        proc_add_unsent(list, 0x1538, hash);
+        proc_add_unsent(list, &all, hash);
         spent += clock() - began;
     }
     free(list);
@@ -607,6 +609,25 @@ static void test_twenty_times_the_connections_take_about_twenty_times_as_long_to
     assert_true(read_lists(CONNECTIONS, &in_one) < 5 * parts);
     assert_int_not_equal(in_one, 0);
     assert_int_equal(in_one, in_parts);
+}
+
+static uint32_t hash_unsent_to(const char *title)
+{
+    char list[] = "0: 0100007F:1538 0100007F:1267 01 0000A2F0:00000000";
+    struct proc_connections connections = {.server_port = 0x1538};
+    uint32_t hash = 0;
+
+    proc_add_connection(&connections, title);
+    proc_add_unsent(list, &connections, &hash);
+    return hash;
+}
+
+static void test_unsent_data_count_only_for_the_connections_that_were_named(void **state)
+{
+    (void)state;
+    assert_int_not_equal(hash_unsent_to("postgres: (a): walsender r ::1(4711) streaming 0/3"), 0);
+    assert_int_equal(hash_unsent_to("postgres: walsender r 127.0.0.1(4712) streaming 0/3"), 0);
+    assert_int_equal(hash_unsent_to("postgres: walsender r [local] streaming 0/3"), 0);
 }
 
 static int listen_at(const char *address, uint16_t *port)
@@ -722,6 +743,7 @@ int main(int argc, char **argv)
         TEST(test_who_gets_a_connection_is_known_before_anything_is_said),
         TEST(test_only_sessions_of_clients_are_ended),
         TEST(test_twenty_times_the_connections_take_about_twenty_times_as_long_to_read),
+        TEST(test_unsent_data_count_only_for_the_connections_that_were_named),
         TEST(test_a_process_that_stays_in_a_wait_for_its_disk_is_found),
         TEST(test_an_open_segment_and_work_are_seen_without_a_title),
         TEST(test_a_title_that_was_cut_is_nobodys),

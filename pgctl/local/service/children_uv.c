@@ -284,7 +284,7 @@ void children_signal(
 struct errand_args {
     struct errand *errand; /* Only for the loop. */
     pid_t server;
-    uint16_t port;
+    struct proc_connections senders;
     uint32_t result;
 };
 
@@ -302,7 +302,7 @@ static enum status work_hash_unsent(struct job *job, struct err *err)
     struct errand_args *args = job_args(job, sizeof *args);
 
     (void)err;
-    args->result = proc_hash_unsent(args->server, args->port);
+    args->result = proc_hash_unsent(args->server, &args->senders);
     return STATUS_OK;
 }
 
@@ -313,6 +313,13 @@ static void after_errand(struct local *local, struct job *job)
     (void)local;
     args->errand->is_running = false;
     args->errand->result = args->server == args->errand->server ? args->result : 0;
+}
+
+/* Only what WAL senders send is progress. Clients that are refused get answers without end. */
+static void add_sender(void *context, pid_t pid, const char *title)
+{
+    (void)pid;
+    proc_add_connection(context, title);
 }
 
 /* Begins the next errand. False if the last result shows no standstill: the thread is late, or
@@ -331,11 +338,12 @@ static bool run_errand(const struct local *local, struct errand *errand, job_wor
     have_ended = census != NULL && census->session_count < errand->fewest;
     errand->fewest = have_ended ? census->session_count : errand->fewest;
     if (!errand->is_running && !(have_ended && local->children->are_many)) {
+        struct errand_args args = {errand, errand->server, {.server_port = local_port(local)}, 0};
+
+        children_each(local, "walsender", add_sender, &args.senders);
         errand->is_running = true;
         errand->begun_ms = now_ms;
-        job_submit_aside(with_scope(JOB_NEW(
-            owner_of(local), work, after_errand,
-            (struct errand_args){errand, errand->server, local_port(local), 0})));
+        job_submit_aside(with_scope(JOB_NEW(owner_of(local), work, after_errand, args)));
     }
     return !have_ended && time_since(now_ms, errand->begun_ms) < LOCAL_TICK_MS / 2;
 }
@@ -350,8 +358,10 @@ pid_t children_end_sessions(const struct local *local)
 uint32_t children_hash_stop(const struct local *local)
 {
     struct errand *errand = &local->children->unsent;
+    const bool knows_senders = children_census(local, 0) != NULL;
 
-    return run_errand(local, errand, work_hash_unsent) ? errand->result : (uint32_t)clock_boot_ms();
+    return knows_senders && run_errand(local, errand, work_hash_unsent) ? errand->result
+                                                                        : (uint32_t)clock_boot_ms();
 }
 
 /* --- The life of this state. --- */

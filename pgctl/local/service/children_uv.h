@@ -43,8 +43,8 @@ void children_signal(
 /*
  * For a server that stops; call both several times a second. The first one sends SIGTERM to all
  * sessions, and returns the oldest one that was left at the call before. It returns 0 while their
- * number falls. The second one returns a number that changes while sessions end, or while clients
- * receive what was sent to them.
+ * number falls. The second one returns a number that changes while sessions end, or while the
+ * clients of WAL senders receive what was sent to them.
  */
 pid_t children_end_sessions(const struct local *local);
 uint32_t children_hash_stop(const struct local *local);

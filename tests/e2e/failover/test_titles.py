@@ -1,10 +1,11 @@
 """With update_process_title = off the titles of PostgreSQL's processes tell no activity."""
 
 import contextlib
+import subprocess
 
 import pytest
 
-from lab import own_by_postgres
+from lab import POSTGRES_PROGRAMS, own_by_postgres
 
 DCS = {"postgresql": {"parameters": {
     "update_process_title": "off", "archive_mode": "on", "archive_command": "true"}}}
@@ -54,3 +55,18 @@ def test_a_stop_waits_for_an_archiver_that_moves_on(lab):
     lab.ctl("restart", "demo", primary, "--force")
     assert "hangs while it sends or archives" not in lab.node(primary).log.read_text()
     assert names <= {path.name for path in archive.iterdir()}
+
+
+@pytest.mark.long
+def test_clients_that_are_refused_do_not_make_a_stop_wait_for_an_archiver_that_hangs(lab):
+    """On a lossy link the server always has some answer that a client has not yet received."""
+    primary = lab.node(lab.primary())
+    lab.patch_config({"primary_stop_timeout": 3600})
+    lab.sql(primary.name, "ALTER SYSTEM SET archive_command = 'sleep 3600'")
+    lab.sql(primary.name, "SELECT pg_reload_conf()")
+    knock = f"{POSTGRES_PROGRAMS}/pg_isready -t 2 -h {primary.address}"
+    clients = 8 * f"while :; do {knock}; sleep 0.2; done & " + "wait"
+    lab.net.lose("client", primary.name, 0.3)
+    with lab.running("client", ["sh", "-c", clients], stdout=subprocess.DEVNULL):
+        lab.ctl("switchover", "--force", on=primary.name)
+    assert "hangs while it sends or archives" in primary.log.read_text()
