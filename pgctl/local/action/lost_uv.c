@@ -102,10 +102,13 @@ static void after_finish(struct local *local, struct job *job)
         return;
     }
     if (report->transactions > 0) {
+        const bool is_one = report->transactions == 1;
+
         log_warning(
-            "%" PRIu64 " transactions are only on this node and are lost, from %s to %s: see "
-            "`pgbatonctl lost` and \"%s\"",
-            report->transactions, report->first_commit, report->last_commit, args->lost_wal.dir);
+            "%" PRIu64 " %s only on this node and %s lost, from %s to %s: see `pgbatonctl lost` "
+            "and \"%s\"",
+            report->transactions, is_one ? "transaction is" : "transactions are",
+            is_one ? "is" : "are", report->first_commit, report->last_commit, args->lost_wal.dir);
         lost_read(local);
     } else if (args->lost_wal.first_lsn <= report->from_lsn) {
         local->facts.nothing_lost_lsn = report->from_lsn;
