@@ -66,8 +66,6 @@ class Cluster(Site):
             setup.result()
         assert self.get("n1", "/config")["ttl"] == TTL
         self.wait_for(lambda: "last" in self.get("n1", "/cluster").get("backup", {}), "backup")
-        # To archive its last segment, such a machine may need more than the 30 s of a fast stop.
-        self.any().run("pgbatonctl", "edit-config", "--force", "-s", "primary_stop_timeout=300")
         self.wait_until_sound()
         role, database = re.findall('"([^"]*)"', command("psql -h"))
         assert self.sql(role, database, PGCONNECT_TIMEOUT="60") is not None
@@ -245,13 +243,20 @@ def paused(machines):
 
 @contextlib.contextmanager
 def stopping_cleanly(machines):
-    """PostgreSQL ends with a checkpoint on each of them, and still has its archive then."""
+    """PostgreSQL ends with a checkpoint on each of them, and still has its archive then.
+
+    Such a machine may need longer for its last segment than a stop waits for the archiver. The next
+    primary then archives that segment, or else the verdict would name the gap.
+    """
     marks = [len(machine.journal()) for machine in machines]
     yield
     for machine, mark in zip(machines, marks):
         said = machine.journal()[mark:]
-        assert "database system is shut down" in said, machine.name
-        assert not re.search("immediate shutdown|archive command failed", said), machine.name
+        before, unmounts, _ = said.partition("Unmounting srv-backup.mount")
+        assert unmounts and "Stopped pgbaton.service" in before, machine.name
+        assert ("database system is shut down" in said and "immediate shutdown" not in said
+                or "PostgreSQL is shut down, but it hangs" in said), machine.name
+        assert "archive command failed" not in said, machine.name
 
 
 @contextlib.contextmanager
