@@ -219,6 +219,7 @@ class Life:
         self.begun, self.chance = now(), random.Random(SEED)
         self.complaints, self.calms, self.backups = [], [], set()
         self.round = self.verdicts = 0
+        self.habit = None
 
     def write(self, kind, **facts):
         line = {"time": time.strftime("%T"), "round": self.round, kind: facts}
@@ -336,7 +337,10 @@ class Life:
         self.calms.append(calm)
 
     def one_round(self, disturbance, habits):
-        lab, habit = self.lab, self.chance.choice(list(habits))
+        # New errors at the very end of a long batch look like an outage; see docs/monitoring.md.
+        left_out = "failing unique inserts" if self.habit == "a batch" else None
+        self.habit = self.chance.choice([name for name in habits if name != left_out])
+        lab, habit = self.lab, self.habit
         lab.wait_until_synchronous()
         primary, epoch = lab.wait_for_primary(), lab.epoch()
         replica = lab.nodes[self.chance.choice([name for name in lab.nodes if name != primary])]
@@ -358,7 +362,7 @@ class Life:
         del habits["a very busy phase"]
         done, lap = set(), []
         with in_background(lab, habits.pop("pgbench")[0]), in_background(lab, monitors(lab)), \
-                shop.running(lab, "shop", sessions=2, pause=1, lifetime=120):
+                shop.running(lab, "shop", sessions=2, pause=0.5, lifetime=120):
             while now() < self.begun + 60 * MINUTES - CALM_SECONDS:
                 lap = lap or self.chance.sample(DISTURBANCES, len(DISTURBANCES))
                 self.round += 1
