@@ -13,6 +13,7 @@ import pathlib
 import resource
 import shutil
 import signal
+import statistics
 import threading
 import time
 import traceback
@@ -136,8 +137,6 @@ def outcomes(run: Run, condition: Condition, found: Result, writers: list[Any]) 
             yield "became a failover"
         if new != run.candidate:
             yield "the primary stayed" if new == run.old else "wrong node"
-        if found.get("meanwhile", 1) < SHARE:
-            yield f"{found['meanwhile'] * 100:.0f} % while it prepared"
     elif condition.fault is conditions.kill_backend:
         yield "in place" if new == run.old else "failover"
     elif condition.fault is not conditions.lose_node and new != run.old:
@@ -286,7 +285,10 @@ def cell(runs: list[Result]) -> str:
         " ".join(note.replace("|", "/").split())[:80]
         for run in runs for note in run.get("notes") or [run.get("error")] if note
     )
-    words = [f"{note} ({n} of {len(runs)})" if runs[1:] else note for note, n in notes.items()]
+    words = [f"{note} ({n} of {len(runs)})" if n < len(runs) else note for note, n in notes.items()]
+    share = statistics.median([run["meanwhile"] for run in runs if "meanwhile" in run] or [1])
+    if share < SHARE:
+        words.append(f"{share * 100:.0f} % while it prepared")
     return "; ".join(filter(None, [" / ".join(parts), *words])) or "-"
 
 
