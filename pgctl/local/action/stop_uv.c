@@ -56,8 +56,7 @@ LOCAL_STATE(stop);
 #define STATUS_PATIENCE_MS 1000
 
 #define STUCK_MS 1000 /* A stop that has not moved for this long will not. */
-/* One file may take the archive that long; what is cut off is archived by the next start at best,
- * and after a failover by nobody. */
+/* One file may take the archive that long. The next primary archives what is cut off. */
 #define STUCK_ARCHIVER_MS 5000
 /* Another site cannot fetch the rest of the WAL from the daemon, as a member can. */
 #define STUCK_DEMOTION_MS 10000
