@@ -131,6 +131,10 @@ def summary(results):
 
         return [f"{TITLES[scenario]}: sessions lost", *map(count, systems)]
 
+    def count_runs(system):
+        counts = [len(runs(system, name)) for name in TITLES]
+        return f"{min(counts)} to {max(counts)}" if min(counts) < max(counts) else max(counts)
+
     def checks(system):
         figure = has(system, "GET /primary")
         return f"{figure['per_second']:,.0f}" if figure else "-"
@@ -143,7 +147,7 @@ def summary(results):
         times("until a lost node streams again", "node", lambda run: run["whole"]),
         *(diverged_row(results, size) for size in results.get("sizes", [])),
         ["most rows lost", *(max((r["lost"] for r in every_run(s)), default="-") for s in systems)],
-        ["runs of each fault", *(max(len(runs(s, name)) for name in TITLES) for s in systems)],
+        ["runs of each fault", *map(count_runs, systems)],
         ["idle: memory of a node, MB", *(idle_cost(s, "rss", 1e6, 0) for s in systems)],
         ["idle: % of a core", *(idle_cost(s, "cpu_percent", 1, 2) for s in systems)],
         ["`GET /primary` a second", *map(checks, systems)],
@@ -278,7 +282,8 @@ def replace(path, begin, end, text):
 
 def update(path, results):
     """Writes the table of the page anew, with the machine on which it was measured."""
-    failures = f"\nThese failed:\n\n{failure_text(results)}" if results["failures"] else ""
+    failed = ", ".join(f"`{what}` of `{name}`" for name, what, _ in results["failures"])
+    failures = f"- These runs gave no figure: {failed}.\n" if failed else ""
     replace(path, BEGIN, END, f"{summary(results)}\n{machine_text(results)}{failures}")
 
 
