@@ -196,7 +196,8 @@ def test_the_rpm_package_replaces_only_the_daemon(tmp_path):
     machine = None
     try:
         machine = Machine(network, "n1", debian(), tmp_path)
-        prepare(machine)
+        install(machine, find_package(PACKAGES))
+        machine.run(*command("systemctl disable").split())
         machine.run("apt-get", "purge", "--yes", "pgbaton")
         machine.run("apt-get", "install", "--yes", "rpm")
         [package] = (ROOT / "build/rpm").glob("pgbaton-[0-9]*.rpm")
