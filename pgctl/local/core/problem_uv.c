@@ -26,13 +26,14 @@ static const struct {
 static void log_news(
     enum finding_topic topic, const struct findings *before, const struct findings *now)
 {
+    const enum log_level level = topics[topic].is_error ? LOG_ERROR : LOG_WARNING;
     char sentence[FINDING_SENTENCE_SIZE];
     struct finding one;
 
     for (size_t at = 0; findings_next(now, &at, &one);) {
         if (one.topic == topic && !findings_contain(before, &one)) {
             log_write(
-                topics[topic].is_error ? LOG_ERROR : LOG_WARNING, "%s",
+                one.level == FINDING_NOTE ? LOG_INFO : level, "%s",
                 finding_sentence(&one, sentence, sizeof sentence));
         }
     }

@@ -67,6 +67,8 @@ def refusal(lab, *words, on="n1"):
 def test_what_would_not_work_is_refused_before_anything_changes(lab, repository):
     node, path = lab.nodes["n1"], str(repository.path)
     assert wait_for_finding(lab, "no_backup") == "note"
+    log = lab.node(lab.primary()).log
+    lab.wait_for(lambda: "INFO: the cluster archives no WAL" in log.read_text(), "the note's line")
     assert "backups are off" in refusal(lab, "list")
     assert "give an absolute path" in refusal(lab, "enable", "srv/backup")
     assert "cannot be a stanza" in refusal(lab, "enable", path, "--stanza", "a;b")
