@@ -166,7 +166,7 @@ def test_one_failover_replaces_a_primary_that_was_alone(shape):
     lab.boot(*near, *far)
     candidate = near[-1]
     wait_for_words(lab, candidate, "list", "pgbatonctl failover")
-    go_on(lab, "failover", "--candidate", candidate, "--force", on=candidate)
+    go_on(lab, "failover", "--candidate", candidate, "--force", "--without-quorum", on=candidate)
     assert lab.wait_for_primary() == candidate
     lab.write()
 
