@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "tests/lib/query.h"
 
@@ -74,6 +75,15 @@ static bool has_written_more(uint64_t *written)
     return pg_lsn_parse(cell, written) && *written > before;
 }
 
+/* Until it has a result, the function returns the time. */
+static bool sees_unsent_wal(void)
+{
+    const uint32_t began_ms = (uint32_t)clock_boot_ms();
+    const uint32_t hash = children_hash_stop(b->local);
+
+    return hash != 0 && hash - began_ms > (uint32_t)clock_boot_ms() - began_ms;
+}
+
 /*
  * The halts together are longer than a standby may be silent, and each of them is much shorter:
  * this machine may be busy. One that is quick between two halts may have everything, and end the
@@ -87,6 +97,7 @@ static void test_a_fast_stop_waits_for_a_standby_that_still_receives(void **stat
 
     (void)state;
     sql(b, "INSERT INTO t SELECT generate_series(1, 500000)", NULL, 0);
+    WAIT_FOR(b, sees_unsent_wal());
     (void)has_written_more(&written); /* The point to begin from. */
     local_start(b->local, &stop);
     for (int i = 0; i < 8 && b->done.id != stop.id; i++) {
