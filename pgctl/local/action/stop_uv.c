@@ -56,7 +56,7 @@ LOCAL_STATE(stop);
 #define STATUS_PATIENCE_MS 1000
 
 #define STUCK_MS 1000 /* A stop that has not moved for this long will not. */
-/* One file may take the archive that long. The next primary archives what is cut off. */
+/* One file may take the archive that long. The next primary archives the rest, if it can. */
 #define STUCK_ARCHIVER_MS 5000
 /* Another site cannot fetch the rest of the WAL from the daemon, as a member can. */
 #define STUCK_DEMOTION_MS 10000
