@@ -171,14 +171,15 @@ static bool is_clone_over(const struct ha *ha)
                                   time_since(ha->now_ms, supply->turn.last_ms) >= START_MS));
 }
 
-/* A receiver says that it streams before the primary has refused it. */
+/* A receiver says that it streams before the primary has refused it. It asks for a whole segment,
+ * so one that is served soon has all that was replayed. */
 static bool is_fed(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
     const bool has_more = ha->supply.lsn != 0 && facts->position.lsn > ha->supply.lsn;
+    const bool is_served = pg_is_streaming(facts) && facts->received_lsn >= facts->replayed_lsn;
 
-    return (pg_is_streaming(facts) && (has_more || !lacks_wal(ha))) ||
-           (facts->restores_wal && has_more);
+    return (is_served && (has_more || !lacks_wal(ha))) || (facts->restores_wal && has_more);
 }
 
 void supply_tick(struct ha *ha)

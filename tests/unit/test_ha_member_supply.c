@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ha/ha_impl.h"
+#include "ha/member/member.h"
 #include "ha/report/view.h"
 #include "tests/lib/ha_lab.h"
 
@@ -139,6 +140,12 @@ static void test_a_receiver_that_is_about_to_be_refused_brings_no_reads(void **s
     assert_int_equal(node->ha->facts.run, PG_RUN_UP);
     text_copy_cut(
         node->ha->facts.receiver_state, sizeof node->ha->facts.receiver_state, "streaming");
+    ha_health(node->ha, lab->now_ms, &health);
+    assert_true(health.cut_off);
+
+    /* The first answer of a server may show both that receiver and the replay of its own WAL. */
+    node->ha->supply.lsn = node->ha->facts.position.lsn - 1;
+    supply_tick(node->ha);
     ha_health(node->ha, lab->now_ms, &health);
     assert_true(health.cut_off);
 
