@@ -153,19 +153,20 @@ static void test_wal_that_stands_still_is_noticed(void **state)
     (void)state;
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'", "2");
     hold_back_probes();
-    for (uint32_t tries = 0; tries < 20 && a->facts.wal_stood_ms == 0; tries++) {
+    for (uint32_t tries = 0; tries < 20 && a->facts.unfit != PG_UNFIT_SILENT; tries++) {
         sql(a,
             "SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'"
             " ORDER BY wait_event IS NOT DISTINCT FROM 'WALWrite' LIMIT 1",
             pid, sizeof pid);
         assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGSTOP), 0);
         wait_for_status_queries(a, 3);
-        if (a->facts.wal_stood_ms == 0) {
+        /* If the other session had the turn, the WAL stands only for a moment. */
+        WAIT_FOR(a, a->facts.wal_stood_ms == 0 || a->facts.unfit == PG_UNFIT_SILENT);
+        if (a->facts.unfit != PG_UNFIT_SILENT) {
             assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGCONT), 0);
         }
     }
     assert_int_not_equal(a->facts.wal_stood_ms, 0);
-    WAIT_FOR(a, a->facts.unfit == PG_UNFIT_SILENT);
     assert_string_equal(a->facts.why_unfit, "no WAL gets to its disk");
     assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGCONT), 0);
     WAIT_FOR(a, a->facts.wal_stood_ms == 0 && a->facts.unfit == PG_FIT);
