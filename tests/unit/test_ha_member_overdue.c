@@ -89,6 +89,11 @@ static void test_one_replica_that_is_ready_is_enough(void **state)
     assert_int_equal(serves_within(200), 3);
 }
 
+static bool third_fetches(const struct lab *any)
+{
+    return any->nodes[2].pg.action.kind == PG_ACTION_FETCH;
+}
+
 static void test_a_ready_replica_may_first_fetch_the_last_wal(void **state)
 {
     (void)state;
@@ -96,8 +101,10 @@ static void test_a_ready_replica_may_first_fetch_the_last_wal(void **state)
     pg_of(3)->stalled = pg_of(3)->fetches = true;
     pg_of(PRIMARY)->lsn += 500;
     lab_run(lab, 100);
-    crash(0);
-    assert_int_equal(serves_within(500), 3);
+    lab_postgres_dies(lab, PRIMARY);
+    lab_until(lab, third_fetches, 100);
+    pg_of(3)->action_ends_ms += 1000; /* Longer than any preferred replica is waited for. */
+    assert_int_equal(serves_within(1500), 3);
 }
 
 static void test_a_slow_replica_is_not_awaited_for_the_last_wal(void **state)

@@ -212,6 +212,20 @@ static void test_a_lease_runs_from_the_send_time_of_its_round(void **state)
     assert_false(lease_holder_runs(&holder, 2980));
 }
 
+/* Only the next round tells the voters that the one before was completed. */
+static void test_voters_learn_at_once_of_the_first_round_of_a_daemon(void **state)
+{
+    const struct lease_members members = members_of(1);
+    struct ha_round round = begin_round(1000);
+
+    (void)state;
+    assert_true(lease_holder_answer(&holder, A, &round, &members, 1010));
+    assert_int_equal(holder.next_send_ms, 1010);
+    lease_holder_send(&holder, TTL_MS, 1010, &round);
+    assert_true(lease_holder_answer(&holder, A, &round, &members, 1020));
+    assert_int_equal(holder.next_send_ms, 1010 + TTL_MS / 10);
+}
+
 static void test_an_answer_counts_for_the_very_round_it_names(void **state)
 {
     const struct lease_members members = members_of(1);
@@ -606,6 +620,7 @@ int main(void)
         TEST(test_a_voter_that_forgets_somebody_keeps_the_promise),
         TEST(test_a_round_is_completed_by_every_majority_and_by_nothing_less),
         TEST(test_a_lease_runs_from_the_send_time_of_its_round),
+        TEST(test_voters_learn_at_once_of_the_first_round_of_a_daemon),
         TEST(test_an_answer_counts_for_the_very_round_it_names),
         TEST(test_an_answer_does_not_count_for_the_round_that_took_its_place),
         TEST(test_a_round_too_old_to_give_a_lease_is_not_completed),

@@ -404,6 +404,8 @@ static void test_who_was_told_to_follow_an_epoch_that_it_had_passed_follows(void
     record.restored = true;
     assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_CLONE);
     record.restored = false;
+    record.follow_timeline = 1; /* A backup of another branch, whose epoch 2 was not ours. */
+    assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_CLONE);
     record.follow_timeline = 3; /* A namesake of the primary's timeline. */
     (void)set_up(state);
     grant(1, B, 0, 100, 1);
