@@ -76,6 +76,14 @@ def make_cluster():
         yield machines, said, joined
 
 
+@pytest.fixture(name="grown", scope="module")
+def add_the_smallest_node(cluster):
+    machines, *_ = cluster
+    _, joined = invite(machines, ["member", "add", "n4=10.77.0.4"], ["n4"])
+    wait_until_whole(machines["n1"], 4)
+    return machines, joined
+
+
 def test_setup_tunes_for_the_smallest_node_and_says_why(cluster):
     machines, said, joined = cluster
     assert "the 1GB of memory of n3" in said, said
@@ -91,18 +99,16 @@ def test_setup_tunes_for_the_smallest_node_and_says_why(cluster):
     wait_until_whole(machines["n1"], 3)
 
 
-def test_a_smaller_node_that_joins_later_starts_with_less_and_lowers_nobody(cluster):
-    machines, *_ = cluster
-    _, joined = invite(machines, ["member", "add", "n4=10.77.0.4"], ["n4"])
+def test_a_smaller_node_that_joins_later_starts_with_less_and_lowers_nobody(grown):
+    machines, joined = grown
     assert "The watchdog is left as it is" in joined
-    wait_until_whole(machines["n1"], 4)
     assert show(machines["n4"], "shared_buffers") == "128MB"
     assert show(machines["n4"], "effective_cache_size") == "384MB"
     assert tuned_for(machines["n1"])["memory"] == "1GB"
 
 
-def test_a_running_cluster_is_tuned_and_keeps_the_values_of_the_user(cluster):
-    machines, *_ = cluster
+def test_a_running_cluster_is_tuned_and_keeps_the_values_of_the_user(grown):
+    machines, _ = grown
     machine = machines["n2"]
     ctl(machine, "edit-config", "--force", "-s", "tuned_for=null", "-p", "work_mem=7MB")
     wait_for(lambda: show(machine, "effective_cache_size") == "4GB", "PostgreSQL's default")
@@ -144,8 +150,8 @@ class Hardware:
 
 
 @pytest.fixture(name="hardware")
-def make_hardware(cluster, tmp_path):
-    return Hardware(cluster[0]["n4"], tmp_path)
+def make_hardware(grown, tmp_path):
+    return Hardware(grown[0]["n4"], tmp_path)
 
 
 def test_a_machine_with_a_watchdog_needs_no_driver(hardware):
@@ -184,8 +190,8 @@ def test_a_machine_without_a_watchdog_gets_softdog_until_setup_is_undone(hardwar
     assert not hardware.files()
 
 
-def test_nothing_is_tuned_while_a_node_is_silent(cluster):
-    machines, *_ = cluster
+def test_nothing_is_tuned_while_a_node_is_silent(grown):
+    machines, _ = grown
     machines["n4"].cut_power()
     ctl(machines["n1"], "edit-config", "--force", "-s", "tuned_for=null")
     assert "n4 may be the smallest node" in ctl(machines["n1"], "tune", "--force", status=1)
