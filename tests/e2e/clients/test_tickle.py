@@ -184,7 +184,8 @@ def test_after_a_cut_link_a_daemon_that_was_restarted_ends_the_sessions(lab: Lab
             lab.kill_daemon(name)
             lab.start(name)
             lab.wait_until_healthy()
-        wait_until_reported(lab, EACH)
+            # The holder reports once more after its last round. That can serve only one restart.
+            wait_until_reported(lab, EACH)
         lab.net.cut(lab.wait_for_primary())
         assert_all_fail(lab, ways)
 
