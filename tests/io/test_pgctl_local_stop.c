@@ -58,10 +58,28 @@ static void stop_while_the_standby_hangs(const char *query, uint64_t next_epoch)
     do_simple(b, PG_ACTION_START_PRIMARY, next_epoch);
 }
 
+static void set_pg_controldata(const char *program)
+{
+    b->effective->postgresql.bin_name.pg_controldata = program;
+    local_configure(b->local, &b->file.conf, b->effective);
+}
+
+/* The first time, pg_controldata takes longer than the stop waits between two looks. */
 static void test_a_fast_stop_does_not_wait_for_a_standby_that_hangs(void **state)
 {
+    static const char text[] =
+        "#!/bin/sh\nsleep 0.3\nexec /usr/lib/postgresql/15/bin/pg_controldata \"$1\"\n";
+    char script[TEST_PATH_SIZE];
+    struct err err;
+
     (void)state;
+    test_path(script, b->dir, "pg_controldata.sh");
+    test_ok(file_replace(script, text, strlen(text), 0755, &err), &err);
+    set_pg_controldata(script);
+    log_text[0] = '\0';
     stop_while_the_standby_hangs("INSERT INTO t VALUES (1)", 11);
+    set_pg_controldata(NULL);
+    assert_int_equal(count_in_log("but it hangs while it sends"), 1);
     stop_while_the_standby_hangs("INSERT INTO t SELECT generate_series(1, 200000)", 12);
 }
 

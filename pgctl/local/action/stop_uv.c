@@ -272,8 +272,10 @@ static void wait_until_gone(struct local *local)
     }
     if (time_since(clock_boot_ms(), local->step_ms) >= LOOK_EVERY_MS) {
         local->step_ms = clock_boot_ms();
-        local->awaits.measured = note_state;
-        measure_start(local);
+        if (local->awaits.measured == NULL) { /* A new question would put off a slow answer. */
+            local->awaits.measured = note_state;
+            measure_start(local);
+        }
         note_movement(local);
         end_hung_senders(local);
         readers_end(local);
