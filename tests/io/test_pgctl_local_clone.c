@@ -302,7 +302,7 @@ static void test_a_standby_follows_by_reload(void **state)
     sql(a, "INSERT INTO t VALUES (1)", NULL, 0);
     sql(a, "CREATE TABLE many AS SELECT generate_series(1, 50000) AS n", NULL, 0);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
-    WAIT_FOR(a, a->facts.replica_count == 1);
+    WAIT_FOR(a, sends_wal(a));
     assert_string_equal(a->facts.replicas[0].application_name, "b");
     assert_int_equal(b->facts.start_id, start_id);
     assert_int_equal(b->facts.record.follow_epoch, 1);

@@ -349,6 +349,7 @@ static void test_a_wrong_line_in_another_file_costs_nothing_that_alter_system_ha
     assert_int_equal(truncate(path, before.st_size), 0);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
+    WAIT_FOR(a, a->facts.sql_ok); /* A start may be done before the standby takes connections. */
     WAIT_SQL(a, "SHOW work_mem", "7MB");
     sql(a, "ALTER SYSTEM RESET ALL", NULL, 0);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));

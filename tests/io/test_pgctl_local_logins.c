@@ -346,6 +346,7 @@ static void test_a_library_that_is_not_there_locks_nobody_out(void **state)
 static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **state)
 {
     (void)state;
+    catch_up(a, b); /* Until then its sessions may still have to load the missing library. */
     sql(b, "ALTER ROLE repl NOLOGIN", NULL, 0);
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(

@@ -117,13 +117,15 @@ static pid_t start_silent_client(const char *role)
     pid_t client;
 
     sql(b, "CREATE DATABASE dropped", NULL, 0);
-    client = query_start(role, a->port, "SELECT repeat('x', 100000000), pg_sleep(1)");
+    client = query_start(
+        role, a->port,
+        "DO $$ BEGIN PERFORM pg_sleep(600); EXCEPTION WHEN query_canceled THEN NULL; END $$;"
+        " SELECT repeat('x', 100000000)");
     WAIT_SQL(
-        a,
-        "SELECT count(*) FROM pg_stat_activity"
-        " WHERE wait_event = 'PgSleep' AND query LIKE 'SELECT repeat%'",
+        a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND query ~ '^DO'",
         "1");
     assert_int_equal(kill(client, SIGSTOP), 0);
+    sql(a, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query ~ '^DO'", NULL, 0);
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'ClientWrite'", "1");
     sql(b, "DROP DATABASE dropped", NULL, 0);
     WAIT_SQL(
@@ -245,8 +247,10 @@ static void test_a_restart_ends_the_search_for_a_lost_timeline(void **state)
     struct pg_action promote = new_action(PG_ACTION_PROMOTE);
 
     (void)state;
+    WAIT_FOR(a, sends_wal(a));
     do_stop(a, PG_STOP_FAST);
     WAIT_FOR(a, a->facts.wal_end.lsn != 0);
+    WAIT_FOR(b, b->facts.received_lsn >= a->facts.wal_end.lsn);
     leave_history(a, served + 1);
     do_simple(b, PG_ACTION_CUT, 0);
     promote.epoch = 24;

@@ -10,7 +10,6 @@
 
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
-#include "base/text.h"
 #include "base/time.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
@@ -18,22 +17,14 @@
 #include "pgctl/os/proc_sys.h"
 #include "tests/lib/query.h"
 
-static bool sends_to_standby(void)
-{
-    return b->facts.replica_count == 1 && text_equal(b->facts.replicas[0].state, "streaming");
-}
-
-/*
- * Node a streams from b, with a receiver that hangs. That one calls itself streaming before it has
- * asked for WAL, and a sender that was not asked yet is no sender in a stop.
- */
+/* Node a streams from b, with a receiver that hangs. */
 static pid_t stop_receiver(void)
 {
     pid_t receiver;
 
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
-    WAIT_FOR(b, sends_to_standby());
+    WAIT_FOR(b, sends_wal(b));
     receiver = child(a, "walreceiver");
     assert_int_equal(kill(receiver, SIGSTOP), 0);
     return receiver;

@@ -325,6 +325,8 @@ static void test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_
     struct pg_sync sync = wait_for_standby("a");
 
     (void)state;
+    /* Any other session of the daemon would end soon, and leave a connection free. */
+    WAIT_SQL(b, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgbaton'", "1");
     query_take_all(b->port);
     sync.id = b->local->sync.id + 1;
     local_set_sync(b->local, &sync);

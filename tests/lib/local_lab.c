@@ -653,6 +653,12 @@ void catch_up(struct node_under_test *standby, const struct node_under_test *pri
     WAIT_FOR(standby, standby->facts.replayed_lsn >= lsn);
 }
 
+bool sends_wal(const struct node_under_test *primary)
+{
+    return primary->facts.replica_count == 1 &&
+           text_equal(primary->facts.replicas[0].state, "streaming");
+}
+
 static void follow(struct node_under_test *standby, struct node_under_test *primary)
 {
     do_simple(standby, PG_ACTION_START_STANDBY, 0);
@@ -660,7 +666,7 @@ static void follow(struct node_under_test *standby, struct node_under_test *prim
     WAIT_FOR(standby, text_equal(standby->facts.receiver_state, "streaming"));
     catch_up(standby, primary);
     WAIT_FOR(standby, standby->facts.record.marker_epoch == primary->facts.start_epoch);
-    WAIT_FOR(primary, primary->facts.replica_count == 1);
+    WAIT_FOR(primary, sends_wal(primary));
 }
 
 static void wait_until_empty(const struct node_under_test *node)

@@ -102,6 +102,10 @@ int run_story(struct CMUnitTest *story, size_t count, CMFixtureFunction set_up);
 /* Waits until the standby has replayed what the primary has flushed by now. */
 void catch_up(struct node_under_test *standby, const struct node_under_test *primary);
 
+/* A receiver calls itself streaming before it has asked for WAL. Until then its sender has no slot,
+ * and a stop of the primary ends it at once. */
+bool sends_wal(const struct node_under_test *primary);
+
 int count_in_log(const char *words);
 struct pg_action new_action(enum pg_action_kind kind);
 enum pg_result run_action(struct node_under_test *node, const struct pg_action *action);
