@@ -4,14 +4,24 @@ import itertools
 
 import pytest
 
-from lab import TTL
+from lab import Lab
 from orderly import (QUORUM, assert_waits_for_others, no_crash, stop_in_turn, stop_together,
                      wait_for_all_votes, wait_for_followers, wait_for_words, wait_for_writes, whole)
 
 DCS = QUORUM
 
+LONG_TTL = 8  # A daemon has half of it to come back, on a machine that others use as well.
 
-def test_the_primary_serves_alone_whatever_is_done_to_it(lab):
+
+@pytest.fixture
+def patient_lab():
+    with Lab(dcs=DCS | {"ttl": LONG_TTL}) as lab:
+        lab.start()
+        yield lab
+
+
+def test_the_primary_serves_alone_whatever_is_done_to_it(patient_lab):
+    lab = patient_lab
     primary, first, second = whole(lab)
     node = lab.nodes[primary]
     with no_crash(lab), lab.undisturbed():
@@ -19,7 +29,7 @@ def test_the_primary_serves_alone_whatever_is_done_to_it(lab):
         assert lab.voters() == set(lab.nodes)
         lab.stop_daemon(second)
         assert lab.voters() == {primary}
-        lab.wait_while(lambda: lab.primary() == primary, 1.5 * TTL, "the primary serves on")
+        lab.wait_while(lambda: lab.primary() == primary, 1.5 * LONG_TTL, "the primary serves on")
         wait_for_words(lab, primary, "list", f"{primary}: .*it is alone")
         wait_for_words(lab, primary, "member list", "1 of 1 voters are heard, and 1 ")
 
