@@ -84,8 +84,14 @@ def make_slot(lab, slot):
     lab.sql(None, query, slot)
 
 
+def calm_replica(lab):
+    """One that was never the primary, if there is one. The others may have a round each second."""
+    served = re.compile('action="(start as primary|promote)" done').search
+    return min(lab.replicas(), key=lambda name: bool(served(lab.nodes[name].log.read_text())))
+
+
 def wait_for_round(lab, name):
-    """Right after this, the replica does not look at the slots of the primary for five seconds."""
+    """Right after this, a calm replica does not look at the primary's slots for five seconds."""
     end = lab.sql(None, "SELECT pg_current_wal_lsn()")[0][0]
     moved = "SELECT 1 FROM pg_replication_slots WHERE slot_name = %s AND confirmed_flush_lsn > %s"
 
@@ -141,7 +147,7 @@ def test_the_slot_survives_a_switchover_without_sync_replication_slots(lab, read
 
 def test_a_slot_that_was_just_made_again_sends_no_rows_from_before_it(lab, reader):
     wait_for_copies(lab)
-    old, new = lab.wait_for_primary(), lab.replicas()[0]
+    old, new = lab.wait_for_primary(), calm_replica(lab)
     before = "INSERT INTO probe SELECT 'before', generate_series(1, 50)"
     with disabled(lab, reader):
         # With little of the segment used, the switchover is quicker than the replica's next look.
