@@ -103,38 +103,46 @@ static void hold_back_probes(void)
     a->local->probe->ended_ms = clock_boot_ms() + PATIENCE_MS;
 }
 
-/* Stops the WAL writer, unless that catches it in the middle of a flush. */
-static bool stop_idle_wal_writer(pid_t pid)
+/* Stops the first of these processes, and lets it go on unless it has that wait event then. */
+static bool stop_in(const char *processes, const char *event, pid_t *pid)
 {
-    char is_idle[8];
+    char query[256];
+    char cell[16];
 
-    assert_int_equal(kill(pid, SIGSTOP), 0);
-    WAIT_FOR(a, proc_is_stopped(pid));
-    sql(a,
-        "SELECT wait_event IS NOT DISTINCT FROM 'WalWriterMain' FROM pg_stat_activity"
-        " WHERE backend_type = 'walwriter'",
-        is_idle, sizeof is_idle);
-    if (strcmp(is_idle, "t") == 0) {
+    text_print(
+        query, sizeof query,
+        "SELECT pid FROM pg_stat_activity WHERE %s ORDER BY wait_event IS DISTINCT FROM %s LIMIT 1",
+        processes, event);
+    sql(a, query, cell, sizeof cell);
+    *pid = (pid_t)strtol(cell, NULL, 10);
+    assert_true(*pid > 0);
+    assert_int_equal(kill(*pid, SIGSTOP), 0);
+    WAIT_FOR(a, proc_is_stopped(*pid));
+    text_print(
+        query, sizeof query,
+        "SELECT wait_event IS NOT DISTINCT FROM %s FROM pg_stat_activity WHERE pid = %ld", event,
+        (long)*pid);
+    sql(a, query, cell, sizeof cell);
+    if (strcmp(cell, "t") == 0) {
         return true;
     }
-    assert_int_equal(kill(pid, SIGCONT), 0);
+    assert_int_equal(kill(*pid, SIGCONT), 0);
     return false;
 }
 
 /* An open transaction leaves such WAL, too. But then the WAL writer takes it in the end. */
 static void test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk(void **state)
 {
-    char pid[16];
+    pid_t pid = 0;
 
     (void)state;
-    sql(a, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'", pid, sizeof pid);
     hold_back_probes();
-    WAIT_FOR(a, stop_idle_wal_writer((pid_t)strtol(pid, NULL, 10)));
+    WAIT_FOR(a, stop_in("backend_type = 'walwriter'", "'WalWriterMain'", &pid));
     sql(a, "SET synchronous_commit = off; SELECT pg_logical_emit_message(true, 'test', 'late')",
         NULL, 0);
     WAIT_FOR(a, a->local->up.memory.wal_waits);
     wait_for_status_queries(a, 1);
-    assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGCONT), 0);
+    assert_int_equal(kill(pid, SIGCONT), 0);
     a->local->probe->ended_ms = 0;
     assert_int_equal(a->facts.wal_stood_ms, 0);
 }
@@ -147,28 +155,24 @@ static void test_wal_that_stands_still_is_noticed(void **state)
         " PERFORM pg_logical_emit_message(true, 'test', 'slow'); COMMIT; END LOOP; END $$";
     const pid_t clients[] = {
         query_start("postgres", a->port, commits), query_start("postgres", a->port, commits)};
-    char pid[16] = "";
+    pid_t pid = 0;
     int result = 0;
 
     (void)state;
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'", "2");
     hold_back_probes();
     for (uint32_t tries = 0; tries < 20 && a->facts.unfit != PG_UNFIT_SILENT; tries++) {
-        sql(a,
-            "SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'"
-            " ORDER BY wait_event IS NOT DISTINCT FROM 'WALWrite' LIMIT 1",
-            pid, sizeof pid);
-        assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGSTOP), 0);
+        WAIT_FOR(a, stop_in("query LIKE 'DO $$ BEGIN SET%'", "NULL", &pid));
         wait_for_status_queries(a, 3);
         /* If the other session had the turn, the WAL stands only for a moment. */
         WAIT_FOR(a, a->facts.wal_stood_ms == 0 || a->facts.unfit == PG_UNFIT_SILENT);
         if (a->facts.unfit != PG_UNFIT_SILENT) {
-            assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGCONT), 0);
+            assert_int_equal(kill(pid, SIGCONT), 0);
         }
     }
     assert_int_not_equal(a->facts.wal_stood_ms, 0);
     assert_string_equal(a->facts.why_unfit, "no WAL gets to its disk");
-    assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGCONT), 0);
+    assert_int_equal(kill(pid, SIGCONT), 0);
     WAIT_FOR(a, a->facts.wal_stood_ms == 0 && a->facts.unfit == PG_FIT);
     a->local->probe->ended_ms = 0;
     sql(a,
