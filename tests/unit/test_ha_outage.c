@@ -116,6 +116,22 @@ static void test_links_that_keep_failing_keep_no_lost_primary(void **state)
     assert_true(is_revoked(lab));
 }
 
+/* In the outage the primary still leads and has its lease, so it could decide another rule. */
+static void test_commits_still_wait_for_standbys_that_stop_streaming_in_an_outage(void **state)
+{
+    (void)state;
+    for (int is_outage = 0; is_outage <= 1; is_outage++) {
+        start(0);
+        for (uint64_t id = 2; id <= 3; id++) {
+            lab_node(lab, id)->pg.gets_no_wal = true;
+            lab_node(lab, id)->deaf = is_outage == 1;
+        }
+        lab_run(lab, TTL_MS * 7 / 10);
+        assert_true(lab_node(lab, PRIMARY)->pg.facts.writable);
+        assert_int_equal(lab_node(lab, PRIMARY)->pg.sync.wanted, is_outage);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -125,6 +141,7 @@ int main(void)
         cmocka_unit_test(test_a_lost_primary_is_revoked_after_three_missed_rounds),
         cmocka_unit_test(test_a_long_election_is_no_outage),
         cmocka_unit_test(test_links_that_keep_failing_keep_no_lost_primary),
+        cmocka_unit_test(test_commits_still_wait_for_standbys_that_stop_streaming_in_an_outage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
