@@ -119,6 +119,7 @@ static void set_stopped(struct lab *lab, struct lab_pg *pg, bool cleanly, bool a
         pg->lsn += MARKER_BYTES; /* The shutdown checkpoint, which its standbys still get. */
     }
     facts->run = PG_RUN_STOPPED;
+    facts->freeze.is_frozen = false;
     facts->unfit = PG_FIT;
     facts->was_primary = primary;
     facts->is_minimal = facts->was_reset = false;
@@ -390,7 +391,8 @@ static void guard_acts(struct lab *lab, struct lab_node *node)
 {
     struct lab_pg *pg = &node->pg;
 
-    if (pg->armed_epoch != 0 && clock_of(lab, node) >= pg->fence_at_ms && !pg->outlives_fence) {
+    if (pg->armed_epoch != 0 && clock_of(lab, node) >= pg->fence_at_ms && !pg->outlives_fence &&
+        !pg->facts.freeze.is_frozen) {
         pg->facts.guard_fenced = pg->armed_epoch;
         set_stopped(lab, pg, false, true);
     }
@@ -495,7 +497,7 @@ static void server_runs(struct lab *lab, struct lab_node *node)
     guard_acts(lab, node);
     stream(lab, node);
     list_senders(lab, node);
-    if (pg->facts.run == PG_RUN_UP && pg->facts.writable) {
+    if (pg->facts.run == PG_RUN_UP && pg->facts.writable && !pg->facts.freeze.is_frozen) {
         pg->lsn += lab->write_bytes;
     }
     pg->facts.position = (struct pg_position){.lsn = 0};
@@ -744,6 +746,12 @@ static void take_update(struct lab *lab, struct lab_node *node)
         pg->fence_at_ms = update->fence_at_ms;
         pg->deadline_ms = update->deadline_ms;
     }
+    if (update->order.kind == PG_ORDER_THAW) {
+        pg->facts.freeze.is_frozen = false;
+        pg->armed_epoch = update->order.epoch;
+        pg->fence_at_ms = update->order.fence_at_ms;
+        pg->deadline_ms = update->order.deadline_ms;
+    }
     if (update->transfer_to != 0 && may_lead(lab, update->transfer_to) &&
         lab_node(lab, update->transfer_to)->log_count == lab->log_count) {
         lab->leader = update->transfer_to;
@@ -864,7 +872,7 @@ static void check_laws(struct lab *lab)
         if (pg->facts.run != PG_RUN_UP || pg->facts.in_recovery) {
             continue;
         }
-        if (node->paused) {
+        if (node->paused || pg->facts.freeze.is_frozen) {
             continue;
         }
         /* Rule 23: the older one of them can acknowledge nothing. */

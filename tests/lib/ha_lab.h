@@ -5,7 +5,8 @@
  * The lab is deterministic, and time moves in steps of LAB_STEP_MS. The log is one ordered list.
  * What the leader proposes is decided while it reaches a majority. Every node that reaches the
  * leader applies it one step later. A message takes one step. PostgreSQL is only a position in the
- * WAL, and a guard ends it at the end of its lease.
+ * WAL, and a guard ends it at the end of its lease. No guard freezes it by itself. If a test sets
+ * `facts.freeze`, the server stands still until its daemon thaws or stops it.
  *
  * After every step the lab checks two rules, and fails the test if one is broken. No two nodes are
  * writable, unless the newer one was granted with a proof. And each writable node has a guard whose

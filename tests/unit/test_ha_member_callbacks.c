@@ -1,6 +1,6 @@
 /*
- * What the scripts of a primary hear of a suspension. The lab has no freezer, so the tests change
- * the facts themselves.
+ * What the scripts of a primary hear of a suspension. The tests change the facts of the daemon
+ * themselves.
  */
 #include "tests/lib/ha_lab.h"
 

@@ -175,7 +175,7 @@ static void test_no_node_joins_beside_a_longer_lease_of_the_daemon_before(void *
     lab_until(lab, visitor_has_joined, LONG_TTL_MS / 2);
 }
 
-/* The lab has no freezer, so the others get the status of the primary from here. It gets nothing.
+/* The primary is cut off and gets nothing, so the others get its status from here.
  * Returns the time from the revocation to the grant. */
 static uint64_t time_to_replace(enum ha_suspension_state state)
 {

@@ -1,0 +1,75 @@
+/*
+ * When the daemon thaws a frozen primary, and when it kills it.
+ */
+#include "ha/ha_impl.h"
+#include "tests/lib/ha_lab.h"
+
+#define TTL_MS  UINT64_C(2000)
+#define PRIMARY 1
+
+static struct lab *lab;
+
+/* The primary is cut off, and is frozen while its lease still runs. */
+static struct lab_node *start_frozen(void)
+{
+    struct lab_node *node;
+
+    lab = lab_new(3);
+    lab->dynamic.retry_timeout_ms = 60000;
+    node = lab_node(lab, PRIMARY);
+    node->pg.facts.freeze.possible = true;
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run_long(lab, 2 * TTL_MS);
+    assert_int_equal(lab_primary(lab), PRIMARY);
+    node->cut = true;
+    node->pg.facts.freeze = (struct pg_freeze){
+        .possible = true,
+        .is_frozen = true,
+        .by_clock = true,
+        .number = 1,
+        .since_ms = lab->now_ms};
+    return node;
+}
+
+/* Rule 37. */
+static void test_only_a_round_from_after_the_freeze_thaws(void **state)
+{
+    struct lab_node *node = start_frozen();
+
+    (void)state;
+    lab_run(lab, TTL_MS / 10);
+    assert_true(lease_holder_runs(&node->ha->holder, lab->now_ms + TTL_MS / 2));
+    assert_true(node->pg.facts.freeze.is_frozen);
+    node->cut = false;
+    lab_until(lab, lab_somebody_serves, TTL_MS / 5);
+    assert_int_equal(node->ha->suspension.report.state, HA_SUSPENSION_RESUMED);
+}
+
+/* Rule 39. A grantee may have written even if the log does not say that it has served. */
+static void test_a_frozen_server_is_not_held_after_another_node_was_granted(void **state)
+{
+    (void)state;
+    for (int serves = 0; serves <= 1; serves++) {
+        struct lab_node *node = start_frozen();
+
+        lab_node(lab, 2)->pg.fails_to_promote = lab_node(lab, 3)->pg.fails_to_promote = serves == 0;
+        lab_run(lab, 3 * TTL_MS);
+        assert_int_not_equal(lab_cluster(lab)->last.node, PRIMARY);
+        assert_int_equal(lab_count(lab, COMMAND_SERVING), 1 + serves);
+        assert_true(node->pg.facts.freeze.is_frozen);
+        node->cut = false;
+        lab_run(lab, TTL_MS / 10);
+        assert_int_equal(node->ha->suspension.report.state, HA_SUSPENSION_REPLACED);
+        assert_false(node->pg.facts.writable);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_a_round_from_after_the_freeze_thaws),
+        cmocka_unit_test(test_a_frozen_server_is_not_held_after_another_node_was_granted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
