@@ -1022,7 +1022,7 @@ MUTANTS: list[tuple[str, ...]] = [
     ("orphans-replaced", "backends whose program was replaced on disk are not found",
      "pgctl/os/proc_sys.c", "if (text_ends_with(target, deleted)) {", "if (false) {"),
     ("orphans-named", "backends of a program with another name are not found",
-     "pgctl/os/proc_sys.c", "read_title(pid, title) && text_starts_with(title, TITLE_PREFIX)",
+     "pgctl/os/proc_sys.c", "proc_read_title(pid, title) && text_starts_with(title, TITLE_PREFIX)",
      "false"),
 
     # One node goes on alone.
