@@ -30,7 +30,7 @@
 #define SCOPE "'join'"
 
 #define VISITORS_MAX 64
-#define TALK_MS      20000 /* One visit may take this long, and so may the fetch. */
+#define TALK_MS      20000 /* A visit may take this long until it gets settings, as may the fetch. */
 #define LOOK_MS      2000
 #define LINE_SIZE    512
 #define REFUSALS_MAX 20 /* So many are told. Strangers must not fill the screen. */
@@ -318,6 +318,7 @@ static enum status answer(struct giver *giver, struct visitor *visitor, struct e
             enum status status;
 
             visitor->item = &handout->items[i];
+            visitor->end_ms = UINT64_MAX; /* It may be slow to set itself up, and comes no more. */
             text_addf(&text, "ok %zu\n", strlen(visitor->item->text));
             status = channel_write(&visitor->channel, line, err);
             return status != STATUS_OK ? status

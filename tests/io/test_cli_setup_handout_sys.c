@@ -180,6 +180,25 @@ static void test_a_machine_that_could_not_keep_them_comes_again(void **state)
     end(&world, STATUS_OK);
 }
 
+/* The stranger wakes the other side, which then looks at its clock. */
+static enum status keep_slowly(void *owner, char *text, struct err *err)
+{
+    atomic_fetch_add(&now_ms, 120000);
+    assert_int_equal(fetch("wrong", keep, text, err), STATUS_REFUSED);
+    return keep(owner, text, err);
+}
+
+static void test_a_machine_may_take_long_to_keep_them(void **state)
+{
+    struct world world;
+    struct err err;
+
+    (void)state;
+    begin(&world, "text", 1, 600000);
+    test_ok(fetch(world.code, keep_slowly, "text", &err), &err);
+    end(&world, STATUS_OK);
+}
+
 static void test_each_node_gets_its_settings_once_and_the_code_expires(void **state)
 {
     struct world world;
@@ -224,6 +243,7 @@ int main(void)
         cmocka_unit_test(test_dashes_and_capitals_do_not_matter),
         cmocka_unit_test(test_a_wrong_code_gets_nothing_and_does_no_harm),
         cmocka_unit_test(test_a_machine_that_could_not_keep_them_comes_again),
+        cmocka_unit_test(test_a_machine_may_take_long_to_keep_them),
         cmocka_unit_test(test_each_node_gets_its_settings_once_and_the_code_expires),
         cmocka_unit_test(test_silent_strangers_keep_nobody_out),
     };
