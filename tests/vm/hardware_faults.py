@@ -65,6 +65,8 @@ class Cluster(Site):
             self.wait_for(lambda: setup.done() or self.set_ttl(), "new ttl")
             setup.result()
         assert self.get("n1", "/config")["ttl"] == TTL
+        # To encrypt its last segment for two replicas, such a machine needs more than 30 s.
+        self.any().run("pgbatonctl", "edit-config", "--force", "-s", "primary_stop_timeout=300")
         self.wait_for(lambda: "last" in self.get("n1", "/cluster").get("backup", {}), "backup")
         self.wait_until_sound()
         role, database = re.findall('"([^"]*)"', command("psql -h"))
