@@ -266,6 +266,10 @@ class Life:
                 lab.start(name)
         lab.wait_until_synchronous()
         lab.wait_for(lambda: probe.wrote_since(ended), "writes again")
+        # After a short cut the verdict is still ok, but `check` sees a connection that is not back.
+        lab.wait_for(lambda: all(peer["connected"] for name in lab.nodes
+                                 for peer in self.get(name, "/state")["raft"]["peers"]),
+                     "connections between all daemons")
         with self.going_on():
             while troubles := self.troubles():
                 assert now() < ended + 2 * PATIENCE, f"the verdict does not become ok: {troubles}"
