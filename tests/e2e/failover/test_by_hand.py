@@ -21,12 +21,16 @@ DCS = {
 )
 def test_what_is_typed_on_the_primary_costs_a_moment_and_no_row(lab, command):
     primary = lab.primary()
+    log = lab.nodes[primary].log
+    offset = log.stat().st_size
     with lab.probe() as probe:
         lab.pg_ctl(primary, *command)
         done = now()
         lab.wait_for(lambda: probe.wrote_since(done), "writes again")
         lab.wait_until_healthy()
-    assert lab.primary() == primary
+    # pg_ctl may start its server in the very moment in which the daemon starts its own.
+    has_collided = b"somebody else started it again" in log.read_bytes()[offset:]
+    assert lab.primary() == primary or (command[0] == "restart" and has_collided)
     lab.assert_nothing_lost(probe)
 
 
