@@ -266,10 +266,6 @@ class Life:
                 lab.start(name)
         lab.wait_until_synchronous()
         lab.wait_for(lambda: probe.wrote_since(ended), "writes again")
-        # After a short cut the verdict is still ok, but `check` sees a connection that is not back.
-        lab.wait_for(lambda: all(peer["connected"] for name in lab.nodes
-                                 for peer in self.get(name, "/state")["raft"]["peers"]),
-                     "connections between all daemons")
         with self.going_on():
             while troubles := self.troubles():
                 assert now() < ended + 2 * PATIENCE, f"the verdict does not become ok: {troubles}"
@@ -293,6 +289,10 @@ class Life:
         if self.round % 4 == 1:
             soak_chores.back_up(lab, primary)
         lab.ctl("why")
+        # A connection between daemons may time out a moment after its cut has been healed.
+        lab.wait_for(
+            lambda: "peer_unconnected" not in lab.ctl("check", "-q", on=node, check=False).stdout,
+            "connections between all daemons")
         said = lab.ctl("check", "-q", on=node, check=False)
         self.write("check", node=node, status=said.returncode, text=said.stdout)
         # It also warns of this machine, for example of a disk that other jobs keep busy.
