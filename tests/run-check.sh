@@ -84,8 +84,7 @@ rest() {
     step keys 600 $(make_ CC=gcc OUT=build/check/gcc keys)
     counted parsers 300 tests/fuzz/run.sh 0 build/check/clang
     step build-asan-rest 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-all)
-    # They get so little of the processors that they may last as long as all end-to-end tests.
-    counted linters 4800 $(make_ CC=gcc OUT=build/check/gcc lint)
+    counted linters 1800 $(make_ CC=gcc OUT=build/check/gcc lint)
     pytest_step linter-tests 900 "$python" -m pytest -q -ra tests/lint
     counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=1000)
     arm64
