@@ -14,7 +14,6 @@ import json
 import os
 import pathlib
 import random
-import re
 import shutil
 import signal
 import sys
@@ -31,6 +30,7 @@ import floating  # noqa: E402
 import judge  # noqa: E402
 import net  # noqa: E402
 import page  # noqa: E402
+import servers  # noqa: E402
 import sites  # noqa: E402
 from disk import Disk  # noqa: E402
 from for_good import LabWithGaps, wait_for_a_commit  # noqa: E402
@@ -179,20 +179,10 @@ def hit(lab, rng, notes, kinds):
     return chosen, victims[0]
 
 
-def listed_xids(report):
-    """The commits in the list of a report, without those of the daemon."""
-    text = pathlib.Path(report["directory"], "transactions").read_text()
-    commits, own = (
-        set(map(int, re.findall(rf"tx: +(\d+),.* desc: {kind} ", text)))
-        for kind in ("COMMIT", "MESSAGE")
-    )
-    return tuple(sorted(commits - own))
-
-
 def note_reports(lab, notes):
     """Notes what is new in `pgbatonctl lost`. A node keeps only its last reports."""
     for report in json.loads(lab.ctl("lost", "-f", "json", check=False).stdout):
-        xids = listed_xids(report)
+        xids = servers.listed_xids(pathlib.Path(report["directory"], "transactions").read_text())
         if (report["directory"], xids) not in notes.reports:
             notes.reports.add((report["directory"], xids))
             facts = {key: report[key] for key in ("timeline", "transactions")}

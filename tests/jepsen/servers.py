@@ -8,6 +8,7 @@ A line with :f :lost is a report of `pgbatonctl lost`. Its :value has the xids t
 """
 
 import collections
+import re
 
 
 def by_reign(operations):
@@ -92,6 +93,17 @@ def last_reads(operations):
         if operation.type == "ok":
             last.update(read(operation))
     return last
+
+
+def listed_xids(text):
+    """The commits in the file `transactions` of a report, without those of the daemon."""
+    commits, aborts, messages = (
+        set(map(int, re.findall(rf"tx: +(\d+),.* desc: {kind} ", text)))
+        for kind in ("COMMIT", "ABORT", "MESSAGE")
+    )
+    # The daemon rolls its message back. The transaction around it commits, with the ID before.
+    own = {xid - 1 if xid in aborts else xid for xid in messages}
+    return tuple(sorted(commits - own))
 
 
 def wrong_reports(operations, survivors, notes):

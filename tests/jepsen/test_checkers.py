@@ -6,6 +6,7 @@ import edn
 import judge
 import page
 import samples
+import servers
 
 
 def names(entries):
@@ -111,3 +112,16 @@ def test_a_page_shows_faults_gaps_and_the_verdict(tmp_path):
     text = path.with_suffix(".html").read_text()
     assert "<svg" in text and ">valid<" in text
     assert "<td>isolate on primary n1<td>3.00 s<td>2.00 s" in text
+
+
+def test_the_list_of_a_report_leaves_out_only_the_commits_of_the_daemon():
+    message = 'MESSAGE transactional, prefix "pgbaton"; payload (0 bytes): '
+    commit, abort = (f"{kind} 2026-12-31 23:10:37.673887 UTC" for kind in ("COMMIT", "ABORT"))
+    records = [
+        (723, message), (725, message),
+        (723, commit),  # An older release commits its message.
+        (725, abort), (724, commit),
+        (727, abort), (726, commit),  # A client may roll back too.
+    ]
+    text = "".join(f"tx: {xid:10}, lsn: 0/015007D0, desc: {desc}\n" for xid, desc in records)
+    assert servers.listed_xids(text) == (726,)
