@@ -1,4 +1,4 @@
-"""Which files of a work tree are new since a revision. A file that was moved is not new."""
+"""Which files of a work tree are new since a revision, and which have changed last."""
 
 import os
 import pathlib
@@ -33,7 +33,7 @@ def follow(files: set[str], moves: list[str]) -> set[str]:
 
 
 def new_files(revision: str) -> list[str]:
-    """Those that git does not ignore, committed or not.
+    """Those that git does not ignore, committed or not. A file that was moved is not new.
 
     Moves are followed commit by commit, so a file stays old however much it changes afterwards.
     """
@@ -48,3 +48,21 @@ def new_files(revision: str) -> list[str]:
     old = follow(set(git("ls-tree", "-z", "-r", "--name-only", revision)), committed + uncommitted)
     return sorted(name for name in present - old
                   if os.path.isfile(name) and not os.path.islink(name))
+
+
+def own_changes() -> set[str]:
+    """The files with changes that are not committed, or that no remote branch has yet."""
+    names = git("diff", "-z", "--name-only", "HEAD")
+    names += git("ls-files", "-z", "--others", "--exclude-standard")
+    if git("rev-list", "--max-count=1", "--remotes"):
+        names += git("log", "-z", "--name-only", "--format=", "HEAD", "--not", "--remotes")
+    return set(names)
+
+
+def changed(files: set[str], revision: str, at_least: int) -> list[str]:
+    """Those of the files that have own changes. The newest commits fill the list up."""
+    chosen = own_changes() & files
+    for name in git("log", "-z", "--name-only", "--no-renames", "--format=", f"{revision}..HEAD"):
+        if name in files and len(chosen) < at_least:
+            chosen.add(name)
+    return sorted(chosen)

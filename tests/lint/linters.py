@@ -17,6 +17,7 @@ from concurrent import futures
 from typing import NamedTuple
 
 import history
+import tidy_cache
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NODE_SOURCE = ROOT / "tests/lint/javascript"
@@ -98,30 +99,42 @@ def plan(files: list[pathlib.Path], clang_tidy: str, cflags: list[str]) -> list[
 
 def complaint(run: Run) -> str:
     """Empty if the linter is content."""
+    key = tidy_cache.key(run.command) if run.linter == "clang-tidy" else None
+    if key and tidy_cache.has(key):
+        return ""
     try:
         result = subprocess.run(run.command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                 text=True, errors="replace")
     except FileNotFoundError:
         return f'there is no program {run.command[0]}; run "make deps"\n'
     if result.returncode == 0:
+        if key:
+            tidy_cache.add(key, run.command)
         return ""
     return result.stdout or f"{shlex.join(run.command)} ended with {result.returncode}\n"
 
 
-def lint(runs: list[Run]) -> bool:
+def lint(runs: list[Run], jobs: int, may_lack_npm: bool) -> bool:
+    skipped = [run for run in runs if run.linter in ("eslint", "tsc")
+               and may_lack_npm and not shutil.which("npm")]
+    for run in skipped:
+        print(f'skipped: {run.linter} needs npm, which "make deps" installs')
+    runs = [run for run in runs if run not in skipped]
     if any(run.linter == "eslint" for run in runs):
         try:
             install_node_linters()
         except (OSError, subprocess.CalledProcessError) as error:
             sys.exit(f'npm, which "make deps" installs, cannot install ESLint and tsc: {error}')
     complaints = {run.linter: "" for run in runs}
-    with futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for run, text in zip(runs, pool.map(complaint, runs)):
+    with futures.ThreadPoolExecutor(jobs) as pool:
+        for done, (run, text) in enumerate(zip(runs, pool.map(complaint, runs)), 1):
             complaints[run.linter] += text
+            if done % 20 == 0:  # tests/limit.py takes a silent step for one that hangs.
+                print(f"{done} of {len(runs)} runs have ended", flush=True)
     for linter, text in complaints.items():
         print(f"FAILED  {linter}\n{text}" if text else f"ok      {linter}")
     failed = sum(map(bool, complaints.values()))
-    print(f"{len(complaints) - failed} passed, {failed} failed, 0 skipped")
+    print(f"{len(complaints) - failed} passed, {failed} failed, {len(skipped)} skipped")
     return failed == 0
 
 
@@ -130,6 +143,9 @@ def main() -> int:
     parser.add_argument("--since", required=True, metavar="REVISION")
     parser.add_argument("--clang-tidy", default="clang-tidy", metavar="PROGRAM")
     parser.add_argument("--cflags", default="", help="what the C files need beside -I.")
+    parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
+    parser.add_argument("--changed", type=int, metavar="NUMBER",
+                        help="only your changes, and the newest others up to this number of files")
     parser.add_argument("files", nargs="*", type=pathlib.Path, help="only these, new or not")
     options = parser.parse_args()
 
@@ -141,7 +157,14 @@ def main() -> int:
               "old ones\n0 passed, 0 failed, 1 skipped")
         return 0
     files = options.files or [pathlib.Path(name) for name in history.new_files(options.since)]
-    return 0 if lint(plan(files, options.clang_tidy, shlex.split(options.cflags))) else 1
+    only_changed = options.changed is not None and not options.files
+    if only_changed:
+        sources = {str(path) for path in files if language(path)}
+        names = history.changed(sources, options.since, options.changed)
+        print(f"{len(names)} of {len(sources)} files have changed last: {shlex.join(names)}")
+        files = [pathlib.Path(name) for name in names]
+    runs = plan(files, options.clang_tidy, shlex.split(options.cflags))
+    return 0 if lint(runs, options.jobs, may_lack_npm=only_changed) else 1
 
 
 if __name__ == "__main__":

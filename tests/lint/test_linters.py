@@ -1,6 +1,7 @@
 """The linters and the limit of size, each on a small clone with a planted fault."""
 
 import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -40,15 +41,16 @@ class Clone:
         result = subprocess.run(command, cwd=self.folder, stdout=subprocess.PIPE, text=True)
         return result.returncode, result.stdout
 
-    def lint(self, since="released"):
-        return self.run(sys.executable, "-B", HERE / "linters.py", f"--since={since}")
+    def lint(self, *options, since="released"):
+        return self.run(sys.executable, "-B", HERE / "linters.py", f"--since={since}", *options)
 
     def sizes(self):
         return self.run(HERE / "sizes.sh")
 
 
 @pytest.fixture(name="clone")
-def make_clone(tmp_path):
+def make_clone(tmp_path, tmp_path_factory, monkeypatch):
+    monkeypatch.setenv("CHECK_CACHE", str(tmp_path_factory.mktemp("cache")))
     return Clone(tmp_path)
 
 
@@ -107,6 +109,36 @@ def test_a_copy_of_an_old_file_is_new_and_stays_so_when_it_moves(clone):
     clone.commit()
     status, said = clone.lint()
     assert status == 1 and "moved.py:1:1: F401" in said and "old.py" not in said, said
+
+
+def test_what_changed_is_all_own_work_and_then_the_newest_commits(clone):
+    def read(number):
+        status, said = clone.lint(f"--changed={number}")
+        assert status == 1, said
+        return "".join(name for name in "abcde" if f"In ./{name}.sh" in said)
+
+    untidy = "#!/bin/sh\nrm $1\n"
+    for name in ("a.sh", "b.sh", "c.sh", "notes.md"):
+        clone.write({name: untidy if name.endswith(".sh") else "", "old.py": f"# {name}\n"})
+        clone.commit()
+    assert read(1) == "c"
+    clone.git("update-ref", "refs/remotes/origin/main", "HEAD")
+    assert read(2) == "bc"
+    clone.write({"d.sh": untidy})
+    clone.commit()
+    clone.write({"e.sh": untidy, "a.sh": untidy + "rm $2\n"})
+    assert read(1) == "ade"
+    assert read(4) == "acde"
+
+
+def test_only_the_short_run_may_do_without_npm(clone, monkeypatch):
+    clone.write({"page.js": "export const used = 2;\n"})
+    (clone.folder / "build").mkdir()
+    (clone.folder / "build/git").symlink_to(shutil.which("git"))
+    monkeypatch.setenv("PATH", str(clone.folder / "build"))
+    status, said = clone.lint("--changed=1")
+    assert status == 0 and "eslint needs npm" in said and said.endswith(" 2 skipped\n"), said
+    assert clone.lint()[0] == 1
 
 
 def test_without_the_history_the_checks_say_that_they_are_skipped(clone):
