@@ -15,6 +15,7 @@ HOURS   ?= 0.1
 NODES   ?= 3
 MINUTES ?= 30
 ROUNDS  ?= 20
+LAPS    ?= 3
 SECONDS ?= 60
 CORES   := $(shell nproc)
 
@@ -79,7 +80,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
-	mutants picture portable quick rpm soak switchovers vm e2e-containers
+	mutants picture portable quick rpm soak switchovers vm e2e-containers check-all check-rest deps-check life site
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -161,18 +162,22 @@ compile-tests: $(addsuffix .o,$(UNIT) $(IO))
 
 # Install the Debian packages that developers need and this machine lacks.
 deps:
-	@$(call install_packages,build server demo dev)
+	@$(call install_packages,build server demo check lint dev)
+
+# Install only those that `make check` and `make quick` need.
+deps-check:
+	@$(call install_packages,build server check $(if $(wildcard .git),lint))
 
 # Install only those that a server needs.
 deps-server:
 	@$(call install_packages,build server)
 
-# The limits here and in tests/run-check.sh end what hangs. They are many times what a step needs:
-# a busy machine must not fail a test.
+# The limits of unit and io, and those in tests/run-check.sh, are seconds without progress: see
+# tests/limit.py. A busy machine must not fail a test.
 
 # Tests of single files, without I/O.
 unit: $(UNIT)
-	@tests/run-tests.sh 900 $(UNIT)
+	@JOBS=$(CORES) tests/run-tests.sh 900 $(UNIT)
 
 # These stories take longest, so they begin first.
 LONGEST_IO := $(OUT)/tests/io/test_pgctl_local_%
@@ -216,11 +221,12 @@ model: MODEL_RUNS := $(if $(BACK),$(if $(BROKEN),stuck,back),$(if $(BROKEN),brok
 model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 	@tests/model/run.sh $< $(MODEL_RUNS) $(MODEL_STATES)
 
-# Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 for another PostgreSQL
+# Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
 e2e:
 	@$(call install_packages,backup jdbc)
 	@$(MAKE) --no-print-directory all $(DRILL)
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 7200 $(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
+	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
+		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
 
 # A running cluster moves from Debian's Patroni and etcd to pgbaton.
 e2e-patroni: deps
@@ -275,11 +281,19 @@ machines: deps deb
 
 # Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5
 drill:
+	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory MODE=debug all $(DRILL)
 	@old=$$(tests/build-old.sh $(UPGRADE_FROM)) && \
 	PGBATON_BUILD=$(abspath $(OUT)) OTHER_BUILD=$${old%/*} HOURS=$(HOURS) SEED=$(SEED) MODE=$(REPLICATION) \
-		NODES=$(NODES) FAULTS="$(FAULTS)" $(PYTHON) -m pytest -q -p no:cacheprovider \
+		NODES=$(NODES) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q -p no:cacheprovider \
 		tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
+
+# The life of the shipped cluster, with a restore after each step: make life SEED=1 LAPS=3
+life:
+	@$(call install_packages,build server check)
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) SEED=$(SEED) LAPS=$(LAPS) tests/as-root.sh \
+		$(PYTHON) -m pytest -q -s tests/e2e/soak/test_life.py
 
 # Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 MODE=async SOAK=load|chores|healthy|life
 soak: SOAK_load := tests/e2e/soak/soak.py
@@ -287,7 +301,7 @@ soak: SOAK_healthy := tests/e2e/soak/soak_healthy.py
 soak: SOAK_life := tests/e2e/soak/soak_life.py
 soak: SOAK_chores := tests/e2e/soak/soak_chores.py
 soak:
-	@$(if $(filter life,$(SOAK)),$(call install_packages,backup))
+	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory MODE=debug all
 	@PGBATON_BUILD=$(abspath $(OUT)) MINUTES=$(MINUTES) MODE=$(REPLICATION) SEED=$(SEED) $(PYTHON) -m pytest -q -s \
 		$(foreach name,$(or $(SOAK),load chores),$(or $(SOAK_$(name)),$(error SOAK is load, chores, healthy or life, not "$(name)")))
@@ -303,14 +317,20 @@ switchovers:
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/soak/switchovers.py
 
-# Everything a change must pass; ends in "N passed, N failed, N skipped".
-check:
-	@$(MAKE) --no-print-directory deps
-	@tests/run-check.sh
+# The most telling tests, within ten minutes; ends in "N passed, N failed, N skipped".
+check: deps-check
+	@tests/as-root.sh tests/run-check.sh check
+
+# What check leaves out.
+check-rest: deps
+	@tests/as-root.sh tests/run-check.sh check-rest
+
+# Everything a change must pass: check, and then check-rest.
+check-all:
+	@.ci/run
 
 # What needs no servers: lint, unit tests and 200 seeds. It ends like check.
-quick:
-	@$(MAKE) --no-print-directory deps
+quick: deps-check
 	@tests/run-check.sh quick
 
 # A cluster of three nodes on this machine, to try things out.
@@ -334,6 +354,11 @@ bench:
 docs: $(OUT)/tests/io/test_conf_load_sys $(OUT)/tests/io/test_conf_limits all
 	@REWRITE=1 tests/run-tests.sh 300 $(filter $(OUT)/tests/%,$^)
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -B docs/reference/generate.py
+
+# The manual as a web site, in build/site.
+site:
+	@$(call install_packages,site)
+	@docs/site/build.sh build/site
 
 # Take docs/status-page.png anew, from a real cluster.
 picture:
@@ -370,10 +395,10 @@ tidy: $(FLAGS)
 	@printf '%s\n' $(SRC) | xargs -P $(CORES) -n 4 sh -c '$(CLANG_TIDY) --quiet "$$@" -- \
 		-std=c11 -D_GNU_SOURCE -I. $(PKG_CFLAGS) 2>/dev/null' tidy
 
-# The linters, on the files that the revision be2ee98 does not have; or: make lint FILES="a.c b.py"
+# The linters, on the files that the revision be2ee98 does not have; fewer: make lint CHANGED=20, or FILES="a.c b.py"
 lint: $(FLAGS)
 	@$(PYTHON) -B tests/lint/linters.py --since=be2ee98 --clang-tidy=$(CLANG_TIDY) \
-		--cflags='-D_GNU_SOURCE $(PKG_CFLAGS)' $(FILES)
+		--cflags='-D_GNU_SOURCE $(PKG_CFLAGS)' --jobs=$(CORES) $(CHANGED:%=--changed=%) $(FILES)
 
 # Remove what was built.
 clean:
@@ -423,6 +448,10 @@ say = $(if $(V),,@echo "  $(1) $@";)
 $(OUT)/%.o: %.c $(FLAGS)
 	@mkdir -p $(@D)
 	$(call say,CC) $(CC) $(ALL_CFLAGS) -c $< -o $@
+
+# The time of a test goes into the libraries, so its own file may be optimised less than they are.
+$(OUT)/tests/unit/%.o: ALL_CFLAGS += $(TEST_CFLAGS)
+$(OUT)/tests/io/%.o: ALL_CFLAGS += $(TEST_CFLAGS)
 
 # The compiler does not list the files that base/embed.h includes.
 embedded = $(shell sed -n 's/^EMBED.*"\(.*\)".;$$/\1/p' $(1))

@@ -1,28 +1,96 @@
 #!/bin/sh
-# Runs everything a change must pass and ends in one line, "N passed, N failed, N skipped": each
+# Usage: run-check.sh quick|check|check-rest
+#
+# Runs the steps of this target of make, and ends in one line, "N passed, N failed, N skipped": each
 # lint step, each build, each test of a C program or of pytest, and the simulator's own count. The
-# whole output of each step is in build/check/STEP.log; of a step that fails the end is shown.
+# whole output of each step is in build/TARGET/STEP.log; of a step that fails the end is shown.
 #
 # Tests with real servers wait most of the time. Steps that only compute run behind them, and get
 # the time of the processors that is left.
-#
-# With the argument "quick" it runs only lint, the unit tests and a few seeds, in the usual debug
-# build. Then the logs are in build/quick.
 set -u
 cd "$(dirname "$0")/.."
 
 MAKE=${MAKE:-make}
 python=${PYTHON:-/usr/bin/python3}
 cores=$(nproc)
-logs=build/${1:-check}
+logs=build/${1:?name quick, check or check-rest}
 # The steps have their own modes and folders, whatever make was called with.
-unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS
+unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS FILES CHANGED CLUSTER LAPS
 export LC_ALL=C.UTF-8 PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
+if [ -n "${CHECK_CACHE:-}" ] && [ -d /usr/lib/ccache ]; then
+    export PATH="/usr/lib/ccache:$PATH" CCACHE_DIR="$CHECK_CACHE/ccache" CCACHE_MAXSIZE=2G \
+        CCACHE_BASEDIR="$PWD" CCACHE_NOHASHDIR=1
+fi
+
+# What `make check` takes from the suites of which the rest has all others.
+first_seeds=200
+life=tests/e2e/soak/test_life.py
+findings=tests/lint/test_findings.py
 
 # shellcheck source=tests/steps.sh
 . tests/steps.sh
+trap 'wait; exit 130' INT
 
 make_() { echo "$MAKE --no-print-directory -j$cores $*"; }
+# This build is optimised like a release, because the simulator runs long.
+make_gcc() { make_ CC=gcc OUT=build/check/gcc CFLAGS=-g1 CFLAGS+=-O2 TEST_CFLAGS=-O1 "$@"; }
+make_asan() { make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 "$@"; }
+
+# --- make quick and make check ---
+
+read_sources() {
+    step fmt-check 300 $(make_ fmt-check)
+    step includes 300 $(make_ includes)
+    step links 300 tests/lint/links.sh
+    counted sizes 300 tests/lint/sizes.sh
+    if command -v systemd-analyze >/dev/null; then
+        step sandbox 300 tests/lint/sandbox.sh
+    else
+        skip sandbox 'this machine has no systemd-analyze'
+    fi
+    step mutants 300 "$python" tests/mutants.py --find-only
+    pytest_step findings 300 "$python" -m pytest -q -ra "$findings"
+    pytest_step checkers 300 "$python" -m pytest -q -ra tests/jepsen/test_checkers.py
+}
+
+# without_servers MAKE: MAKE is the function that chooses the build.
+without_servers() {
+    read_sources
+    step purity 300 $($1 purity)
+    step layers 300 $($1 layers)
+    step keys 600 $($1 keys)
+    counted unit 1800 $($1 unit)
+    counted sim 900 $($1 sim SEED=1 SEEDS=$first_seeds)
+    counted linters 900 $($1 lint CHANGED=20)
+}
+
+quick() {
+    step build 600 $(make_ build-clusters)
+    without_servers make_
+}
+
+compute() { without_servers make_gcc; }
+
+check() {
+    step build 600 $(make_gcc build-clusters)
+    [ "$code" -eq 0 ] || { echo 'left out: all tests, because the build has failed'; return; }
+    behind compute
+    counted guard-and-store 1800 $(make_gcc io) \
+        "IO_SRC=$(echo tests/io/test_guard.c tests/io/test_raft_*.c)"
+    pytest_step drill 900 env SEED=1 HOURS=0 "FAULTS=isolate kill-the-postmaster cut-the-power" \
+        "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
+    pytest_step life 1200 env SEED=1 "$python" -u -m pytest -q -ra -s "$life"
+    finish compute
+    cat <<END
+left out, and part of "make check-all":
+    the end-to-end tests, the other io tests, four more faults of the drill, and a soak
+    the sanitizers, clang, arm64, PostgreSQL 13 and 18, and the upgrade from the last release
+    the seeds $((first_seeds + 1)) to 1000, the inputs of the fuzzers, and the site of the manual
+    the linters on the files that have not changed, and the tests of the linters
+END
+}
+
+# --- make check-rest ---
 
 versions() {
     for major in 13 18; do # The oldest version, and the newest one that conda-forge has.
@@ -49,21 +117,11 @@ build_old() {
 }
 
 builds() {
-    # Optimised like a release, because the simulator runs long. gcc builds the tests for asan.
-    step build-gcc 1800 $(make_ CC=gcc OUT=build/check/gcc CFLAGS=-g1 CFLAGS+=-O2 build-clusters)
-    (runner='' && versions) & # Servers need the usual priority.
-    versions_pid=$!
-    behind unit
-    build_old
+    step build-asan 600 $(make_asan build-io)
     # The warnings of clang depend neither on optimisation nor on what a debugger is told.
-    step build-clang 1800 $(make_ CC=clang OUT=build/check/clang CFLAGS=-g1 CFLAGS+=-O0 \
+    step build-clang 600 $(make_ CC=clang OUT=build/check/clang CFLAGS=-g1 CFLAGS+=-O0 \
         build-clusters build-fuzz compile-tests)
-    finish unit
-    wait "$versions_pid"
-}
-
-unit() {
-    counted unit 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 unit)
+    build_old
 }
 
 # One build shows both that the code fits arm64 and that it links with -flto. `make portable` does more.
@@ -78,74 +136,54 @@ arm64() {
         "$python" -m pytest -q -ra tests/e2e/platforms/other_build.py -k a_daemon_starts
 }
 
-rest() {
-    step purity 300 $(make_ CC=gcc OUT=build/check/gcc purity)
-    step layers 300 $(make_ CC=gcc OUT=build/check/gcc layers)
-    step keys 600 $(make_ CC=gcc OUT=build/check/gcc keys)
+compute_the_rest() {
+    counted unit-asan 1800 $(make_asan unit)
     counted parsers 300 tests/fuzz/run.sh 0 build/check/clang
-    step build-asan-rest 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-all)
-    counted linters 1800 $(make_ CC=gcc OUT=build/check/gcc lint)
-    pytest_step linter-tests 900 "$python" -m pytest -q -ra tests/lint
-    counted sim 2400 $(make_ CC=gcc OUT=build/check/gcc sim SEED=1 SEEDS=1000)
+    step build-asan-rest 600 $(make_asan build-all)
+    counted all-linters 900 $(make_gcc lint)
+    pytest_step linter-tests 900 "$python" -m pytest -q -ra --ignore="$findings" tests/lint
+    counted more-seeds 900 $(make_gcc sim SEED=$((first_seeds + 1)) SEEDS=$((1000 - first_seeds)))
     arm64
+    step site 900 $(make_ site)
 }
 
-lint() {
-    step fmt-check 300 $(make_ fmt-check)
-    step includes 300 $(make_ includes)
-    step links 300 tests/lint/links.sh
-    counted sizes 60 tests/lint/sizes.sh
-    if command -v systemd-analyze >/dev/null; then
-        step sandbox 60 tests/lint/sandbox.sh
-    else
-        skip sandbox 'this machine has no systemd-analyze'
+check_rest() {
+    run build 600 $(make_gcc build-clusters) # After `make check` there is nothing to do.
+    [ "$code" -eq 0 ] || { count 0 1 0; return; }
+
+    behind builds
+    # These restart the daemon of a primary within its lease. Beside two other clusters that may take too long.
+    restarts="tests/e2e/security/test_access.py tests/e2e/clients/test_address.py
+        tests/e2e/daemon/test_daemon.py"
+    pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
+    finish builds
+
+    behind compute_the_rest
+    versions >"$logs/versions.report" & # Servers need the usual priority.
+    pid_versions=$!
+    counted io-asan 2400 $(make_asan io)
+    finish versions
+    # The nodes are upgraded to the build of the other compiler. The seed names the files in build/drill.
+    pytest_step more-faults 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=7 HOURS=0 \
+        "FAULTS=delay-packets set-the-clock upgrade damage-the-raft-store" \
+        "$python" -m pytest -q -ra tests/jepsen/drill.py
+    # These leave the least time to the simulator, so they come when it has done most of its work.
+    pytest_step e2e 1200 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n $((2 * cores)) \
+        -m 'not long' --dist loadfile $(printf -- '--ignore=%s ' $restarts "$life") \
+        -o 'python_files=test_*.py soak_chores.py' tests/e2e
+    finish compute_the_rest
+
+    # These leave no processor to others.
+    pytest_step soak 1200 "$python" -m pytest -q -ra -s tests/e2e/soak/soak.py
+    if [ "${FUZZ:-0}" = 1 ]; then
+        counted fuzz 3600 $(make_ fuzz)
     fi
-    step mutants 60 "$python" tests/mutants.py --find-only
-    pytest_step checkers 300 "$python" -m pytest -q -ra tests/jepsen/test_checkers.py
 }
 
-if [ "${1:-}" = quick ]; then
-    lint
-    step build 1800 $(make_ build-clusters)
-    step purity 300 $(make_ purity)
-    step layers 300 $(make_ layers)
-    step keys 600 $(make_ keys)
-    counted unit 1800 $(make_ unit)
-    counted sim 2400 $(make_ sim SEED=1 SEEDS=200)
-    counted linters 1800 $(make_ lint)
-    sum_up
-    exit
-fi
-
-lint >"$logs/lint.report" &
-pid_lint=$!
-# Only what the first tests need. The unit tests are built while those wait.
-step build-asan 1800 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 build-io)
-finish lint
-
-behind builds
-counted io 2400 $(make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 io)
-finish builds
-
-behind rest
-# Seven of the faults. The nodes are upgraded to the build of the other compiler.
-pytest_step drill 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=1 HOURS=0 \
-    "FAULTS=isolate kill-the-postmaster delay-packets set-the-clock upgrade cut-the-power damage-the-raft-store" \
-    "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
-# These restart the daemon of a primary within its lease. Beside two other clusters that may take too long.
-restarts="tests/e2e/security/test_access.py tests/e2e/clients/test_address.py
-    tests/e2e/daemon/test_daemon.py"
-pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
-# These leave the least time to the simulator, so they come when it has done most of its work.
-pytest_step e2e 3000 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n $((2 * cores)) \
-    -m 'not long' --dist loadfile $(printf -- '--ignore=%s ' $restarts) \
-    -o 'python_files=test_*.py soak_chores.py' tests/e2e
-finish rest
-
-# These leave no processor to others.
-pytest_step soak 1200 "$python" -m pytest -q -ra -s tests/e2e/soak/soak.py
-if [ "${FUZZ:-0}" = 1 ]; then
-    counted fuzz 3600 $(make_ fuzz)
-fi
-
+case $1 in
+quick) quick ;;
+check) check ;;
+check-rest) check_rest ;;
+*) echo "there are no steps for \"$1\"; name quick, check or check-rest" >&2; exit 2 ;;
+esac
 sum_up

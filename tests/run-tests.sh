@@ -1,11 +1,12 @@
 #!/bin/sh
 # Usage: run-tests.sh SECONDS PROGRAM...
 #
-# Runs test programs that speak TAP (cmocka's), each for at most SECONDS, and ends in a line
+# Runs test programs that speak TAP (cmocka's), and ends in a line
 # "N passed, N failed, N skipped". What a program says is kept beside it in PROGRAM.log; of one that
 # failed, what failed is shown first, then what it said up to there. A test that was announced and
 # has not passed counts as failed: a program that crashes half way cannot hide the tests behind it.
 #
+# A program hangs if none of its tests ends within SECONDS, as limit.py counts them.
 # With JOBS=2 in the environment, two programs run at the same time.
 set -u
 
@@ -67,7 +68,8 @@ isolated true 2>/dev/null || isolate='' # Only root may have them.
 
 for program in "$@"; do
     log=$program.log
-    $isolate env CMOCKA_MESSAGE_OUTPUT=TAP timeout -k 5 "$limit" "$program" >"$log" 2>&1
+    $isolate env CMOCKA_MESSAGE_OUTPUT=TAP "$(dirname "$0")/limit.py" --progress='^(not )?ok ' \
+        "$limit" "$log" "$program"
     code=$?
     counts=$(awk -v code="$code" '
         /^1\.\.[0-9]+/ { sub(/^1\.\./, ""); planned += $1 }

@@ -1,21 +1,23 @@
 # shellcheck shell=sh
 # How run-check.sh runs and counts its steps. `logs` names the folder for their output.
 
-runner=
+priority=
+all_begun=$(date +%s)
 mkdir -p "${logs:?}"
-rm -f "$logs"/*.log "$logs"/*.report "$logs/counts"
+rm -f "$logs"/*.log "$logs"/*.report "$logs/counts" "$logs/total"
 
 # run NAME SECONDS COMMAND...: the output goes to the step's log; `code` and `log` tell the rest.
+# A step hangs if it prints nothing for SECONDS, as limit.py counts them.
 run() {
     name=$1
     limit=$2
     shift 2
     log=$logs/$name.log
     begun=$(date +%s)
-    $runner timeout -k 10 "$limit" "$@" >"$log" 2>&1
+    tests/limit.py ${priority:+"$priority"} "$limit" "$log" "$@"
     code=$?
     seconds=$(($(date +%s) - begun))
-    [ "$code" -ne 124 ] || echo "$name did not end within $limit s" >>"$log"
+    [ "$code" -ne 130 ] || { wait; exit 130; } # After Ctrl-C no further step begins.
 }
 
 # count OK BAD SKIPPED: adds to the totals and reports the step, with the reasons for what it skipped.
@@ -77,14 +79,9 @@ add_up() {
     count "$(number "$1" passed)" "$bad" "$(number "$1" skipped)"
 }
 
-# The kernel may share the processors among sessions first (autogroup). Then nice alone is too little.
-humbly() {
-    setsid --wait sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' sh "$@"
-}
-
 # behind FUNCTION: its steps run with the lowest priority. `finish FUNCTION` waits for them.
 behind() {
-    { runner=humbly; "$1"; } >"$logs/$1.report" &
+    { priority=--humbly; "$1"; } >"$logs/$1.report" &
     eval "pid_$1=$!"
 }
 
@@ -93,9 +90,11 @@ finish() {
     cat "$logs/$1.report"
 }
 
-# The last line. Fails if a step has failed.
+# The last line, which the file `total` keeps. Fails if a step has failed.
 sum_up() {
+    echo "the steps took $(($(date +%s) - all_begun)) s; their logs are in $logs"
     awk '{ passed += $1; failed += $2; skipped += $3 }
-        END { print passed " passed, " failed " failed, " skipped " skipped"; exit failed > 0 }' \
-        "$logs/counts"
+        END { print passed " passed, " failed " failed, " skipped " skipped" }' \
+        "$logs/counts" | tee "$logs/total"
+    grep -q ' 0 failed' "$logs/total"
 }

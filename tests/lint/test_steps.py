@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -22,6 +23,9 @@ FILES = {
     ("late() { skip a why; step b 600 false; }; behind late; finish late", 0, 1, 1, "FAILED  b"),
     ("counted a 600 echo '12 passed, 0 failed'", 12, 0, 0, "ok      a: 12 passed ("),
     ("counted a 600 echo '0 passed, 0 failed, 1 skipped'", 0, 0, 1, "skipped a"),
+    ("step a 1 sleep 600; step b 600 true", 1, 1, 0, "the command hung"),
+    ("step a 600 ./no-such-program", 0, 1, 0, "No such file"),
+    ("counted a 600 echo '1 passed, 10 failed'", 1, 10, 0, "FAILED  a"),
     ("counted a 600 true", 0, 1, 0, "FAILED  a"),
     ("counted a 600 sh -c 'echo 3 passed, 0 failed; exit 1'", 3, 1, 0, "FAILED  a"),
     (f"counted a 600 {TESTS}/run-tests.sh 600 ./tap ./tap", 4, 0, 2, "tap (2, skipped: 1)"),
@@ -34,11 +38,31 @@ def test_the_last_line_has_all_counts(tmp_path, steps, passed, failed, skipped, 
     for name, text in FILES.items():
         (tmp_path / name).write_text(text)
     (tmp_path / "tap").chmod(0o755)
+    (tmp_path / "tests").symlink_to(TESTS)
     done = subprocess.run(["sh", "-uc", f"logs=logs; . {TESTS}/steps.sh; {steps}; sum_up"],
                           cwd=tmp_path, stdout=subprocess.PIPE, text=True)
     assert done.stdout.splitlines()[-1] == f"{passed} passed, {failed} failed, {skipped} skipped"
     assert words in done.stdout
     assert (done.returncode != 0) == (failed > 0)
+
+
+@pytest.mark.parametrize("check, total", [
+    ("$(call steps,step a 600 true)", "2 passed, 0 failed, 1 skipped"),
+    ("$(call steps,step a 600 false)", "1 passed, 1 failed, 1 skipped"),
+    ("false", "1 passed, 1 failed, 1 skipped"),
+])
+def test_ci_runs_both_parts_and_ends_in_their_total(tmp_path, check, total):
+    shutil.copytree(TESTS.parent / ".ci", tmp_path / ".ci")
+    (tmp_path / "tests").symlink_to(TESTS)
+    (tmp_path / "build/check").mkdir(parents=True)
+    (tmp_path / "build/check/total").write_text("99 passed, 0 failed, 0 skipped\n")
+    (tmp_path / "Makefile").write_text(
+        "steps = @logs=build/$@; . tests/steps.sh; $(1); sum_up\n"
+        f"check: ; {check}\ncheck-rest: ; $(call steps,step b 600 true; skip c why)\n")
+    done = subprocess.run([tmp_path / ".ci/run"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True)
+    assert done.stdout.splitlines()[-1] == total
+    assert (done.returncode == 0) == (" 0 failed" in total)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")

@@ -14,7 +14,7 @@ build() {
     mkdir "$out/bin"
 }
 
-# Without fat objects and without debug information, because `make check` waits for it.
+# Without fat objects and without debug information, because `make check-all` waits for it.
 for_arm64() {
     tools=$(tests/portable/arm64-root.sh)/tools
     build CC="$tools/cc" PKG_CONFIG="$tools/pkg-config" AR=aarch64-linux-gnu-gcc-ar \

@@ -1,8 +1,8 @@
 """The commands of the README as a new user meets them: in an empty Debian 12, from a clone.
 
 `make e2e-fresh` runs this on what is committed. It needs root and Debian's package servers, and it
-takes minutes, so `make check` does not. The systems share the network of this machine, so the ports
-of the demo must be free.
+takes minutes, so `make check-all` does not. The systems share the network of this machine, so the
+ports of the demo must be free.
 """
 
 import pathlib
@@ -10,6 +10,7 @@ import re
 import shutil
 import socket
 import subprocess
+import time
 
 import pytest
 
@@ -19,6 +20,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 USER = "dba"
 DEMO = "/var/tmp/pgbaton-demo"
 SERVERS = {"pgbaton", "pgbaton-guard", "postgres", "haproxy"}
+# The disks of a drill are loop devices, and this /dev does not get those that the kernel adds.
+DEVICES = """
+mknod /dev/loop-control c 10 237
+for number in $(seq 0 255); do mknod /dev/loop$number b 7 $number; done
+"""
 # The first process only reaps orphans. It ends with its input, and the kernel then ends all others.
 INIT = ENTER + "echo $$; cat >/dev/null; exit"
 
@@ -73,6 +79,16 @@ class System:
 
     def packages(self):
         return set(self.run("dpkg-query -W -f '${Package}\\n'").split())
+
+    def installed_megabytes(self):
+        sizes = self.run("dpkg-query -W -f '${Installed-Size}\\n'").split()
+        return sum(map(int, sizes)) * 1024 // 10**6
+
+    def keep_only_an_archive(self):
+        """The tree loses its history, the system loses git, and the home folder is closed."""
+        self.run("git -C pgbaton archive --prefix=pgbaton/ HEAD >pgbaton.tar; rm -rf pgbaton; "
+                 "tar -xf pgbaton.tar; chmod 700 .", USER)
+        self.run("dpkg --purge git")
 
     def started_at_boot(self):
         """The services. What is in rcS.d runs once and leaves no process, as procps does."""
@@ -133,6 +149,28 @@ def test_the_package_is_built_and_installed_and_knows_its_revision(system):
     version = system.run("dpkg-query -W -f '${Version}' pgbaton").split("-")[0]
     for program in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
         assert system.run(f"{program} --version").split()[-1] == f"{version}+{revision(system)}"
+
+
+def test_make_check_passes_for_a_user_with_sudo_from_an_archive(system, capsys):
+    system.run(DEVICES)
+    system.keep_only_an_archive()
+    assert "sbin" not in system.type("echo $PATH")
+    services, megabytes = system.started_at_boot(), system.installed_megabytes()
+    begun = time.monotonic()
+    said = system.type("make check || echo make check has failed")
+    with capsys.disabled():
+        print(f"\n{said[said.rfind('sudo is needed'):]}"
+              f"make check took {time.monotonic() - begun:.0f} s with the installation of "
+              f"{system.installed_megabytes() - megabytes} MB")
+
+    assert re.search(r"\n\d+ passed, 0 failed, \d+ skipped\n$", said), said[-6000:]
+    assert {"unit", "sim", "guard-and-store", "drill", "life"} <= set(
+        re.findall(r"^ok +(\S+):", said, re.MULTILINE))
+    assert "there is no git history" in said and "left out" in said
+    assert not system.packages() & {"clang-tidy", "chromium", "npm", "patroni", "prometheus"}
+    assert system.run(f"find /home/{USER} ! -user {USER}") == ""
+    assert system.started_at_boot() == services
+    assert system.servers() == set()
 
 
 def test_make_deps_brings_what_the_tests_import_and_the_linters_and_enables_nothing(system):
