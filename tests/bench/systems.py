@@ -23,7 +23,7 @@ STEADY_SECONDS = 61
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
 
 
-class BatonLab(lab.Lab):
+class BatonLab(lab.AlwaysBareLab):
     """Three nodes under pgbaton with ttl 2 and asynchronous replication."""
 
     programs = ("pgbaton", "pgbaton-guard")

@@ -14,7 +14,7 @@ import pytest
 sys.path[:0] = sorted({str(path.parent) for path in pathlib.Path(__file__).parent.glob("*/*.py")})
 
 import net  # noqa: E402
-from lab import BUILD, POSTGRES_PROGRAMS, Lab  # noqa: E402
+from lab import BUILD, POSTGRES_PROGRAMS, BareLab, Lab  # noqa: E402
 
 # Workers take whole files. If a long one came last, the other workers would have nothing to do.
 LONGEST = ("layouts", "restore", "faults", "standby_cluster", "failover_slots", "failover", "locks",
@@ -25,12 +25,16 @@ LONGEST = ("layouts", "restore", "faults", "standby_cluster", "failover_slots", 
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "long: `make e2e` runs it, and `make check` does not")
+    config.addinivalue_line("markers", "long: `make e2e` runs it, and `make check-all` does not")
+    config.addinivalue_line("markers", "bare(why): CLUSTER=shipped skips it")
 
 
 def pytest_collection_modifyitems(items):
     ranks = {f"test_{name}": rank for rank, name in enumerate(LONGEST)}
     items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))
+    for item in items:
+        if BareLab.is_shipped and (mark := item.get_closest_marker("bare")):
+            item.add_marker(pytest.mark.skip(reason=f"only for a bare cluster: {mark.args[0]}"))
 
 
 def pytest_sessionstart():
@@ -42,7 +46,10 @@ def pytest_sessionstart():
 
 @pytest.fixture(scope="module")
 def whole_lab(request):
-    """Three nodes under real daemons. A module may set DCS, OUTSIDERS and VOLUMES, see Lab."""
+    """Three nodes under real daemons. A module may set DCS, OUTSIDERS and VOLUMES, see Lab.
+
+    With IS_BARE it gets a BareLab.
+    """
     if not (BUILD / "pgbaton").exists():
         pytest.fail(f"{BUILD / 'pgbaton'} is not built", pytrace=False)
     options = {
@@ -50,7 +57,7 @@ def whole_lab(request):
         for name in ("dcs", "outsiders", "volumes")
         if hasattr(request.module, name.upper())
     }
-    with Lab(**options) as lab:
+    with (BareLab if getattr(request.module, "IS_BARE", False) else Lab)(**options) as lab:
         lab.start()
         yield lab
 

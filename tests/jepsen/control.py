@@ -11,12 +11,12 @@ import pytest
 
 import client
 import drill
-from lab import Lab, dsn
+from lab import AlwaysBareLab, dsn
 
 CLIENTS = 7  # As many as three nodes have.
 
 
-class Plain(Lab):
+class Plain(AlwaysBareLab):
     def primary(self):
         return "n1" if self.try_sql("n1", "SELECT 1") else None
 

@@ -349,8 +349,6 @@ def new_lab():
             node.disks = make_disks(node)
             fast_ppm = FAST_PPM[(SEED + number) % len(FAST_PPM)]
             node.hardware = Hardware(node, uptime=1000 * number, fast_ppm=fast_ppm)
-        for node in lab.nodes.values():
-            node.change_settings({"vip": f"{floating.VIP}/24"})
         lab.start()
         lab.wait_until_healthy()
         with lab.haproxy():

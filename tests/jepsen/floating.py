@@ -12,24 +12,12 @@ from typing import Any
 import psycopg2
 import psycopg2.extras
 
-import net
 from lab import Lab, dsn
+from shipped import VIP
 
-VIP = "10.77.0.50"
 SESSIONS = 4
 NAME = "floating"
 OURS = f"FROM pg_stat_activity WHERE application_name = '{NAME}'"
-
-
-@contextlib.contextmanager
-def silenced(lab: Lab, name: str) -> Iterator[None]:
-    """For a power cut. The kernel of the lab lives on, and would close the connections."""
-    there = ("ip", "netns", "exec", lab.net.prefix + name)
-    rule = ("OUTPUT", "-s", VIP, "-j", "DROP")
-    net.run(*there, "iptables", "-w", "-I", *rule)
-    yield
-    net.run(*there, "ip", "addr", "flush", "to", f"{VIP}/32")
-    net.run(*there, "iptables", "-w", "-D", *rule)
 
 
 def known(lab: Lab) -> set[int | None]:

@@ -11,7 +11,6 @@ import signal
 import threading
 import time
 
-import floating
 from lab import PATIENCE, POLL_SECONDS, Lab
 
 REST_SECONDS = 15  # A majority without the last primary may never serve.
@@ -26,10 +25,6 @@ class LabWithGaps(Lab):
         self.off = set()
         self.notes = None  # Of the present run.
 
-    def kill_node(self, name):
-        with floating.silenced(self, name):
-            super().kill_node(name)
-
     def leave_off(self, name):
         self.dismiss(name)
         self.off.add(name)
@@ -38,9 +33,6 @@ class LabWithGaps(Lab):
         while self.off:
             self.admit(self.off.pop())
         self.nodes = dict(sorted(self.nodes.items()))
-
-    def all_nodes(self):
-        return [*self.nodes.values(), *self.outsiders.values()]
 
     def members(self):
         return {name: member for name, member in super().members().items() if name not in self.off}

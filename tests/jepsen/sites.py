@@ -21,8 +21,7 @@ class LabWithSites(LabWithGaps):
         for site, names in SITES.items():
             for name in names:
                 self.nodes[name].change_settings({"site": site})
-        self.nodes[WITNESS].change_settings(
-            {"witness": True, "postgresql": None, "bootstrap": None})
+        self.nodes[WITNESS].make_witness()
         self.dismiss(WITNESS)
 
     def start(self, *names):

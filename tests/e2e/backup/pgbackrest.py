@@ -7,7 +7,7 @@ import yaml
 
 import manual
 import repository as repositories
-from lab import Lab
+from lab import BareLab
 from repository import Repository
 
 
@@ -22,7 +22,7 @@ def recipe(heading, kind, lab, node):
 
 @pytest.fixture(name="lab", scope="module")
 def lab_with_repository():
-    with Lab() as lab:
+    with BareLab() as lab:
         repositories.equip(lab)
         lab.repository = Repository(lab.dir / "backup", "demo")
         lab.start()

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from lab import Lab
+from lab import BareLab
 from test_backup import archive_command, make_dir
 
 ARCHIVER = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'archiver'"
@@ -15,7 +15,7 @@ ARCHIVER = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'archiver'"
 @pytest.fixture(scope="module")
 def lab():
     """As in the manual of PostgreSQL, the command refuses a file that the archive has."""
-    with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
+    with BareLab(dcs={"synchronous_mode": "quorum"}) as lab:
         archive = make_dir(lab.dir / "archive")
         command = (f"echo %f >>{archive}/offers && test ! -f {lab.dir}/down"
                    f" && test ! -f {lab.dir}/%f.down && test ! -f {archive}/%f && ")

@@ -8,7 +8,7 @@ import shutil
 import pytest
 
 import repository as repositories
-from lab import Lab, own_by_postgres
+from lab import AlwaysBareLab, own_by_postgres
 from release import Release
 from repository import Repository, archive_a_segment
 
@@ -16,7 +16,7 @@ from repository import Repository, archive_a_segment
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_with_pgbackrest():
     repositories.skip_unless_it_knows_postgresql()
-    with Lab() as lab:
+    with AlwaysBareLab() as lab:
         repositories.equip(lab)
         yield lab
 
@@ -269,7 +269,7 @@ def test_a_rewind_fetches_from_the_archive_the_wal_that_it_lacks(lab, repository
 
 @pytest.mark.long
 def test_backups_are_refused_while_a_member_would_ignore_them():
-    with Lab(("n1", "n2")) as lab:
+    with AlwaysBareLab(("n1", "n2")) as lab:
         lab.nodes["n2"].command = (str(Release("fcc3b0b5").programs() / "pgbaton"),)
         lab.recover()
         assert "n2 runs pgbaton 0.3.0" in refusal(lab, "enable", str(lab.nodes["n1"].home))

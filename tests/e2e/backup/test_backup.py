@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from lab import Lab, POSTGRES_PORT, own_by_postgres
+from lab import BareLab, Lab, POSTGRES_PORT, own_by_postgres
 from test_rejoin import diverge
 
 
@@ -68,7 +68,7 @@ def follow_the_archive(lab, name):
 
 
 def test_a_cluster_without_data_goes_on_with_a_backup():
-    with Lab() as lab:
+    with BareLab() as lab:
         archive = make_dir(lab.dir / "archive")
         backup = make_dir(lab.dir / "backup")
         for node in lab.nodes.values():
@@ -102,7 +102,7 @@ def test_a_cluster_without_data_goes_on_with_a_backup():
 @pytest.mark.parametrize("fault", [Lab.kill_node, Lab.kill_postmaster])
 @pytest.mark.long
 def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
-    with Lab() as lab:
+    with BareLab() as lab:
         gone = lab.dir / "archive-is-gone"
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"recovery_conf": {
@@ -120,7 +120,7 @@ def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
 
 @pytest.mark.long
 def test_a_slow_recovery_end_command_is_not_taken_for_a_restore_command():
-    with Lab(dcs={"postgresql": {"parameters": {"recovery_end_command": "sleep 5"}}}) as lab:
+    with BareLab(dcs={"postgresql": {"parameters": {"recovery_end_command": "sleep 5"}}}) as lab:
         lab.start()
         lab.wait_until_healthy()
         old, new, epoch = lab.primary(), lab.replicas()[0], lab.epoch()
@@ -132,7 +132,7 @@ def test_a_slow_recovery_end_command_is_not_taken_for_a_restore_command():
 @pytest.mark.long
 def test_a_replica_streams_past_a_promotion_before_it_asks_the_archive():
     """The old primary may archive the segment in which the timelines part, with its own end."""
-    with Lab() as lab:
+    with BareLab() as lab:
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"recovery_conf": {
                 "restore_command": "echo the archive is asked >&2; false"}}})
@@ -151,7 +151,7 @@ def test_a_replica_streams_past_a_promotion_before_it_asks_the_archive():
 @pytest.mark.parametrize("has_tag", [True, False])
 @pytest.mark.long
 def test_a_replica_without_a_stream_replays_nothing_that_the_old_primary_wrote_alone(has_tag):
-    with Lab() as lab:
+    with BareLab() as lab:
         archive, gate = make_dir(lab.dir / "archive"), lab.dir / "archive-is-open"
         restore = f"echo asks for %f >&2; test -e {gate} && cp {archive}/%f %p"
         for node in lab.nodes.values():
@@ -190,7 +190,7 @@ def test_a_replica_without_a_stream_replays_nothing_that_the_old_primary_wrote_a
 
 @pytest.mark.long
 def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():
-    with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
+    with BareLab(dcs={"synchronous_mode": "quorum"}) as lab:
         lab.start()
         lab.wait_until_healthy()
         primary = lab.wait_for_primary()
@@ -218,7 +218,7 @@ def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():
 
 @pytest.mark.long
 def test_a_rewound_node_does_not_replay_its_own_wal_if_only_the_archive_has_the_fork():
-    with Lab() as lab:
+    with BareLab() as lab:
         archive = make_dir(lab.dir / "archive")
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {

@@ -7,7 +7,7 @@ import pytest
 
 import repository as repositories
 import test_major_upgrade as upgrades
-from lab import POSTGRES_PROGRAMS, ROOT, Lab
+from lab import POSTGRES_PROGRAMS, ROOT, BareLab
 from repository import Repository, archive_a_segment
 
 pytestmark = pytest.mark.long
@@ -28,7 +28,7 @@ def test_the_stanza_follows_the_cluster_to_the_new_version_and_back(monkeypatch)
     old, new = programs_of("13"), str(repositories.own_major())
     if new == "13":
         pytest.skip("there is no older version")
-    with Lab() as lab:
+    with BareLab() as lab:
         repositories.equip(lab)
         repository = Repository(lab.dir / "backup", "demo")
         section = {"stanza": "demo", "directory": str(repository.path), "keep": 5}
@@ -61,7 +61,7 @@ def test_an_upgrade_warns_of_an_own_command_that_names_the_old_data_directory(mo
     if repositories.own_major() == 13:
         pytest.skip("there is no older version")
     monkeypatch.setattr(upgrades, "NEWEST", str(repositories.own_major()))
-    with Lab() as lab:
+    with BareLab() as lab:
         parameters = {"archive_mode": "on", "archive_command": "true pgbackrest --pg1-path=/old"}
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"bin_dir": str(old), "parameters": parameters}})

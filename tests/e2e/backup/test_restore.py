@@ -10,7 +10,7 @@ import pytest
 
 import manual
 import net
-from lab import BUILD, POSTGRES_PROGRAMS, Lab, clean_environment, own_by_postgres
+from lab import BUILD, POSTGRES_PROGRAMS, BareLab, clean_environment, own_by_postgres
 
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups")
 PATIENCE = 150
@@ -138,7 +138,7 @@ def kept(node, plain="data"):
 
 @pytest.fixture(name="lab", scope="module")
 def lab_with_backups():
-    with Lab(dcs={"synchronous_mode": "quorum", "ttl": 10}) as lab:
+    with BareLab(dcs={"synchronous_mode": "quorum", "ttl": 10}) as lab:
         folder = make_dir(lab.dir / "backup")
         make_dir(make_dir(folder / "pgbaton") / "demo")
         for node in lab.nodes.values():

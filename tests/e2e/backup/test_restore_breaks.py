@@ -8,7 +8,7 @@ import signal
 import pytest
 
 import net
-from lab import POSTGRES_PROGRAMS, Lab, own_by_postgres
+from lab import POSTGRES_PROGRAMS, BareLab, own_by_postgres
 from test_restore import (
     ask_copy, await_archive, await_backup, await_story, begin, codes, kept, make_dir, pgbackrest,
     prepare, refused, remove_copy, restore, story, write)
@@ -46,7 +46,7 @@ def make_programs(lab):
 @pytest.fixture(name="lab", scope="module")
 def lab_by_hand():
     """The hosts share a file system, so only the primary has a PostgreSQL with a tablespace."""
-    with Lab(names=("n1",), dcs={"ttl": 10}) as lab:
+    with BareLab(names=("n1",), dcs={"ttl": 10}) as lab:
         node = lab.nodes["n1"]
         make_dir(lab.dir / "backup")
         prepare(lab, node, f"repo1-path={lab.dir}/backup\nstart-fast=y\ndelta=y\nlink-all=y\n"

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from lab import Lab, Probe, now
+from lab import BareLab, Probe, now
 
 VIP = "10.77.0.50"
 LATE = "10.78.0.50"  # Nobody has an interface in its network yet.
@@ -15,7 +15,7 @@ LATE = "10.78.0.50"  # Nobody has an interface in its network yet.
 
 @pytest.fixture(name="lab", scope="module")
 def lab_with_address():
-    with Lab() as lab:
+    with BareLab() as lab:
         for node in lab.nodes.values():
             node.change_settings({"vip": [f"{VIP}/24", f"{LATE}/24"]})
         lab.start()

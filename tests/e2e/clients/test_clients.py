@@ -14,6 +14,8 @@ import net
 import pooler
 from lab import PASSWORD, PATIENCE, READ_PORT, USER, WRITE_PORT, dsn, own_by_postgres
 
+IS_BARE = True
+
 # A busy machine must not decide how a suspension ends.
 DCS = {"retry_timeout": 300}
 

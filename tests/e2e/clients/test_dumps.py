@@ -8,7 +8,7 @@ import psycopg2
 import pytest
 
 import manual
-from lab import PATIENCE, POSTGRES_PROGRAMS, ROOT, Lab, clean_environment, dsn, own_by_postgres
+from lab import PATIENCE, POSTGRES_PROGRAMS, ROOT, BareLab, clean_environment, dsn, own_by_postgres
 from release import LEVEL_6, RELEASES, install
 
 FUNCTION = "pg_logical_emit_message"
@@ -86,7 +86,7 @@ def assert_plain(lab, server_port, *databases):
 
 
 def test_a_new_cluster_has_the_catalogue_of_postgresql(server_port):
-    with Lab(names=("n1",)) as lab:
+    with BareLab(names=("n1",)) as lab:
         begin(lab)
         assert_plain(lab, server_port)
         assert not re.search("WARNING.*message", lab.node("n1").log.read_text())
@@ -115,7 +115,7 @@ def test_the_manual_undoes_what_a_release_did_to_the_catalogue(release, server_p
 
 
 def test_a_key_limits_messages_and_the_manual_undoes_that(server_port):
-    with Lab(names=("n1",)) as lab:
+    with BareLab(names=("n1",)) as lab:
         lab.nodes["n1"].change_settings({"bootstrap": {"limit_logical_messages": True}})
         begin(lab)
         lab.sql("n1", "CREATE DATABASE copy TEMPLATE template0")

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from lab import POSTGRES_PROGRAMS, Lab, own_by_postgres
+from lab import POSTGRES_PROGRAMS, BareLab, own_by_postgres
 from release import LEVEL_6, install
 
 PLACEHOLDER = "__patroni_strict_sync_replica_placeholder__"
@@ -31,7 +31,7 @@ def has_pgaudit():
 
 @pytest.fixture(name="lab", scope="module")
 def watched_lab():
-    with Lab(dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
+    with BareLab(dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"parameters": {
                 "shared_preload_libraries": "pg_stat_statements" + ",pgaudit" * has_pgaudit(),

@@ -17,6 +17,7 @@ import net
 from lab import BUILD, PATIENCE, READ_PORT, ROOT, STATS_PORT, WRITE_PORT, dsn
 from release import Release
 
+IS_BARE = True
 SHIPPED = ROOT / "conf/haproxy.cfg"
 CLOCK = BUILD / "tests/jepsen/hardware.so"
 SHIFT = 100  # Of the ports of a second HAProxy.

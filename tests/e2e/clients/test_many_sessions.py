@@ -13,7 +13,7 @@ import signal
 import pytest
 
 import net
-from lab import Lab, now
+from lab import BareLab, now
 
 pytestmark = pytest.mark.long
 
@@ -36,7 +36,7 @@ DCS = {
 def lab_with_room():
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    with Lab(dcs=DCS) as lab:
+    with BareLab(dcs=DCS) as lab:
         lab.start()
         yield lab
 

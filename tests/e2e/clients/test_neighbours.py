@@ -8,7 +8,8 @@ import sys
 
 import pytest
 
-from lab import (BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, USER, Lab, clean_environment, dsn,
+import shipped
+from lab import (BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, USER, BareLab, clean_environment, dsn,
                  own_by_postgres)
 
 # Gives a new data directory a system identifier from after January 2038.
@@ -67,7 +68,7 @@ def script(node, name, text):
 @pytest.fixture(scope="module")
 def odd():
     """n1 makes the cluster with a method of its own, n2 copies it with one, and n3 is a witness."""
-    with Lab() as lab:
+    with BareLab() as lab:
         first, second, witness = lab.nodes.values()
         for node in lab.nodes.values():
             node.change_settings({"scope": "Bücher"})
@@ -82,7 +83,7 @@ def odd():
             "create_replica_methods": ["own"],
             "own": {"command": "postgres/copy"},  # From the working directory of the daemon.
         }})
-        witness.change_settings({"witness": True, "postgresql": None, "bootstrap": None})
+        witness.make_witness()
         lab.start()
         lab.wait_for_primary()
         wait_for_stream(lab, "n2")
@@ -195,7 +196,7 @@ exec {programs}/postgres "$@"
 @pytest.mark.long
 def test_a_library_may_be_one_for_sessions_only():
     cases = {"auto_explain": 200, "plpgsql,auto_explain": 200, "auto_explain,missing": 400}
-    with Lab(names=("n1",)) as lab:
+    with BareLab(names=("n1",)) as lab:
         node = lab.node("n1")
         node.change_settings(
             {"postgresql": {"bin_name": {"postgres": script(node, "postgres", POSTGRES)}}})
@@ -215,10 +216,11 @@ def is_streaming(lab, name):
 @pytest.mark.long
 def test_a_standby_cluster_gets_past_a_host_that_stays_silent():
     """The WAL receiver comes to it again while the primary is down."""
-    with Lab(names=("a1",), outsiders=("b1",)) as lab:
+    with BareLab(names=("a1",), outsiders=("b1",)) as lab:
         with lab.net.inside("b1"):
             silent = socket.create_server(("127.0.0.1", 6000))
         hosts = {"host": f"127.0.0.1,{lab.node('a1').address}", "port": f"6000,{POSTGRES_PORT}"}
+        shipped.set_apart(lab, ["b1"])
         lab.node("b1").change_settings(
             {"raft": {"partner_addrs": []}, "bootstrap": {"dcs": {"standby_cluster": hosts}}})
         with silent:
@@ -250,7 +252,7 @@ def test_after_remove_on_every_node_a_new_cluster_begins_with_the_data():
         ("demo", "demo\nyes\n", "did not exactly type"),
         ("demo", "", "Aborted"),
     ]
-    with Lab(names=("n1", "n2")) as lab:
+    with BareLab(names=("n1", "n2")) as lab:
         lab.start()
         lab.wait_until_healthy()
         lab.sql(lab.primary(), "CREATE TABLE kept AS SELECT 1")

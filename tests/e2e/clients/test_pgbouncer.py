@@ -6,7 +6,7 @@ import psycopg2
 import pytest
 
 import pooler
-from lab import PASSWORD, USER, WRITE_PORT, Lab, own_by_postgres
+from lab import PASSWORD, USER, WRITE_PORT, BareLab, own_by_postgres
 
 # As people have it for Patroni: it is called with the action, the role and the cluster.
 CALLBACK = """#!/bin/sh
@@ -19,7 +19,7 @@ fi
 
 @pytest.fixture(name="lab", scope="module")
 def lab_with_pgbouncers():
-    with Lab() as lab:
+    with BareLab() as lab:
         pooler.lead_clients(lab)
         script = lab.dir / "on_role_change"
         script.write_text(CALLBACK.format(folder=folder_of_client(lab)))

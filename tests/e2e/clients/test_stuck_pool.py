@@ -12,7 +12,7 @@ import pytest
 
 import net
 import pooler
-from lab import PASSWORD, PATIENCE, USER, Lab
+from lab import PASSWORD, PATIENCE, USER, BareLab
 
 POOL_SIZE = 2
 WHERE = "SELECT host(inet_server_addr())"
@@ -22,7 +22,7 @@ SLEEPERS = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_with_pgbouncers():
     # A busy machine must not decide how a suspension ends.
-    with Lab(dcs={"retry_timeout": 300}) as lab:
+    with BareLab(dcs={"retry_timeout": 300}) as lab:
         pooler.lead_clients(lab)
         for node in lab.nodes.values():
             node.change_settings({"pgbouncer": {

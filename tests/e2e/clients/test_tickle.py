@@ -21,7 +21,7 @@ import psycopg2.extras
 import pytest
 
 import net
-from lab import POSTGRES_PORT, Lab, dsn, now
+from lab import POSTGRES_PORT, BareLab, Lab, dsn, now
 from release import Release
 
 VIP, VIP6 = "10.77.0.50", "fd77::50"
@@ -49,7 +49,7 @@ def put_behind_router(lab: Lab) -> None:
 @pytest.fixture(name="cluster", scope="module")
 def cluster_with_clients() -> Iterator[Lab]:
     # A busy machine must not decide how a suspension ends.
-    with Lab(outsiders=("router", "strict"), dcs={"retry_timeout": 300}) as lab:
+    with BareLab(outsiders=("router", "strict"), dcs={"retry_timeout": 300}) as lab:
         put_behind_router(lab)
         for host, address in lab.net.addresses.items():
             run(lab, host, f"ip addr add fd77::{address.split('.')[-1]}/64 dev eth0 nodad")

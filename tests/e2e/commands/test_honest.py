@@ -8,6 +8,7 @@ import pytest
 from lab import now
 from test_why import wait_for_output
 
+IS_BARE = True
 DCS = {"synchronous_mode": "quorum"}
 
 

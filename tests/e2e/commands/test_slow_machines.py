@@ -10,6 +10,8 @@ import pytest
 from lab import PATIENCE, clean_environment, files_below
 from test_cli import CTL, TABLE, Cluster, make_certificate, secure, well
 
+IS_BARE = True
+
 
 @pytest.mark.long
 @pytest.mark.parametrize("seconds, wanted", [

@@ -8,7 +8,7 @@ import signal
 import pytest
 import yaml
 
-from lab import RAFT_PORT, REST_PORT, Lab, merge
+from lab import RAFT_PORT, REST_PORT, BareLab, merge
 from name_server import DOMAIN, NameServer
 
 MAN = "\U0001F468"
@@ -58,7 +58,7 @@ def bring_along(lab, node):
 
 @pytest.fixture(name="lab", scope="module")
 def make_lab():
-    with Lab() as lab, contextlib.closing(NameServer(lab)):
+    with BareLab() as lab, contextlib.closing(NameServer(lab)):
         for node in lab.nodes.values():
             bring_along(lab, node)
         lab.start()

@@ -9,6 +9,7 @@ import yaml
 import net
 from lab import PATIENCE, now
 
+IS_BARE = True
 TTL = 4  # A daemon has half of it to come back, on a machine that others use as well.
 DCS = {"ttl": TTL}
 

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from lab import ROOT, Lab, own_by_postgres
+from lab import ROOT, BareLab, own_by_postgres
 from release import Release, upgrade
 
 BOM = "\ufeff"
@@ -22,7 +22,7 @@ def give_password_file(node, text):
 
 @pytest.fixture(name="pair", scope="module")
 def two_nodes_with_one_password_in_two_forms():
-    with Lab(names=("n1", "n2"), dcs={"ttl": 8}) as lab:
+    with BareLab(names=("n1", "n2"), dcs={"ttl": 8}) as lab:
         give_password_file(lab.node("n2"), f"{BOM}{RAFT_PASSWORD}\r\n")
         lab.start()
         yield lab

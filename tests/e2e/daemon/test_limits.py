@@ -3,7 +3,7 @@
 import pytest
 
 import net
-from lab import RAFT_PORT, Lab
+from lab import RAFT_PORT, BareLab
 from release import LEVEL_5, upgrade
 
 LINES = [f"host db_{i:04} user_{i:04} 10.{i // 256}.{i % 256}.0/24 scram-sha-256"
@@ -35,7 +35,7 @@ def pending(lab, asked, name):
 
 def test_large_settings_arrive_whole():
     postgresql = {"pg_hba": LINES, "parameters": {"max_replication_slots": 300}}
-    with Lab(names=("n1", "n2"), dcs={"ttl": 10, "slots": SLOTS, "postgresql": postgresql}) as lab:
+    with BareLab(names=("n1", "n2"), dcs={"ttl": 10, "slots": SLOTS, "postgresql": postgresql}) as lab:
         for node in lab.nodes.values():
             node.change_settings({"tags": TAGS})
         lab.start()
@@ -80,10 +80,10 @@ def test_a_large_configuration_waits_for_the_upgrade_of_the_last_member():
 @pytest.mark.long
 def test_a_seventeenth_member_is_told_that_the_cluster_is_full():
     names = [f"n{i}" for i in range(1, 17)]
-    with Lab(names=names, outsiders=("n17",), dcs={"ttl": 20}) as lab:
+    with BareLab(names=names, outsiders=("n17",), dcs={"ttl": 20}) as lab:
         newcomer = lab.outsiders["n17"]
         for node in [*list(lab.nodes.values())[1:], newcomer]:
-            node.change_settings({"witness": True, "postgresql": None, "bootstrap": None})
+            node.make_witness()
         partners = [f"{lab.nodes[name].address}:{RAFT_PORT}" for name in names[:15]]
         newcomer.change_settings({"raft": {"partner_addrs": partners}})
         lab.start()

@@ -4,14 +4,14 @@ import signal
 
 import pytest
 
-from lab import PASSWORD, Lab
+from lab import PASSWORD, BareLab
 from test_access import MAJOR
 
 
 def test_a_recovery_end_command_that_fails_runs_and_does_not_prevent_the_promotion():
     command = "echo %r 100%% '%s' > ended; no_such_program  # PostgreSQL would end at both."
     dcs = {"postgresql": {"recovery_conf": {"recovery_end_command": command}}}
-    with Lab(names=("n1", "n2"), dcs=dcs) as lab:
+    with BareLab(names=("n1", "n2"), dcs=dcs) as lab:
         lab.start()
         lab.wait_until_healthy()
         new = lab.nodes[lab.replicas()[0]]
@@ -24,7 +24,7 @@ def test_a_recovery_end_command_that_fails_runs_and_does_not_prevent_the_promoti
 
 def test_a_recovery_end_command_in_postgresqls_own_files_does_not_prevent_a_failover():
     line = "recovery_end_command = 'echo %r > ended; no_such_program'\n"
-    with Lab() as lab:
+    with BareLab() as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.wait_for_primary()
@@ -47,7 +47,7 @@ def test_a_recovery_end_command_in_postgresqls_own_files_does_not_prevent_a_fail
 
 
 def test_a_delay_of_all_logins_does_not_keep_the_daemon_out():
-    with Lab(names=("n1",)) as lab:
+    with BareLab(names=("n1",)) as lab:
         lab.start()
         lab.patch_config({"postgresql": {"parameters": {"post_auth_delay": 600}}})
         lab.ctl("restart", "demo", "n1", "--force")
@@ -58,7 +58,7 @@ def test_a_delay_of_all_logins_does_not_keep_the_daemon_out():
 def test_a_role_that_is_no_superuser_any_more_is_named_and_another_one_takes_its_place():
     if MAJOR >= 16:
         pytest.skip("the first superuser stays one")
-    with Lab() as lab:
+    with BareLab() as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.wait_for_primary()
@@ -83,7 +83,7 @@ def test_a_restore_command_with_a_wrong_placeholder_does_not_keep_the_replicas_d
     if MAJOR < 16:
         pytest.skip("PostgreSQL passes it on to the shell")
     dcs = {"postgresql": {"recovery_conf": {"restore_command": "cp /wal/$(date +%Y)/%f %p"}}}
-    with Lab(names=("n1", "n2"), dcs=dcs) as lab:
+    with BareLab(names=("n1", "n2"), dcs=dcs) as lab:
         lab.start()
         lab.wait_for(lambda: "it ends PostgreSQL" in lab.ctl("list", check=False).stdout, "a word")
         lab.wait_until_healthy()

@@ -12,7 +12,7 @@ import subprocess
 
 import pytest
 
-from lab import BUILD, ROOT, Lab
+from lab import BUILD, ROOT, BareLab
 
 # A daemon takes SIGUSR2 unless the file `hangs` is there. The file `answer` has its new status.
 SYSTEMCTL = """#!/bin/sh
@@ -120,7 +120,7 @@ def test_sigusr2_makes_the_daemon_the_installed_program(tmp_path):
 
     install()
     (tmp_path / "pgbaton-guard").symlink_to(BUILD / "pgbaton-guard")
-    with Lab(names=("n1",), dcs={"ttl": 10}, daemon=(str(program),)) as lab:
+    with BareLab(names=("n1",), dcs={"ttl": 10}, daemon=(str(program),)) as lab:
         node = lab.nodes["n1"]
         node.change_settings({"postgresql": {"environment": {"OLD_SETTING": "1"}}})
         lab.start()
@@ -150,7 +150,7 @@ def lone_primary(folder):
     """Its daemon runs from a copy of the program, which the test may replace."""
     shutil.copy(BUILD / "pgbaton", folder)
     (folder / "pgbaton-guard").symlink_to(BUILD / "pgbaton-guard")
-    with Lab(names=("n1",), dcs={"ttl": 10}, daemon=(str(folder / "pgbaton"),)) as lab:
+    with BareLab(names=("n1",), dcs={"ttl": 10}, daemon=(str(folder / "pgbaton"),)) as lab:
         lab.start()
         lab.wait_until_healthy()
         yield lab, lab.nodes["n1"]
@@ -210,7 +210,7 @@ def test_a_reload_right_behind_sigusr2_does_not_end_the_daemon(tmp_path):
 
 
 def test_a_reload_during_the_start_does_not_end_the_daemon():
-    with Lab(names=("n1",)) as lab:
+    with BareLab(names=("n1",)) as lab:
         node = lab.nodes["n1"]
         settings = node.settings_file.read_text()
         # The daemon waits for its settings, and has no handlers yet.

@@ -2,7 +2,7 @@
 
 import pytest
 
-from lab import Lab
+from lab import BareLab
 
 USERS_NAMES = "ANY 1 (*)"
 ZURICH = "zürich-1"
@@ -14,7 +14,7 @@ def lab_with_own_guarantees():
         "synchronous_standby_names": USERS_NAMES,
         "default_transaction_isolation": "serializable",
     }
-    with Lab(dcs={"ttl": 5, "postgresql": {"parameters": parameters}}) as lab:
+    with BareLab(dcs={"ttl": 5, "postgresql": {"parameters": parameters}}) as lab:
         lab.start()
         lab.wait_until_healthy()
         yield lab
@@ -98,7 +98,7 @@ def test_in_a_pause_alter_system_stays(lab):
 
 
 def test_a_member_with_any_letters_is_a_synchronous_standby_and_takes_over():
-    with Lab(names=("n1", "n2"), dcs={"ttl": 5, "synchronous_mode": "on"}) as pair:
+    with BareLab(names=("n1", "n2"), dcs={"ttl": 5, "synchronous_mode": "on"}) as pair:
         pair.nodes["n2"].change_settings(
             {"name": ZURICH, "bootstrap": None, "postgresql": {"basebackup": ["--verbose"]}})
         pair.start()

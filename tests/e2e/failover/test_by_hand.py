@@ -7,6 +7,8 @@ import pytest
 
 from lab import POSTGRES_PROGRAMS, now
 
+IS_BARE = True
+
 
 DCS = {
     "ignore_slots": [{"name": "kept", "type": "logical", "database": "postgres"}],

@@ -9,6 +9,7 @@ import pytest
 import net
 from lab import TTL, full, now
 
+IS_BARE = True
 VOLUMES = {"raft": 32, "postgres": 500}  # MiB; the store takes 16, a new cluster and all WAL 300.
 # A volume is filled with records of 1 MB. By one of them a replica may be behind.
 DCS = {"maximum_lag_on_failover": "16MB"}

@@ -9,7 +9,7 @@ import signal
 
 import pytest
 
-from lab import Lab
+from lab import BareLab
 from orderly import (QUORUM, assert_all_have, flat, go_on, leave_alone_and_stop, stop_in_turn,
                      wait_for_followers, wait_for_words, whole)
 
@@ -19,7 +19,7 @@ RECKLESS = {"postgresql": {"remove_data_directory_on_diverged_timelines": True,
 
 @pytest.fixture
 def lab():
-    with Lab(dcs=QUORUM | RECKLESS) as own:
+    with BareLab(dcs=QUORUM | RECKLESS) as own:
         own.start()
         yield own
 

@@ -9,6 +9,8 @@ import pytest
 
 from lab import TTL, dsn, now
 
+IS_BARE = True
+
 
 def test_a_killed_postmaster_costs_a_moment_and_no_row(lab):
     epoch = lab.epoch()

@@ -11,6 +11,7 @@ import pytest
 
 from lab import PATIENCE, POSTGRES_PORT, RAFT_PORT, REST_PORT, TTL, now
 
+IS_BARE = True
 CONNECTIONS = 40
 
 DCS = {"postgresql": {"parameters": {"max_connections": CONNECTIONS}}}

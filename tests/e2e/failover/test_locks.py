@@ -9,6 +9,7 @@ import pytest
 
 from lab import PATIENCE, dsn
 
+IS_BARE = True
 DCS = {"postgresql": {"parameters": {"max_prepared_transactions": 1}}}
 
 

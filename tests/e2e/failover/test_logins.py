@@ -11,7 +11,7 @@ import threading
 import psycopg2
 import pytest
 
-from lab import Lab
+from lab import BareLab
 
 # Without a line for the socket the daemon logs in by TCP.
 ONLY_TCP = ["host all all all scram-sha-256", "host replication all all scram-sha-256"]
@@ -27,7 +27,7 @@ def prlimit(node, *options):
 
 
 def test_sound_libraries_stay_if_logins_fail_for_another_reason():
-    with Lab(names=("n1",), dcs={"ttl": 10, "postgresql": {"pg_hba": ONLY_TCP}}) as lab:
+    with BareLab(names=("n1",), dcs={"ttl": 10, "postgresql": {"pg_hba": ONLY_TCP}}) as lab:
         lab.start()
         lab.wait_until_healthy()
         node = lab.nodes["n1"]
@@ -74,7 +74,7 @@ IMPATIENT = {"ttl": 10, "primary_probe_timeout": 2}
 
 
 def test_a_primary_that_lets_nobody_in_is_replaced_but_only_once():
-    with Lab(dcs=IMPATIENT) as lab:
+    with BareLab(dcs=IMPATIENT) as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.primary()
@@ -95,7 +95,7 @@ def test_a_primary_that_lets_nobody_in_is_replaced_but_only_once():
 
 
 def test_a_replica_that_lets_nobody_in_takes_no_reads_and_is_restarted_if_that_helps():
-    with Lab(names=("n1", "n2"), dcs=IMPATIENT) as lab:
+    with BareLab(names=("n1", "n2"), dcs=IMPATIENT) as lab:
         lab.start()
         lab.wait_until_healthy()
         name, = lab.replicas()
@@ -126,7 +126,7 @@ def test_a_replica_that_lets_nobody_in_takes_no_reads_and_is_restarted_if_that_h
 @pytest.mark.long
 def test_failed_logins_of_the_daemon_do_not_count_while_clients_get_in():
     # The daemon has lost its socket, and by TCP it demands TLS, which the server lacks.
-    with Lab(names=("n1",), dcs=IMPATIENT) as lab:
+    with BareLab(names=("n1",), dcs=IMPATIENT) as lab:
         node = lab.nodes["n1"]
         node.change_settings(
             {"postgresql": {"authentication": {"superuser": {"sslmode": "require"}}}})
@@ -151,7 +151,7 @@ def test_failed_logins_of_the_daemon_do_not_count_while_clients_get_in():
 @pytest.mark.long
 def test_a_server_whose_connections_are_all_in_use_is_fit():
     dcs = {**IMPATIENT, "postgresql": {"parameters": {"max_connections": 25}}}
-    with Lab(names=("n1",), dcs=dcs) as lab:
+    with BareLab(names=("n1",), dcs=dcs) as lab:
         lab.start()
         lab.wait_until_healthy()
         sessions = []
@@ -193,7 +193,7 @@ def logging_in_by_ldap():
     ldap = "host all all 127.0.0.1/32 ldap ldapserver=127.0.0.1 ldapport=3890 ldapprefix=cn="
     dcs = {"ttl": 10, "postgresql": {"pg_hba": [ldap, *ONLY_TCP],
                                      "parameters": {"authentication_timeout": 600}}}
-    with Lab(names=("n1",), dcs=dcs) as lab, ldap_server(lab) as hangs:
+    with BareLab(names=("n1",), dcs=dcs) as lab, ldap_server(lab) as hangs:
         lab.start()
         lab.wait_until_healthy()
         end_sessions(lab)

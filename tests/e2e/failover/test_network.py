@@ -8,6 +8,7 @@ import pytest
 
 from lab import TTL, now
 
+IS_BARE = True
 LOSS = 0.2
 LOSS_SECONDS = 60
 FLAPS = 10

@@ -4,10 +4,11 @@ import itertools
 
 import pytest
 
-from lab import Lab
+from lab import BareLab
 from orderly import (QUORUM, assert_waits_for_others, no_crash, stop_in_turn, stop_together,
                      wait_for_all_votes, wait_for_followers, wait_for_words, wait_for_writes, whole)
 
+IS_BARE = True
 DCS = QUORUM
 
 LONG_TTL = 8  # A daemon has half of it to come back, on a machine that others use as well.
@@ -15,7 +16,7 @@ LONG_TTL = 8  # A daemon has half of it to come back, on a machine that others u
 
 @pytest.fixture
 def patient_lab():
-    with Lab(dcs=DCS | {"ttl": LONG_TTL}) as lab:
+    with BareLab(dcs=DCS | {"ttl": LONG_TTL}) as lab:
         lab.start()
         yield lab
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from lab import POSTGRES_PORT, TTL, Lab, dsn
+import shipped
+from lab import POSTGRES_PORT, TTL, BareLab, dsn
 from orderly import (QUORUM, assert_waits_for_others, go_on, no_crash, stop_in_turn, stop_together,
                      wait_for_all_votes, wait_for_words, wait_for_writes, whole)
 
@@ -10,7 +11,7 @@ FIVE = ("n1", "n2", "n3", "n4", "n5")
 
 
 def test_the_fourth_replica_of_five_nodes_gets_the_vote_and_takes_over():
-    with Lab(FIVE, dcs=QUORUM) as lab:
+    with BareLab(FIVE, dcs=QUORUM) as lab:
         lab.start()
         primary, *leaving, last = whole(lab)
         with no_crash(lab), lab.probe() as probe:
@@ -23,7 +24,7 @@ def test_the_fourth_replica_of_five_nodes_gets_the_vote_and_takes_over():
         lab.assert_nothing_lost(probe)
 
 
-class Shape(Lab):
+class Shape(BareLab):
     """A cluster with the table `rows`. Its `servers` are the nodes that have a PostgreSQL."""
 
     def __init__(self, **options):
@@ -76,7 +77,7 @@ class Five(Shape):
 class Witness(Shape):
     def __init__(self):
         super().__init__(dcs=QUORUM)
-        self.nodes["n3"].change_settings({"witness": True, "postgresql": None, "bootstrap": None})
+        self.nodes["n3"].make_witness()
         self.servers.remove("n3")
 
 
@@ -86,6 +87,7 @@ class Standby(Shape):
     def __init__(self):
         super().__init__(outsiders=("far",))
         far = self.node("far")
+        shipped.set_apart(self, ["far"])
         far.change_settings({"raft": {"partner_addrs": []}})
         remote = {"host": far.address, "port": str(POSTGRES_PORT)}
         for node in self.nodes.values():

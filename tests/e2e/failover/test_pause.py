@@ -9,6 +9,8 @@ import pytest
 
 from lab import TTL, now
 
+IS_BARE = True
+
 
 @pytest.fixture(autouse=True)
 def paused(lab):

@@ -9,9 +9,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lab import BUILD, POSTGRES_PROGRAMS, Lab, clean_environment
+from lab import BUILD, POSTGRES_PROGRAMS, BareLab, clean_environment
 from terminal import CTRL_C, Terminal
 
+IS_BARE = True
 DCS = {"synchronous_mode": "quorum", "postgresql": {"parameters": {"wal_level": "logical"}}}
 
 SEGMENT = 16 << 20
@@ -162,7 +163,7 @@ def test_a_paused_candidate_with_much_to_replay_is_refused(lab):
 
 @pytest.mark.long
 def test_a_primary_without_its_programs_is_refused_until_its_daemon_is_stopped():
-    with Lab() as lab:
+    with BareLab() as lab:
         for node in lab.nodes.values():
             (node.dir / "bin").mkdir()
             for program in POSTGRES_PROGRAMS.iterdir():
@@ -243,7 +244,7 @@ def test_ctrl_c_leaves_the_primary_as_it_was(lab):
 
 @pytest.mark.long
 def test_with_an_archive_the_stop_has_little_of_a_segment_left_to_send():
-    with Lab() as lab, ThreadPoolExecutor() as pool:
+    with BareLab() as lab, ThreadPoolExecutor() as pool:
         for node in lab.nodes.values():
             gate = node.home / "gate"
             wait = f"timeout 60 sh -c 'while [ -e {gate} ]; do sleep 0.1; done'"

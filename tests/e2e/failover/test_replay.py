@@ -11,6 +11,7 @@ import pytest
 
 from test_stays import kill_a_backend
 
+IS_BARE = True
 DCS = {"primary_start_timeout": 10, "ttl": 5}
 FILLER = "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 1000000))"
 

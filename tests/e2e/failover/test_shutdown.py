@@ -5,6 +5,7 @@ import pytest
 from orderly import (QUORUM, assert_waits_for_others, no_crash, stop_together, wait_for_followers,
                      wait_for_words, wait_for_writes, whole)
 
+IS_BARE = True
 DCS = QUORUM
 
 PAUSE_SECONDS = 0.5  # Between two stops. All of them must come within three seconds.

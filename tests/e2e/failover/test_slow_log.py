@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from lab import ROOT, TTL, Lab, now
+from lab import ROOT, TTL, BareLab, now
 
 sys.path.append(str(ROOT / "tests/jepsen"))
 from hardware import Hardware  # noqa: E402
@@ -17,7 +17,7 @@ STEADY_SECONDS = 30 * TTL  # Only then three missed rounds are enough for a susp
 
 
 def test_slow_syncs_only_slow_a_failover():
-    with Lab() as lab:
+    with BareLab() as lab:
         for node in lab.nodes.values():
             node.hardware = Hardware(node)
             node.change_settings({"postgresql": {"parameters": {"fsync": "off"}}})
@@ -44,7 +44,7 @@ def set_link(lab, one, other, action):
 
 @pytest.mark.long
 def test_all_links_down_for_a_second_cause_no_failover():
-    with Lab(dcs={"synchronous_mode": "quorum", "retry_timeout": 300}) as lab:
+    with BareLab(dcs={"synchronous_mode": "quorum", "retry_timeout": 300}) as lab:
         lab.start()
         lab.wait_until_synchronous()
         primary, (first, second), epoch = lab.wait_for_primary(), lab.replicas(), lab.epoch()

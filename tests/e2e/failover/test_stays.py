@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from lab import Lab, now
+from lab import BareLab, Lab, now
 from subscriber import Subscriber
 from test_backup import archive_command, make_dir
 
@@ -14,7 +14,7 @@ from test_backup import archive_command, make_dir
 @pytest.fixture(scope="module")
 def lab():
     parameters = {"wal_level": "logical", "wal_keep_size": "48MB"}
-    with Lab(dcs={"postgresql": {"parameters": parameters}}) as lab:
+    with BareLab(dcs={"postgresql": {"parameters": parameters}}) as lab:
         archive = make_dir(lab.dir / "archive")
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"parameters": {

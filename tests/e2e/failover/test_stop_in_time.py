@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lab import Lab
+from lab import BareLab
 from test_prepare import log_from_now, preparing
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
@@ -40,7 +40,7 @@ def with_disks(lab):
 
 @pytest.fixture(scope="module")
 def whole_lab():
-    with with_disks(Lab()) as lab:
+    with with_disks(BareLab()) as lab:
         yield lab
 
 

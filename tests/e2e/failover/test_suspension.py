@@ -8,7 +8,7 @@ import psycopg2
 import pytest
 
 import net
-from lab import ROOT, Lab, now
+from lab import ROOT, BareLab, now
 from release import LEVEL_5, primary_last, switch, upgrade
 
 sys.path.append(str(ROOT / "tests/jepsen"))
@@ -22,7 +22,7 @@ PATIENT = {"retry_timeout": 300}
 
 @pytest.fixture(name="suspending", scope="module")
 def lab_with_clocks():
-    with Lab(dcs=PATIENT) as lab:
+    with BareLab(dcs=PATIENT) as lab:
         for node in lab.nodes.values():
             node.hardware = Hardware(node)
             node.change_settings({"vip": f"{VIP}/24"})
@@ -145,7 +145,7 @@ def test_it_is_killed_after_retry_timeout(lab):
 @pytest.mark.long
 def test_it_survives_a_restart_of_its_daemon_and_not_its_death():
     """A new daemon knows no grant without a majority, so that has to come within the last hold."""
-    with Lab(dcs=PATIENT | {"ttl": 12}) as lab:
+    with BareLab(dcs=PATIENT | {"ttl": 12}) as lab:
         lab.start()
         lab.wait_until_healthy()
         postmaster = lab.nodes[lab.primary()].postmaster()

@@ -13,6 +13,8 @@ import pytest
 
 from lab import now, reigns
 
+IS_BARE = True
+
 
 LONG_CHECKPOINT = 13.0  # Longer than a stop may take until its primary is suspected.
 

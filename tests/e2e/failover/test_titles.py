@@ -7,6 +7,7 @@ import pytest
 
 from lab import POSTGRES_PROGRAMS, own_by_postgres
 
+IS_BARE = True
 DCS = {"postgresql": {"parameters": {
     "update_process_title": "off", "archive_mode": "on", "archive_command": "true"}}}
 

@@ -6,6 +6,7 @@ import shutil
 from orderly import (QUORUM, assert_all_have, assert_nobody_serves, booted_with_a_late_link, flat,
                      go_on, leave_alone_and_stop, wait_for_followers, wait_for_words, whole)
 
+IS_BARE = True
 DCS = QUORUM
 
 QUESTION = ("are off, or their services have been stopped for over a minute",

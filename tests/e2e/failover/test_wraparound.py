@@ -6,7 +6,7 @@ import re
 import psycopg2
 import pytest
 
-from lab import PASSWORD, Lab, dsn, own_by_postgres
+from lab import PASSWORD, BareLab, dsn, own_by_postgres
 
 DATABASES = ("postgres", "template0", "template1")
 CLOG_XIDS = 1 << 20  # The transactions of one file in pg_xact, with two bits each.
@@ -82,7 +82,7 @@ def assert_what_may_be_meant_is_a_note(lab):
 
 
 def test_a_cluster_at_the_stop_keeps_a_primary_until_vacuum_cures_it():
-    with Lab(dcs={"synchronous_mode": "quorum"}) as lab:
+    with BareLab(dcs={"synchronous_mode": "quorum"}) as lab:
         table = make_old_database(lab)
         lab.start()
         lab.wait_until_synchronous()

@@ -49,6 +49,8 @@ class Browser:
         self._session = self.call("Target.attachToTarget", flatten=True, **tab)
         for domain in ("Runtime", "Log", "Network"):
             self.call(f"{domain}.enable")
+        # A user clicks away the warning that the browser does not know the cluster's authority.
+        self.call("Security.setIgnoreCertificateErrors", ignore=True)
         self.look_like(1280, 800)
         return self
 

@@ -16,7 +16,7 @@ import time
 import yaml
 
 import net
-from lab import BUILD, PATIENCE, POLL_SECONDS, SLOW_POLL_SECONDS, clean_environment
+from host import BUILD, PATIENCE, POLL_SECONDS, SLOW_POLL_SECONDS, clean_environment
 
 SETTINGS = "etc/pgbaton/pgbaton.yaml"
 
@@ -90,16 +90,22 @@ class Machine:
             return (self.root / "var/log/pgbaton").read_text()[-6000:]
 
 
-@contextlib.contextmanager
-def empty_machines(names):
-    network = net.Net(names)
-    folder = pathlib.Path(net.make_dir())
+def install(folder, starts_daemons):
+    """Returns the folder of the programs, which all machines share."""
     programs = folder / "bin"
     programs.mkdir()
     for name in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
         shutil.copy(BUILD / name, programs)
-    (programs / "systemctl").write_text(SYSTEMCTL)
+    (programs / "systemctl").write_text(SYSTEMCTL if starts_daemons else "#!/bin/sh\n")
     (programs / "systemctl").chmod(0o755)
+    return programs
+
+
+@contextlib.contextmanager
+def empty_machines(names, starts_daemons=True):
+    network = net.Net(names)
+    folder = pathlib.Path(net.make_dir())
+    programs = install(folder, starts_daemons)
     machines = {}
     try:
         for name in names:
@@ -107,7 +113,8 @@ def empty_machines(names):
         yield machines
     finally:
         for machine in machines.values():
-            print(machine.name, machine.log())
+            if starts_daemons:
+                print(machine.name, machine.log())
         network.close()
         net.remove_dir(folder)
 

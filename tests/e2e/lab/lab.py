@@ -8,6 +8,8 @@
             lab.wait_for(lambda: probe.wrote_since(mark), "writes again")
         lab.assert_nothing_lost(probe)
 
+Lab is the shipped cluster (see shipped.py), and BareLab is a quicker one.
+
 Other jobs may have the machine at any moment. So how long something takes decides no test: it waits
 for a condition, and gives up after PATIENCE.
 """
@@ -23,7 +25,6 @@ import itertools
 import json
 import os
 import pathlib
-import pwd
 import re
 import signal
 import socket
@@ -38,11 +39,14 @@ import psycopg2.errors
 import yaml
 
 import net
+import shipped
+from host import (BUILD, PATIENCE, POLL_SECONDS, POSTGRES_PROGRAMS, ROOT, SLOW_POLL_SECONDS,
+                  clean_environment, merge, own_by_postgres)
 from probe import ANSWER_SECONDS
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-BUILD = pathlib.Path(os.environ.get("PGBATON_BUILD", ROOT / "build/debug")).absolute()
-POSTGRES_PROGRAMS = pathlib.Path(os.environ.get("PG", "/usr/lib/postgresql/15")).absolute() / "bin"
+CLUSTER = os.environ.get("CLUSTER") or "bare"
+if CLUSTER not in ("bare", "shipped"):
+    raise ValueError(f'CLUSTER is bare or shipped, not "{CLUSTER}"')
 
 REST_PORT = 8008
 POSTGRES_PORT = 5432
@@ -56,10 +60,9 @@ PASSWORD = "lab-superuser"
 API_USER = "admin"
 API_PASSWORD = "lab-api"
 
-TTL = 2.0  # seconds, of the shipped settings
+ASYNC = {"synchronous_mode": "off"}  # For `dcs`, if commits must not wait in any cluster.
 
-# When a test gives up. How soon things happen is measured elsewhere, on a quiet machine.
-PATIENCE = 90.0
+TTL = 2.0  # seconds, of the shipped settings
 
 # The kernel answers this early, even for a program that has no processor. So there is nobody, or
 # something swallows the packets.
@@ -67,9 +70,6 @@ REACH_SECONDS = 1.5
 
 # A daemon that lives answers a question by then; one that is stopped never does.
 ANSWER_LATEST = 10.0
-
-POLL_SECONDS = 0.02
-SLOW_POLL_SECONDS = 0.2
 
 # `executed` is when the server did it, by the same clock; None if it was not acknowledged. The
 # probe may read the answer much later.
@@ -83,20 +83,6 @@ def now():
 
 def dsn(host, port=POSTGRES_PORT):
     return f"host={host} port={port} user={USER} password={PASSWORD} dbname=postgres"
-
-
-def clean_environment():
-    """Ours without the variables that the programs take for settings, such as PGBATON_BUILD."""
-    return {
-        name: value
-        for name, value in os.environ.items()
-        if not name.startswith(("PGBATON", "PATRONI", "PG"))
-    }
-
-
-def own_by_postgres(path):
-    user = pwd.getpwnam("postgres")
-    os.chown(path, user.pw_uid, user.pw_gid)
 
 
 def files_below(folder, pattern="*"):
@@ -190,13 +176,22 @@ class Node:
             note.unlink()
             note.symlink_to(f"{uuid.uuid4()} {moment}")
 
+    def read_settings(self):
+        return yaml.safe_load(self.settings_file.read_text())
+
+    def write_settings(self, settings):
+        self.settings_file.touch(mode=0o600)
+        self.settings_file.write_text(yaml.safe_dump(settings, sort_keys=False))
+
+    def make_witness(self):
+        self.change_settings({"witness": True, "postgresql": None, "bootstrap": None, "vip": None})
+
     def change_settings(self, change):
         """Merges into the settings file; the next start or reload reads it."""
-        settings = yaml.safe_load(self.settings_file.read_text())
-        self.settings_file.write_text(yaml.safe_dump(merge(settings, change), sort_keys=False))
+        self.write_settings(merge(self.read_settings(), change))
 
     def settings(self, names_to_addresses, dcs):
-        """The shipped sample, with what differs in a lab."""
+        """Those of a bare cluster: the sample of conf/, with what differs in a lab."""
         settings = yaml.safe_load((ROOT / "conf/n1.yaml").read_text())
         subnet = net.SUBNET + "0/24"
         settings["name"] = self.name
@@ -235,19 +230,6 @@ class Node:
         }
         settings["watchdog"] = {"mode": "off"}  # The device is the whole machine's.
         return settings
-
-
-def merge(base, change):
-    """As PATCH /config does: maps are merged, None deletes."""
-    merged = dict(base)
-    for key, value in change.items():
-        if value is None:
-            merged.pop(key, None)
-        elif isinstance(value, dict) and isinstance(merged.get(key), dict):
-            merged[key] = merge(merged[key], value)
-        else:
-            merged[key] = value
-    return merged
 
 
 class Probe:
@@ -318,7 +300,7 @@ class Probe:
 
 
 class Lab:
-    """Nodes n1, n2, ... and a client on one network.
+    """Nodes n1, n2, ... and a client on one network, with the settings that `setup` writes.
 
     `dcs` is merged into bootstrap.dcs. `daemon` is the command that is given a settings file; a
     node can get another one (`node.command`).
@@ -334,6 +316,9 @@ class Lab:
 
     primary_checks = 0
 
+    is_shipped = True
+    tls = None  # The context with which the lab verifies the HTTPS of its nodes.
+
     def __init__(
         self,
         names=("n1", "n2", "n3"),
@@ -342,6 +327,8 @@ class Lab:
         daemon=(str(BUILD / "pgbaton"),),
         volumes=None,
     ):
+        if self.is_shipped:
+            shipped.settings_of_setup()  # This may skip the test, so nothing exists yet.
         self.volumes = volumes or {}
         self.net = net.Net([*names, *outsiders])
         self.dir = pathlib.Path(net.make_dir())
@@ -349,12 +336,15 @@ class Lab:
         self.outsiders = self._make_nodes(outsiders)
         self.probes = []
         self.is_broken = False
+        self._configure(daemon, dcs or {})
+
+    def _configure(self, daemon, dcs):
         addresses = {name: node.address for name, node in self.nodes.items()}
-        for node in [*self.nodes.values(), *self.outsiders.values()]:
+        for node in self.all_nodes():
             node.command = daemon
-            settings = node.settings(addresses, dcs or {})
-            node.settings_file.touch(mode=0o600)
-            node.settings_file.write_text(yaml.safe_dump(settings, sort_keys=False))
+            node.write_settings(node.settings(addresses, dcs))
+        if self.is_shipped:
+            shipped.equip(self, dcs)
 
     def _make_nodes(self, names):
         nodes = {name: Node(name, self.net.addresses[name], self.dir) for name in names}
@@ -377,7 +367,7 @@ class Lab:
     def close(self):
         Lab.current = None
         self.net.close()
-        for node in [*self.nodes.values(), *self.outsiders.values()]:
+        for node in self.all_nodes():
             if node.daemon is not None:
                 node.daemon.wait()
         if "PGBATON_KEEP" not in os.environ:
@@ -396,6 +386,9 @@ class Lab:
     def node(self, name):
         """Also one that is an outsider."""
         return self.nodes.get(name) or self.outsiders[name]
+
+    def all_nodes(self):
+        return [*self.nodes.values(), *self.outsiders.values()]
 
     # --- Daemons ---
 
@@ -451,9 +444,20 @@ class Lab:
 
     def kill_node(self, name):
         """A power cut: SIGKILL to daemon, guard and every process of PostgreSQL; probes live on."""
-        self.net.kill_all(name, spare=[probe.process.pid for probe in self.probes])
+        with self._losing_its_address(name) if self.is_shipped else contextlib.nullcontext():
+            self.net.kill_all(name, spare=[probe.process.pid for probe in self.probes])
         self.node(name).daemon.wait()
         self.node(name).was_off = True
+
+    @contextlib.contextmanager
+    def _losing_its_address(self, name):
+        """The kernel outlives a power cut. It would keep the address, and close its connections."""
+        there = ("ip", "netns", "exec", self.net.prefix + name)
+        rule = ("OUTPUT", "-s", shipped.NETWORK_OF_VIPS, "-j", "DROP")
+        net.run(*there, "iptables", "-w", "-I", *rule)
+        yield
+        net.run(*there, "ip", "addr", "flush", "to", shipped.NETWORK_OF_VIPS)
+        net.run(*there, "iptables", "-w", "-D", *rule)
 
     def recover(self):
         """Ends every fault, and waits until the cluster is whole again.
@@ -469,6 +473,20 @@ class Lab:
 
     # --- What the cluster says ---
 
+    def http(self, name, timeout=PATIENCE):
+        """A connection from the client to the API of a node, with TLS if the cluster has it."""
+        address = self.node(name).address
+        connection = http.client.HTTPConnection(address, REST_PORT, timeout=REACH_SECONDS)
+        with self.net.inside("client"):
+            connection.connect()
+        connection.sock.settimeout(timeout)
+        if self.tls:
+            connection.sock = self.tls.wrap_socket(connection.sock, server_hostname=address)
+        return connection
+
+    def url(self, name):
+        return f"{'https' if self.tls else 'http'}://{self.node(name).address}:{REST_PORT}"
+
     def rest(self, name, path, method="GET", body=None, timeout=PATIENCE, auth=True):
         """(status, body) of a call from the client; JSON is parsed. OSError if nobody answers.
 
@@ -478,12 +496,7 @@ class Lab:
         if auth and method not in ("GET", "HEAD", "OPTIONS"):
             token = base64.b64encode(f"{API_USER}:{API_PASSWORD}".encode()).decode()
             headers["Authorization"] = f"Basic {token}"
-        connection = http.client.HTTPConnection(
-            self.node(name).address, REST_PORT, timeout=REACH_SECONDS
-        )
-        with self.net.inside("client"), contextlib.closing(connection):
-            connection.connect()
-            connection.sock.settimeout(timeout)
+        with contextlib.closing(self.http(name, timeout)) as connection:
             data = json.dumps(body) if body is not None else None
             connection.request(method, path, data, headers)
             answer = connection.getresponse()
@@ -611,6 +624,19 @@ class Lab:
 
     def wait_until_healthy(self):
         self.wait_for(self.is_healthy, "a primary and all others streaming")
+        if self.is_shipped:
+            self.wait_for(self._has_its_quorum, "commits that wait for the replicas")
+
+    def _has_its_quorum(self):
+        """With `quorum` a replica that streams may take over only when commits wait for it."""
+        if not (primary := self.primary()) or not (members := self.members_seen_by(primary)):
+            return False
+        config = self.rest(primary, "/config")[1]
+        if (config.get("synchronous_mode") != "quorum" or config.get("pause")
+                or "synchronous_cross_site" in config):
+            return True
+        return all(self.status(name, "/quorum") == 200 for name in self.nodes
+                   if name != primary and not members.get(name, {}).get("tags"))
 
     def wait_until_synchronous(self):
         """With `quorum`: commits wait for all replicas. Before that, none of them may take over."""
@@ -666,10 +692,10 @@ class Lab:
 
         `check`: it must succeed. `typed` are the answers to its questions.
         """
-        settings = self.node(on or next(iter(self.nodes))).settings_file
+        host, command = self._ctl_command(on)
         process = self.net.popen(
-            on or "client",
-            [str(BUILD / "pgbatonctl"), "-c", str(settings), *arguments],
+            host,
+            [*command, *arguments],
             env=clean_environment(),
             stdin=subprocess.DEVNULL if typed is None else subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -679,6 +705,10 @@ class Lab:
         out, err = process.communicate(typed, timeout=PATIENCE)
         assert not check or process.returncode == 0, f"ctl {arguments}: {out}{err}"
         return subprocess.CompletedProcess(arguments, process.returncode, out, err)
+
+    def _ctl_command(self, on):
+        settings = self.node(on or next(iter(self.nodes))).settings_file
+        return on or "client", [str(BUILD / "pgbatonctl"), "-c", str(settings)]
 
     def start_by_hand(self, name, *command):
         """A command on the host of a node, as PostgreSQL's user types it."""
@@ -893,3 +923,18 @@ class Lab:
             checks = [row["check_status"] for row in csv.DictReader(lines)]
             return any(checks) and not any("INI" in check for check in checks)
         return False
+
+
+class BareLab(Lab):
+    """A quicker cluster, without quorum, floating address, TLS, backups, tuning and `copy_log`.
+
+    CLUSTER=shipped in the environment makes it the shipped one.
+    """
+
+    is_shipped = CLUSTER == "shipped"
+
+
+class AlwaysBareLab(Lab):
+    """For older releases, Patroni, a stand-in for the daemon, and tests that add a part later."""
+
+    is_shipped = False

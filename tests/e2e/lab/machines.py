@@ -18,10 +18,8 @@ import psycopg2
 import yaml
 
 import net
-from lab import (
-    API_PASSWORD, API_USER, BUILD, PATIENCE, POSTGRES_PROGRAMS, Lab, clean_environment, merge,
-    own_by_postgres
-)
+from lab import (API_PASSWORD, API_USER, BUILD, PATIENCE, POSTGRES_PROGRAMS, AlwaysBareLab,
+                 clean_environment, merge, own_by_postgres)
 
 MAJOR = POSTGRES_PROGRAMS.parent.name
 NETWORK = f"{net.SUBNET}0/24"
@@ -172,7 +170,7 @@ class Machine:
         self.run("systemctl", "enable", "--now", "--no-block", "pgbaton")
 
 
-class Machines(Lab):
+class Machines(AlwaysBareLab):
     """`lab[name]` is a machine. Change its settings, and then call start_patroni()."""
 
     def __init__(self, names=("n1", "n2", "n3"), outsiders=()):

@@ -5,7 +5,7 @@ import shutil
 import sys
 
 import net
-from lab import ROOT
+from host import ROOT
 
 sys.path.insert(0, str(ROOT / "docs/reference"))
 import generate  # noqa: E402, F401

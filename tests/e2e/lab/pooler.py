@@ -25,6 +25,7 @@ auth_file = {folder}/users
 pidfile = {folder}/pid
 pool_mode = transaction
 server_login_retry = 1
+server_tls_sslmode = prefer
 """
 
 

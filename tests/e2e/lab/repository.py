@@ -7,9 +7,11 @@ import subprocess
 
 import pytest
 
-from lab import POSTGRES_PROGRAMS, own_by_postgres
+from host import POSTGRES_PROGRAMS, own_by_postgres
 
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups")
+
+OPTIONS = "[global]\ncompress-level=1\nrepo1-bundle=y\n"  # Both only save time.
 
 # The real program. A command hangs while the file `hang` of the node names it, or is empty.
 WRAPPER = """#!/bin/sh
@@ -41,7 +43,7 @@ def skip_unless_it_knows_postgresql():
 class Repository:
     def __init__(self, path, stanza):
         self.path, self.stanza = path, stanza
-        path.mkdir()
+        path.mkdir(exist_ok=True)
         own_by_postgres(path)
 
     def run(self, *words):
@@ -67,11 +69,11 @@ class Repository:
 def equip(lab):
     """The nodes share /etc, /tmp and /var/log, so each gets its own places for pgBackRest."""
     programs = lab.dir / "programs"
-    programs.mkdir()
+    programs.mkdir(exist_ok=True)
     (programs / "pgbackrest").write_text(WRAPPER.format(program=shutil.which("pgbackrest")))
     (programs / "pgbackrest").chmod(0o755)
-    for node in lab.nodes.values():
-        (node.dir / "pgbackrest.conf").write_text("[global]\ncompress-level=1\nrepo1-bundle=y\n")
+    for node in lab.all_nodes():
+        (node.dir / "pgbackrest.conf").write_text(OPTIONS)
         node.change_settings({"postgresql": {"environment": {
             "PATH": f"{programs}:{os.environ['PATH']}",
             "PGBACKREST_CONFIG": str(node.dir / "pgbackrest.conf"),

@@ -12,14 +12,15 @@ import psycopg2
 import pytest
 
 import net
-from lab import PATIENCE, POSTGRES_PORT, READ_PORT, WRITE_PORT, Lab, Write, dsn, merge, now
+from lab import (PATIENCE, POSTGRES_PORT, READ_PORT, WRITE_PORT, AlwaysBareLab, Lab, Write, dsn,
+                 merge, now)
 
 FAKE_DAEMON = (sys.executable, str(pathlib.Path(__file__).with_name("fake_daemon.py")))
 
 
 @pytest.fixture(scope="module")
 def shared():
-    with Lab(names=("n1", "n2"), daemon=FAKE_DAEMON) as lab:
+    with AlwaysBareLab(names=("n1", "n2"), daemon=FAKE_DAEMON) as lab:
         lab.start()
         yield lab
 

@@ -5,7 +5,9 @@ import time
 import psycopg2
 import pytest
 
-from lab import POSTGRES_PROGRAMS, READ_PORT, WRITE_PORT, Lab, dsn
+from lab import POSTGRES_PROGRAMS, READ_PORT, WRITE_PORT, BareLab, dsn
+
+IS_BARE = True
 
 
 def initialising(lab):
@@ -26,7 +28,7 @@ exit 0
 
 @pytest.mark.long
 def test_an_initdb_that_was_cut_off_is_made_again():
-    with Lab() as lab:
+    with BareLab() as lab:
         for node in lab.nodes.values():
             script = node.home / "initdb"
             script.write_text(INITDB.format(program=POSTGRES_PROGRAMS / "initdb", home=node.home))
@@ -68,7 +70,7 @@ def test_members_are_shown_with_their_addresses_and_state(lab):
     for name, member in lab.members().items():
         assert member["host"] == lab.nodes[name].address
         assert member["port"] == 5432
-        assert member["api_url"] == f"http://{lab.nodes[name].address}:8008/patroni"
+        assert member["api_url"] == f"{lab.url(name)}/patroni"
         assert member["state"] == ("running" if name == primary else "streaming")
         assert member["timeline"] == lab.timeline(primary)
 

@@ -5,7 +5,7 @@ import re
 import pytest
 
 import net
-from lab import POSTGRES_PORT, REST_PORT, Lab
+from lab import POSTGRES_PORT, REST_PORT, BareLab
 
 
 def iptables(lab, name, words):
@@ -27,7 +27,7 @@ def counts(lab, name):
 
 
 def test_under_ufw_limit_the_replica_follows_after_a_failover():
-    with Lab() as lab:
+    with BareLab() as lab:
         lab.start()
         lab.wait_until_healthy()
         old, replicas = lab.primary(), lab.replicas()
@@ -41,7 +41,7 @@ def test_under_ufw_limit_the_replica_follows_after_a_failover():
 
 
 def test_the_key_turns_the_probe_off_and_on():
-    with Lab(names=("n1", "n2"), dcs={"port_probe_interval": 0}) as lab:
+    with BareLab(names=("n1", "n2"), dcs={"port_probe_interval": 0}) as lab:
         lab.start()
         lab.wait_until_healthy()
         [replica] = lab.replicas()
@@ -53,7 +53,7 @@ def test_the_key_turns_the_probe_off_and_on():
 
 @pytest.mark.long
 def test_by_default_a_closed_port_is_named_and_causes_no_ban():
-    with Lab(names=("n1", "n2")) as lab:
+    with BareLab(names=("n1", "n2")) as lab:
         lab.start()
         lab.wait_until_healthy()
         primary, [replica] = lab.primary(), lab.replicas()

@@ -5,11 +5,11 @@ import socket
 
 import pytest
 
-from lab import PATIENCE, RAFT_PORT, TTL, Lab, now
+from lab import PATIENCE, RAFT_PORT, TTL, BareLab, now
 
 
 def test_a_third_node_is_added_to_two():
-    with Lab(names=("n1", "n2"), outsiders=("n3",)) as lab:
+    with BareLab(names=("n1", "n2"), outsiders=("n3",)) as lab:
         lab.start()
         lab.wait_until_healthy()
         primary = lab.primary()
@@ -43,8 +43,8 @@ def test_a_third_node_is_added_to_two():
 
 
 def test_a_witness_votes_and_has_no_postgresql():
-    with Lab() as lab:
-        lab.nodes["n3"].change_settings({"witness": True, "postgresql": None, "bootstrap": None})
+    with BareLab() as lab:
+        lab.nodes["n3"].make_witness()
         witness = lab.nodes["n3"]
         lab.start()
         nodes = ("n1", "n2")
@@ -94,7 +94,7 @@ def is_left_out(lab, name):
 
 @pytest.mark.long
 def test_a_third_node_is_removed_again_from_the_running_cluster():
-    with Lab() as lab:
+    with BareLab() as lab:
         lab.start()
         lab.wait_until_healthy()
         with lab.undisturbed() as primary:
@@ -140,7 +140,7 @@ def test_a_third_node_is_removed_again_from_the_running_cluster():
 @pytest.mark.long
 def test_a_node_of_a_newer_version_is_refused_with_a_word_about_it():
     newer = b"\xb7RM\x02" + bytes(36)  # peer/frame.h: magic, version
-    with Lab(names=("n1",)) as lab:
+    with BareLab(names=("n1",)) as lab:
         node = lab.nodes["n1"]
         node.change_settings({"raft": {"password": None, "insecure": True}})
         lab.start()

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 import net
-from lab import BUILD, POSTGRES_PORT, RAFT_PORT, REST_PORT, Lab, clean_environment
+from lab import BUILD, POSTGRES_PORT, RAFT_PORT, REST_PORT, BareLab, clean_environment
 from name_server import DOMAIN, NameServer
 
 DCS = {"postgresql": {"use_pg_rewind": True}}
@@ -44,7 +44,7 @@ def knows_all_names(node):
 
 @pytest.fixture(name="named", scope="module")
 def make_lab():
-    with Lab(dcs=DCS) as lab, contextlib.closing(NameServer(lab)) as server:
+    with BareLab(dcs=DCS) as lab, contextlib.closing(NameServer(lab)) as server:
         server.addresses[f"client.{DOMAIN}"] = lab.net.addresses["client"]
         for name, node in lab.nodes.items():
             use_names(node, [other for other in lab.nodes if other != name])

@@ -5,6 +5,7 @@ import shutil
 import net
 from lab import PATIENCE, POSTGRES_PORT, RAFT_PORT, REST_PORT
 
+IS_BARE = True
 OUTSIDERS = ("twin",)
 DCS = {"postgresql": {"use_pg_rewind": True}}
 

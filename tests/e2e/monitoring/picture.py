@@ -9,7 +9,7 @@ import signal
 import time
 
 from browser import Browser
-from lab import REST_PORT, ROOT, Lab
+from lab import ROOT, Lab
 
 DCS = {"synchronous_mode": "quorum"}
 
@@ -44,7 +44,7 @@ def test_take_the_picture(lab: Lab) -> None:
     with Browser(lab.net) as page:
         lab.kill_node(old)
         lab.wait_for_another_primary(old)
-        page.open(f"http://{lab.nodes[watched].address}:{REST_PORT}/ui")
+        page.open(f"{lab.url(watched)}/ui")
         page.see("#problems", old)
         page.see("#events details[open]", "Cause")
         keep(page, "failover")

@@ -7,6 +7,7 @@ import signal
 
 from lab import full
 
+IS_BARE = True
 VOLUMES = {"postgres": 400}
 DCS = {"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}}
 WAL = "SELECT pg_logical_emit_message(false, 'x', repeat('x', 1000000)) FROM generate_series(1, %s)"

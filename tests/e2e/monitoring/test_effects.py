@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 import shop
-from lab import POSTGRES_PROGRAMS, Lab, clean_environment, dsn, files_below, full
+from lab import POSTGRES_PROGRAMS, BareLab, clean_environment, dsn, files_below, full
 
 DCS = {"ttl": 10, "postgresql": {"copy_log": True}}
 SHOPS = ("hba", "password", "locked", "damaged", "unindexed", "sound")
@@ -20,7 +20,7 @@ SECRETS = ("card-4111", "stranger")
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_with_one_node():
     """No other node could take over, so each incident stays as it is."""
-    with Lab(names=("n1",), dcs=DCS, volumes={"postgres": 300}) as lab:
+    with BareLab(names=("n1",), dcs=DCS, volumes={"postgres": 300}) as lab:
         lab.start()
         lab.wait_for_primary()
         with lab.haproxy():

@@ -1,14 +1,13 @@
 """Each problem is a finding with a code, also beside a node that knows no codes."""
 
 import base64
-import http.client
 import re
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
-from lab import API_PASSWORD, API_USER, PATIENCE, REST_PORT, Lab
+from lab import API_PASSWORD, API_USER, BareLab, Lab
 from release import ROOT, Release
 
 BROKEN = {"archive_command": "false", "fsync": "off"}
@@ -18,7 +17,7 @@ DCS = {"postgresql": {"parameters": {"archive_mode": "on", **MENDED}}}
 
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_with_archive() -> Iterator[Lab]:
-    with Lab(dcs=DCS) as lab:
+    with BareLab(dcs=DCS) as lab:
         lab.start()
         lab.wait_until_healthy()
         yield lab
@@ -67,7 +66,7 @@ def test_one_problem_does_not_erase_another_and_each_can_be_accepted(lab: Lab) -
 def test_the_route_with_the_details_needs_the_login(lab: Lab) -> None:
     assert lab.rest("n1", "/findings")[0] == 401
     token = base64.b64encode(f"{API_USER}:{API_PASSWORD}".encode()).decode()
-    connection = http.client.HTTPConnection(lab.node("n1").address, REST_PORT, timeout=PATIENCE)
+    connection = lab.http("n1")
     with lab.net.inside("client"):
         connection.request("GET", "/findings", headers={"Authorization": f"Basic {token}"})
         answer = connection.getresponse()

@@ -10,7 +10,7 @@ import signal
 import psycopg2
 import pytest
 
-from lab import WRITE_PORT, Lab, dsn
+from lab import WRITE_PORT, BareLab, dsn
 
 LIMIT_BYTES = 64 << 20
 
@@ -19,7 +19,7 @@ LIMIT_BYTES = 64 << 20
 def lab_with_shop():
     dcs = {"ttl": 10, "synchronous_mode": "quorum",
            "postgresql": {"parameters": {"logging_collector": "on", "log_connections": "on"}}}
-    with Lab(dcs=dcs) as lab:
+    with BareLab(dcs=dcs) as lab:
         lab.start()
         lab.wait_until_synchronous()
         lab.sql(None, "CREATE DATABASE shop")

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 import manual
-from lab import Lab
+from lab import BareLab
 
 WEB_PORT = 8080
 MAIL_PORT = 2525
@@ -96,7 +96,7 @@ def codes(answer):
 
 
 def test_the_recipes_tell_of_a_failover_and_of_a_cluster_without_a_quorum():
-    with Lab(dcs={"synchronous_mode": "quorum"}) as lab, listening(lab) as inbox:
+    with BareLab(dcs={"synchronous_mode": "quorum"}) as lab, listening(lab) as inbox:
         set_command(lab, WEBHOOK)
         lab.start()
         lab.wait_until_synchronous()
@@ -138,9 +138,9 @@ def test_a_command_that_hangs_holds_nothing_up_and_a_witness_tells_the_rest():
                        for pid in lab.net.pids(name))
         return False
 
-    with Lab() as lab, listening(lab) as inbox:
+    with BareLab() as lab, listening(lab) as inbox:
         witness = lab.nodes["n3"]
-        witness.change_settings({"witness": True, "postgresql": None, "bootstrap": None})
+        witness.make_witness()
         set_command(lab, "false")
         for name in ("n1", "n2"):
             lab.nodes[name].change_settings({"on_event": "exec sleep 3600"})

@@ -5,6 +5,7 @@ import signal
 
 import pytest
 
+IS_BARE = True
 DCS = {"ttl": 10, "synchronous_mode": "quorum"}  # With this ttl a busy machine is no fault.
 
 # These are about the machine of the test, and true.

@@ -6,8 +6,8 @@ import urllib.request
 import pytest
 
 from browser import Browser
-from lab import REST_PORT
 
+IS_BARE = True
 DCS = {"synchronous_mode": "quorum"}
 MARKUP = "<img src=x onerror=alert(1)><b>bold</b>"
 
@@ -19,7 +19,7 @@ def page(whole_lab):
 
 
 def address(lab, name):
-    return f"http://{lab.nodes[name].address}:{REST_PORT}/"
+    return f"{lab.url(name)}/"
 
 
 def test_the_page_has_a_strict_policy_and_only_its_own_files(lab):

@@ -8,7 +8,7 @@ import threading
 import psycopg2
 import pytest
 
-from lab import API_PASSWORD, PASSWORD, Lab
+from lab import API_PASSWORD, PASSWORD, BareLab
 
 STORAGE_KEY = "k3y-of-the-storage"
 TYPED = "typed-by-a-user"
@@ -19,7 +19,7 @@ DCS = {"ttl": 10, "postgresql": {"parameters": {
 
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_with_logs():
-    with Lab(dcs=DCS) as lab:
+    with BareLab(dcs=DCS) as lab:
         for node in lab.nodes.values():
             (node.dir / "logs").mkdir()
             node.change_settings({"log": {"dir": str(node.dir / "logs")}})

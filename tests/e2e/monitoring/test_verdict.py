@@ -8,7 +8,7 @@ import psycopg2
 import pytest
 
 import pooler
-from lab import (BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, REST_PORT, Lab, dsn, files_below,
+from lab import (BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, REST_PORT, BareLab, dsn, files_below,
                  own_by_postgres)
 
 VIP = "10.77.0.50"
@@ -20,7 +20,7 @@ NEW_FINDINGS = "vip|connect to|pg_hba|refused|PgBouncer|locks|no reader|callback
 
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_with_address():
-    with Lab(dcs=DCS, volumes={"postgres": 400}) as lab:
+    with BareLab(dcs=DCS, volumes={"postgres": 400}) as lab:
         for node in lab.nodes.values():
             node.change_settings({"vip": [f"{VIP}/24"]})
         lab.start()

@@ -12,6 +12,7 @@ import signal
 
 from lab import POSTGRES_PROGRAMS, TTL, USER, full
 
+IS_BARE = True
 VOLUMES = {"postgres": 600}
 
 LOST_ROWS = 1318

@@ -6,6 +6,7 @@ import test_failover
 import test_rejoin
 import test_slots
 
+IS_BARE = True
 DCS = subscriber.DCS
 
 

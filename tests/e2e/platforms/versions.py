@@ -11,3 +11,5 @@ from test_rejoin import (
     test_a_standby_whose_data_is_gone_is_cloned_again,
 )
 from test_switchover import test_the_old_primary_follows_without_a_new_copy
+
+IS_BARE = True

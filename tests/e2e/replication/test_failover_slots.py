@@ -11,7 +11,7 @@ import subprocess
 import pytest
 
 import subscriber
-from lab import ROOT, Lab
+from lab import ROOT, BareLab
 from subscriber import SLOT
 
 MANAGE = "manage_synchronized_standby_slots"
@@ -32,7 +32,7 @@ def programs_of(major):
 @contextlib.contextmanager
 def lab_with(major, dcs):
     programs = programs_of(major)
-    with Lab(dcs=dcs) as lab:
+    with BareLab(dcs=dcs) as lab:
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"bin_dir": str(programs)}})
         lab.start()

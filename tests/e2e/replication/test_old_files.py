@@ -6,7 +6,8 @@ import os
 import pytest
 
 import net
-from lab import POSTGRES_PORT, Lab, dsn, own_by_postgres
+import shipped
+from lab import POSTGRES_PORT, BareLab, dsn, own_by_postgres
 from test_rejoin import diverge, inodes
 
 ROWS = [(100,)]
@@ -16,9 +17,10 @@ ROWS = [(100,)]
 def second_site(postgresql, volume=None):
     """One machine, b1, has the rows of a1 and lacks WAL that a1 has removed. It is stopped."""
     dcs = {"postgresql": {"parameters": {"wal_keep_size": "16MB"}}}
-    with Lab(names=("a1",), outsiders=("b1",), dcs=dcs) as lab:
+    with BareLab(names=("a1",), outsiders=("b1",), dcs=dcs) as lab:
         node = lab.node("b1")
         first = {"host": lab.node("a1").address, "port": str(POSTGRES_PORT)}
+        shipped.set_apart(lab, ["b1"])
         node.change_settings(
             {"raft": {"partner_addrs": []}, "bootstrap": {"dcs": {"standby_cluster": first}}}
         )
@@ -116,7 +118,7 @@ def assert_has_own_files(lab, name):
 
 
 def test_the_files_of_a_node_survive_a_rewind_and_a_clone():
-    with Lab() as lab:
+    with BareLab() as lab:
         lab.start()
         lab.wait_until_healthy()
         for name, node in lab.nodes.items():

@@ -13,6 +13,7 @@ import pytest
 
 from lab import ROOT, dsn
 
+IS_BARE = True
 DCS = {"ttl": 10, "postgresql": {"parameters": {"max_replication_slots": 260}}}
 
 LOGICAL = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}

@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 import net
-from lab import POSTGRES_PROGRAMS, Lab, own_by_postgres
+from lab import POSTGRES_PROGRAMS, BareLab, own_by_postgres
 from test_rejoin import diverge, inodes
 
 ROWS = 1000
@@ -23,7 +23,7 @@ def make_dirs(node, folder):
 @contextlib.contextmanager
 def same_paths(wal=None, **options):
     """As on real machines, each node has its own files at the same path, `lab.dir / "home"`."""
-    with Lab(**options) as lab:
+    with BareLab(**options) as lab:
         home = lab.dir / "home"
         home.mkdir()
         for node in lab.nodes.values():
@@ -116,7 +116,7 @@ def test_reinit_deletes_nothing_if_the_layout_cannot_be_copied():
 
 @pytest.mark.long
 def test_reinit_deletes_nothing_if_it_would_stop_at_a_mount_point():
-    with Lab(names=("n1", "n2")) as lab:
+    with BareLab(names=("n1", "n2")) as lab:
         lab.start()
         lab.wait_until_healthy()
         [name] = lab.replicas()
@@ -215,7 +215,7 @@ def mount_volume(lab, node, kind, name):
 @pytest.mark.long
 @pytest.mark.parametrize("kind", ["bind", "device"])
 def test_a_node_waits_for_its_data_volume_and_clones_onto_a_new_one(kind):
-    with Lab(names=("n1", "n2")) as lab:
+    with BareLab(names=("n1", "n2")) as lab:
         for name, node in lab.nodes.items():
             mount_volume(lab, node, kind, f"disk-{name}")
         lab.start()

@@ -11,7 +11,10 @@ import psycopg2
 import pytest
 
 import net
-from lab import POSTGRES_PORT, POSTGRES_PROGRAMS, Lab, dsn, now, own_by_postgres
+from lab import ASYNC, POSTGRES_PORT, POSTGRES_PROGRAMS, BareLab, dsn, now, own_by_postgres
+
+IS_BARE = True
+DCS = ASYNC
 
 
 def inodes(node):
@@ -155,7 +158,7 @@ def test_a_database_that_was_copied_meanwhile_has_its_rows_on_the_old_primary(la
 
 @pytest.mark.long
 def test_the_recovery_before_a_rewind_keeps_the_wal_since_the_last_checkpoint():
-    with Lab(dcs={"postgresql": {"use_slots": False}}) as lab:
+    with BareLab(dcs=ASYNC | {"postgresql": {"use_slots": False}}) as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.primary()
@@ -310,7 +313,7 @@ def promote_without_checkpoint(lab, old):
 @pytest.mark.parametrize("is_before_promotion", [False, True])
 @pytest.mark.long
 def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
-    with Lab(dcs=STRICT) as lab:
+    with BareLab(dcs=STRICT) as lab:
         lab.start()
         lab.wait_until_synchronous()
         old = lab.wait_for_primary()
@@ -335,7 +338,7 @@ def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
 @pytest.mark.parametrize("is_before_promotion", [False, True])
 def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion):
     """The search for the end of its WAL begins behind the damage, and recovery would end there."""
-    with Lab(names=("n1", "n2"), dcs=STRICT) as lab:
+    with BareLab(names=("n1", "n2"), dcs=STRICT) as lab:
         lab.start()
         lab.wait_until_synchronous()
         old, other = lab.wait_for_primary(), lab.replicas()[0]
@@ -353,7 +356,7 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
 
 @pytest.mark.long
 def test_a_read_error_before_a_rewind_costs_no_data_directory():
-    with Lab() as lab:
+    with BareLab(dcs=ASYNC) as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.primary()
@@ -375,7 +378,7 @@ def test_a_read_error_before_a_rewind_costs_no_data_directory():
 
 @pytest.mark.long
 def test_lost_transactions_of_two_timelines_are_reported():
-    with Lab() as lab:
+    with BareLab(dcs=ASYNC) as lab:
         lab.start()
         lab.wait_until_healthy()
         first, (second, behind) = lab.primary(), lab.replicas()
@@ -405,7 +408,7 @@ def test_lost_transactions_of_two_timelines_are_reported():
 @pytest.mark.long
 def test_a_rewind_keeps_no_blocks_that_were_written_without_wal(is_database):
     """They would appear in a table of the new primary that has got the same file."""
-    with Lab() as lab:
+    with BareLab(dcs=ASYNC) as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.primary()

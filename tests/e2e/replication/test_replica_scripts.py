@@ -7,7 +7,7 @@ import contextlib
 
 import pytest
 
-from lab import POSTGRES_PROGRAMS, Lab, own_by_postgres
+from lab import POSTGRES_PROGRAMS, BareLab, own_by_postgres
 
 BEGINNING = """
 for word; do
@@ -65,13 +65,13 @@ def reinit_by_script(lab, node):
     for name, (text, _) in SCRIPTS.items()
 ])
 def test_a_script_in_the_working_directory_makes_a_replica(script):
-    lab = Lab(names=("n1", "n2"))
+    lab = BareLab(names=("n1", "n2"))
     with cloned_by(SCRIPTS[script][0], lab) as node:
         reinit_by_script(lab, node)
 
 
 def test_a_careless_script_that_fails_removes_nothing_in_the_working_directory():
-    lab = Lab(names=("n1", "n2"))
+    lab = BareLab(names=("n1", "n2"))
     with cloned_by(ENTERS_IT, lab) as node:
         put_script(node, ENTERS_IT.replace("copy .", "false"))
         kept = [node.dir / name for name in ("clone.sh", "settings/clone.env", "postgres/kept")]

@@ -11,6 +11,7 @@ import pytest
 
 import subscriber
 
+IS_BARE = True
 DCS = subscriber.DCS
 
 

@@ -10,9 +10,10 @@ import signal
 import psycopg2.extras
 import pytest
 
-from lab import POSTGRES_PORT, POSTGRES_PROGRAMS, Lab, dsn, now
+from lab import ASYNC, POSTGRES_PORT, POSTGRES_PROGRAMS, BareLab, dsn, now
 from test_backup import make_dir
 
+IS_BARE = True
 DCS = {"synchronous_mode": "quorum"}
 
 WAL_ENDS_WITH_PAGE = "SELECT mod(pg_last_wal_receive_lsn() - '0/0', 8192) = 0"
@@ -67,7 +68,7 @@ def known_end(lab, replica):
 @pytest.mark.parametrize("has_slot", [False, True])
 @pytest.mark.long
 def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up(has_slot):
-    with Lab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
+    with BareLab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
         lab.start()
         lab.wait_until_synchronous()
         primary, replicas = lab.wait_for_primary(), lab.replicas()
@@ -145,7 +146,7 @@ def test_commits_that_wait_for_a_checkpointer_are_told(lab):
 
 @pytest.mark.long
 def test_a_new_daemon_does_not_count_on_names_that_the_checkpointer_has_not_read():
-    with Lab(dcs={"ttl": 10}) as lab:
+    with BareLab(dcs=ASYNC | {"ttl": 10}) as lab:
         lab.start()
         lab.wait_until_healthy()
         primary = lab.wait_for_primary()
@@ -215,7 +216,7 @@ def test_a_query_does_not_keep_a_replica_from_asking_for_a_new_stream(lab):
 
 @pytest.mark.long
 def test_names_that_were_empty_for_a_moment_while_commits_waited_end_the_proof():
-    with Lab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
+    with BareLab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
         lab.start()
         lab.wait_until_synchronous()
         primary = lab.wait_for_primary()
@@ -423,7 +424,7 @@ def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab
 
 @pytest.mark.long
 def test_it_does_not_take_over_in_an_asynchronous_cluster_either():
-    with Lab() as lab:
+    with BareLab(dcs=ASYNC) as lab:
         lab.start()
         lab.wait_until_healthy()
         promote_with_damaged_wal(lab, daemon_comes_back_after_the_fence)

@@ -11,10 +11,10 @@ import sys
 
 import pytest
 
-from lab import (
-    PASSWORD, POSTGRES_PORT, POSTGRES_PROGRAMS, ROOT, USER, Lab, clean_environment, own_by_postgres,
-)
+from lab import (PASSWORD, POSTGRES_PORT, POSTGRES_PROGRAMS, ROOT, USER, BareLab, clean_environment,
+                 own_by_postgres)
 
+IS_BARE = True
 VERSION = subprocess.run([POSTGRES_PROGRAMS / "postgres", "--version"], capture_output=True).stdout
 MAJOR = int(re.search(rb"\d+", VERSION)[0])
 
@@ -340,7 +340,7 @@ def test_a_tenant_neither_becomes_superuser_nor_stops_a_failover(trapped):
 @pytest.mark.parametrize("new_daemon", [False, True])
 def test_a_standby_that_was_killed_for_a_session_lets_clients_in_when_it_is_promoted(new_daemon):
     parameters = {"max_standby_streaming_delay": -1, "work_mem": "5MB"}
-    with Lab(dcs={"postgresql": {"parameters": parameters}}) as lab:
+    with BareLab(dcs={"postgresql": {"parameters": parameters}}) as lab:
         lab.start()
         lab.wait_until_healthy()
         old = lab.primary()
@@ -366,7 +366,7 @@ def test_a_standby_that_was_killed_for_a_session_lets_clients_in_when_it_is_prom
 
 
 def test_a_password_in_the_environment_of_the_daemon_does_not_keep_replicas_out():
-    with Lab(names=("n1", "n2")) as lab:
+    with BareLab(names=("n1", "n2")) as lab:
         lab.environment = {"PGPASSWORD": PASSWORD}
         lab.start()
         lab.wait_until_healthy()

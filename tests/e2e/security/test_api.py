@@ -7,12 +7,12 @@ import sys
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from lab import BUILD, REST_PORT, TTL, Lab, clean_environment, now
+from lab import BUILD, REST_PORT, TTL, BareLab, clean_environment, now
 
 
 @pytest.fixture(name="lab", scope="module")
 def make_lab():
-    with Lab() as lab:
+    with BareLab() as lab:
         for node in lab.nodes.values():
             node.change_settings({"restapi": {"authentication": None}})
         lab.start()
@@ -23,7 +23,8 @@ def make_lab():
 def call(lab, where, to, path, method="POST", headers=(), body="{}"):
     """The status of a call from the host `where` to an address."""
     command = ["curl", "-s", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", "-X", method,
-               "-d", body, f"http://{to}:{REST_PORT}{path}"]
+               "-d", body, f"{'https' if lab.tls else 'http'}://{to}:{REST_PORT}{path}"]
+    command += ["--cacert", str(lab.authority_file)] if lab.tls else []
     for header in headers:
         command += ["-H", header]
     done = lab.net.popen(where, command, stdout=subprocess.PIPE, text=True)

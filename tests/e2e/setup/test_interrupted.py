@@ -12,7 +12,7 @@ import signal
 import pytest
 
 from empty_machine import read_code
-from lab import PATIENCE, POSTGRES_PROGRAMS, Lab, own_by_postgres
+from lab import PATIENCE, POSTGRES_PROGRAMS, BareLab, own_by_postgres
 from machines import Machines
 from test_cli import make_cluster, make_upgraded, refused  # noqa: F401
 from test_major_upgrade import (  # noqa: F401
@@ -161,7 +161,7 @@ def hang_up(command, how):
 def test_an_upgrade_outlives_its_sessions_and_a_second_run_goes_on(programs):
     """Without systemd each command waits until we stop its daemon, so we know where it is."""
     stop = "(Stop the daemon of this node)"
-    with Lab() as lab:
+    with BareLab() as lab:
         lab.start()
         lab.wait_until_healthy()
         primary, others = lab.primary(), lab.replicas()
@@ -205,7 +205,7 @@ def test_an_upgrade_outlives_its_sessions_and_a_second_run_goes_on(programs):
 
 @pytest.mark.long
 def test_the_way_back_ends_the_workers_that_wait_for_a_lost_one(programs):
-    with Lab() as lab:
+    with BareLab() as lab:
         lab.start()
         lab.wait_until_healthy()
         primary, others = lab.primary(), lab.replicas()

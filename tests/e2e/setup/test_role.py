@@ -11,7 +11,7 @@ import subprocess
 import pytest
 import yaml
 
-from lab import Lab, PATIENCE, ROOT
+from lab import BareLab, PATIENCE, ROOT
 
 # In the place of ssh, whose last two arguments are the host and the command. The host gets its own
 # /etc/pgbaton, and sees neither the store nor the systemd of the machine that runs the test.
@@ -78,7 +78,7 @@ def rebuild(lab, name):
 
 
 def test_a_rebuilt_first_machine_begins_no_cluster_beside_nodes_that_run_or_are_silent(tmp_path):
-    with Lab() as lab:
+    with BareLab() as lab:
         role = Role(lab, tmp_path)
         lab.start()
         lab.wait_until_healthy()
@@ -93,7 +93,7 @@ def test_a_rebuilt_first_machine_begins_no_cluster_beside_nodes_that_run_or_are_
 
 @pytest.mark.long
 def test_a_cluster_is_new_only_if_the_other_machines_were_never_used(tmp_path):
-    with Lab() as lab:
+    with BareLab() as lab:
         role = Role(lab, tmp_path)
         assert role.decision() == "begins"
         (tmp_path / "n2/down").touch()
@@ -112,7 +112,7 @@ def test_a_cluster_is_new_only_if_the_other_machines_were_never_used(tmp_path):
 
 
 def test_two_primaries_with_one_name_are_wrong():
-    with Lab() as lab:
+    with BareLab() as lab:
         lab.start()
         lab.wait_until_healthy()
         rebuild(lab, "n1")

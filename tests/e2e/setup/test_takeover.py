@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from lab import POSTGRES_PORT, POSTGRES_PROGRAMS, Lab, own_by_postgres
+from lab import POSTGRES_PORT, POSTGRES_PROGRAMS, BareLab, own_by_postgres
 
 if not POSTGRES_PROGRAMS.is_relative_to("/usr/lib/postgresql"):
     pytest.skip("only packages of Debian make such a primary", allow_module_level=True)
@@ -100,7 +100,7 @@ def streaming(lab):
 @pytest.fixture(scope="module")
 def old_cluster():
     """PostgreSQL runs on all nodes, and no daemon yet."""
-    with Lab(names=NAMES) as lab:
+    with BareLab(names=NAMES) as lab:
         make_debian_primary(lab)
         lab.sql("n1", "CREATE ROLE replicator LOGIN REPLICATION PASSWORD 'lab-replication'")
         lab.sql("n1", "CREATE TABLE kept (n int)")

@@ -1,6 +1,6 @@
 """Two sites with two nodes each, and a witness in a third: where the primary and its commits go."""
 
-from lab import Lab, now
+from lab import BareLab, now
 
 SITES = {"a1": "dc1", "a2": "dc1", "b1": "dc2", "b2": "dc2", "w": "dc3"}
 DCS = {"synchronous_mode": True, "synchronous_cross_site": "prefer_remote"}
@@ -18,10 +18,10 @@ def synchronous_sites(lab):
 
 
 def test_the_primary_moves_between_sites_and_outlasts_the_loss_of_one():
-    with Lab(names=tuple(SITES), dcs=DCS) as lab:
+    with BareLab(names=tuple(SITES), dcs=DCS) as lab:
         for name, node in lab.nodes.items():
             node.change_settings({"site": SITES[name]})
-        lab.nodes["w"].change_settings({"witness": True, "postgresql": None, "bootstrap": None})
+        lab.nodes["w"].make_witness()
         lab.start()
         lab.wait_for(lambda: count_streaming(lab) == 3, "three replicas")
         here = SITES[lab.wait_for_primary()]

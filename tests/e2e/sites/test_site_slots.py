@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 import subscriber
-from lab import Lab, dsn
+from lab import BareLab, dsn
 from subscriber import SLOT
 from test_failover_slots import add_rows, disabled, kind, programs_of, wait_for_words
 from test_standby_cluster import SITE_A, SITE_B, follow, go_to_other_site, is_standby, join
@@ -21,7 +21,7 @@ def sites(parameters):
     programs = programs_of("18")
     logical = {"wal_level": "logical"}
     dcs = {"slots": {"site_b": {"type": "physical"}}, "postgresql": {"parameters": logical}}
-    with Lab(names=SITE_A, outsiders=SITE_B, dcs=dcs) as lab:
+    with BareLab(names=SITE_A, outsiders=SITE_B, dcs=dcs) as lab:
         standby = {
             "standby_cluster": follow(lab, SITE_A) | {"primary_slot_name": "site_b"},
             "postgresql": {"parameters": logical | parameters},

@@ -6,7 +6,8 @@ import signal
 
 import pytest
 
-from lab import Lab, POSTGRES_PORT, dsn
+import shipped
+from lab import BareLab, POSTGRES_PORT, dsn
 from test_backup import archive_command, make_dir
 
 SITE_A = ("a1", "a2")
@@ -16,7 +17,7 @@ SITE_B = ("b1", "b2")
 @pytest.fixture
 def sites():
     """Site A serves, and the nodes of site B do not run yet."""
-    with Lab(names=SITE_A, outsiders=SITE_B) as lab:
+    with BareLab(names=SITE_A, outsiders=SITE_B) as lab:
         join(lab, SITE_B, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, SITE_A)}}})
         lab.start()
         lab.wait_until_healthy()
@@ -25,6 +26,7 @@ def sites():
 
 def join(lab, names, change):
     """The nodes form a cluster of their own."""
+    shipped.set_apart(lab, names)
     for name in names:
         others = [f"{lab.node(other).address}:2380" for other in names if other != name]
         lab.node(name).change_settings({"raft": {"partner_addrs": others}} | change)
@@ -191,7 +193,7 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
 
 @pytest.mark.long
 def test_a_demotion_that_is_refused_costs_no_logical_slot():
-    with Lab(names=SITE_A, dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
+    with BareLab(names=SITE_A, dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
         def has_slot(name, slot):
             query = "SELECT 1 FROM pg_replication_slots WHERE slot_name = %s"
             return bool(lab.try_sql(name, query, slot))
@@ -243,7 +245,7 @@ def test_a_demotion_does_not_succeed_while_the_other_site_lacks_commits(sites):
 
 @pytest.mark.long
 def test_the_successor_of_a_primary_that_is_lost_in_a_demotion_makes_the_same_check():
-    with Lab(names=("a1", "a2", "a3"), outsiders=SITE_B) as lab:
+    with BareLab(names=("a1", "a2", "a3"), outsiders=SITE_B) as lab:
         site_a = tuple(lab.nodes)
         join(lab, SITE_B, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, site_a)}}})
         lab.start()
@@ -268,7 +270,7 @@ def test_the_successor_of_a_primary_that_is_lost_in_a_demotion_makes_the_same_ch
 
 @pytest.mark.long
 def test_a_standby_leader_that_is_ahead_of_a_standby_of_the_other_site_has_not_diverged():
-    with Lab(names=SITE_A, outsiders=("b1",)) as lab:
+    with BareLab(names=SITE_A, outsiders=("b1",)) as lab:
         lab.start()
         lab.wait_until_healthy()
         primary, [lagging] = lab.primary(), lab.replicas()
@@ -299,7 +301,7 @@ def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
 
 @pytest.mark.long
 def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
-    with Lab(names=("a1", "a2", "a3"), outsiders=("b1",)) as lab:
+    with BareLab(names=("a1", "a2", "a3"), outsiders=("b1",)) as lab:
         lab.start()
         lab.wait_until_healthy()
         old, (new, lagging) = lab.primary(), lab.replicas()
@@ -323,7 +325,7 @@ def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
 @pytest.fixture
 def archived():
     """Site A is one node with an archive. The nodes of site B know this archive, and no server."""
-    with Lab(names=SITE_A[:1], outsiders=SITE_B) as lab:
+    with BareLab(names=SITE_A[:1], outsiders=SITE_B) as lab:
         archive, backup = (make_dir(lab.dir / name) for name in ("archive", "backup"))
         join(lab, SITE_A[:1], {"postgresql": {"parameters": {
             "archive_mode": "on", "archive_command": archive_command(archive)}}})
@@ -477,7 +479,7 @@ def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promo
 
 @pytest.mark.long
 def test_a_demotion_to_an_archive_does_not_end_without_the_primary():
-    with Lab() as lab:
+    with BareLab() as lab:
         archive = make_dir(lab.dir / "archive")
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"before_stop": "sleep 60", "parameters": {

@@ -8,7 +8,7 @@ import signal
 import pytest
 
 from browser import Browser
-from lab import Lab, PASSWORD, REST_PORT
+from lab import BareLab, PASSWORD
 from test_standby_cluster import follow, go_to_other_site, join
 
 SITE = ("b1", "b2", "w")
@@ -30,9 +30,9 @@ def settle(lab):
 
 @pytest.fixture(name="sites", scope="module")
 def make_sites():
-    with Lab(names=("a1",), outsiders=SITE, dcs={"ttl": 6, "synchronous_mode": "quorum"}) as lab:
+    with BareLab(names=("a1",), outsiders=SITE, dcs={"ttl": 6, "synchronous_mode": "quorum"}) as lab:
         join(lab, SITE, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, ("a1",))}}})
-        lab.node("w").change_settings({"witness": True, "postgresql": None})
+        lab.node("w").change_settings({"witness": True, "postgresql": None, "vip": None})
         lab.start()
         lab.sql(lab.wait_for_primary(), "CREATE TABLE rows (id int)")
         go_to_other_site(lab)
@@ -63,7 +63,7 @@ def says(lab, command, *parts):
 @contextlib.contextmanager
 def page(lab):
     with Browser(lab.net) as browser:
-        browser.open(f"http://{lab.node('w').address}:{REST_PORT}/ui")
+        browser.open(f"{lab.url('w')}/ui")
         yield browser
 
 
@@ -184,7 +184,7 @@ def test_the_loss_of_the_other_cluster_and_the_promotion_are_told(sites):
 
 @pytest.mark.long
 def test_a_demotion_is_told_as_one():
-    with Lab(names=("a1",), outsiders=("b1",)) as lab:
+    with BareLab(names=("a1",), outsiders=("b1",)) as lab:
         join(lab, ("b1",), {"bootstrap": {"dcs": {"standby_cluster": follow(lab, ("a1",))}}})
         lab.start()
         lab.wait_for_primary()

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from lab import BUILD, PATIENCE, ROOT, Lab, clean_environment
+from lab import BUILD, PATIENCE, ROOT, AlwaysBareLab, Lab, clean_environment
 
 FOLDER = ROOT / "tests/releases"
 
@@ -43,7 +43,7 @@ class Release:
 
     def lab(self, dcs: dict[str, Any] | None = None, **options: Any) -> Lab:
         """One whose nodes run this release when they are started."""
-        return Lab(daemon=(str(self.programs() / "pgbaton"),), dcs=DCS | (dcs or {}), **options)
+        return AlwaysBareLab(daemon=(str(self.programs() / "pgbaton"),), dcs=DCS | (dcs or {}), **options)
 
     def _build(self, *options: str) -> pathlib.Path:
         command = [str(ROOT / "tests/build-old.sh"), *options, self.revision]

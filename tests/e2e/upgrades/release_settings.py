@@ -13,7 +13,7 @@ from typing import Any, Iterator
 
 import yaml
 
-from lab import Lab, merge
+from lab import AlwaysBareLab, Lab, merge
 from release import DCS, run
 
 # The lists of conf/keys.h, and the places of their keys in a file.
@@ -85,7 +85,7 @@ def validate_value(
 def running(programs: pathlib.Path, case: dict[str, Any]) -> Iterator[Lab]:
     """A new cluster whose nodes have the settings of the case."""
     names = [f"n{number + 1}" for number in range(case.get("nodes", 1))]
-    with Lab(names, DCS | case.get("dcs", {}), daemon=(str(programs / "pgbaton"),)) as lab:
+    with AlwaysBareLab(names, DCS | case.get("dcs", {}), daemon=(str(programs / "pgbaton"),)) as lab:
         for node in lab.nodes.values():
             node.change_settings(case.get("file", {}))
             node.settings_file.chmod(int(case.get("mode", "600"), 8))

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 import release_settings
-from lab import BUILD, Lab, files_below, now
+from lab import BUILD, AlwaysBareLab, files_below, now
 from release import (
     DCS, LEVEL_5, RELEASES, install, primary_last, replace_daemon, switch, upgrade
 )
@@ -291,7 +291,7 @@ def replay(user, step):
 @each_release
 @pytest.mark.parametrize("ctl", ["today's pgbatonctl", "its pgbatonctl"])
 def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ctl):
-    with Lab(dcs=DCS) as lab:
+    with AlwaysBareLab(dcs=DCS) as lab:
         lab.start()
         user = User(lab, BUILD if ctl == "today's pgbatonctl" else release.programs())
         steps = release.recorded("usage")["steps"]
@@ -302,7 +302,7 @@ def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ct
 @pytest.fixture(name="idle_lab", scope="module")
 def make_idle_lab():
     """No daemon runs in it. Its network keeps the addresses of samples from being reached."""
-    with Lab(names=("n1",)) as lab:
+    with AlwaysBareLab(names=("n1",)) as lab:
         yield lab
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 import lab as lab_module
-from lab import BUILD, Lab
+from lab import BUILD, AlwaysBareLab
 from release import Release
 
 MEANT = {"database_closed", "password_expired"}
@@ -16,7 +16,7 @@ MEANT = {"database_closed", "password_expired"}
 def test_only_what_may_be_meant_has_become_a_note(
         has_old_daemons: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     old = Release("fcc3b0b5").programs()
-    with Lab(daemon=(str((old if has_old_daemons else BUILD) / "pgbaton"),),
+    with AlwaysBareLab(daemon=(str((old if has_old_daemons else BUILD) / "pgbaton"),),
              dcs={"synchronous_mode_strict": True}) as lab:
         lab.start()
         lab.wait_until_healthy()

@@ -18,6 +18,7 @@ from lab import (
     BUILD, PATIENCE, POSTGRES_PROGRAMS, ROOT, clean_environment, now, own_by_postgres
 )
 
+IS_BARE = True
 NEWEST = "18"
 
 

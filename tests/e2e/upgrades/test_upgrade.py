@@ -7,7 +7,7 @@ import tarfile
 import pytest
 import yaml
 
-from lab import REST_PORT, Lab, now
+from lab import REST_PORT, AlwaysBareLab, now
 from name_server import NameServer
 from release import DCS, NEWEST, RELEASES, install, primary_last, switch, upgrade
 
@@ -122,7 +122,7 @@ def unpack(release, lab, *paths):
 
 @since_level_6
 def test_a_machine_that_a_release_found_to_be_a_copy_takes_no_part(release):
-    with Lab(outsiders=("twin",)) as lab:
+    with AlwaysBareLab(outsiders=("twin",)) as lab:
         unpack(release, lab, "twin/raft/data.mdb", "twin/raft/copy")
         twin = lab.node("twin")
         twin.change_settings({"name": release.recorded("stored")["copied"]})
@@ -132,7 +132,7 @@ def test_a_machine_that_a_release_found_to_be_a_copy_takes_no_part(release):
 
 @since_level_6
 def test_a_name_that_a_release_has_looked_up_needs_no_name_server(release):
-    with Lab() as lab, contextlib.closing(NameServer(lab)) as server:
+    with AlwaysBareLab() as lab, contextlib.closing(NameServer(lab)) as server:
         server.mode = "refuses"
         unpack(release, lab, "n1/raft/hosts")
         host = release.recorded("stored")["hosts"]["n1"]["name"]
@@ -144,7 +144,7 @@ def test_a_name_that_a_release_has_looked_up_needs_no_name_server(release):
 # The first release has no such command.
 @pytest.mark.parametrize("release", RELEASES[1:], ids=str)
 def test_a_new_cluster_takes_the_state_dump_of_a_release(release):
-    with Lab(names=("n1",)) as lab:
+    with AlwaysBareLab(names=("n1",)) as lab:
         lab.start()
         lab.wait_until_healthy()
         dump = shutil.copy(release.folder / "state-dump.yaml", lab.dir)
