@@ -5,16 +5,18 @@ takes minutes, so `make check-all` does not. The systems share the network of th
 ports of the demo must be free.
 """
 
+import os
 import pathlib
 import re
 import shutil
 import socket
 import subprocess
+import tempfile
 import time
 
 import pytest
 
-from whole_machine import ENTER, bootstrap
+from whole_machine import ENTER, bootstrap, control_groups
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 USER = "dba"
@@ -51,8 +53,14 @@ class System:
             shutil.copy(f"/etc/{name}", folder / "upper/etc")
         subprocess.run(["git", "clone", "--quiet", "--bare", "--depth=1", f"file://{ROOT}",
                         folder / "upper/srv/pgbaton.git"], check=True)
+        # A guard kills what is frozen beside it if it does not see the guard of that cgroup. So a
+        # system with its own pids needs its own cgroup.
+        self.group = tempfile.mkdtemp(prefix="fresh-", dir=control_groups())
+        os.chmod(self.group, 0o755)
+        self.join = ["sh", "-ec", f'echo $$ >{self.group}/cgroup.procs; exec "$@"', "join"]
         self.process = subprocess.Popen(
-            ["unshare", "--cgroup", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child",
+            [*self.join,
+             "unshare", "--cgroup", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child",
              "sh", "-ec", INIT, "init", empty_debian(), folder, socket.gethostname()],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert self.process.stdout.readline() == "1\n", "the system does not start"
@@ -66,7 +74,7 @@ class System:
     def run(self, script, user="root"):
         """Runs a script that must succeed in a login shell, and returns its output."""
         done = subprocess.run(
-            ["nsenter", "--target", self.init, "--all", "--", "env", "-i",
+            [*self.join, "nsenter", "--target", self.init, "--all", "--", "env", "-i",
              "/usr/sbin/runuser", "--login", user, "--command", f"set -e; {script}"],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             timeout=3000)
@@ -100,6 +108,8 @@ class System:
 
     def stop(self):
         self.process.communicate(timeout=60)
+        for group, _, _ in os.walk(self.group, topdown=False):
+            os.rmdir(group)
 
 
 @pytest.fixture(name="system")
