@@ -1,4 +1,4 @@
-"""The commands and samples of the users' pages, on a cluster from `setup`, from a replica."""
+"""The commands and samples of the users' pages, on the quick start's cluster, from a replica."""
 
 import json
 import re
@@ -7,8 +7,9 @@ import pytest
 import yaml
 
 import manual
+import shipped
 from empty_machine import SETTINGS, empty_machines, read_code, wait_for, wait_until_whole
-from lab import PATIENCE, POSTGRES_PROGRAMS, merge
+from lab import PATIENCE, POSTGRES_PROGRAMS, Lab, merge
 from manual import generate, here
 
 NAMES = ("n1", "n2", "n3")
@@ -24,14 +25,13 @@ ELSEWHERE = {
     r"sudo pgbatonctl edit-config .*cluster_a": "they need two clusters; see test_site_slots.py",
     r"sudo pgbatonctl state load": "test_cli.py",
     r"touch COPY|postgres -D COPY| +-c recovery_target": "test_why.py",
-    r"sudo pgbatonctl tls": "test_tls.py",
+    r"sudo pgbatonctl tls (?!authority)": "test_tls.py",
     r"sudo pgbatonctl adopt": "from_patroni.py",
     r"pgbatonctl failover": "pgbackrest.py",
-    r"sudo pgbatonctl backup": "recipes.py",
+    r"sudo pgbatonctl backup (enable|now)": "recipes.py",
     r"sudo (sed|curl .*https:)|sudo pgbatonctl .*hostssl": "recipes.py",
     r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
     r"sudo pgbatonctl restart-daemon": "install.py",
-    r"sudo pgbatonctl tune": "test_tune.py",
     r"ansible-playbook": "playbook.py",
     r"\(umask 077": "test_setup_unattended.py",
     r"docker |podman-compose ": "containers.py",
@@ -79,13 +79,31 @@ class Cluster:
 def cluster_from_setup():
     with empty_machines([*NAMES, "n4"]) as machines:
         cluster = Cluster(machines)
-        setup = manual.without_machine_options(line_of("quickstart", "pgbatonctl setup"))
-        cluster.invite(machines["n1"], setup, NAMES[1:])
+        for machine in machines.values():
+            shipped.prepare_machine(machine)
+        cluster.invite(machines["n1"], line_of("quickstart", "pgbatonctl setup"), NAMES[1:])
         # Whatever else the machine does shall cause no failover.
         succeed(cluster.whole()[1], line_of("concepts", "ttl=5") + " --force")
         for name in NAMES:
             manual.make_certificate(machines[name])
+        wait_for(lambda: "can go back to" in succeed(machines["n1"], "pgbatonctl list"), "backup")
         yield cluster
+
+
+def leaves(value, path=()):
+    if not isinstance(value, dict):
+        return {(".".join(path), repr(value))}
+    return set().union(*(leaves(inner, (*path, key)) for key, inner in value.items()))
+
+
+def test_the_lab_differs_from_these_nodes_only_in_names_places_and_secrets(cluster):
+    allowed = re.compile(
+        r"scope|.*(password|_secret|_addrs?|_dir|directory|directories|stanza)|watchdog\.mode"
+        r"|restapi\.authentication\.username|postgresql\.environment\..*")
+    with Lab() as lab:
+        for name, node in lab.nodes.items():
+            different = leaves(node.read_settings()) ^ leaves(cluster.machines[name].settings())
+            assert not [leaf for leaf in different if not allowed.fullmatch(leaf[0])]
 
 
 @pytest.mark.parametrize("line", COMMANDS)
@@ -94,7 +112,7 @@ def test_the_command_works_on_a_replica(cluster, line):
     line = re.sub(rf"\b{primary.name}\b", other.name, here(line))  # The pages name replicas.
     program, command, *words = line.split()
     if program == "pgbatonctl" and "--force" in generate.output(program, command, "--help"):
-        line += "" if words[:1] == ["dump"] else " --force"
+        line += "" if words[:1] in (["dump"], ["list"], ["authority"]) else " --force"
     if command == "check":  # These machines have no watchdog, which is a warning.
         wait_for(lambda: shell(replica, line)[0] in (0, 1), "check without something wrong")
     else:
@@ -126,10 +144,13 @@ def test_the_call_gets_the_answer_of_the_reference(cluster, call):
 
 
 def test_a_node_has_the_metrics_of_the_reference(cluster):
-    said = succeed(cluster.whole()[1], "curl -sf http://localhost:8008/metrics")
-    # This cluster makes no backups. test_auto_backup.py reads their metrics.
-    assert set(re.findall(r"^# TYPE (\w+) (\w+)$", said, re.MULTILINE)) == {
-        (name, kind) for name, kind, _ in generate.metrics() if "_backup_" not in name}
+    def metrics():
+        said = succeed(replica, "curl -sf http://localhost:8008/metrics")
+        return "_backup_" in said and set(re.findall(r"^# TYPE (\w+) (\w+)$", said, re.MULTILINE))
+
+    replica = cluster.whole()[1]
+    assert wait_for(metrics, "metrics of the backups") == {
+        (name, kind) for name, kind, _ in generate.metrics()}
 
 
 def test_the_daemon_takes_each_sample_of_settings(cluster):
