@@ -32,8 +32,9 @@ def lab_with_repository():
 
 def back_up(lab):
     """The daemon may have the lock of pgBackRest for a backup of its own."""
-    lab.wait_for(lambda: lab.ctl("backup", "now", on=lab.primary(), check=False).returncode == 0,
-                 "a backup")
+    lab.wait_for(
+        lambda: lab.ctl("backup", "now", on=lab.wait_for_primary(), check=False).returncode == 0,
+        "a backup")
 
 
 def archive_a_segment(lab):

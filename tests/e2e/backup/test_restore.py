@@ -31,6 +31,7 @@ def prepare(lab, node, more=""):
     (node.dir / "pgbackrest.conf").write_text(
         f"[global]\nlog-path={node.home}\nlock-path={node.home}\ncompress-type=lz4\n"
         f"process-max=4\n{more}")
+    node.change_settings({"postgresql": {"environment": None}})  # Tests bring their own PATH.
     node.change_settings({"postgresql": {"environment": variables(node)}})
 
 

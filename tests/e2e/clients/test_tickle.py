@@ -57,8 +57,9 @@ def cluster_with_clients() -> Iterator[Lab]:
             node.change_settings({
                 "vip": [f"{VIP}/24", f"{VIP6}/64"],
                 "postgresql": {"listen": f"*:{POSTGRES_PORT}"},
-                "bootstrap": {"pg_hba": [f"host {kind} all all scram-sha-256"
-                                         for kind in ("replication", "all")]},
+                "bootstrap": {"dcs": {"postgresql": {"pg_hba": [
+                    "local all all peer",
+                    *(f"host {kind} all all scram-sha-256" for kind in ("replication", "all"))]}}},
             })
         lab.start()
         yield lab

@@ -164,7 +164,8 @@ def test_a_reload_brings_changed_settings_to_postgresql(lab):
     rule = f"host reloaded all {net.SUBNET}0/24 scram-sha-256"
     lab.sql(lab.primary(), f"ALTER ROLE replicator PASSWORD '{password}'")
     for name, node in lab.nodes.items():
-        hba = yaml.safe_load(before[node])["bootstrap"]["pg_hba"]
+        bootstrap = yaml.safe_load(before[node])["bootstrap"]
+        hba = bootstrap.get("pg_hba") or bootstrap["dcs"]["postgresql"]["pg_hba"]
         node.change_settings({"postgresql": {
             "authentication": {"replication": {"password": password}},
             "parameters": {"work_mem": "5MB"},

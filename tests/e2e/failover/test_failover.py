@@ -44,6 +44,7 @@ def test_a_client_that_reads_nothing_does_not_hold_up_a_promotion_for_long(lab):
 
 
 def stop_senders(lab, primary):
+    lab.make_asynchronous()
     lab.wait_until_replicated(replayed=True)
     for (sender,) in lab.sql(primary, "SELECT pid FROM pg_stat_replication"):
         os.kill(sender, signal.SIGSTOP)
@@ -56,6 +57,7 @@ def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
     lab.sql(old, "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 14000000))")
     stop_senders(lab, old)
     lab.sql(old, "INSERT INTO unsent SELECT generate_series(1, 50000)")
+    lab.wait_until_archived()
     lab.kill_postmaster(old)
     new = lab.wait_for_another_primary(old)
     assert lab.sql(new, "SELECT count(*) FROM unsent") == [(50000,)]
@@ -124,6 +126,7 @@ def test_a_record_that_the_last_segment_cuts_off_is_not_waited_for(lab):
     [(last,)] = lab.sql(
         old, "SELECT pg_walfile_name(pg_logical_emit_message(true, 'long', repeat('x', 17000000)))"
     )
+    lab.wait_until_archived()
     for segment in (lab.node(old).data / "pg_wal").glob(last[:8] + "?" * 16):
         if segment.name >= last:
             segment.unlink()

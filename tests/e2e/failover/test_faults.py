@@ -328,13 +328,13 @@ def test_restarted_daemons_promote_no_stale_replica(lab, cut):
 
 
 def wipe(node, _):
-    shutil.rmtree(node.raft)
-    node.raft.mkdir()
+    for path in node.raft.iterdir():  # With TLS the directory must keep its owner.
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
 def roll_back(node, copy):
-    shutil.rmtree(node.raft)
-    shutil.copytree(copy, node.raft)
+    wipe(node, None)
+    shutil.copytree(copy, node.raft, dirs_exist_ok=True)
 
 
 def roll_back_the_database(node, copy):
@@ -350,7 +350,7 @@ def test_a_node_that_has_lost_its_memory_counts_only_once_it_has_learned_again(l
     copy = node.dir / "copy"
     lab.kill_node(victim)
     shutil.rmtree(copy, ignore_errors=True)
-    shutil.copytree(node.raft, copy, ignore=shutil.ignore_patterns("*.sock"))
+    shutil.copytree(node.raft, copy, ignore=shutil.ignore_patterns("*.sock", "log.*", "tls-*"))
     lab.start(victim)
     lab.wait_until_healthy()
     # Entries that it acknowledges and is to forget.

@@ -36,10 +36,10 @@ def kill_a_backend(lab, name):
 def next_primary(lab, end):
     """Ends the primary's server with `end`, and returns the node that serves next."""
     epoch = lab.epoch()
-    end(lab, lab.primary())
+    end(lab, lab.wait_for_primary())
     lab.wait_for(lambda: lab.epoch() > epoch, "the next epoch")
     lab.wait_until_healthy()
-    return lab.primary()
+    return lab.wait_for_primary()
 
 
 def switch_wal(lab):

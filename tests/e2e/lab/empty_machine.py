@@ -11,6 +11,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import tempfile
 import time
 
 import yaml
@@ -20,13 +21,14 @@ from host import BUILD, PATIENCE, POLL_SECONDS, SLOW_POLL_SECONDS, clean_environ
 
 SETTINGS = "etc/pgbaton/pgbaton.yaml"
 
-SYSTEMCTL = """#!/bin/sh
+AS_THE_SERVICE = (
+    "env HOME=/var/lib/postgresql setpriv --reuid=postgres --regid=postgres --init-groups"
+    " --inh-caps=+net_admin,+net_raw --ambient-caps=+net_admin,+net_raw")
+
+SYSTEMCTL = f"""#!/bin/sh
 case "$*" in
 "enable --now"*pgbaton)
-    caps=+net_admin,+net_raw
-    export HOME=/var/lib/postgresql
-    setsid setpriv --reuid=postgres --regid=postgres --init-groups --inh-caps=$caps \\
-        --ambient-caps=$caps pgbaton /etc/pgbaton/pgbaton.yaml </dev/null >>/var/log/pgbaton 2>&1 &
+    setsid {AS_THE_SERVICE} pgbaton /{SETTINGS} </dev/null >>/var/log/pgbaton 2>&1 &
     echo $! >/run/pgbaton.pid
     ;;
 "stop pgbaton" | "disable --now pgbaton")
@@ -68,11 +70,14 @@ class Machine:
     def lose(self):
         """It burns. The same host gets a new machine."""
         self.cut_power()
-        self.root.rename(self.root.with_suffix(".burnt"))
+        self.root.rename(tempfile.mkdtemp(".burnt", self.name, self.root.parent))
         return Machine(self.net, self.name, self.root, self.programs)
 
+    def inside(self, *command):
+        return ["nsenter", f"--mount=/proc/{self.holder.pid}/ns/mnt", "--", *command]
+
     def popen(self, *command):
-        inside = ["nsenter", f"--mount=/proc/{self.holder.pid}/ns/mnt", "--", *command]
+        inside = self.inside(*command)
         return self.net.popen(self.name, inside, env=self.env, text=True, stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 

@@ -24,6 +24,11 @@ def clean_environment():
     }
 
 
+def environment_of_postgres():
+    """libpq does without TLS if it may not look into the home directory, such as root's."""
+    return clean_environment() | {"HOME": pwd.getpwnam("postgres").pw_dir}
+
+
 def own_by_postgres(path):
     user = pwd.getpwnam("postgres")
     os.chown(path, user.pw_uid, user.pw_gid)

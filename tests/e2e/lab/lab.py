@@ -41,7 +41,7 @@ import yaml
 import net
 import shipped
 from host import (BUILD, PATIENCE, POLL_SECONDS, POSTGRES_PROGRAMS, ROOT, SLOW_POLL_SECONDS,
-                  clean_environment, merge, own_by_postgres)
+                  clean_environment, environment_of_postgres, merge, own_by_postgres)
 from probe import ANSWER_SECONDS
 
 CLUSTER = os.environ.get("CLUSTER") or "bare"
@@ -317,6 +317,7 @@ class Lab:
     primary_checks = 0
 
     is_shipped = True
+    repository = None  # Of the backups.
     tls = None  # The context with which the lab verifies the HTTPS of its nodes.
 
     def __init__(
@@ -595,6 +596,13 @@ class Lab:
         self.wait_for(lambda: self.sql(primary, query, lsn) == [(others,)], f"{lsn} everywhere")
         return moment
 
+    def wait_until_archived(self):
+        """Until no whole segment waits for the archive. Before that, a crashed primary stays."""
+        waiting = "SELECT FROM pg_ls_archive_statusdir() WHERE name ~ '[.]ready$'"
+        if self.repository:
+            self.wait_for(self.repository.backups, "the first backup")
+            self.wait_for(lambda: not self.sql(None, waiting), "the archiver")
+
     def timeline(self, name):
         return self.rest(name, "/patroni")[1].get("timeline")
 
@@ -645,6 +653,14 @@ class Lab:
             lambda: all(self.status(name, "/quorum") == 200 for name in self.replicas()),
             "synchronous standbys",
         )
+
+    def make_asynchronous(self):
+        """For a test that needs commits which no replica has. A bare cluster begins so."""
+        if self.is_shipped:
+            self.patch_config(ASYNC)
+            self.wait_for(lambda: self.sql(None, "SHOW synchronous_standby_names") == [("",)],
+                          "asynchronous commits")
+            self.wait_until_applied()
 
     def wait_for_primary(self):
         return self.wait_for(self.primary, "a primary")
@@ -718,7 +734,7 @@ class Lab:
             ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups",
              *map(str, command)],
             cwd=node.home,
-            env=clean_environment() | {"PGPASSWORD": "lab-replication"},
+            env=environment_of_postgres() | {"PGPASSWORD": "lab-replication"},
             stdin=subprocess.DEVNULL,
             stdout=open(node.dir / "by_hand.log", "a"),
             stderr=subprocess.STDOUT,
@@ -932,6 +948,11 @@ class BareLab(Lab):
     """
 
     is_shipped = CLUSTER == "shipped"
+
+    def start(self, *names):
+        for name in (names or self.nodes) if self.is_shipped else ():
+            shipped.fit_to_a_bare_test(self, self.node(name))
+        super().start(*names)
 
 
 class AlwaysBareLab(Lab):

@@ -39,7 +39,7 @@ def here(text):
 def without_machine_options(line):
     """The `setup` of the quick start, for machines that share /srv and the memory of this one.
 
-    in_production.py runs the whole line.
+    After shipped.prepare_machine() the whole line works.
     """
     return line.replace(" --backup /srv/backup --tune", "")
 

@@ -13,11 +13,13 @@ AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-group
 
 OPTIONS = "[global]\ncompress-level=1\nrepo1-bundle=y\n"  # Both only save time.
 
-# The real program. A command hangs while the file `hang` of the node names it, or is empty.
+# The real program. A command hangs while the file `hang` of the node names it, or is empty. Each
+# command fails while the node has the file `down`.
 WRAPPER = """#!/bin/sh
 while word=$(cat "$PGBACKREST_LOCK_PATH/hang" 2>/dev/null); do
     case "$*" in *"$word"*) sleep 0.3 ;; *) break ;; esac
 done
+[ ! -e "$PGBACKREST_LOCK_PATH/down" ] || exit 49
 exec {program} "$@"
 """
 
@@ -83,7 +85,8 @@ def equip(lab):
 
 
 def archive_a_segment(lab, repository):
-    """Waits until all that has been written up to now is in the repository."""
+    """Waits until all that has been written is in the repository. Returns the last segment."""
     switch = "SELECT pg_create_restore_point('test'), pg_walfile_name(pg_switch_wal() - 1)"
-    segment = lab.sql(lab.primary(), switch)[0][1]
+    segment = lab.sql(None, switch)[0][1]
     lab.wait_for(lambda: repository.has(segment), f"{segment} in the repository")
+    return segment

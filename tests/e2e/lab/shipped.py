@@ -12,7 +12,7 @@ import manual
 import net
 import repository as repositories
 from empty_machine import empty_machines, read_code
-from host import merge, own_by_postgres
+from host import POSTGRES_PROGRAMS, merge, own_by_postgres
 
 VIP = manual.here("10.0.0.50")
 NETWORK_OF_VIPS = f"{VIP}/31"  # The other address is that of a second cluster.
@@ -120,3 +120,17 @@ def set_apart(lab, names):
                 "vip": [f"{net.SUBNET}51/24"],
                 "bootstrap": {"dcs": {"auto_backup": {"directory": str(repository.path)}}},
             })
+
+
+def fit_to_a_bare_test(lab, node):
+    """Before a start, in a test that was written for a bare cluster."""
+    if not node.raft.exists():  # systemd makes the state directory of the service.
+        node.raft.mkdir()
+    own_by_postgres(node.raft)
+    if node.daemon is None:
+        # pgBackRest makes no backups with another archive, or of a version that it does not know.
+        text = node.settings_file.read_text()
+        is_other = "archive_command" in text or str(POSTGRES_PROGRAMS) not in text
+        if is_other and "auto_backup" in text and "archive-push" not in text:
+            node.change_settings({"bootstrap": {"dcs": {"auto_backup": None}}})
+            lab.repository = None

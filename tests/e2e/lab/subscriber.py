@@ -4,7 +4,7 @@ import contextlib
 import signal
 import subprocess
 
-from lab import PATIENCE, PASSWORD, POSTGRES_PORT, POSTGRES_PROGRAMS, USER, clean_environment
+from lab import PATIENCE, PASSWORD, POSTGRES_PORT, POSTGRES_PROGRAMS, USER, environment_of_postgres
 from lab import own_by_postgres
 
 SLOT = "subscriber"
@@ -44,7 +44,7 @@ class Subscriber:
             ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups",
              str(self.programs / program), *map(str, arguments)],
             cwd=self.dir,
-            env=clean_environment(),
+            env=environment_of_postgres(),
             stdin=subprocess.DEVNULL,
             stdout=open(self.lab.dir / "subscriber.log", "a"),
             stderr=subprocess.STDOUT,

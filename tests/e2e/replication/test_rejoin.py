@@ -25,6 +25,7 @@ def inodes(node):
 
 def diverge(lab):
     """Leaves the old primary, cut off, with rows of its own; returns it and those rows."""
+    lab.make_asynchronous()
     old = lab.primary()
     with lab.probe(where=old, nodes=[old]) as inside:
         lab.net.cut(old)

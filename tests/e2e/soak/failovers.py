@@ -8,9 +8,9 @@ half.
 import os
 
 import subscriber
-from lab import now
+from lab import ASYNC, now
 
-DCS = subscriber.DCS
+DCS = subscriber.DCS | ASYNC
 ROUNDS = int(os.environ.get("ROUNDS", "20"))
 
 

@@ -63,7 +63,8 @@ def report(lab, probe, checks, failed_checks):
 def test_a_busy_cluster_is_left_alone(whole_lab):
     lab = whole_lab
     lab.wait_until_healthy()
-    primary = lab.primary()
+    lab.wait_for(lab.repository.backups, "the first backup")
+    primary = lab.wait_for_primary()
     timeline = lab.timeline(primary)
     before = facts(lab, primary)
     checks = failed_checks = 0
@@ -77,6 +78,6 @@ def test_a_busy_cluster_is_left_alone(whole_lab):
     report(lab, probe, checks, failed_checks)
     assert facts(lab, primary) == before
     assert lab.timeline(primary) == timeline
-    assert lab.primary() == primary
+    assert lab.wait_for_primary() == primary
     lab.wait_until_healthy()
     lab.assert_nothing_lost(probe)

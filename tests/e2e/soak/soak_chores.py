@@ -14,8 +14,7 @@ import subprocess
 from lab import PASSWORD, PATIENCE, POSTGRES_PROGRAMS, Lab, clean_environment, dsn, now
 from soak import DCS, MINUTES
 from subscriber import Subscriber
-from test_backup import archive_command, make_dir
-from test_stays import kill_a_backend, next_primary, switch_wal, wait_until_archived
+from test_stays import kill_a_backend, next_primary, switch_wal
 
 # Longer than the daemon bears a lock of a user that is no superuser.
 DUMP_SECONDS = 8
@@ -57,21 +56,26 @@ def maintain_behind_a_long_dump(lab, primary, pool):
     psql(lab, primary, "REINDEX SYSTEM postgres")
 
 
+def wait_until_archived(lab, *segments):
+    lab.wait_for(lambda: all(map(lab.repository.has, segments)), f"{segments} in the repository")
+
+
 def one_day(lab, primary, pool, done):
     """Returns the segments that the archive has to get."""
-    (lab.dir / "down").touch()
+    down = lab.nodes[primary].home / "down"
+    down.touch()
     segments = [switch_wal(lab)]
     for chore in [pool.submit(dump, lab, primary), pool.submit(back_up, lab, primary)]:
         chore.result()
     maintain_behind_a_long_dump(lab, primary, pool)
     done["days"] += 1
     if done["days"] % 2 == 0:
-        (lab.dir / "down").unlink()  # Then only the slot keeps the primary here.
+        down.unlink()  # Then only the slot keeps the primary here.
         wait_until_archived(lab, switch_wal(lab))
     assert lab.epoch() == done["first epoch"] + done["crashes"], "something happened"
     assert next_primary(lab, kill_a_backend) == primary
     done["crashes"] += 1
-    (lab.dir / "down").unlink(missing_ok=True)
+    down.unlink(missing_ok=True)
     return [*segments, switch_wal(lab)]
 
 
@@ -79,15 +83,10 @@ def test_ordinary_life_costs_no_statement_and_no_slot():
     with contextlib.ExitStack() as stack:
         lab = stack.enter_context(
             Lab(dcs=DCS | {"postgresql": {"parameters": {"wal_level": "logical"}}}))
-        archive = make_dir(lab.dir / "archive")
-        for node in lab.nodes.values():
-            node.change_settings({"postgresql": {"parameters": {
-                "archive_mode": "on",
-                "archive_command": f"test ! -f {lab.dir}/down && {archive_command(archive)}",
-            }}})
         lab.start()
         lab.wait_until_healthy()
-        primary = lab.primary()
+        lab.wait_for(lab.repository.backups, "the first backup")
+        primary = lab.wait_for_primary()
         subscriber = stack.enter_context(Subscriber(lab))
         subscriber.subscribe(create_slot=True)
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor())
@@ -96,8 +95,6 @@ def test_ordinary_life_costs_no_statement_and_no_slot():
         with lab.probe() as probe:
             while now() < end:
                 wait_until_archived(lab, *one_day(lab, primary, pool, done))
-                for segment in archive.glob("?" * 24):
-                    segment.write_bytes(b"")  # Its name is enough, and the disk is small.
         subscriber.assert_has_each_row_once()
         lab.assert_nothing_lost(probe)
         print(f"\n{MINUTES:g} minutes: {done['days']} rounds of a dump, a backup, maintenance and "

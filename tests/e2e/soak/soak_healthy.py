@@ -17,7 +17,7 @@ from lab import POSTGRES_PROGRAMS, WRITE_PORT, dsn
 
 MINUTES = float(os.environ.get("MINUTES", "30"))
 SEED = int(os.environ.get("SEED", "1"))
-DCS = {"ttl": 10, "synchronous_mode": "quorum", "postgresql": {"copy_log": True}}
+DCS = {"ttl": 10}
 
 POLL_SECONDS = 1.0
 PSQL = POSTGRES_PROGRAMS / "psql"

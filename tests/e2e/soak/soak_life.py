@@ -13,27 +13,22 @@ import os
 import random
 import re
 import shutil
-import ssl
 import subprocess
 import time
 import traceback
-import urllib.request
 
 import pytest
 
-import authority
+import disturbances
 import levels
-import repository as repositories
 import shop
 import soak_chores
 import soak_healthy
-from lab import (BUILD, PATIENCE, REST_PORT, ROOT, WRITE_PORT, Lab, clean_environment, dsn, merge,
-                 now, own_by_postgres)
+from disturbances import DISTURBANCES
+from lab import BUILD, ROOT, WRITE_PORT, Lab, clean_environment, dsn, merge, now
 from pgbackrest import back_up
 from soak_healthy import MINUTES, SEED
 from test_routine import OF_THE_MACHINE
-from test_stays import kill_a_backend, next_primary, switch_wal
-from test_suspension import VIP, cut_all_links, wait_for_state
 
 CALM_SECONDS = float(os.environ.get("CALM", "120"))
 POLL_SECONDS = 2.0
@@ -44,119 +39,9 @@ OUT = ROOT / "build/life"
 IS_LONG = MINUTES >= 100
 
 DCS = merge(soak_healthy.DCS, {
-    "accept_findings": ["clock_not_kept", "watchdog_missing", "disk_low"],  # Of the lab's machine.
-    "postgresql": {
-        "parameters": levels.WAL_SETTINGS,
-        "pg_hba": ["local all all peer", "hostssl all all samenet scram-sha-256",
-                   "hostssl replication replicator samenet scram-sha-256"],
-    },
+    "accept_findings": disturbances.OF_THE_MACHINE,
+    "postgresql": {"parameters": levels.WAL_SETTINGS},
 })
-
-
-# --- Disturbances. None of them ends a daemon or a guard. ---
-
-def kill_the_primarys_postmaster(lab, _):
-    next_primary(lab, Lab.kill_postmaster)
-
-
-def kill_a_backend_of_the_primary(lab, _):
-    next_primary(lab, kill_a_backend)
-
-
-def kill_a_replicas_postmaster(lab, replica):
-    old = replica.postmaster()
-    lab.kill_postmaster(replica.name)
-    lab.wait_for(lambda: replica.postmaster() not in (None, old), "another postmaster")
-
-
-def cut_off_the_primary(lab, _):
-    old = lab.primary()
-    lab.net.cut(old)
-    lab.wait_for_another_primary(old)
-
-
-def cut_off_a_replica(lab, replica):
-    primary = lab.primary()
-    lab.net.cut(replica.name)
-    lab.wait_for(
-        lambda: replica.name not in lab.sql(primary, "SHOW synchronous_standby_names")[0][0],
-        "commits that do without it")
-
-
-def cut_all(lab, _):
-    wait_for_state(lab, cut_all_links(lab), "suspended")
-
-
-def hold_up_the_archive(lab, _):
-    primary = lab.nodes[lab.primary()]
-    hang = primary.home / "hang"
-    hang.write_text("archive-push")
-    try:
-        segments = [switch_wal(lab) for _ in range(3)]
-        next_primary(lab, kill_a_backend)
-    finally:
-        hang.unlink()
-    lab.wait_for(lambda: all(map(lab.repository.has, segments)), f"{segments} in the repository")
-
-
-def switch_over(lab, replica):
-    lab.ctl("switchover", "--candidate", replica.name, "--force")
-
-
-def fail_over_by_hand(lab, replica):
-    lab.ctl("failover", "--candidate", replica.name, "--force")
-
-
-def restart_all(lab, _):
-    lab.ctl("restart", "--force")
-
-
-def change_a_parameter_that_needs_a_restart(lab, _):
-    [(before,)] = lab.sql(None, "SHOW max_locks_per_transaction")
-    after = int(before) + 1  # A switchover cannot put a lower one into effect.
-    lab.ctl("edit-config", "-p", f"max_locks_per_transaction={after}", "--force")
-    lab.wait_for(lambda: all("pending_restart" in member for member in lab.members().values()),
-                 "a restart that is pending")
-    lab.ctl("restart", "--pending", "--switchover", "--force")
-
-
-def edit_and_reload(lab, _):
-    [(before,)] = lab.sql(None, "SHOW work_mem")
-    lab.ctl("edit-config", "-p", f"work_mem={'5MB' if before == '4MB' else '4MB'}", "--force")
-    lab.ctl("reload", "--force")
-
-
-def pause_and_resume(lab, _):
-    lab.ctl("pause", "--wait")
-    lab.ctl("resume", "--wait")
-
-
-def rebuild_a_replica(lab, replica):
-    lab.ctl("reinit", "demo", replica.name, "--force", "--wait")
-
-
-def let_the_certificates_grow_old(lab, _):
-    for node in lab.nodes.values():
-        file, new = node.raft / "tls-node.pem", node.home / "aged"
-        aged = authority.aged(lab.secret, file.read_text())
-        new.write_text(aged)
-        new.chmod(0o600)
-        own_by_postgres(new)
-        new.rename(file)
-        lab.wait_for(lambda: file.read_text() != aged, f"a new certificate of {node.name}")
-
-
-def maintain_the_catalogue(lab, _):
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        soak_chores.maintain_behind_a_long_dump(lab, lab.primary(), pool)
-
-
-DISTURBANCES = [
-    kill_the_primarys_postmaster, kill_a_backend_of_the_primary, kill_a_replicas_postmaster,
-    cut_off_the_primary, cut_off_a_replica, cut_all, hold_up_the_archive, switch_over,
-    fail_over_by_hand, restart_all, change_a_parameter_that_needs_a_restart, edit_and_reload,
-    pause_and_resume, rebuild_a_replica, let_the_certificates_grow_old, maintain_the_catalogue,
-]
 
 
 def decide_entries(lab, count):
@@ -171,18 +56,8 @@ def decide_entries(lab, count):
 # --- The cluster. ---
 
 def set_up(lab):
-    """As `setup` with backups, TLS and a floating address. The lab itself needs plain HTTP."""
-    repositories.equip(lab)
-    lab.repository = repositories.Repository(lab.dir / "repository", "demo")
-    lab.secret = lab.ctl("tls", "new-secret").stdout.strip()
-    backups = {"stanza": "demo", "directory": str(lab.repository.path), "keep": 2}
-    for node in lab.nodes.values():
-        own_by_postgres(node.raft)
-        node.change_settings({"tls": {"authority_secret": lab.secret}, "vip": f"{VIP}/24",
-                              "bootstrap": {"dcs": {"auto_backup": backups}}})
     lab.start()
     lab.wait_until_synchronous()
-    (lab.dir / "ca.crt").write_text(lab.ctl("tls", "authority").stdout)
     lab.wait_for(lab.repository.backups, "the first backup")
 
 
@@ -206,10 +81,9 @@ def in_background(lab, command):
 
 def monitors(lab):
     """They ask during the disturbances, too."""
-    urls = " ".join(f"https://{node.address}:{REST_PORT}/{path}"
-                    for node in lab.nodes.values() for path in ("metrics", "lag"))
+    urls = " ".join(f"{lab.url(name)}/{path}" for name in lab.nodes for path in ("metrics", "lag"))
     ctl = f"{BUILD / 'pgbatonctl'} -c {lab.nodes['n1'].settings_file}"
-    return (f"while :; do curl -m 3 --noproxy '*' --cacert {lab.dir}/ca.crt {urls};"
+    return (f"while :; do curl -m 3 --noproxy '*' --cacert {lab.authority_file} {urls};"
             f" {ctl} list; {ctl} why --all; sleep 10; done")
 
 
@@ -239,24 +113,6 @@ class Life:
         except Exception:
             self.complain(traceback.format_exc(limit=-3))
 
-    def get(self, name, path):
-        context = ssl.create_default_context(cafile=self.lab.dir / "ca.crt")
-        opener = urllib.request.build_opener(
-            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
-        url = f"https://{self.lab.nodes[name].address}:{REST_PORT}{path}"
-        with self.lab.net.inside("client"), opener.open(url, timeout=PATIENCE) as answer:
-            return json.load(answer)
-
-    def troubles(self):
-        """The code and the text of each finding for which some node's verdict is not `ok`."""
-        found = {}
-        for name in self.lab.nodes:
-            cluster = self.get(name, "/cluster")
-            if (level := cluster["verdict"]["level"]) != "ok":
-                found |= {each["code"]: f"{each.get('member')}: {each['text']}"
-                          for each in cluster["findings"] if each["level"] != "note"} or {level: ""}
-        return found
-
     def settle(self, probe):
         lab, ended = self.lab, now()
         lab.net.heal()
@@ -267,9 +123,7 @@ class Life:
         lab.wait_until_synchronous()
         lab.wait_for(lambda: probe.wrote_since(ended), "writes again")
         with self.going_on():
-            while troubles := self.troubles():
-                assert now() < ended + 2 * PATIENCE, f"the verdict does not become ok: {troubles}"
-                time.sleep(POLL_SECONDS)
+            disturbances.wait_until_ok(lab)
             self.write("ok", after_seconds=round(now() - ended, 1))
 
     def sample(self):
@@ -277,7 +131,7 @@ class Life:
         everybody, backups = levels.statuses(), self.lab.repository.backups()
         self.backups |= {backup["label"] for backup in backups}
         found = {name: levels.measure(self.lab, node, everybody) | {
-            "events": len(self.get(name, "/events")["events"]),
+            "events": len(self.lab.rest(name, "/events")[1]["events"]),
             "full backups": sum(backup["type"] == "full" for backup in backups),
         } for name, node in self.lab.nodes.items()}
         self.write("sample", **found)
@@ -305,7 +159,7 @@ class Life:
             time.sleep(POLL_SECONDS)  # The length of the calm is the test.
             self.verdicts += len(self.lab.nodes)
             with self.going_on():
-                troubles = self.troubles()
+                troubles = disturbances.troubles(self.lab)
                 if set(troubles) - told:
                     self.complain(f"the verdict is not ok in a calm time: {troubles}")
                 told |= set(troubles)
@@ -382,7 +236,6 @@ def keep_logs(lab):
 
 
 def test_the_same_daemons_level_off_and_the_verdict_is_ok_between_faults(monkeypatch):
-    repositories.skip_unless_it_knows_postgresql()
     monkeypatch.setenv("PROBE_PAUSE", "0.05")
     monkeypatch.setenv("PROBE_CONNECT", "10")
     OUT.mkdir(parents=True, exist_ok=True)
