@@ -81,6 +81,24 @@ uint32_t history_cluster(const char *text)
     return (uint32_t)(last_part(text).next_name >> 32);
 }
 
+bool history_changes_cluster(const char *text, uint32_t timeline)
+{
+    uint32_t seen = 0;
+    struct part part;
+
+    while (next_part(&text, &part)) {
+        const uint32_t cluster = (uint32_t)(part.next_name >> 32);
+
+        if (part.timeline >= timeline && cluster != 0) {
+            if (seen != 0 && cluster != seen) {
+                return true;
+            }
+            seen = cluster;
+        }
+    }
+    return false;
+}
+
 bool history_is_same(const char *one, const char *other)
 {
     struct part a;

@@ -32,6 +32,10 @@ uint64_t history_name(uint32_t cluster, uint64_t random);
  * versions drew the whole name at random, so their timelines seem to be those of strangers. */
 uint32_t history_cluster(const char *text);
 
+/* True if more than one cluster has begun the timelines after `timeline`, as in a fail back.
+ * Timelines without a name do not count, because a restore begins such a one. */
+MUST_CHECK bool history_changes_cluster(const char *text, uint32_t timeline);
+
 /* True if both tell of the same timelines. The name of a timeline that begins later does not count:
  * only the node that was promoted has it in this file. */
 MUST_CHECK bool history_is_same(const char *one, const char *other);

@@ -138,6 +138,24 @@ static void test_the_last_name_tells_the_cluster(void **state)
     assert_int_equal(history_cluster(""), 0);
 }
 
+static void test_a_fail_back_shows_in_the_timelines_after_a_backup(void **state)
+{
+    static const char history[] = "# pgbaton begins timeline 000000bb00000001\n"
+                                  "1\t0/3000060\tto site B\n"
+                                  "# pgbaton begins timeline 000000aa00000002\n"
+                                  "10\t0/5000060\tback to site A\n"
+                                  "19\t0/6000060\ta restore\n"
+                                  "# pgbaton begins timeline 000000aa00000003\n"
+                                  "20\t0/7000060\ta failover\n";
+
+    (void)state;
+    assert_true(history_changes_cluster(history, 1));
+    assert_false(history_changes_cluster(history, 10)); /* Site B made it, in a shared stanza. */
+    assert_false(history_changes_cluster(history, 19));
+    assert_false(history_changes_cluster(history, 21));
+    assert_false(history_changes_cluster(THREE, 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +166,7 @@ int main(void)
         cmocka_unit_test(test_twins_have_one_number_one_beginning_and_two_names),
         cmocka_unit_test(test_a_timeline_begins_where_the_last_line_says),
         cmocka_unit_test(test_the_last_name_tells_the_cluster),
+        cmocka_unit_test(test_a_fail_back_shows_in_the_timelines_after_a_backup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -40,6 +40,9 @@ LOCAL_STATE(backlog);
 #define MISSES_MAX 3   /* Each one costs a segment, see try_archive(). */
 #define REFUSAL_TO 125 /* Higher exit codes come from the shell, or from a signal. */
 
+/* A standby has removed WAL that is this far behind it, unless wal_keep_size is unusually large. */
+#define FAIL_BACK_BYTES (UINT64_C(1) << 30)
+
 /* How pgBackRest ends if its command line has --archive-async, or an option that needs it. */
 #define PGBACKREST_WAITED_IN_VAIN 82
 #define PGBACKREST_INVALID_OPTION 31
@@ -524,6 +527,15 @@ void backlog_take(struct local *local, struct pg_position oldest)
     }
 }
 
+/* The other site archives its own WAL. But after a fail back the backups of this site need that WAL
+ * too, unless the sites share an archive. After a long absence only a new backup helps. */
+static bool awaits_fail_back(const struct local *local)
+{
+    return local->dynamic.backup.stanza != NULL &&
+           local->dynamic.standby_cluster.restore_command == NULL &&
+           local->facts.position.lsn < local->facts.unarchived.lsn + FAIL_BACK_BYTES;
+}
+
 void backlog_watch(struct local *local)
 {
     struct backlog *backlog = local->backlog;
@@ -539,8 +551,9 @@ void backlog_watch(struct local *local)
         backlog->misses = 0;
         backlog->is_unused = false;
     }
-    if (local->following && local->upstream.unproven && facts->unarchived.timeline != 0) {
-        set_oldest(local, (struct pg_position){0}); /* The other site archives its own WAL. */
+    if (local->following && local->upstream.unproven && facts->unarchived.timeline != 0 &&
+        !awaits_fail_back(local)) {
+        set_oldest(local, (struct pg_position){0});
     }
     if (backlog->data_dir_id != facts->record.data_dir_id) {
         submit(local, job_new(local, work_read, after_read));

@@ -20,6 +20,7 @@
 #include "base/when.h"
 #include "conf/backup.h"
 #include "pgctl/format/backups_yaml.h"
+#include "pgctl/format/history.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/wake_uv.h"
@@ -171,6 +172,7 @@ static enum backups_owner owner_of(const struct local *local)
         &local->backup->found, &local->dynamic.backup, local->control.system_identifier);
 }
 
+/* The WAL of another cluster has gone to that cluster's archive, so ours may lack it. */
 static bool is_backup_due(const struct local *local)
 {
     const struct backup *backup = local->backup;
@@ -182,6 +184,7 @@ static bool is_backup_due(const struct local *local)
                now_wall_ms ||
            newest->stop_wall_ms < backup->off_wall_ms ||
            !backups_lead_to(newest, backup->timeline, backup->history) ||
+           history_changes_cluster(backup->history, newest->timeline) ||
            (gap[0] != '\0' && !text_equal(gap, backup->gap_done));
 }
 

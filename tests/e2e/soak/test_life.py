@@ -1,0 +1,284 @@
+"""The life of the cluster that the quick start makes; see `make life`.
+
+After each step the cluster is whole, each node has each acknowledged row, and a restore to a random
+moment that `list` promises has exactly the rows of that moment. SEED chooses the order, the nodes
+and the moments. Each of the LAPS has every step once. STEPS names the steps of a lap, in order.
+
+To add a command, write a function with @step.
+"""
+
+import datetime
+import functools
+import os
+import random
+import re
+import shutil
+import time
+
+import pytest
+
+import disturbances
+import ledger
+import shipped
+from lab import POSTGRES_PROGRAMS, merge, own_by_postgres
+from pgbackrest import back_up
+from quick_start import QuickStartLab, finish
+from repository import AS_POSTGRES
+from test_standby_cluster import follow, go_to_other_site
+
+SEED = int(os.environ.get("SEED") or 1)
+LAPS = int(os.environ.get("LAPS") or 1)
+COPY = "/var/lib/postgresql/copy"
+FAR = "far"  # The machine of the second site.
+SEGMENT_BYTES = 16 << 20
+
+STEPS = {}
+
+
+def text_of(moment):
+    return datetime.datetime.fromtimestamp(moment, datetime.timezone.utc).isoformat()
+
+
+class Life:
+    def __init__(self, lab):
+        self.lab, self.ledger, self.chance = lab, ledger.Ledger(), random.Random(SEED)
+        self.restores = 0
+        lab.set_up()
+        lab.sql(None, "CREATE TABLE ledger (id bigint PRIMARY KEY)")
+        self.born = self.checked = time.time()
+        lab.ctl("edit-config", "--force", "-s", f"accept_findings={disturbances.OF_THE_MACHINE}")
+
+    def live(self, steps):
+        self.earliest()
+        for take in steps:
+            print(f"{text_of(time.time())} {take.__name__}, while {self.lab.wait_for_primary()} "
+                  "is the primary", flush=True)
+            take(self)
+            self.check()
+        self.check_copy(self.earliest())
+        self.check_all_wal()
+
+    def some_node(self):
+        """The primary in two of three cases, because its faults matter most."""
+        primary = self.lab.wait_for_primary()
+        return self.chance.choice([primary] * 4 + self.lab.replicas())
+
+    def earliest(self):
+        """The earliest moment that `list` promises."""
+        def promise():
+            said = self.lab.ctl("list", on=self.lab.wait_for_primary()).stdout
+            found = re.search(r"a restore can go back to (\S+)\.", said)
+            since = found and datetime.datetime.fromisoformat(found[1]).timestamp()
+            return since and since < time.time() and max(since, self.born)
+
+        return self.lab.wait_for(promise, "a time to which a restore can go back")
+
+    def some_moment(self):
+        """Half of the moments lie in the last step, which no restore has crossed yet."""
+        since = max(self.earliest(), self.chance.choice([0, self.checked]))
+        return self.chance.uniform(since, time.time())
+
+    def check(self):
+        lab = self.lab
+        lab.wait_until_synchronous()
+        lab.wait_for(lambda: lab.voters() == set(lab.nodes), "a vote for every node")
+        lab.wait_until_replicated(replayed=True)
+        for name in lab.nodes:
+            self.ledger.assert_right(ledger.read(lab, name), time.time(), name)
+        lab.wait_for(self.has_archived, "the segments that an earlier primary has left")
+        self.check_copy(self.some_moment())
+        disturbances.wait_until_ok(lab)
+        self.checked = time.time()
+
+    def has_archived(self):
+        behind = self.lab.rest(self.lab.wait_for_primary(), "/forecast")[1]["unarchived_bytes"]
+        return (behind or 0) < SEGMENT_BYTES
+
+    def check_all_wal(self):
+        """A random moment may lie before a gap. The present needs all WAL since the last backup."""
+        self.check_copy(time.time())
+
+    def check_copy(self, moment):
+        name = self.chance.choice(list(self.lab.nodes))
+        print(f"{text_of(time.time())}     {name} restores {text_of(moment)}", flush=True)
+        self.lab.ctl("restore", "--to", text_of(moment), "--into", COPY, "--port", "15432", on=name)
+        said = self.run(name, "psql", "-XAt", "-h", COPY, "-p", "15432", "-c", ledger.ROWS)
+        self.run(name, "pg_ctl", "-D", COPY, "-m", "immediate", "stop")
+        shutil.rmtree(self.lab.outside(name, COPY))
+        self.ledger.assert_right(set(map(int, said.split())), moment,
+                                 f"the restore to {text_of(moment)}")
+        self.restores += 1
+
+    def run(self, name, program, *words):
+        status, said = self.lab.node(name).machine.run(
+            *AS_POSTGRES, str(POSTGRES_PROGRAMS / program), *words)
+        assert status == 0, said
+        return said
+
+
+# --- The steps. ---
+
+def step(take):
+    STEPS[take.__name__.replace("_", "-")] = take
+    return take
+
+
+def under_writes(take):
+    """Afterwards the links are healed, and the machines are switched on."""
+    @functools.wraps(take)
+    def with_a_client(life):
+        with life.ledger.writing(life.lab):
+            take(life)
+            life.lab.recover()
+
+    return with_a_client
+
+
+def from_the_soak(disturb):
+    @functools.wraps(disturb)
+    def take(life):
+        disturb(life.lab, life.lab.nodes[life.chance.choice(life.lab.replicas())])
+
+    return step(under_writes(take))
+
+
+from_the_soak(disturbances.switch_over)
+from_the_soak(disturbances.cut_off_the_primary)
+from_the_soak(disturbances.kill_the_primarys_postmaster)
+from_the_soak(disturbances.rebuild_a_replica)
+from_the_soak(disturbances.let_the_certificates_grow_old)
+
+
+@step
+@under_writes
+def cut_the_power(life):
+    old = life.lab.wait_for_primary()
+    life.lab.kill_node(old)
+    life.lab.wait_for_another_primary(old)
+
+
+@step
+@under_writes
+def reboot(life):
+    name = life.some_node()
+    life.lab.stop_daemon(name)
+    life.lab.kill_node(name)
+
+
+@step
+@under_writes
+def black_out(life):
+    names = list(life.lab.nodes)
+    for name in life.chance.sample(names, len(names)):
+        life.lab.kill_node(name)
+    life.lab.start(*life.chance.sample(names, len(names)))
+
+
+@step
+@under_writes
+def replace_a_machine(life):
+    lab, lost = life.lab, life.some_node()
+    lab.burn(lost)
+    primary = lab.wait_for_another_primary(lost)
+    lab.wait_for(lambda: lab.members_seen_by(primary)[lost]["state"] == "unknown", "its absence")
+    finish(lab.invite(primary, ["pgbatonctl", "member", "replace", lost], [lost]))
+
+
+@step
+def make_a_backup(life):
+    life.check_all_wal()
+    before = life.lab.repository.labels()
+    with life.ledger.writing(life.lab):
+        back_up(life.lab)
+    assert life.lab.repository.labels()[-1] not in before
+
+
+@step
+def restore_and_undo(life):
+    lab = life.lab
+    name, before = lab.wait_for_primary(), life.ledger.rows()
+    moment, begun = life.some_moment(), time.time()
+    lab.ctl("restore", "--to", text_of(moment), "--force", on=name)
+    rows = ledger.read(lab)
+    life.ledger.assert_right(rows, moment, f"the cluster, restored to {text_of(moment)},")
+    life.ledger.replace(begun, rows)
+    with life.ledger.writing(lab):
+        lab.wait_until_synchronous()
+    life.check()
+
+    begun = time.time()
+    lab.ctl("restore", "--undo", "--force", on=name)
+    life.ledger.replace(begun, before)
+    with life.ledger.writing(lab):
+        lab.ctl("restore", "--done", "--force", on=name)
+
+
+def found_a_standby_cluster(lab):
+    """With settings by hand, as the manual says. The authority is that of the first site."""
+    far = lab.node(FAR)
+    first = next(iter(lab.nodes.values()))
+    settings = merge(first.read_settings(), {
+        "scope": FAR, "name": FAR, "vip": None,
+        "restapi": {"connect_address": f"{far.address}:8008"},
+        "raft": {"self_addr": f"{far.address}:2222", "partner_addrs": []},
+        "postgresql": {"connect_address": f"{far.address}:5432"},
+    })
+    settings["bootstrap"] = merge(shipped.settings_of_setup()["bootstrap"], {"dcs": {
+        "standby_cluster": follow(lab, lab.nodes),
+        "auto_backup": {"stanza": FAR, "require_mark": None},
+    }})
+    for folder in (far.settings_file.parent, lab.outside(FAR, settings["raft"]["data_dir"])):
+        folder.mkdir()
+        own_by_postgres(folder)
+    far.write_settings(settings)
+    own_by_postgres(far.settings_file)
+    lab.start(FAR)
+
+
+def give_the_writes_to_the_other_site(lab):
+    def follows(name):
+        members = (lab.members_seen_by(name) or {}).values()
+        return (any(member["role"] == "standby_leader" for member in members)
+                and all(member["state"] == "streaming" for member in members))
+
+    lab.wait_for(lambda: all(map(follows, lab.outsiders)), "a standby cluster that streams")
+    lab.ctl("demote-cluster", "--force", "--host", follow(lab, lab.outsiders)["host"])
+    go_to_other_site(lab)
+    lab.ctl("promote-cluster", "--force")
+    lab.wait_until_healthy()
+
+
+@step
+def fail_back(life):
+    """The other site fills segments that only its own stanza gets."""
+    lab = life.lab
+    with life.ledger.writing(lab):
+        found_a_standby_cluster(lab)
+    give_the_writes_to_the_other_site(lab)
+    for _ in range(2):
+        with life.ledger.writing(lab, lab.node(FAR).address):
+            lab.sql(FAR, "SELECT pg_switch_wal()")
+    give_the_writes_to_the_other_site(lab)
+    with life.ledger.writing(lab):
+        lab.burn(FAR)
+    for folder in lab.repository.path.glob(f"*/{FAR}"):
+        shutil.rmtree(folder)
+    lab.wait_for(life.has_archived, "the segments of the other site")
+    life.check_all_wal()  # The daemon soon makes a backup, which would hide a gap.
+
+
+# --- The tests. ---
+
+@pytest.fixture(name="life")
+def new_life():
+    with QuickStartLab(outsiders=[FAR]) as lab:
+        print(f"\nSEED={SEED}; the lab is in {lab.dir}")
+        yield Life(lab)
+
+
+def test_each_step_leaves_a_whole_cluster_whose_promised_moments_restore(life):
+    named = [STEPS[name] for name in os.environ.get("STEPS", "").split()]
+    steps = [take for _ in range(LAPS)
+             for take in named or life.chance.sample(list(STEPS.values()), len(STEPS))]
+    life.live(steps)
+    print(f"{len(steps)} steps, {len(life.ledger.rows())} rows, {life.restores} exact restores")
