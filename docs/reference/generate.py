@@ -87,10 +87,10 @@ The settings of a node are in `/etc/pgbaton/pgbaton.yaml`. A dot in a key stands
 YAML. [`pgbaton.yaml`](../../conf/pgbaton.yaml) has the same keys with examples. Times are seconds
 and sizes are bytes, unless they have a unit, as in `500ms` or `16MB`.
 
-A change takes effect after a [reload](../maintenance.md#change-settings), after a
-[restart of the daemon](../maintenance.md#restart-only-the-daemon), or in a new cluster only.
+A change takes effect after a [reload](../configure.md#the-settings-of-a-node), after a
+[restart of the daemon](../restart.md#restart-only-the-daemon), or in a new cluster only.
 
-Each password can [come from a file](../security.md#passwords-in-files): add `_file` to its key,
+Each password can [come from a file](../passwords.md#passwords-in-files): add `_file` to its key,
 or `_FILE` to its variable.
 """
 
@@ -190,7 +190,8 @@ FINDINGS_HEAD = """
 A finding is one thing that is the matter with a node or the cluster. `list`, `check`, the status
 page, `GET /cluster` and the metric `pgbaton_finding` name it by the same code. A code keeps its
 meaning in later versions, but its sentence and its section may change. Words in capitals stand for
-values, and a value in bold is the subject.
+values, and a value in bold is the subject. Words in italics describe a text that depends on the
+case. Some findings add a clause, such as the last change before the trouble began.
 
 A `note` is advice, or a state that may be meant, and changes no verdict and no exit status. A
 `warning` needs attention, and what is `wrong` needs it now. The verdict is `wrong` only if clients
@@ -208,6 +209,26 @@ which replica takes over. That there is no primary, or that a node is down, cann
 
 STRINGS = r'(?:\s*(?:"(?:[^"\\]|\\.)*"|[A-Z_()]))+?'
 
+# Some arguments are clauses, and not values. The reference shows one form that a user would see.
+CLAUSES = {
+    "{or_else}": ", or run edit-config -s synchronous_mode_strict=false",
+    "{with_little_lag}": "", "{last_change}": "", "{more}": "",
+    "stop it{how}": "stop it", "{first}put": "put", "{first}`": "`", "{in}": " in ",
+    "{of_role}": ' of the role "{role}"', "locale{name}": 'locale "{name}"',
+    "{pause}": "the cluster is paused, and its", "{begin_or_end}": "begin",
+    "{alternative}": "start a node that can take over", "{reload}": "systemctl reload pgbaton",
+}
+
+
+def show_arguments(text: str) -> str:
+    for argument, clause in CLAUSES.items():
+        text = text.replace(argument, clause)
+    if re.search(r"[\w}]\{|\}\w", text):
+        raise ValueError(f"an argument touches a word, so CLAUSES needs its text: {text}")
+    if whole := re.fullmatch(r"\{(\w+)\}", text):
+        return f"*{whole[1].replace('_', ' ')}*"
+    return re.sub(r"\{(\*?)(\w+)\}", lambda m: m[1] * 2 + m[2].upper() + m[1] * 2, text)
+
 
 def words_of(source: str) -> str:
     """The text of C strings and macros that stand beside each other."""
@@ -217,8 +238,7 @@ def words_of(source: str) -> str:
     source = re.sub(r'CTL\("([^"]*)"\)', r'"`pgbatonctl \1`"', source.split("PRIVATE(")[0])
     text = "".join(macros[name] if name else re.sub(r"\\(.)", r"\1", string) for string, name
                    in re.findall(r'"((?:[^"\\]|\\.)*)"|(\w+)', source))
-    text = re.sub(r"\{(\*?)(\w+)\}", lambda m: m[1] * 2 + m[2].upper() + m[1] * 2, prose(text))
-    return text.removesuffix(";")
+    return show_arguments(prose(text).removesuffix(";"))
 
 
 def level_of(level: str, traits: str) -> str:
