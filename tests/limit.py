@@ -54,12 +54,22 @@ class Clock:
         return TICK_SECONDS
 
 
+def set_nice(session: int, nice: int) -> None:
+    """The kernel may share the processors among sessions first, so the session gets it too.
+
+    Not every kernel does so, and not every user may raise a priority. Both change only the speed.
+    """
+    with contextlib.suppress(OSError), open(f"/proc/{session}/autogroup", "w") as group:
+        group.write(str(nice))
+    for pid in family(session):
+        with contextlib.suppress(ProcessLookupError, PermissionError):
+            if os.getsid(pid) == session:
+                os.setpriority(os.PRIO_PROCESS, pid, nice)
+
+
 def be_humble() -> None:
-    """The kernel may share the processors among sessions first, so nice alone is too little."""
     os.setsid()
-    os.nice(19)
-    with contextlib.suppress(OSError), open("/proc/self/autogroup", "w") as group:
-        group.write("19")  # Not every kernel has these groups.
+    set_nice(os.getpid(), 19)
 
 
 def has_ended(process: subprocess.Popen[bytes], seconds: float) -> bool:
@@ -78,13 +88,15 @@ def end(process: subprocess.Popen[bytes]) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--humbly", action="store_true", help="run with the lowest priority")
+    parser.add_argument("--humbly-while", default="", metavar="FILE",
+                        help="run with the lowest priority while this file exists")
     parser.add_argument("--progress", default=".", metavar="REGEX", help="only this output counts")
     parser.add_argument("seconds", type=int)
     parser.add_argument("log")
     parser.add_argument("command", nargs=argparse.REMAINDER)
     options = parser.parse_args()
 
+    is_humble = os.path.exists(options.humbly_while)
     signals = []
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # For nohup.
@@ -92,12 +104,15 @@ def main() -> int:
     with open(options.log, "w") as log, open(options.log, errors="replace") as news:
         try:
             process = subprocess.Popen(options.command, stdout=log, stderr=log,
-                                       preexec_fn=be_humble if options.humbly else os.setpgrp)
+                                       preexec_fn=be_humble if is_humble else os.setpgrp)
         except OSError as error:
             print(error, file=log)
             return 127
         clock, silent = Clock(process.pid), 0.0
         while not has_ended(process, TICK_SECONDS) and not signals:
+            if is_humble and not os.path.exists(options.humbly_while):
+                is_humble = False
+                set_nice(process.pid, os.nice(0))
             silent += clock.tick()
             if re.search(options.progress, news.read(), re.MULTILINE):
                 silent = 0.0

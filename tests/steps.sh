@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # How run-check.sh runs and counts its steps. `logs` names the folder for their output.
 
-priority=
+humble=
 all_begun=$(date +%s)
 mkdir -p "${logs:?}"
 rm -f "$logs"/*.log "$logs"/*.report "$logs/counts" "$logs/total"
@@ -14,7 +14,7 @@ run() {
     shift 2
     log=$logs/$name.log
     begun=$(date +%s)
-    tests/limit.py ${priority:+"$priority"} "$limit" "$log" "$@"
+    tests/limit.py --humbly-while="$humble" "$limit" "$log" "$@"
     code=$?
     seconds=$(($(date +%s) - begun))
     [ "$code" -ne 130 ] || { wait; exit 130; } # After Ctrl-C no further step begins.
@@ -79,13 +79,15 @@ add_up() {
     count "$(number "$1" passed)" "$bad" "$(number "$1" skipped)"
 }
 
-# behind FUNCTION: its steps run with the lowest priority. `finish FUNCTION` waits for them.
+# behind FUNCTION: its steps run with the lowest priority, until `finish FUNCTION` waits for them.
 behind() {
-    { priority=--humbly; "$1"; } >"$logs/$1.report" &
+    : >"$logs/$1.humble"
+    { humble=$logs/$1.humble; "$1"; } >"$logs/$1.report" &
     eval "pid_$1=$!"
 }
 
 finish() {
+    rm -f "$logs/$1.humble"
     eval "wait \$pid_$1" || { name=$1 log=$logs/$1.report seconds=0 && count 0 1 0; }
     cat "$logs/$1.report"
 }

@@ -15,7 +15,7 @@ LIMIT = pathlib.Path(__file__).resolve().parents[1] / "limit.py"
     (["600"], "exit 3", 3),
     (["600"], "kill -KILL $$", 137),
     (["600"], "kill -TERM $PPID; exec sleep 600", 130),
-    (["--humbly", "600"], 'exit "$(nice)"', min(19, os.nice(0) + 19)),
+    (["--humbly-while=/", "600"], 'exit "$(nice)"', 19),
     (["1"], "sleep 600", 124),
     (["1"], "kill -STOP $$", 124),
     (["1"], "ulimit -t 600; while :; do :; done", 124),
@@ -25,6 +25,15 @@ def test_the_exit_status_tells_how_the_command_has_ended(tmp_path, options, scri
     log = tmp_path / "log"
     assert subprocess.run([LIMIT, *options, log, "sh", "-c", script]).returncode == status
     assert ("the command hung" in log.read_text()) == (status == 124)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root may raise a priority")
+def test_a_humble_command_gets_the_usual_priority_when_its_file_is_gone(tmp_path):
+    (tmp_path / "humble").touch()
+    script = 'nice; rm humble; while [ "$(nice)" = 19 ]; do sleep 0.1; done'
+    subprocess.run([LIMIT, "--humbly-while=humble", "90", "log", "sh", "-c", script], cwd=tmp_path,
+                   preexec_fn=lambda: os.setpriority(os.PRIO_PROCESS, 0, 0), check=True)
+    assert (tmp_path / "log").read_text() == "19\n"
 
 
 @pytest.mark.parametrize("state, share, prints_every, ended_after", [
