@@ -207,25 +207,25 @@ def test_tls_is_turned_on_node_by_node(cluster):
     for machine in cluster.machines.values():
         manual.make_certificate(machine, VIP, CLIENT)
     shutil.copy(cluster.folder / "ca.crt", cluster.client.root / "etc/haproxy")
-    certificates, verification = cluster.blocks("security", "TLS", "yaml")
+    certificates, verification = cluster.blocks("certificates", "Install them", "yaml")
     for node in reversed(cluster.whole()):
         cluster.add_settings(certificates, [node])
         # `restart-daemon` needs systemd.
         succeed(node, "systemctl stop pgbaton; systemctl enable --now pgbaton")
-        succeed(cluster.client, cluster.line("security", "check-ssl").replace("n1", node.name))
+        succeed(cluster.client, cluster.line("certificates", "check-ssl").replace("n1", node.name))
         cluster.restart_haproxy()
         cluster.whole()
         cluster.wait_until_clients_are_served()
 
-    [lines] = cluster.blocks("security", "TLS", "ini")
+    [lines] = cluster.blocks("certificates", "PgBouncer with TLS", "ini")
     for node in cluster.nodes:
         with (node.root / "etc/pgbouncer/pgbouncer.ini").open("a") as ini:
             ini.write(lines)
         cluster.restart_pgbouncer(node)
     cluster.add_settings(verification)
     cluster.ctl("reload ha")
-    succeed(cluster.nodes[0], cluster.line("security", "show-config"))
-    succeed(cluster.nodes[0], cluster.line("security", "--apply"), "y\n")
+    succeed(cluster.nodes[0], cluster.line("tls", "show-config"))
+    succeed(cluster.nodes[0], cluster.line("tls", "--apply"), "y\n")
     wait_for(lambda: "no encryption" in cluster.ask(f"host={VIP} sslmode=disable", "SELECT")[1],
              "refusal of plain text")
     for node in cluster.nodes:  # Its connections from before would outlive the new pg_hba.conf.
@@ -237,7 +237,7 @@ def test_the_api_gets_a_login_and_scripts_still_work(cluster):
     cluster.add_settings(*cluster.blocks("security", "Logins for HTTP", "yaml"))
     cluster.ctl("reload ha")
     _, replica, _ = cluster.whole()
-    curl = cluster.line("security", "curl")
+    curl = cluster.line("certificates", "curl")
     wait_for(lambda: "401" in shell(replica, curl.replace("readiness", "reload -X POST"))[1],
              "demand for a login")
     succeed(replica, curl)

@@ -60,7 +60,8 @@ def assert_limited(lab, database):
 
 def undo(lab):
     """Runs the commands of the manual, and returns what they print."""
-    section, node = manual.section("security", "The limit on logical messages"), lab.nodes["n1"]
+    section = manual.section("upgrades", "Get PostgreSQL's own catalogue back")
+    node = lab.nodes["n1"]
     [script], [commands] = manual.blocks(section, "sql"), manual.blocks(section, "bash")
     (node.home / "undo.sql").write_text(script)
     own_by_postgres(node.home / "undo.sql")

@@ -216,8 +216,8 @@ def test_all_nodes_stop_and_start_again_with_tls_and_a_login(cluster):
     machines = cluster.whole()
     for machine in reversed(machines):
         succeed(machine, line_of("maintenance", "systemctl stop"))
-    for heading in ("TLS", "Logins for HTTP"):
-        for sample in manual.blocks(manual.section("security", heading), "yaml"):
+    for page, heading in (("certificates", "Install them"), ("security", "Logins for HTTP")):
+        for sample in manual.blocks(manual.section(page, heading), "yaml"):
             change_settings(sample)
     for machine in machines:
         succeed(machine, "systemctl enable --now pgbaton")

@@ -45,7 +45,7 @@ def without_machine_options(line):
 
 
 def make_certificate(machine, *more_addresses):
-    """For its address, in the places that security.md names."""
+    """For its address, in the places that certificates.md names."""
     authority, folder = machine.root.parent / "ca", machine.root / "etc/pgbaton"
     new = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
            "-nodes")

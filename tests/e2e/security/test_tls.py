@@ -27,7 +27,7 @@ VIP = here("10.0.0.50")
 SETUP = here("pgbatonctl setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --vip 10.0.0.50/24")
 NODE_FILE = "var/lib/pgbaton/tls-node.pem"
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
-AUTHORITY, ENABLE, ENABLE_FROM = (here(line) for line in manual.lines(manual.page("security"))
+ENABLE, ENABLE_FROM, AUTHORITY = (here(line) for line in manual.lines(manual.page("tls"))
                                   if "pgbatonctl tls" in line)
 
 
