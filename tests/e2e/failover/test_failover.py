@@ -52,6 +52,7 @@ def stop_senders(lab, primary):
 
 def test_a_standby_fetches_what_a_killed_postmaster_has_not_sent(lab):
     old = lab.primary()
+    lab.wait_until_archived()
     lab.sql(old, "CREATE TABLE unsent (n int)")
     lab.sql(old, "SELECT pg_switch_wal()")  # So that a segment ends in what follows, too.
     lab.sql(old, "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 14000000))")

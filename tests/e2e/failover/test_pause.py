@@ -7,9 +7,10 @@ import subprocess
 import psycopg2
 import pytest
 
-from lab import TTL, now
+from lab import ASYNC, TTL, now
 
 IS_BARE = True
+DCS = ASYNC  # A primary that is cut off must go on with its commits.
 
 
 @pytest.fixture(autouse=True)

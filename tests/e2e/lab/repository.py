@@ -20,6 +20,7 @@ while word=$(cat "$PGBACKREST_LOCK_PATH/hang" 2>/dev/null); do
     case "$*" in *"$word"*) sleep 0.3 ;; *) break ;; esac
 done
 [ ! -e "$PGBACKREST_LOCK_PATH/down" ] || exit 49
+unset MALLOC_PERTURB_ # The lab sets it for the daemons, and it makes a backup slow.
 exec {program} "$@"
 """
 

@@ -209,6 +209,7 @@ def test_a_closed_rest_port_a_dead_pgbouncer_and_a_failing_callback(lab):
     expect_well(lab)
 
 
+@pytest.mark.bare("the server must have no certificate")
 def test_a_missing_certificate_is_named_before_the_next_start(lab):
     replica = lab.replicas()[0]
     lab.sql(replica, "ALTER SYSTEM SET ssl = on")

@@ -117,6 +117,7 @@ def assert_has_own_files(lab, name):
     assert lab.sql(name, query) == [(name, name)]
 
 
+@pytest.mark.bare("its files for TLS are dummies, which a server with TLS would load")
 def test_the_files_of_a_node_survive_a_rewind_and_a_clone():
     with BareLab() as lab:
         lab.start()
