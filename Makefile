@@ -162,7 +162,7 @@ compile-tests: $(addsuffix .o,$(UNIT) $(IO))
 
 # Install the Debian packages that developers need and this machine lacks.
 deps:
-	@$(call install_packages,build server demo check lint dev)
+	@$(call install_packages,build server demo check lint site dev)
 
 # Install only those that `make check` and `make quick` need.
 deps-check:
@@ -223,7 +223,7 @@ model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
 e2e:
-	@$(call install_packages,backup jdbc)
+	@$(call install_packages,backup jdbc site)
 	@$(MAKE) --no-print-directory all $(DRILL)
 	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
 		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
