@@ -4,6 +4,7 @@
 #   mode     of the file, if not 600
 #   nodes    their number, if not 1
 #   show     parameters whose values on the primary are recorded
+#   since    an earlier release ignores these keys
 #   effects  what the primary must show, if the release starts but cannot show it itself
 
 a file that everybody can read:
@@ -78,3 +79,17 @@ a site, and the keys for sites, caches and slots:
     synchronous_cross_site: prefer_remote
     prewarm_timeout: 5
     manage_synchronized_standby_slots: false
+parameters for the size of a machine:
+  since: dccefd6d
+  dcs: {tuned_for: {memory: 512MB, processors: 1}}
+  show: [effective_cache_size, work_mem, maintenance_work_mem, max_parallel_workers]
+a copy of the log, and the keys for notices, findings and probes:
+  since: dccefd6d
+  file:
+    on_event: cat >/dev/null
+    on_event_delay: 5
+    vip_tickle: false
+    ctl: {force_without_quorum: true}
+    postgresql: {copy_log: true}
+  dcs: {accept_findings: [no_backup, "database_closed@n1:shop"], port_probe_interval: 0}
+  show: [log_line_prefix]

@@ -78,6 +78,11 @@
   body: {candidate: $replica}
   changes: true
   then: the replica is the primary
+- request: POST /switchover
+  to: primary
+  body: {leader: $primary, candidate: $replica, prewarm: true}
+  changes: true
+  then: the replica is the primary
 
 # What monitoring reads.
 - {request: GET /patroni, to: primary, read: json}

@@ -1,7 +1,8 @@
-"""Usage: record_release.py REVISION [stored] [alone] [upgraded] [usage] [keys] [settings]
+"""Usage: record_release.py REVISION [PART]...
 
 Builds a release, lets it run, and records in tests/releases/REVISION what it stores, answers and
 takes. A revision that is new is added to tests/releases/list.txt. It needs root, like every lab.
+The parts are stored, alone, upgraded, usage, production, keys and settings.
 """
 
 import contextlib
@@ -22,8 +23,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
 import release_settings  # noqa: E402
 from lab import PATIENCE, ROOT, Lab, clean_environment  # noqa: E402
 from name_server import DOMAIN, NameServer  # noqa: E402
-from release import FOLDER, RELEASES, Release, run, switch  # noqa: E402
-from release_usage import User  # noqa: E402
+from release import FIRST_WITH_BACKUPS, FOLDER, RELEASES, Release, run, switch  # noqa: E402
+from release_production import production_lab  # noqa: E402
+from release_usage import Step, User  # noqa: E402
 
 SNAPSHOT_ENTRIES = 256  # A daemon takes a snapshot after so many entries.
 NEWER_POSTGRESQL = "18"
@@ -240,25 +242,41 @@ def record_upgraded(release: Release) -> None:
         write(release, "upgraded", {"history": history, "states": {"n1": lab.state("n1")}})
 
 
+def take_steps(release: Release, user: User, name: str) -> list[Step]:
+    """Returns those steps of this file that the release can do, each with its answer."""
+    lab, steps = user.lab, []
+    for step in yaml.safe_load((FOLDER / name).read_text()):
+        if step.get("level", 0) > cluster_level(release):
+            continue
+        if "until" in step:
+            lab.wait_for(lambda: user.take(step) and step["until"] in user.text, step["until"])
+        if not step.get("changes"):
+            # What the last step has changed takes a moment to reach all nodes.
+            lab.wait_for(lambda: user.take(step) == user.take(step), f"one answer to {step}")
+        answer = user.take(step)
+        if answer["status"] in step.get("statuses", (0, 200, 202)):
+            steps.append(step | {"answer": answer})
+        else:
+            print(f"left out: {step}: {answer['status']} {user.text[-200:]!r}")
+    return steps
+
+
 def record_usage(release: Release) -> None:
-    steps = []
     with release.lab() as lab:
         lab.start()
         user = User(lab, release.programs())
-        for step in yaml.safe_load((FOLDER / "usage.yaml").read_text()):
-            if step.get("level", 0) > cluster_level(release):
-                continue
-            if step.get("changes"):
-                answer = user.take(step)
-            else:
-                # What the last step has changed takes a moment to reach all nodes.
-                lab.wait_for(lambda: user.take(step) == user.take(step), f"one answer to {step}")
-                answer = user.take(step)
-            if answer["status"] in step.get("statuses", (0, 200, 202)):
-                steps.append(step | {"answer": answer})
-            else:
-                print(f"left out: {step}: {answer['status']} {user.text[:80]!r}")
+        steps = take_steps(release, user, "usage.yaml")
         write(release, "usage", {"options": user.find_options(), "steps": steps})
+
+
+def record_production(release: Release) -> None:
+    if not release.is_since(FIRST_WITH_BACKUPS):
+        return
+    with production_lab(release.programs()) as (lab, _):
+        lab.start()
+        lab.wait_until_synchronous()
+        steps = take_steps(release, User(lab, release.programs()), "production.yaml")
+        write(release, "production", {"steps": steps})
 
 
 def find_effects(programs: pathlib.Path, case: dict[str, Any]) -> dict[str, Any] | None:
@@ -294,6 +312,8 @@ def record_keys(release: Release) -> None:
 def record_settings(release: Release) -> None:
     files = {}
     for name, case in yaml.safe_load((FOLDER / "settings.yaml").read_text()).items():
+        if "since" in case and not release.is_since(case["since"]):
+            continue
         if effects := find_effects(release.programs(), case):
             files[name] = case | {"effects": effects}
         else:
@@ -307,6 +327,7 @@ def main(arguments: list[str]) -> None:
         "alone": record_alone,
         "upgraded": record_upgraded,
         "usage": record_usage,
+        "production": record_production,
         "keys": record_keys,
         "settings": record_settings,
     }

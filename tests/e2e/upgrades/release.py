@@ -1,6 +1,7 @@
 """The releases, what was recorded of them, and the steps of an upgrade."""
 
 import dataclasses
+import itertools
 import json
 import pathlib
 import subprocess
@@ -14,6 +15,12 @@ FOLDER = ROOT / "tests/releases"
 
 # A daemon has half of ttl to come back, on a machine that others use as well.
 DCS = {"ttl": 8}
+
+# The recordings have the certificate that follows from this key. Only labs trust it.
+AUTHORITY_SECRET = (
+    "MHgCAQEEIQDIsB3A2HhFkblSbgbXNdMM7qfnfrMZw9kcGkFFUw6u8aAKBggqhkjOPQMBB6FEA0IABDzx6qdlE6/6"
+    "RWVfimNTR6y2jB8YvVU2bSOLec7TYsAmv7zWAFBISpvOLDV0esYaJ51Tigp9w+91R8GkWBWN5cc="
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,6 +37,10 @@ class Release:
     def recorded(self, name: str) -> Any:
         return json.loads((self.folder / f"{name}.json").read_text())
 
+    def is_since(self, revision: str) -> bool:
+        """A release that list.txt does not have yet is the newest."""
+        return self not in itertools.takewhile(lambda other: other.revision != revision, RELEASES)
+
     def programs(self) -> pathlib.Path:
         """Their folder. The first call builds them."""
         return self._build().parent
@@ -43,7 +54,8 @@ class Release:
 
     def lab(self, dcs: dict[str, Any] | None = None, **options: Any) -> Lab:
         """One whose nodes run this release when they are started."""
-        return AlwaysBareLab(daemon=(str(self.programs() / "pgbaton"),), dcs=DCS | (dcs or {}), **options)
+        daemon = (str(self.programs() / "pgbaton"),)
+        return AlwaysBareLab(daemon=daemon, dcs=DCS | (dcs or {}), **options)
 
     def _build(self, *options: str) -> pathlib.Path:
         command = [str(ROOT / "tests/build-old.sh"), *options, self.revision]
@@ -60,13 +72,16 @@ NEWEST = RELEASES[-1]
 LEVEL_5 = Release("be2ee98")
 # The last one without sites, and without copies of slots that have `failover`.
 LEVEL_6 = Release("8b6b8be8")
+# The first one with TLS, backups, restores, tuning, findings and on_event.
+FIRST_WITH_BACKUPS = "dccefd6d"
+WITH_BACKUPS = [release for release in RELEASES if release.is_since(FIRST_WITH_BACKUPS)]
 
 
 def run(
-    lab: Lab, *command: Any, environment: dict[str, str] | None = None
+    lab: Lab, *command: Any, environment: dict[str, str] | None = None, where: str = "client"
 ) -> subprocess.CompletedProcess[str]:
-    """A program on the client of the lab, where it can reach nothing else."""
-    with lab.net.inside("client"):
+    """A program on a host of the lab, where it can reach nothing else."""
+    with lab.net.inside(where):
         return subprocess.run(
             [str(word) for word in command],
             cwd=lab.dir,

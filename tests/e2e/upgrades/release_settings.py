@@ -14,7 +14,7 @@ from typing import Any, Iterator
 import yaml
 
 from lab import AlwaysBareLab, Lab, merge
-from release import DCS, run
+from release import AUTHORITY_SECRET, DCS, run
 
 # The lists of conf/keys.h, and the places of their keys in a file.
 PLACES = {
@@ -43,6 +43,8 @@ def read_value(kind: str, text: str) -> Any:
 def find_values(source: pathlib.Path) -> Iterator[dict[str, Any]]:
     for name, places in PLACES.items():
         for path, variable, kind, limits, fallback, example in read_keys(source, name):
+            if path.endswith("authority_secret"):
+                example = AUTHORITY_SECRET  # The list has only a word in the place of a key.
             texts = [fallback, example, *limits.replace("..", "|").split("|")]
             if kind == "BOOL":
                 texts += ["true", "false"]
@@ -85,7 +87,8 @@ def validate_value(
 def running(programs: pathlib.Path, case: dict[str, Any]) -> Iterator[Lab]:
     """A new cluster whose nodes have the settings of the case."""
     names = [f"n{number + 1}" for number in range(case.get("nodes", 1))]
-    with AlwaysBareLab(names, DCS | case.get("dcs", {}), daemon=(str(programs / "pgbaton"),)) as lab:
+    daemon = (str(programs / "pgbaton"),)
+    with AlwaysBareLab(names, DCS | case.get("dcs", {}), daemon=daemon) as lab:
         for node in lab.nodes.values():
             node.change_settings(case.get("file", {}))
             node.settings_file.chmod(int(case.get("mode", "600"), 8))

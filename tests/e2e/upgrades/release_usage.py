@@ -6,11 +6,13 @@ facts of its answer. A later build must give the same status and at least the sa
 
 import base64
 import contextlib
+import datetime
 import http.client
 import json
 import pathlib
 import re
 import shlex
+import time
 from typing import Any, Iterator
 
 import yaml
@@ -84,6 +86,28 @@ def request(lab: Lab, name: str, line: str, body: str | None) -> tuple[int, str,
     return answer.status, text, {f"Content-Type: {kind}"} if text else set()
 
 
+def first_notice(lab: Lab, kind: str) -> str | None:
+    """Of those that on_event has written into the files of release_production.py."""
+    files = lab.dir.glob("*/postgres/notices")
+    lines = [line for file in files for line in file.read_text().split("\n")[:-1]]
+    found = [line for line in lines if json.loads(line)["kind"] == kind]
+    return min(found, key=lambda line: json.loads(line)["time"], default=None)
+
+
+def wait_for_a_backup(lab: Lab) -> dict[str, Any]:
+    """Until a restore to the present can take the last one. Returns `backup` of GET /cluster."""
+    primary = lab.wait_for_primary()
+
+    def told() -> dict[str, Any] | None:
+        backup = lab.rest(primary, "/cluster")[1].get("backup", {})
+        return backup if backup.get("last") and not backup.get("running") else None
+
+    backup = lab.wait_for(told, "a backup")
+    usable = int(time.time()) + 2  # pgBackRest notes the end of a backup in whole seconds.
+    lab.wait_for(lambda: time.time() > usable, "a time after the backup")
+    return backup
+
+
 class User:
     """Takes steps in a healthy lab, with the pgbatonctl of a folder."""
 
@@ -97,27 +121,37 @@ class User:
         lab.wait_until_healthy()
         names = {"primary": lab.wait_for_primary(), "replica": lab.replicas()[0]}
         postmaster = lab.nodes[names["replica"]].postmaster()
+        moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
+        values = names | {"folder": str(lab.dir), "now": moment}
 
         def fill(text: str) -> str:
-            return re.sub(r"\$(primary|replica)", lambda found: names[found[1]], text)
+            return re.sub(r"\$(\w+)", lambda found: values[found[1]], text)
 
         found: set[str] = set()
         if "command" in step:
             words = shlex.split(fill(step["command"]))
-            done = run(lab, *self.ctl, *words, environment={"PGPASSWORD": PASSWORD})
+            where = names.get(step["at"], step["at"]) if "at" in step else "client"
+            ctl = (*self.ctl[:2], lab.nodes[where].settings_file) if "at" in step else self.ctl
+            done = run(lab, *ctl, *words, environment={"PGPASSWORD": PASSWORD}, where=where)
             status, text, self.text = done.returncode, done.stdout, done.stdout + done.stderr
             is_good = status == 0
+        elif "notice" in step:
+            self.text = text = lab.wait_for(lambda: first_notice(lab, step["notice"]), "a notice")
+            status, is_good = 0, True
         else:
             body = fill(json.dumps(step["body"])) if "body" in step else None
             status, text, found = request(lab, names[step["to"]], fill(step["request"]), body)
             self.text, is_good = text, status < 300
         if is_good:
-            found |= facts(step, text)
+            passing = step.get("without", ())
+            found |= {one for one in facts(step, text) if not one.startswith(passing)}
         if is_good and step.get("then") == "the replica is the primary":
             lab.wait_for(lambda: lab.primary() == names["replica"], step["then"])
         if is_good and step.get("then") == "the replica has restarted":
             replica = lab.nodes[names["replica"]]
             lab.wait_for(lambda: replica.postmaster() not in (None, postmaster), step["then"])
+        if is_good and step.get("then") == "there is a backup":
+            wait_for_a_backup(lab)
         return {"status": status, "facts": sorted(found)}
 
     def find_options(self) -> list[str]:

@@ -12,8 +12,9 @@ import yaml
 import release_settings
 from lab import BUILD, AlwaysBareLab, files_below, now
 from release import (
-    DCS, LEVEL_5, RELEASES, install, primary_last, replace_daemon, switch, upgrade
+    DCS, LEVEL_5, RELEASES, WITH_BACKUPS, install, primary_last, replace_daemon, switch, upgrade
 )
+from release_production import production_lab
 from release_usage import User, differences
 from test_replica_scripts import SCRIPTS, cloned_by, reinit_by_script
 from test_stop_in_time import stop_with_a_deadline, with_disks
@@ -45,6 +46,7 @@ REFUSED_VALUES = {
 each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
 # The first release has no synchronous_mode, and keeps no list of the places of a data directory.
 each_later_release = pytest.mark.parametrize("release", RELEASES[1:], ids=str)
+each_ctl = pytest.mark.parametrize("ctl", ["today's pgbatonctl", "its pgbatonctl"])
 
 
 # --- Whole clusters. ---
@@ -274,7 +276,7 @@ def test_a_cluster_of_the_first_release_keeps_its_guarantees_and_changes_a_weak_
 
 def replay(user, step):
     """What differs. An answer may show the state before the last step for a moment."""
-    name = step.get("command") or f"{step['request']} to the {step['to']}"
+    name = step.get("command") or step.get("notice") or f"{step['request']} to the {step['to']}"
     lost = [fact for fact, names in LOST_FACTS.items() if names is None or name in names]
     recorded = step["answer"] | {"facts": sorted(set(step["answer"]["facts"]) - set(lost))}
     found = []
@@ -289,12 +291,24 @@ def replay(user, step):
 
 
 @each_release
-@pytest.mark.parametrize("ctl", ["today's pgbatonctl", "its pgbatonctl"])
+@each_ctl
 def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ctl):
     with AlwaysBareLab(dcs=DCS) as lab:
         lab.start()
         user = User(lab, BUILD if ctl == "today's pgbatonctl" else release.programs())
         steps = release.recorded("usage")["steps"]
+        broken = [line for step in steps for line in replay(user, step)]
+    assert not broken, "\n".join(broken)
+
+
+@pytest.mark.parametrize("release", WITH_BACKUPS, ids=str)
+@each_ctl
+def test_tls_backups_restores_and_notices_answer_as_in_the_release(release, ctl):
+    with production_lab(BUILD) as (lab, _):
+        lab.start()
+        lab.wait_until_synchronous()
+        user = User(lab, BUILD if ctl == "today's pgbatonctl" else release.programs())
+        steps = release.recorded("production")["steps"]
         broken = [line for step in steps for line in replay(user, step)]
     assert not broken, "\n".join(broken)
 

@@ -1,0 +1,66 @@
+# What record_release.py tries with a release that has TLS, backups and on_event, in this order, in
+# the cluster of release_production.py. The steps have the keys of usage.yaml, and these:
+#
+#   at       the node on which the command runs, if not on the client
+#   notice   the answer is the first JSON of this kind that on_event has got
+#   until    the recorder waits for an answer that has this text
+#   without  the facts that begin with this text come and go, so they are not recorded
+#   $folder  is the folder of the lab, and $now the present time
+
+# Findings.
+- {request: GET /findings, to: primary, read: json, until: no_backup}
+- {request: GET /findings, to: replica, read: words, pattern: '"code": "no_backup"'}
+- {request: GET /metrics, to: primary, read: words, pattern: 'code="no_backup",level="note"'}
+- {request: GET /metrics, to: primary, read: metrics}
+- {command: list -f json, read: json}
+- {command: "edit-config -s accept_findings=[no_backup] --force", changes: true}
+- {command: dsn --all, read: words, pattern: 'host=|target_session_attrs=\S+|keepalives\w*='}
+- {command: support --no-logs -o $folder/support.txt, at: primary, changes: true}
+
+# TLS. Clients have stored the certificate of the authority, so each of its lines counts.
+- {command: tls authority, read: words, pattern: .+}
+- {command: tls new-secret, read: words, pattern: '\A(M)[A-Za-z0-9+/=]+\n\Z'}
+
+# Notifications.
+- command: switchover --candidate $replica --force
+  changes: true
+  then: the replica is the primary
+- {notice: change, read: json, without: ".findings[]"}
+
+# Backups. The restart that they need is a warning, of which on_event is told.
+- {command: backup list, at: primary, statuses: [1]}
+- {command: backup enable $folder/backup, at: n1, changes: true}
+- {command: backup enable $folder/backup, at: n2, changes: true}
+- {command: backup enable $folder/backup --stanza demo, at: n3, changes: true}
+- {request: GET /findings, to: primary, read: json, until: backup_needs_archive_mode}
+- {notice: verdict, read: json, without: ".findings[]"}
+- command: backup enable $folder/backup --restart
+  at: primary
+  changes: true
+  then: there is a backup
+- command: edit-config -s auto_backup.keep=3 -s auto_backup.full_every=14d --force
+  changes: true
+- {command: backup now, at: primary, changes: true}
+- {command: backup now --full, at: primary, changes: true}
+- {command: backup now, at: replica, changes: true, statuses: [1]}
+- {command: backup list, at: replica, read: words, pattern: '\b(?:full|diff)'}
+- {request: GET /cluster, to: primary, read: json, without: ".findings[]"}
+- {request: GET /metrics, to: primary, read: metrics, without: pgbaton_finding}
+
+# Restores.
+- {command: restore --undo --force, at: primary, statuses: [1]}
+- {command: "restore --to 2001-01-01T00:00Z --force", at: primary, statuses: [1]}
+- {command: restore --to $now --check, at: replica, statuses: [1]}
+- {command: restore --to $now --check --stanza demo, at: primary}
+- command: restore --to $now --into $folder/$replica/postgres/copy --port 15500
+  at: replica
+  changes: true
+  read: words
+  pattern: port 15500
+- {command: restore --to $now --force demo, at: primary, changes: true}
+- {command: restore --undo --force, at: primary, changes: true}
+- {command: restore --done --force, at: primary, changes: true}
+
+# Tuning. The settings of a lab turn the watchdog off, so the command leaves the device alone.
+- {command: tune --force, at: primary, changes: true}
+- {request: GET /config, to: primary, read: json}
