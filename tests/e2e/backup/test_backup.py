@@ -109,6 +109,8 @@ def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
                 "restore_command": f"test -e {gone} && sleep 600; false"}}})
         lab.start()
         lab.wait_until_healthy()
+        lab.wait_until_archived()
+        lab.make_asynchronous()
         old, epoch = lab.primary(), lab.epoch()
         gone.touch()
         if fault is Lab.kill_node:  # Here it hangs before the fault.
@@ -160,6 +162,7 @@ def test_a_replica_without_a_stream_replays_nothing_that_the_old_primary_wrote_a
                 "recovery_conf": {"restore_command": restore}}})
         lab.start()
         lab.wait_until_healthy()
+        lab.make_asynchronous()
         old, (new, replica) = lab.primary(), lab.replicas()
         lab.sql(old, "CREATE TABLE story AS SELECT 1 AS i")
         lab.wait_until_replicated()

@@ -320,6 +320,7 @@ def test_two_thousand_clients_of_the_pooler_are_ended(lab: Lab) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.bare("0.3.0 knows no authority")
 def test_an_older_node_ignores_the_reports_and_check_names_it(lab: Lab) -> None:
     name = lab.replicas()[0]
     node, command = lab.nodes[name], lab.nodes[name].command

@@ -5,7 +5,6 @@ import datetime
 import contextlib
 import os
 import signal
-import socket
 import struct
 import threading
 
@@ -308,8 +307,7 @@ def test_log_ins_that_never_send_their_password_hold_up_no_replay(lab):
     lab.sql(old, "CREATE DATABASE dropped")
     with contextlib.ExitStack() as stack:
         for name in lab.replicas():
-            with lab.net.inside("client"):
-                client = socket.create_connection((lab.nodes[name].address, 5432), timeout=60)
+            client = lab.socket_to_postgresql(name)
             stack.enter_context(client).sendall(struct.pack("!I", len(hello) + 4) + hello)
             assert client.recv(1) == b"R"  # It asks for the password.
         lab.sql(old, "DROP DATABASE dropped")

@@ -28,6 +28,7 @@ import pathlib
 import re
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import time
@@ -54,6 +55,8 @@ RAFT_PORT = 2380
 WRITE_PORT = 5000  # of HAProxy
 READ_PORT = 5001
 STATS_PORT = 7000
+
+SSL_REQUEST = struct.pack("!II", 8, 80877103)
 
 USER = "postgres"
 PASSWORD = "lab-superuser"
@@ -755,6 +758,17 @@ class Lab:
         assert code == 0, (program, log.read_text())
 
     # --- SQL ---
+
+    def socket_to_postgresql(self, name):
+        """From the client, and ready for the first message of a login."""
+        address = self.node(name).address
+        with self.net.inside("client"):
+            plain = socket.create_connection((address, POSTGRES_PORT), PATIENCE)
+        if not self.tls:
+            return plain
+        plain.sendall(SSL_REQUEST)
+        assert plain.recv(1) == b"S"
+        return self.tls.wrap_socket(plain, server_hostname=address)
 
     def connect(self, target, where="client", patience=10):
         """A connection from `where` to a node, or to whatever a connection string says.

@@ -75,6 +75,7 @@ def test_the_route_with_the_details_needs_the_login(lab: Lab) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.bare("0.3.0 knows no authority")
 def test_an_older_node_and_a_newer_one_read_each_other(lab: Lab) -> None:
     old, new = lab.replicas()
     node, command = lab.nodes[old], lab.nodes[old].command

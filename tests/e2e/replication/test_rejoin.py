@@ -402,7 +402,9 @@ def test_lost_transactions_of_two_timelines_are_reported():
         reports = lab.node(second).data.with_suffix(".lost").glob("*/report")
         counts = [re.search(r"timeline: (\d+).*transactions: (\d+)", report.read_text(), re.S).groups()
                   for report in reports]
-        assert sorted(counts) == [("1", "1"), ("2", "2")]
+        # With an archive the switchover ends the segment, so no commit moves to the next timeline.
+        expected = [("1", "2"), ("2", "1")] if lab.is_shipped else [("1", "1"), ("2", "2")]
+        assert sorted(counts) == expected
 
 
 @pytest.mark.parametrize("is_database", [False, True])

@@ -5,19 +5,16 @@ Each disturbance is a function of the lab and of a replica. soak_life.py and tes
 
 import concurrent.futures
 import contextlib
-import socket
 import ssl
-import struct
 import time
 
 import authority
 import soak_chores
-from lab import PATIENCE, POSTGRES_PORT, SLOW_POLL_SECONDS, Lab, now, own_by_postgres
+from lab import PATIENCE, SLOW_POLL_SECONDS, Lab, now, own_by_postgres
 from test_stays import kill_a_backend, next_primary, switch_wal
 from test_suspension import cut_all_links, wait_for_state
 
 OF_THE_MACHINE = ["clock_not_kept", "watchdog_missing", "disk_low"]  # For accept_findings.
-SSL_REQUEST = struct.pack("!II", 8, 80877103)
 
 
 def kill_the_primarys_postmaster(lab, _):
@@ -102,13 +99,9 @@ def rebuild_a_replica(lab, replica):
 
 def certificates_in_use(lab, node):
     """Those that a client gets from PostgreSQL and from the API."""
-    with lab.net.inside("client"):
-        plain = socket.create_connection((node.address, POSTGRES_PORT), PATIENCE)
-    with plain, contextlib.closing(lab.http(node.name)) as api:
-        plain.sendall(SSL_REQUEST)
-        assert plain.recv(1) == b"S"
-        with lab.tls.wrap_socket(plain, server_hostname=node.address) as database:
-            return {each.getpeercert(binary_form=True) for each in (database, api.sock)}
+    with lab.socket_to_postgresql(node.name) as database, \
+            contextlib.closing(lab.http(node.name)) as api:
+        return {each.getpeercert(binary_form=True) for each in (database, api.sock)}
 
 
 def let_the_certificates_grow_old(lab, _):
