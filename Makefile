@@ -223,7 +223,7 @@ model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
 e2e:
-	@$(call install_packages,backup jdbc site)
+	@$(call install_packages,backup jdbc site releases)
 	@$(MAKE) --no-print-directory all $(DRILL)
 	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
 		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e

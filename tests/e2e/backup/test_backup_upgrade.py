@@ -31,7 +31,8 @@ def test_the_stanza_follows_the_cluster_to_the_new_version_and_back(monkeypatch)
     with BareLab() as lab:
         repositories.equip(lab)
         repository = Repository(lab.dir / "backup", "demo")
-        section = {"stanza": "demo", "directory": str(repository.path), "keep": 5}
+        section = {"stanza": "demo", "directory": str(repository.path), "keep": 5,
+                   "require_mark": False}
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"bin_dir": str(old)},
                                   "bootstrap": {"dcs": {"auto_backup": section}}})

@@ -208,10 +208,12 @@ def test_the_new_timeline_begins_early_in_a_segment(lab):
     assert switch_over_in_segment(lab, 5_000_000) < 300_000
 
 
+@pytest.mark.bare("with an archive each stop ends the segment")
 def test_a_segment_is_not_padded_if_that_costs_more_than_it_saves(lab):
     assert switch_over_in_segment(lab, 1_000_000) > 1_000_000
 
 
+@pytest.mark.bare("with an archive each stop ends the segment")
 def test_a_connector_that_streams_transactions_gets_no_padding(lab):
     with contextlib.closing(lab.connect(lab.primary())) as session:
         session.cursor().execute(

@@ -131,6 +131,6 @@ def fit_to_a_bare_test(lab, node):
         # pgBackRest makes no backups with another archive, or of a version that it does not know.
         text = node.settings_file.read_text()
         is_other = "archive_command" in text or str(POSTGRES_PROGRAMS) not in text
-        if is_other and "auto_backup" in text and "archive-push" not in text:
+        if is_other and str(lab.dir / "repository") in text:
             node.change_settings({"bootstrap": {"dcs": {"auto_backup": None}}})
             lab.repository = None

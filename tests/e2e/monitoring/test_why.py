@@ -10,9 +10,10 @@ import re
 import shutil
 import signal
 
-from lab import POSTGRES_PROGRAMS, TTL, USER, full
+from lab import ASYNC, POSTGRES_PROGRAMS, TTL, USER, full
 
 IS_BARE = True
+DCS = ASYNC
 VOLUMES = {"postgres": 600}
 
 LOST_ROWS = 1318

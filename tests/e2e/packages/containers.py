@@ -1,8 +1,8 @@
 """The image and compose.yaml, with Podman: `make e2e-containers`.
 
-It needs root and Debian's package servers, and the first build takes minutes, so `make check` does
-not run it. The base image comes from mmdebstrap. The images stay in build/containers, so that the
-next run builds only what has changed. The containers run in a network that has no way out.
+It needs root and Debian's package servers, and the first build takes minutes, so `make check-all`
+leaves it out. The base image comes from mmdebstrap. The images stay in build/containers, so that
+the next run builds only what has changed. The containers run in a network that has no way out.
 """
 
 import contextlib

@@ -1,6 +1,6 @@
 """The Debian package on three machines with systemd, as docs/install.md tells people to use it.
 
-`make e2e-install` runs this. It takes minutes, so `make check` does not.
+`make e2e-install` runs this. It takes minutes, so `make check-all` does not.
 """
 
 import contextlib

@@ -12,7 +12,7 @@ DCS = {"ttl": 10}  # An emulated daemon is slow.
 
 
 def test_a_daemon_starts_and_serves_the_files_that_are_built_into_it():
-    """It needs no PostgreSQL, so `make check` runs it for arm64."""
+    """It needs no PostgreSQL, so `make check-all` runs it for arm64."""
     with BareLab() as lab:
         lab.start("n1")
 

@@ -1,4 +1,4 @@
-"""The central scenarios in one lab. `make check` runs them with other versions of PostgreSQL."""
+"""The central scenarios in one lab. `make check-all` runs them with other versions of PostgreSQL."""
 
 from test_failover import (
     test_a_lost_node_is_replaced_and_only_its_last_moments_are_lost,

@@ -1,6 +1,6 @@
 """Both promises for every release: its clusters are upgraded, and what its users wrote still works.
 
-`make e2e-releases` runs this. It takes minutes, so `make check` has only test_upgrade.py.
+`make e2e-releases` runs this. It takes minutes, so `make check-all` has only test_upgrade.py.
 """
 
 import os

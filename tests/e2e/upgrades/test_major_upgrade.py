@@ -1,6 +1,6 @@
 """A major upgrade of PostgreSQL, by one command on each node, and the way back.
 
-test_layouts.py has the upgrades that succeed in `make check`.
+test_layouts.py has the upgrades that succeed in `make check-all`.
 """
 
 import concurrent.futures
