@@ -154,6 +154,7 @@ def test_a_replica_method_works_with_and_without_mkdir(odd, method):
 
 
 def test_a_cluster_from_after_2038_is_rewound(odd):
+    odd.make_asynchronous()
     assert int(odd.rest("n1", "/patroni")[1]["database_system_identifier"]) >= 2**63
     odd.stop_daemon("n2")
     odd.sql("n1", "CREATE TABLE only_here ()")

@@ -68,7 +68,8 @@ def make_lab():
 
 def test_the_api_of_each_node_gets_its_other_address(lab):
     for name, member in lab.members().items():
-        assert member["api_url"] == f"http://{name.upper()}.{DOMAIN.upper()}.:{REST_PORT}/patroni"
+        host = f"{name.upper()}.{DOMAIN.upper()}."
+        assert member["api_url"] == f"{'https' if lab.tls else 'http'}://{host}:{REST_PORT}/patroni"
         assert '"127.0.0.1" is not reachable from other nodes' in lab.nodes[name].log.read_text()
 
 

@@ -18,8 +18,8 @@ PENDING = {
     "autovacuum_freeze_max_age": 300000000, "autovacuum_multixact_freeze_max_age": 500000000,
     "bonjour_name": "b", "event_source": "e", "huge_pages": "off", "logging_collector": "on",
     "max_files_per_process": 900, "max_logical_replication_workers": 5, "jit_provider": "j",
-    "max_pred_locks_per_transaction": 70, "superuser_reserved_connections": 4, "wal_buffers": "2MB",
-    "track_activity_query_size": 2048, "unix_socket_permissions": "0770", "archive_mode": "on",
+    "max_pred_locks_per_transaction": 70, "superuser_reserved_connections": 4, "wal_buffers": "3MB",
+    "track_activity_query_size": 2048, "unix_socket_permissions": "0770", "archive_mode": "always",
 }
 SLOTS = {f"permanent_{i:053}": {"type": "physical"} for i in range(256)}
 TAGS = {"note": "x" * 4000}
@@ -35,7 +35,8 @@ def pending(lab, asked, name):
 
 def test_large_settings_arrive_whole():
     postgresql = {"pg_hba": LINES, "parameters": {"max_replication_slots": 300}}
-    with BareLab(names=("n1", "n2"), dcs={"ttl": 10, "slots": SLOTS, "postgresql": postgresql}) as lab:
+    dcs = {"ttl": 10, "slots": SLOTS, "postgresql": postgresql}
+    with BareLab(names=("n1", "n2"), dcs=dcs) as lab:
         for node in lab.nodes.values():
             node.change_settings({"tags": TAGS})
         lab.start()

@@ -2,7 +2,7 @@
 
 import pytest
 
-from lab import BareLab
+from lab import ASYNC, BareLab
 
 USERS_NAMES = "ANY 1 (*)"
 ZURICH = "zürich-1"
@@ -14,7 +14,7 @@ def lab_with_own_guarantees():
         "synchronous_standby_names": USERS_NAMES,
         "default_transaction_isolation": "serializable",
     }
-    with BareLab(dcs={"ttl": 5, "postgresql": {"parameters": parameters}}) as lab:
+    with BareLab(dcs=ASYNC | {"ttl": 5, "postgresql": {"parameters": parameters}}) as lab:
         lab.start()
         lab.wait_until_healthy()
         yield lab

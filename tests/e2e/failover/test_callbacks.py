@@ -1,11 +1,11 @@
 """The scripts of a primary that is cut off hear of it before those of its successor."""
 
 import net
-from lab import BareLab, own_by_postgres
+from lab import ASYNC, BareLab, own_by_postgres
 
 
 def test_to_scripts_a_freeze_is_a_stop_and_a_thaw_is_a_start():
-    with BareLab(dcs={"retry_timeout": 300}) as lab:
+    with BareLab(dcs=ASYNC | {"retry_timeout": 300}) as lab:
         heard = lab.node("n1").home / "heard"
         heard.touch()
         own_by_postgres(heard)
