@@ -208,6 +208,17 @@ static bool is_unproven(const struct ha *ha, const struct ha_status *status, boo
            (status->restored || status->was_reset || !has_everything);
 }
 
+/* An operator who names a standby for a failover gives up the tablespaces that it lacks. */
+static bool is_unfit(
+    const struct choose_input *input, uint64_t node, const struct ha_status *status)
+{
+    const bool runs_with_lack =
+        status->run == PG_RUN_UP && status->lacked_tablespaces > PG_LACKS_NONE;
+
+    return status->why_unfit[0] != '\0' &&
+           !(runs_with_lack && input->moment == CHOOSE_REVOKED && node == input->named);
+}
+
 /* `status` is NULL for a node that was not heard lately. */
 static void add(
     const struct ha *ha, struct choose_input *input, uint64_t node, const struct ha_status *status)
@@ -240,7 +251,7 @@ static void add(
     candidate->nofailover = status->nofailover;
     candidate->novote = status->novote;
     candidate->watchdog_failed = status->watchdog_failed;
-    candidate->unfit = status->why_unfit[0] != '\0' && !candidate->old_primary;
+    candidate->unfit = is_unfit(input, node, status) && !candidate->old_primary;
     candidate->failed = status->failed_epoch != 0 || status->refused_epoch != 0 ||
                         (status->unfit_epoch != 0 && status->unfit_epoch == cluster->last.epoch) ||
                         (candidate->old_primary && cluster->last.standby && request_is_due(ha));

@@ -257,6 +257,7 @@ struct ha_unfit {
     uint64_t moved_epoch;   /* The last earlier epoch whose primary gave way, on any node ... */
     uint64_t moved_ms;      /* ... and when this node heard of it; 0: of none. */
     uint64_t told_ms;       /* The refusal that began then was told to people. */
+    uint64_t primary_lacks; /* The last lacked_tablespaces that a primary has told; 0: none. */
 };
 
 /* A restart that somebody has asked for; see local.c. */

@@ -211,6 +211,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .guarded_pause = ha->pause.guarded_pause,
         .left_alone = pause_stands(ha),
         .unfit_epoch = ha->unfit.epoch,
+        .lacked_tablespaces = ha->facts.lacked_tablespaces,
         .novote = settings->novote,
         .nofailover = settings->nofailover,
         .failover_priority = settings->failover_priority,

@@ -112,6 +112,8 @@ enum pg_unfit {
     PG_UNFIT_REFUSING, /* Every log-in fails for another reason. Old sessions may work on. */
 };
 
+#define PG_LACKS_NONE UINT64_C(1) /* See pg_facts.lacked_tablespaces. */
+
 /* Who has begun a timeline, as the name in its history file tells (history_cluster()). */
 struct pg_origin {
     uint32_t timeline; /* 0: no history has been read. */
@@ -243,6 +245,9 @@ struct pg_facts {
     uint64_t unfit_since_ms;
     char why_unfit[PG_TEXT_SIZE]; /* ... and what is wrong; "" if it is fit. */
     bool lost_shared_memory;      /* Log-ins fail, and its files in /dev/shm were deleted. */
+    /* The tablespaces whose files were missing when the server last ran. Each has the bit
+     * files_tablespace_bit(), and PG_LACKS_NONE is always set. 0: it is not known. */
+    uint64_t lacked_tablespaces;
     /* Primary: for how long no WAL got to its disk although a process tried it, as two status
      * queries have shown. A server that is only slow moves on. */
     uint64_t wal_stood_ms;

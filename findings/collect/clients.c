@@ -121,7 +121,8 @@ void collect_for_peers(const struct ha *ha, const struct findings *own, struct h
     const struct pg_clients *found = &ha->facts.clients;
 
     clients->are_shut_out = findings_have_trait(own, FINDING_SHUTS_OUT);
-    clients->ranks_last = findings_have_trait(own, FINDING_RANKS_LAST);
+    clients->ranks_last =
+        findings_have_trait(own, FINDING_RANKS_LAST) || ha->facts.unfit == PG_UNFIT_LACKING;
     clients->knows_vip = found->knows_vip;
     text_copy_cut(clients->vip, sizeof clients->vip, found->vip);
     text_copy_cut(clients->vip_here, sizeof clients->vip_here, found->vip_here);

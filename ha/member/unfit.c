@@ -110,6 +110,22 @@ bool unfit_restart_cures(const struct ha *ha)
     return over_ms > wait_ms;
 }
 
+/* A tablespace that no possible primary has, as one on a scratch disk, speaks against no node. */
+static bool lacks_more_than_others(const struct ha *ha)
+{
+    const uint64_t primary_lacks = ha->unfit.primary_lacks;
+
+    for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
+        const struct ha_status *status = other_standby(ha, i);
+
+        if (status != NULL && status->run == PG_RUN_UP && !status->nofailover &&
+            status->lacked_tablespaces == PG_LACKS_NONE) {
+            return true;
+        }
+    }
+    return primary_lacks != 0 && (ha->facts.lacked_tablespaces & ~primary_lacks) != 0;
+}
+
 bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -126,7 +142,8 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
                (ha->unfit.epoch == ha->cluster.last.epoch || why_refusal_is_borne(ha) == NULL);
     }
     if (facts->unfit == PG_UNFIT_LACKING) {
-        return facts->in_recovery; /* A primary still has the other tables to serve. */
+        /* A primary still has the other tables to serve. */
+        return facts->in_recovery && lacks_more_than_others(ha);
     }
     if (facts->unfit == PG_UNFIT_BROKEN && facts->data == PG_DATA_BROKEN) {
         return timeout_ms != 0; /* Files that are gone do not come back. */
@@ -236,7 +253,12 @@ static void tell_borne_refusal(struct ha *ha)
 void unfit_tick(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
+    const uint64_t last = ha->cluster.last.node;
+    const struct ha_status *primary = last == 0 ? NULL : ha_known_status(ha, last);
 
+    if (primary != NULL && primary->lacked_tablespaces != 0) {
+        ha->unfit.primary_lacks = primary->lacked_tablespaces;
+    }
     note_moves(ha);
     tell_borne_refusal(ha);
     if (unfit_is_known(ha, ha->now_ms)) {

@@ -199,6 +199,7 @@ struct ha_status {
     bool guard_refuses_pause;
     uint64_t unfit_epoch; /* My PostgreSQL of this epoch could not serve: others go before me. */
     char why_unfit[PG_TEXT_SIZE]; /* What is or was wrong with it; "" if it is fit to serve. */
+    uint64_t lacked_tablespaces;  /* As in struct pg_facts. Nodes up to 0.4.0 do not tell it. */
 
     /* For the choice of a primary, and for people. */
     bool novote; /* I stay a learner. */

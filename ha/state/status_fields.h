@@ -89,6 +89,7 @@
     X(AT_ONCE, UINT, "guarded", guarded_epoch)                                            \
     X(AT_ONCE, UINT, "guarded.pause", guarded_pause)                                      \
     X(AT_ONCE, UINT, "unfit", unfit_epoch)                                                \
+    X(AT_ONCE, UINT, "lacked", lacked_tablespaces)                                        \
     X(AT_ONCE, SENTENCE, "unfit.why", why_unfit)                                          \
     X(AT_ONCE, BOOL, "novote", novote)                                                    \
     X(AT_ONCE, BOOL, "nofailover", nofailover)                                            \

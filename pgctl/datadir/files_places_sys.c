@@ -318,8 +318,14 @@ struct absence {
     const struct files *files;
     const char *list; /* NULL: each tablespace counts. */
     const char *version_dir;
-    char *folder; /* The first one whose directory is on the list, and not there. */
+    uint64_t excused;
+    struct files_missing *missing;
 };
+
+uint64_t files_tablespace_bit(const char *oid)
+{
+    return UINT64_C(2) << (strtoull(oid, NULL, 10) % 63);
+}
 
 /* Replay makes the directory anew there. The note about the volumes is the daemon's own. */
 static bool is_below_mount_point(const struct files *files, const char *dir)
@@ -341,29 +347,34 @@ static enum status find_absent(
     char dir[FILES_PATH_SIZE];
     enum status status;
 
-    (void)name;
     read_link(path, target);
-    if (target[0] != '/') {
+    if (target[0] != '/' || (files_tablespace_bit(name) & absence->excused) != 0) {
         return STATUS_OK;
     }
     status = files_path(dir, target, absence->version_dir, err);
     if (status == STATUS_OK && (absence->list == NULL || is_listed(absence->list, dir)) &&
         (!file_exists(dir) || is_below_mount_point(absence->files, dir))) {
-        text_copy_cut(absence->folder, FILES_PATH_SIZE, target);
+        absence->missing->tablespaces |= files_tablespace_bit(name);
+        text_copy_cut(absence->missing->folder, FILES_PATH_SIZE, target);
     }
     return status;
 }
 
 static enum status search_absent(
-    const struct files *files, const char *list, char folder[FILES_PATH_SIZE], struct err *err)
+    const struct files *files, const char *list, uint64_t excused, struct files_missing *missing,
+    struct err *err)
 {
     struct version_dir version;
     const struct absence absence = {
-        .files = files, .list = list, .version_dir = version.name, .folder = folder};
+        .files = files,
+        .list = list,
+        .version_dir = version.name,
+        .excused = excused,
+        .missing = missing};
     char path[FILES_PATH_SIZE];
     enum status status;
 
-    folder[0] = '\0';
+    *missing = (struct files_missing){.tablespaces = 0};
     files_act_begin(files);
     status = find_version_dir(files->data_dir, &version, err);
     if (status == STATUS_OK) {
@@ -381,17 +392,18 @@ enum status files_find_unmounted(
 {
     char *list = NULL;
     enum status status = read_list(files, &list, err);
+    struct files_missing missing = {.tablespaces = 0};
 
-    folder[0] = '\0';
-    status = status != STATUS_OK ? status : search_absent(files, list, folder, err);
+    status = status != STATUS_OK ? status : search_absent(files, list, 0, &missing, err);
+    text_copy_cut(folder, FILES_PATH_SIZE, missing.folder);
     free(list);
     return status;
 }
 
 enum status files_find_missing_tablespace(
-    const struct files *files, char folder[FILES_PATH_SIZE], struct err *err)
+    const struct files *files, uint64_t excused, struct files_missing *missing, struct err *err)
 {
-    return search_absent(files, NULL, folder, err);
+    return search_absent(files, NULL, excused, missing, err);
 }
 
 /* What is on the list survives a power cut. Else a new tablespace could seem to be unmounted. */

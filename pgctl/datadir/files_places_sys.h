@@ -41,8 +41,17 @@ MUST_CHECK enum status files_keep_places(const struct files *files, struct err *
 MUST_CHECK enum status files_find_unmounted(
     const struct files *files, char folder[FILES_PATH_SIZE], struct err *err);
 
-/* The same for any tablespace, even if its files were never seen here. */
+/* The bit of a tablespace in a set of them, which is never the lowest. Several may share it. */
+uint64_t files_tablespace_bit(const char *oid);
+
+struct files_missing {
+    uint64_t tablespaces;         /* Their bits. */
+    char folder[FILES_PATH_SIZE]; /* Of one of them; "" if none is missing. */
+};
+
+/* Finds the tablespaces that have no files, even if these were never seen here. Those in the set
+ * `excused` do not count. */
 MUST_CHECK enum status files_find_missing_tablespace(
-    const struct files *files, char folder[FILES_PATH_SIZE], struct err *err);
+    const struct files *files, uint64_t excused, struct files_missing *missing, struct err *err);
 
 #endif

@@ -69,16 +69,18 @@ static enum status verify_manifest(const struct files *files, const char *path, 
     return status;
 }
 
-enum status files_verify_copy(const struct files *files, bool is_base_backup, struct err *err)
+enum status files_verify_copy(
+    const struct files *files, bool is_base_backup, uint64_t source_lacks, struct err *err)
 {
     char path[FILES_PATH_SIZE];
-    enum status status = files_find_missing_tablespace(files, path, err);
+    struct files_missing missing;
+    enum status status = files_find_missing_tablespace(files, source_lacks, &missing, err);
 
-    if (status == STATUS_OK && path[0] != '\0') {
+    if (status == STATUS_OK && missing.tablespaces != 0) {
         return ERR(
             err, CORRUPT,
             "the copy lacks the files of the tablespace in \"%s\": check its source and its method",
-            path);
+            missing.folder);
     }
     if (status != STATUS_OK || !is_base_backup) {
         return status;
@@ -86,6 +88,30 @@ enum status files_verify_copy(const struct files *files, bool is_base_backup, st
     status = files_path(path, files->data_dir, "backup_manifest", err);
     files_act_begin(files);
     status = status != STATUS_OK ? status : verify_manifest(files, path, err);
+    files_act_end(files);
+    return status;
+}
+
+static enum status refuse_table(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    (void)context;
+    return name[0] == 't' ? STATUS_OK : ERR(err, REFUSED, "\"%s\" belongs to a table", path);
+}
+
+static enum status refuse_database(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    return name[strspn(name, "0123456789")] == '\0' ? files_each(path, refuse_table, context, err)
+                                                    : STATUS_OK;
+}
+
+enum status files_verify_no_tables(const struct files *files, const char *dir, struct err *err)
+{
+    enum status status;
+
+    files_act_begin(files);
+    status = files_each(dir, refuse_database, NULL, err);
     files_act_end(files);
     return status;
 }

@@ -566,20 +566,22 @@ static void test_a_copy_that_lacks_a_file_or_a_tablespace_is_not_whole(void **st
 {
     (void)state;
     make_node(false);
-    OK(files_verify_copy(&world.files, true, &world.err));
+    OK(files_verify_copy(&world.files, true, 0, &world.err));
     put("data/backup_manifest",
         "{ \"PostgreSQL-Backup-Manifest-Version\": 1,\n\"Files\": [\n"
         "{ \"Path\": \"postgresql.auto.conf\", \"Size\": 88, \"Last-Modified\": \"\" },\n"
         "{ \"Path\": \"pg_tblspc/1/PG_15_202209061/rows\", \"Size\": 3, \"Checksum\": \"\" "
         "}\n],\n");
-    OK(files_verify_copy(&world.files, true, &world.err));
+    OK(files_verify_copy(&world.files, true, 0, &world.err));
     put(SPACE "/rows", "ol");
-    assert_int_equal(files_verify_copy(&world.files, true, &world.err), STATUS_CORRUPT);
+    assert_int_equal(files_verify_copy(&world.files, true, 0, &world.err), STATUS_CORRUPT);
     OK(file_remove(at(SPACE "/rows"), &world.err));
-    assert_int_equal(files_verify_copy(&world.files, true, &world.err), STATUS_CORRUPT);
-    OK(files_verify_copy(&world.files, false, &world.err)); /* Its manifest may be an older one. */
+    assert_int_equal(files_verify_copy(&world.files, true, 0, &world.err), STATUS_CORRUPT);
+    OK(files_verify_copy(
+        &world.files, false, 0, &world.err)); /* Its manifest may be an older one. */
     OK(file_remove_tree(at(SPACE), &world.err));
-    assert_int_equal(files_verify_copy(&world.files, false, &world.err), STATUS_CORRUPT);
+    assert_int_equal(files_verify_copy(&world.files, false, 0, &world.err), STATUS_CORRUPT);
+    OK(files_verify_copy(&world.files, false, files_tablespace_bit("1"), &world.err));
     end_node();
 }
 

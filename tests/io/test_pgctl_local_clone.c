@@ -78,6 +78,45 @@ static void test_a_clone_keeps_its_places_and_what_others_have_there(void **stat
     sql(a, "DROP TABLESPACE elsewhere", NULL, 0);
 }
 
+/* As on a scratch disk. */
+static void test_a_source_may_lack_a_tablespace_in_which_this_node_has_no_tables(void **state)
+{
+    const struct pg_action clone = towards(PG_ACTION_CLONE, a);
+    char source[TEST_PATH_SIZE];
+    char target[TEST_PATH_SIZE];
+    char table[TEST_PATH_SIZE];
+    char text[4 * TEST_PATH_SIZE];
+    struct err err;
+
+    (void)state;
+    make_for_postgres("scratch-a", source);
+    make_for_postgres("scratch-b", target);
+    (void)snprintf(text, sizeof text, "CREATE TABLESPACE scratch LOCATION '%s'", source);
+    sql(a, text, NULL, 0);
+    sql(a, "CREATE TABLE last (n int) TABLESPACE scratch", NULL, 0);
+    sql(a, "SELECT pg_relation_filepath('last')", table, sizeof table);
+    (void)snprintf(
+        text, sizeof text,
+        "{\"postgresql\": {\"basebackup\": [{\"tablespace-mapping\": \"%s=%s\"}]}}", source,
+        target);
+    configure(b, text);
+    do_towards(b, PG_ACTION_CLONE, a);
+    sql(a, "DROP TABLE last", NULL, 0);
+    sql(a, "CHECKPOINT", NULL, 0);
+    test_ok(file_remove_tree(source, &err), &err);
+    make_for_postgres("scratch-a", source);
+    WAIT_FOR(a, a->facts.lacked_tablespaces > PG_LACKS_NONE);
+
+    assert_int_equal(run_action(b, &clone), PG_RESULT_FAILED);
+    assert_non_null(strstr(b->done.text, "the source lacks the files"));
+    remove_file(b, table); /* This fails if the clone has removed it. */
+    do_towards(b, PG_ACTION_CLONE, a);
+
+    configure(b, "{}");
+    sql(a, "DROP TABLESPACE scratch", NULL, 0);
+    WAIT_FOR(a, a->facts.lacked_tablespaces == PG_LACKS_NONE);
+}
+
 /* As if its daemon was killed: a program that goes on writing would destroy the next clone. */
 static void test_a_new_daemon_ends_the_clone_of_the_one_before(void **state)
 {
@@ -387,6 +426,7 @@ int main(void)
 {
     struct CMUnitTest story[] = {
         cmocka_unit_test(test_a_clone_keeps_its_places_and_what_others_have_there),
+        cmocka_unit_test(test_a_source_may_lack_a_tablespace_in_which_this_node_has_no_tables),
         cmocka_unit_test(test_a_new_daemon_ends_the_clone_of_the_one_before),
         cmocka_unit_test(test_a_clone_is_a_directory_of_its_own_with_the_same_wal),
         cmocka_unit_test(test_programs_and_the_server_have_the_home_of_their_user),

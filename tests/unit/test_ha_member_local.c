@@ -542,6 +542,8 @@ static void test_a_replica_that_lacks_a_tablespace_is_not_copied(void **state)
 
     (void)state;
     offer(true);
+    lab_node(lab, PRIMARY)->pg.facts.lacked_tablespaces = PG_LACKS_NONE;
+    facts->lacked_tablespaces = PG_LACKS_NONE | 2;
     facts->unfit = PG_UNFIT_LACKING;
     text_copy_cut(facts->why_unfit, sizeof facts->why_unfit, "it lacks a tablespace");
     lab_run(lab, TTL_MS);

@@ -410,6 +410,22 @@ static void test_a_standby_whose_volume_is_gone_replays_nothing_more(void **stat
     }
 }
 
+#define WHOLE      PG_LACKS_NONE
+#define NO_SCRATCH (PG_LACKS_NONE | 2)
+#define NO_ORDERS  (PG_LACKS_NONE | 4)
+
+static void running_with_lacks(uint64_t first, uint64_t second, uint64_t third)
+{
+    const uint64_t lacks[] = {first, second, third};
+
+    running(3);
+    for (uint64_t id = 1; id <= 3; id++) {
+        lab_node(lab, id)->pg.facts.lacked_tablespaces = lacks[id - 1];
+        set_fitness(id, id == PRIMARY || lacks[id - 1] <= WHOLE ? PG_FIT : PG_UNFIT_LACKING);
+    }
+    lab_run(lab, TTL_MS);
+}
+
 /* An upgrade may be the first to notice it, and stops nothing. */
 static void test_a_standby_that_lacks_a_tablespace_runs_on_and_is_not_chosen(void **state)
 {
@@ -417,9 +433,8 @@ static void test_a_standby_that_lacks_a_tablespace_runs_on_and_is_not_chosen(voi
     for (uint64_t lacking = 2; lacking <= 3; lacking++) {
         struct ha_health health;
 
-        running(3);
-        set_fitness(lacking, PG_UNFIT_LACKING);
-        lab_step(lab);
+        running_with_lacks(
+            NO_ORDERS, lacking == 2 ? NO_ORDERS : WHOLE, lacking == 3 ? NO_ORDERS : WHOLE);
         ha_health(lab_node(lab, lacking)->ha, lab_node(lab, lacking)->ha->now_ms, &health);
         assert_true(health.running);
         assert_false(health.replica);
@@ -459,6 +474,37 @@ static void test_a_refusal_that_follows_the_clients_moves_the_primary_once(void 
     lab_node(lab, next)->pg.facts.unfit_since_ms = lab->now_ms + 3600000;
     lab_node(lab, next)->ha->facts.unfit_since_ms = lab->now_ms + 3600000;
     assert_true(unfit_is_known(lab_node(lab, next)->ha, lab->now_ms + 3600001 + TIMEOUT_MS));
+}
+
+static void test_a_standby_that_lacks_no_more_than_the_primary_takes_over(void **state)
+{
+    static const uint64_t primaries[] = {NO_SCRATCH, NO_SCRATCH | NO_ORDERS, 0 /* An older one. */};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(primaries); i++) {
+        running_with_lacks(primaries[i], NO_SCRATCH, NO_SCRATCH);
+        assert_true(health_of(2).replica && health_of(3).replica);
+        lab_power_off(lab, PRIMARY);
+        lab_until(lab, another_serves, 3 * TTL_MS);
+    }
+}
+
+static void test_only_an_operator_gives_up_a_tablespace_of_the_lost_primary(void **state)
+{
+    const struct command failover = {
+        .kind = COMMAND_REQUEST_SET,
+        .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 3},
+    };
+
+    (void)state;
+    running_with_lacks(NO_SCRATCH, NO_ORDERS, NO_ORDERS);
+    assert_false(health_of(2).replica);
+    lab_power_off(lab, PRIMARY);
+    lab_run(lab, 10 * TTL_MS);
+    assert_false(lab_somebody_serves(lab));
+    lab_ask(lab, 2, &failover);
+    lab_until(lab, another_serves, 3 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 3);
 }
 
 static void test_a_refusing_primary_keeps_its_sessions_if_no_node_is_better(void **state)
@@ -600,6 +646,8 @@ int main(void)
         cmocka_unit_test(test_after_the_third_death_another_node_goes_first),
         cmocka_unit_test(test_a_server_that_was_unfit_before_the_first_grant_gets_it),
         cmocka_unit_test(test_a_refusal_that_follows_the_clients_moves_the_primary_once),
+        cmocka_unit_test(test_a_standby_that_lacks_no_more_than_the_primary_takes_over),
+        cmocka_unit_test(test_only_an_operator_gives_up_a_tablespace_of_the_lost_primary),
         cmocka_unit_test(test_a_refusing_primary_keeps_its_sessions_if_no_node_is_better),
         cmocka_unit_test(test_refusing_standbys_take_no_reads_and_stay_candidates),
         cmocka_unit_test(test_standbys_without_shared_memory_restart_one_after_the_other),

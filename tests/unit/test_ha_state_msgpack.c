@@ -311,6 +311,7 @@ static void some_status(struct ha_status *status)
     status->guarded_epoch = some_u64();
     status->guarded_pause = some_u64();
     status->unfit_epoch = some_u64();
+    status->lacked_tablespaces = some_u64();
     some_text(status->why_unfit, sizeof status->why_unfit);
     status->nofailover = some_bool();
     status->failover_priority = (int32_t)some_u32();

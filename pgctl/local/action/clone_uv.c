@@ -5,7 +5,7 @@
  * From the moment it is emptied until its record is written it is marked as partial, so that a
  * daemon that comes back does not take half a copy for a database.
  *
- * Nothing is given up for a source that lacks a tablespace, and each copy is verified.
+ * No table is given up for a source that lacks its tablespace, and each copy is verified.
  *
  * Unless an operator has asked for the clone, the old files are kept until then, and come back if
  * it fails (files_old_sys.c). If they cannot be kept, they go only if they are of no use, or if the
@@ -81,7 +81,8 @@ struct clone {
     bool is_reinit;
     bool is_remote;
     bool has_run_method;
-    bool has_to_restore; /* It may have moved files, and has not succeeded. */
+    uint64_t source_lacks; /* As pg_facts.lacked_tablespaces. */
+    bool has_to_restore;   /* It may have moved files, and has not succeeded. */
     enum restoring restoring;
     atomic_bool is_cancelled;
     struct files_room had; /* Before the copy began. */
@@ -164,6 +165,7 @@ struct finish_args {
     struct pg_position record_at;
     bool is_foreign; /* The source of a copy is of another cluster. */
     bool is_base_backup;
+    uint64_t source_lacks;
     bool is_all_there_is; /* Neither a source nor old files could have what the copy lacks. */
 };
 
@@ -212,7 +214,7 @@ static enum status work_finish(struct job *job, struct err *err)
         status = files_settle(&job->files, err);
     }
     if (status == STATUS_OK && !args->is_all_there_is) {
-        status = files_verify_copy(&job->files, args->is_base_backup, err);
+        status = files_verify_copy(&job->files, args->is_base_backup, args->source_lacks, err);
     }
     if (status == STATUS_OK) {
         status = files_sync(&job->files, err);
@@ -273,6 +275,11 @@ static void finish_clone(struct local *local)
     ASSERT(job->text != NULL);
     args->is_foreign = local->action.upstream.remote;
     args->is_base_backup = !local->clone->is_custom;
+    args->source_lacks = local->clone->source_lacks;
+    if (args->source_lacks == 0 && args->is_base_backup && local->clone->old != OLD_KEPT) {
+        args->source_lacks =
+            UINT64_MAX; /* The source has not said it, and no files are at stake. */
+    }
     args->is_all_there_is = !has_source(local) && local->clone->old != OLD_KEPT;
     if (local->next_method != 0) { /* It was made by a method that may bring a backup. */
         job->mount_id = 0;         /* It may have mounted a snapshot. */
@@ -919,46 +926,112 @@ static void map_location(const struct local *local, struct files_tablespace *tab
     }
 }
 
-/* For each tablespace: the server's directory in it, its location, and whether the first is gone.
- */
+/* For each tablespace: the server's directory in it, its location, whether the first is gone, and
+ * its OID. */
 static void ask_tablespaces_for(struct local *local, sql_next *next)
 {
     step_sql(
         local, local->work,
         "SELECT dir, pg_catalog.pg_tablespace_location(name::pg_catalog.oid),"
         " (pg_catalog.pg_stat_file(pg_catalog.concat('pg_tblspc/', name, '/', dir), true)).isdir"
-        " IS NULL FROM pg_catalog.pg_ls_dir('pg_tblspc', true, false) AS t (name),"
+        " IS NULL, name FROM pg_catalog.pg_ls_dir('pg_tblspc', true, false) AS t (name),"
         " pg_catalog.concat('PG_',"
         " pg_catalog.current_setting('server_version_num')::pg_catalog.int4 / 10000, '_',"
         " (SELECT catalog_version_no FROM pg_catalog.pg_control_system())) AS v (dir)",
         LOCAL_QUERY_MS, next);
 }
 
-/* Neither pg_basebackup nor pg_rewind would complain, and this node may have the only files of that
- * tablespace. If this returns false, the action has failed. */
-static bool accept_source(struct local *local, const struct sql_result *result)
+static uint64_t find_lacked(const struct sql_result *result)
 {
+    uint64_t lacked = result->failure == SQL_FAILURE_NONE ? PG_LACKS_NONE : 0;
+
+    for (uint32_t i = 0; i < result->row_count; i++) {
+        if (text_equal(sql_cell(result, i, 2), "t")) {
+            lacked |= files_tablespace_bit(sql_cell(result, i, 3));
+        }
+    }
+    return lacked;
+}
+
+/* A tablespace that the source lacks. */
+struct lack {
+    struct files_tablespace place;
+    /* Its files here: behind their link, and where they stay if the data directory is lost. */
+    char dirs[2][2 * FILES_PATH_SIZE];
+};
+
+struct lacks_args {
+    uint32_t count; /* Of the struct lack in job.memory. */
+    local_step *next;
+};
+
+static enum status work_lacks(struct job *job, struct err *err)
+{
+    const struct lacks_args *args = job_args(job, sizeof *args);
+    const struct lack *lacks = job->memory;
+    enum status status = STATUS_OK;
+
+    for (uint32_t i = 0; i < args->count && status == STATUS_OK; i++) {
+        for (size_t k = 0; k < ARRAY_SIZE(lacks[i].dirs) && status == STATUS_OK; k++) {
+            status = files_verify_no_tables(&job->files, lacks[i].dirs[k], err);
+        }
+        if (status == STATUS_REFUSED) {
+            return ERR(
+                err, IO,
+                "the source lacks the files of its tablespace in \"%s\": bring them back there, or "
+                "drop the tablespace",
+                lacks[i].place.source);
+        }
+    }
+    return status;
+}
+
+static void after_lacks(struct local *local, struct job *job)
+{
+    const struct lacks_args *args = job_args(job, sizeof *args);
+
+    args->next(local);
+}
+
+/* The action fails if this node has tables in a tablespace that the source lacks. They may be the
+ * only ones, and neither pg_basebackup nor pg_rewind would complain. */
+static void accept_source(struct local *local, const struct sql_result *result, local_step *next)
+{
+    struct lack *lacks;
+    uint32_t count = 0;
+    struct job *job;
+
     if (result->failure != SQL_FAILURE_NONE) {
         log_warning("the source does not say where its tablespaces are: %s", result->text);
     }
+    if (find_lacked(result) <= PG_LACKS_NONE) {
+        next(local);
+        return;
+    }
+    lacks = calloc(result->row_count, sizeof *lacks);
+    ASSERT(lacks != NULL);
     for (uint32_t i = 0; i < result->row_count; i++) {
         if (text_equal(sql_cell(result, i, 2), "t")) {
-            local_fail(
-                local,
-                "the source lacks the files of its tablespace in \"%s\": bring them back there, or "
-                "drop the tablespace",
-                sql_cell(result, i, 1));
-            return false;
+            struct lack *lack = &lacks[count++];
+            const char *dir = sql_cell(result, i, 0);
+
+            text_copy_cut(lack->place.source, sizeof lack->place.source, sql_cell(result, i, 1));
+            map_location(local, &lack->place);
+            text_print(
+                lack->dirs[0], sizeof lack->dirs[0], "%s/pg_tblspc/%s/%s", local->files.data_dir,
+                sql_cell(result, i, 3), dir);
+            text_print(lack->dirs[1], sizeof lack->dirs[1], "%s/%s", lack->place.target, dir);
         }
     }
-    return true;
+    job =
+        JOB_NEW(local, work_lacks, after_lacks, (struct lacks_args){.count = count, .next = next});
+    job->memory = lacks;
+    job_submit_action(job);
 }
 
 static void on_check(struct local *local, const struct sql_result *result)
 {
-    if (accept_source(local, result)) {
-        step_next(local);
-    }
+    accept_source(local, result, step_next);
 }
 
 void clone_check_source(struct local *local)
@@ -970,9 +1043,6 @@ static void on_tablespaces(struct local *local, const struct sql_result *result)
 {
     struct files_plan *plan = &local->plan;
 
-    if (!accept_source(local, result)) {
-        return;
-    }
     if (result->row_count > FILES_TABLESPACES_MAX) {
         log_warning(
             "the source has more than %d tablespaces; if the clone fails, empty the directories of "
@@ -990,7 +1060,8 @@ static void on_tablespaces(struct local *local, const struct sql_result *result)
             plan->tablespace_count++;
         }
     }
-    wipe_again(local);
+    local->clone->source_lacks = find_lacked(result);
+    accept_source(local, result, wipe_again);
 }
 
 static void ask_tablespaces(struct local *local)
@@ -1040,6 +1111,7 @@ static void begin(struct local *local)
     local->clone->is_reinit = local->action.is_reinit;
     local->clone->is_remote = local->action.upstream.remote;
     local->clone->has_run_method = false;
+    local->clone->source_lacks = 0;
     atomic_store(&local->clone->is_cancelled, false);
     local->facts.why_not_kept[0] = '\0';
     action_plan(local, local->pg.basebackup);

@@ -51,7 +51,7 @@ void clone_watch(struct local *local);
 char *clone_list_paths(const struct local *local);
 
 /* A step of an action whose session is at the source. The action fails if the source says that it
- * lacks the files of a tablespace. */
+ * lacks a tablespace in which this node has tables. */
 void clone_check_source(struct local *local);
 
 #endif

@@ -119,8 +119,10 @@ static void tell(struct local *local)
             log_info("PostgreSQL serves again");
         }
     } else {
-        /* A refusal may have been borne for hours. What comes after it gets its own time. */
-        if (facts->unfit == PG_FIT || facts->unfit == PG_UNFIT_REFUSING) {
+        /* A refusal or a lack may have been borne for hours. What comes after it gets its own time.
+         */
+        if (facts->unfit == PG_FIT || facts->unfit == PG_UNFIT_REFUSING ||
+            facts->unfit == PG_UNFIT_LACKING) {
             facts->unfit_since_ms = unfit == PG_UNFIT_SILENT && probe->sql != NULL
                                         ? u64_max(probe->began_ms, probe->blocked_ms)
                                         : clock_boot_ms();
@@ -317,8 +319,8 @@ struct look_args {
     bool is_covered; /* See files_are_covered(). */
     bool lacks_room; /* See files_wal_lacks_room(). */
     enum files_server server;
-    char lacked[FILES_PATH_SIZE]; /* See files_find_missing_tablespace(). */
-    char lost[PG_NAME_SIZE];      /* See files_find_lost(). */
+    struct files_missing lacked;
+    char lost[PG_NAME_SIZE]; /* See files_find_lost(). */
 };
 
 /* Somebody has made room in pg_wal. The receiver would go on confirming commits that are in no
@@ -351,7 +353,7 @@ static enum status work_look(struct job *job, struct err *err)
         files_wal_lacks_room(&job->files, (uint64_t)args->shape.segment_bytes * ROOM_SEGMENTS);
     args->server = files_ask_server(&job->files, args->pid, &socket);
     files_find_lost(&job->files, args->pid, args->lost);
-    status = files_find_missing_tablespace(&job->files, args->lacked, err);
+    status = files_find_missing_tablespace(&job->files, 0, &args->lacked, err);
     /* Somebody may have made a tablespace. */
     return status == STATUS_OK ? files_keep_places(&job->files, err) : status;
 }
@@ -382,7 +384,8 @@ static void after_look(struct local *local, struct job *job)
     if (local->facts.run == PG_RUN_UP && args->pid == (pid_t)local->status.server_pid) {
         probe->shuts_down = args->server == FILES_SERVER_ENDING;
         text_copy_cut(probe->lost, sizeof probe->lost, args->lost);
-        text_copy_short(probe->lacked, sizeof probe->lacked, args->lacked);
+        text_copy_short(probe->lacked, sizeof probe->lacked, args->lacked.folder);
+        local->facts.lacked_tablespaces = args->lacked.tablespaces | PG_LACKS_NONE;
         tell(local);
     }
 }
