@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/text.h"
 
 #define COLUMN_DATABASE 2
@@ -57,9 +58,39 @@ static struct row read_row(const struct sql_result *sockets, uint32_t row)
     };
 }
 
+/* The first columns are "name", "host" and "port". */
+char *stuck_list_led(const struct sql_result *databases, const char *host, uint16_t port)
+{
+    const size_t size = ((size_t)databases->row_count + 1) * STUCK_COMMAND_SIZE;
+    char *led = malloc(size);
+    struct text text;
+
+    ASSERT(led != NULL);
+    text_init(&text, led, size);
+    for (uint32_t i = 0; i < databases->row_count; i++) {
+        if (text_equal(cell(databases, i, 1), host) &&
+            strtoul(cell(databases, i, 2), NULL, 10) == port) {
+            text_addf(&text, "\n%s\n", cell(databases, i, 0));
+        }
+    }
+    return led;
+}
+
+/* An entry of the user's may lead to a replica on purpose. */
+static bool is_led(const char *led, const char *database)
+{
+    char line[STUCK_COMMAND_SIZE];
+    struct text text;
+
+    text_init(&text, line, sizeof line);
+    text_addf(&text, "\n%s\n", database);
+    return strstr(led, line) != NULL;
+}
+
 /*
- * The mark alone proves nothing: RECONNECT and a new name for the same primary set it too. And
- * after a planned stop a connection stays only while its client is slow to take the answer.
+ * The mark alone proves nothing: RECONNECT, a RELOAD with TLS and a new name for the same primary
+ * set it too. And after a planned stop a connection stays only while its client is slow to take the
+ * answer.
  */
 static bool is_stuck(const struct row *row, const struct stuck_server others[], uint32_t count)
 {
@@ -109,14 +140,14 @@ static void add_command(struct stuck_plan *plan, const char *verb, const char *w
 }
 
 void stuck_plan_ends(
-    const struct sql_result *sockets, const struct stuck_server others[], uint32_t other_count,
-    bool may_kill, struct stuck_plan *plan)
+    const struct sql_result *sockets, const char *led, const struct stuck_server others[],
+    uint32_t other_count, bool may_kill, struct stuck_plan *plan)
 {
     for (uint32_t i = 0; i < sockets->row_count; i++) {
         const struct row row = read_row(sockets, i);
         const char *id;
 
-        if (!is_stuck(&row, others, other_count)) {
+        if (!is_stuck(&row, others, other_count) || !is_led(led, row.database)) {
             continue;
         }
         id = find_client_id(sockets, &row);

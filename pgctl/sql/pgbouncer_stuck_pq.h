@@ -29,14 +29,19 @@ struct stuck_plan {
     uint32_t left_count; /* Stuck connections that these commands do not end. */
 };
 
+/* `databases` is the answer to SHOW DATABASES. Returns the names of those that lead to this server,
+ * each between two line breaks. The caller frees the text. */
+char *stuck_list_led(const struct sql_result *databases, const char *host, uint16_t port);
+
 /*
- * `sockets` is the answer to SHOW SOCKETS after a RELOAD. If PgBouncer can end single clients, the
- * plan ends only those that are stuck. Otherwise, and only if `may_kill`, it ends all clients of
- * each database that has such a connection.
+ * `sockets` is the answer to SHOW SOCKETS after a RELOAD, and `led` names the databases that lead
+ * to the primary. If PgBouncer can end single clients, the plan ends only those that are stuck.
+ * Otherwise, and only if `may_kill`, it ends all clients of each database that has such a
+ * connection.
  */
 void stuck_plan_ends(
-    const struct sql_result *sockets, const struct stuck_server others[], uint32_t other_count,
-    bool may_kill, struct stuck_plan *plan);
+    const struct sql_result *sockets, const char *led, const struct stuck_server others[],
+    uint32_t other_count, bool may_kill, struct stuck_plan *plan);
 
 /* `databases` is the answer to SHOW DATABASES. The plan resumes those that are paused. */
 void stuck_plan_resumes(const struct sql_result *databases, struct stuck_plan *plan);

@@ -9,9 +9,9 @@
  * first clients after RESUME would get the error "server login has been failing". Therefore we look
  * at its connections first, and wait until none logs in.
  *
- * After each RELOAD we look for connections that still wait for another member, and end them
- * (pgbouncer_stuck_pq.c). So nobody needs to know whether the change was planned: after a planned
- * one there are none, and a suspension changes no address.
+ * After each RELOAD we look for connections that are meant for the primary and still wait for
+ * another member, and end them (pgbouncer_stuck_pq.c). So nobody needs to know whether the change
+ * was planned: after a planned one there are none, and a suspension changes no address.
  */
 #include "pgctl/sql/pgbouncer_uv.h"
 
@@ -59,6 +59,7 @@ struct console {
     bool may_pause;         /* It does not, or we have waited long enough. */
     bool may_be_stuck;      /* It has read the file, and we have not looked at its sockets since. */
     bool may_be_killed;     /* A KILL may have had no RESUME. */
+    char *led;              /* See stuck_list_led(); NULL: it was not asked since the RELOAD. */
     struct stuck_plan plan; /* These commands go before all others. */
     uint32_t done_count;    /* Of them. */
 };
@@ -104,6 +105,9 @@ static void advance(struct pgbouncer *pgbouncer);
 static void finish_closing(struct pgbouncer *pgbouncer)
 {
     if (pgbouncer->is_closed && pgbouncer->open_count == 0 && !pgbouncer->write.is_running) {
+        for (uint32_t i = 0; i < pgbouncer->count; i++) {
+            free(pgbouncer->consoles[i].led);
+        }
         free(pgbouncer->others);
         free(pgbouncer);
     }
@@ -284,7 +288,7 @@ static const char *next_command(const struct console *console)
     if (console->state != STATE_OPEN) {
         return "RESUME";
     }
-    if (console->may_be_killed) {
+    if (console->may_be_killed || (console->may_be_stuck && console->led == NULL)) {
         return "SHOW DATABASES";
     }
     return console->may_be_stuck ? "SHOW SOCKETS" : NULL;
@@ -324,13 +328,17 @@ static void make_plan(struct console *console, const char *command, const struct
     plan->commands = calloc(((size_t)result->row_count * 2) + 1, sizeof *plan->commands);
     ASSERT(plan->commands != NULL);
     if (text_equal(command, "SHOW DATABASES")) {
+        free(console->led);
+        console->led = stuck_list_led(result, pgbouncer->host, pgbouncer->port);
+        if (console->may_be_killed) {
+            stuck_plan_resumes(result, plan);
+        }
         console->may_be_killed = false;
-        stuck_plan_resumes(result, plan);
     } else {
         console->may_be_stuck = false;
         stuck_plan_ends(
-            result, pgbouncer->others, pgbouncer->other_count, pgbouncer->conf->kill_on_failover,
-            plan);
+            result, console->led, pgbouncer->others, pgbouncer->other_count,
+            pgbouncer->conf->kill_on_failover, plan);
         if (plan->count > 0) {
             log_info(
                 "PgBouncer at %s: connections still wait for a former primary, and are ended",
@@ -371,6 +379,8 @@ static void note_success(struct console *console, const char *command)
         log_info("PgBouncer at %s has read its certificate again", console->host);
     } else if (text_equal(command, "RELOAD")) {
         console->may_be_stuck = pgbouncer->other_count > 0;
+        free(console->led);
+        console->led = NULL;
         log_info(
             "PgBouncer at %s: clients are led to %s:%u", console->host, pgbouncer->host,
             (unsigned)pgbouncer->port);

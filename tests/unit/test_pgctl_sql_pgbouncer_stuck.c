@@ -3,6 +3,7 @@
  */
 #include "pgctl/sql/pgbouncer_stuck_pq.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -62,9 +63,13 @@ static void expect(
         {"10.0.0.1", 5432}
     };
     struct answer answer;
+    char *led;
 
+    read_answer(&answer, "shop|db2|5432|a\"b c|db2|5432|sho|" LOST "|beside|db2|5433|", 4);
+    led = stuck_list_led(&answer.result, "db2", 5432);
     read_answer(&answer, text, rows);
-    stuck_plan_ends(&answer.result, others, 2, may_kill, &answer.plan);
+    stuck_plan_ends(&answer.result, led, others, 2, may_kill, &answer.plan);
+    free(led);
     expect_commands(&answer.plan, commands);
     assert_int_equal(answer.plan.left_count, left);
 }
@@ -83,11 +88,13 @@ static void test_a_database_is_killed_once_and_only_if_that_is_asked_for(void **
 static void test_other_connections_are_spared(void **state)
 {
     static const char *const rows[] = {
-        OLD("idle", "sv_idle", LOST, "1", "0"),
-        OLD("meant_for_a_replica", "sv_active", LOST, "0", "0"),
-        OLD("at_the_primary", "sv_active", "10.0.0.2|5432", "1", "0"),
-        OLD("of_another_cluster", "sv_active", "10.0.0.1|5433", "1", "0"),
-        OLD("with_a_slow_client", "sv_active", LOST, "1", "4096"),
+        OLD("shop", "sv_idle", LOST, "1", "0"),
+        OLD("shop", "sv_active", LOST, "0", "0"),
+        OLD("shop", "sv_active", "10.0.0.2|5432", "1", "0"), /* At the primary. */
+        OLD("shop", "sv_active", "10.0.0.1|5433", "1", "0"), /* Of another cluster. */
+        OLD("shop", "sv_active", LOST, "1", "4096"),         /* With a slow client. */
+        OLD("sho", "sv_active", LOST, "1", "0"),             /* Meant for that replica. */
+        OLD("beside", "sv_active", LOST, "1", "0"),
     };
 
     (void)state;
