@@ -38,6 +38,8 @@
 /* While nobody is primary. */
 #define PLEDGE_PATIENCE_MS 500
 
+#define HURRY_MS 1000 /* A primary that still waits says so more often. */
+
 #define NAMED_MS       5000 /* Then people read for which query replay waits. */
 #define LOOK_MS        250
 #define LAST_RESORT_MS 3000 /* Until then only the sessions that SQL names are ended. */
@@ -70,6 +72,8 @@ struct replay {
     uint64_t logins_ms;   /* When it was last looked for log-ins that hold it up. */
     uint64_t looked_ms;   /* When replay_end_clients() last looked. */
     uint64_t held_ms;     /* For how long clients have held up this change of the primary. */
+    uint64_t awaited_ms;  /* The primary has called for replay_hurry() since then ... */
+    uint64_t hurried_ms;  /* ... and last at this time. */
     struct told told;
 };
 LOCAL_STATE(replay);
@@ -220,6 +224,34 @@ static void on_pledge_held(void *owner, const struct sql_result *result)
     }
 }
 
+/* No session is killed, because the standby would end with it while the primary can still stay. */
+static void on_switchover_held(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    const struct obstacle obstacle = {.what = REPLAY, .holds_change = true};
+
+    if (result->failure == SQL_FAILURE_NONE && !local->busy) {
+        (void)sessions_end_rows(local, result, &obstacle);
+    }
+}
+
+void replay_hurry(struct local *local)
+{
+    struct replay *replay = local->replay;
+
+    if (time_since(clock_boot_ms(), replay->hurried_ms) >= HURRY_MS) {
+        replay->awaited_ms = clock_boot_ms();
+    }
+    replay->hurried_ms = clock_boot_ms();
+}
+
+/* A single call ends nobody: the copies may be far enough, or the switchover may be refused. */
+static bool keeps_switchover(const struct replay *replay)
+{
+    return time_since(clock_boot_ms(), replay->hurried_ms) < HURRY_MS &&
+           time_since(replay->hurried_ms, replay->awaited_ms) >= PLEDGE_PATIENCE_MS;
+}
+
 /* The session that has the lock, or else the one that sees the oldest rows. */
 static const char culprit_query[] =
     "SELECT pid, pg_catalog.pg_get_userbyid(usesysid) FROM pg_catalog.pg_stat_get_activity(NULL)"
@@ -274,6 +306,10 @@ void replay_watch(struct local *local)
     end_unfinished_logins(local);
     if (keeps_pledge(local) || keeps_commits(local)) {
         (void)watch_ask(local, BLOCKERS, on_pledge_held);
+        return;
+    }
+    if (keeps_switchover(replay)) {
+        (void)watch_ask(local, BLOCKERS, on_switchover_held);
         return;
     }
     if (time_since(now_ms, replay->since_ms) >= NAMED_MS) {

@@ -34,6 +34,10 @@ uint64_t replay_unfreed_ms(const struct local *local);
 /* Ends sessions that hold up replay for longer than the settings allow. It is called with each
  * answer to the status query. */
 void replay_watch(struct local *local);
+/* The primary waits for the copies of logical slots, before it hands over to this standby. They
+ * cannot pass replay, so while this is called again and again, replay is freed as for a promotion.
+ */
+void replay_hurry(struct local *local);
 /* Call this when the server is gone. */
 void replay_forget(struct local *local);
 /* With each tick: it ends log-ins that replay waits for. It needs no session. */
