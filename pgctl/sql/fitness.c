@@ -1,5 +1,7 @@
 #include "pgctl/sql/fitness.h"
 
+#include <string.h>
+
 #include "base/text.h"
 
 enum pg_unfit fitness_judge(const struct fitness_signs *signs, char why[PG_TEXT_SIZE])
@@ -47,6 +49,14 @@ enum pg_unfit fitness_judge(const struct fitness_signs *signs, char why[PG_TEXT_
         return PG_UNFIT_REFUSING;
     }
     return PG_FIT;
+}
+
+/* Two blanks follow the server's "FATAL:", in any language. A postmaster that cannot fork sends
+ * bare words, and libpq does not pass these on if it has asked for encryption. */
+bool fitness_is_servers_error(const char *text)
+{
+    return strstr(text, ":  ") != NULL || strstr(text, "could not fork") != NULL ||
+           strstr(text, "server sent an error response") != NULL;
 }
 
 bool fitness_logins_count(enum fitness_login at_socket, enum fitness_login by_tcp)

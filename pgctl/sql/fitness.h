@@ -38,6 +38,9 @@ enum fitness_login {
     FITNESS_LOGIN_FAULT,       /* The server itself says that it lacks files or memory. */
 };
 
+/* True if libpq's text for a failed log-in tells of an error that the server has sent. */
+bool fitness_is_servers_error(const char *text);
+
 /* True if these two failures speak against the server. */
 bool fitness_logins_count(enum fitness_login at_socket, enum fitness_login by_tcp);
 

@@ -342,6 +342,32 @@ static void test_a_library_that_is_not_there_locks_nobody_out(void **state)
     WAIT_FOR(b, found_of(&b->facts.findings, TOPIC_LOGIN)[0] == '\0');
 }
 
+/* ALTER SYSTEM makes a library with an empty name of it. */
+static void test_an_empty_list_of_libraries_locks_nobody_out_after_a_restart(void **state)
+{
+    (void)state;
+    sql(b, "ALTER SYSTEM SET session_preload_libraries = ''", NULL, 0);
+    do_stop(b, PG_STOP_FAST);
+    do_simple(b, PG_ACTION_START_PRIMARY, 98);
+    WAIT_FOR(b, b->local->libraries->told_wall_ms != 0);
+    assert_true(file_has(b, "postgresql.auto.conf.refused", "'\"\"'"));
+    assert_sql(b, "SHOW session_preload_libraries", "");
+    WAIT_FOR(b, sends_wal(b));
+}
+
+/* The daemon does not change this file, so only another node can help. */
+static void test_a_library_in_a_file_of_the_node_makes_its_server_unfit(void **state)
+{
+    (void)state;
+    append(b, "postgresql.base.conf", "session_preload_libraries = 'nowhere'\n");
+    sql_without_libraries(b, "SELECT pg_reload_conf()");
+    WAIT_FOR(b, b->facts.unfit == PG_UNFIT_REFUSING);
+    assert_non_null(strstr(b->facts.why_unfit, "nowhere"));
+    append(b, "postgresql.base.conf", "session_preload_libraries = ''\n");
+    sql_without_libraries(b, "SELECT pg_reload_conf()");
+    WAIT_FOR(b, b->facts.unfit == PG_FIT);
+}
+
 /* A dump of another cluster changes roles, too. The stream lasts, and there would be no other. */
 static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **state)
 {
@@ -421,6 +447,8 @@ int main(void)
         cmocka_unit_test(test_a_database_can_be_made_while_that_of_the_settings_is_gone),
         cmocka_unit_test(test_a_password_file_that_was_swept_away_is_written_again),
         cmocka_unit_test(test_a_library_that_is_not_there_locks_nobody_out),
+        cmocka_unit_test(test_an_empty_list_of_libraries_locks_nobody_out_after_a_restart),
+        cmocka_unit_test(test_a_library_in_a_file_of_the_node_makes_its_server_unfit),
         cmocka_unit_test(test_a_replica_tells_that_its_next_stream_would_be_refused),
         cmocka_unit_test(test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded),
         cmocka_unit_test(test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed),

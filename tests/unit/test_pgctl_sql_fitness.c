@@ -111,6 +111,17 @@ static void test_a_failure_without_explanation_counts_only_if_both_ways_have_it(
     assert_false(fitness_logins_count(FITNESS_LOGIN_HARMLESS, FITNESS_LOGIN_HARMLESS));
 }
 
+static void test_an_error_of_libpq_is_not_one_of_the_server(void **state)
+{
+    (void)state;
+    assert_false(fitness_is_servers_error("failed: root certificate file \"/ca\" does not exist"));
+    assert_false(fitness_is_servers_error("failed: SSL error: certificate verify failed"));
+    assert_false(fitness_is_servers_error("failed: server does not support SSL"));
+    assert_true(fitness_is_servers_error("failed: FATAL:  42501: could not open file"));
+    assert_true(fitness_is_servers_error("failed: could not fork new process for connection"));
+    assert_true(fitness_is_servers_error("server sent an error response during SSL exchange"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +130,7 @@ int main(void)
         cmocka_unit_test(test_a_lock_is_no_excuse_for_files_or_disks),
         cmocka_unit_test(test_of_several_signs_the_cause_is_named_before_what_follows_from_it),
         cmocka_unit_test(test_a_failure_without_explanation_counts_only_if_both_ways_have_it),
+        cmocka_unit_test(test_an_error_of_libpq_is_not_one_of_the_server),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

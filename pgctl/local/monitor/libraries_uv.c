@@ -5,10 +5,10 @@
  * reload is enough for that. Our own sessions load no libraries, and would not notice. So after
  * each reload, and once in a while, we log in as clients do. If that fails, a session of our own
  * loads the libraries that ALTER SYSTEM has set. Only if that fails too are they taken back, and
- * never in a pause. Of everything else people are told. So they are if our own
- * role or database has been closed, or if the replicas have a stream and could not get another one.
- * A replica tries that itself, because a dump from another cluster may have changed the passwords
- * of the roles.
+ * never in a pause. If another file of this node names them, the server refuses every log-in
+ * (refusal_uv.c). Of everything else people are told. So they are if our own role or database has
+ * been closed, or if the replicas have a stream and could not get another one. A replica tries that
+ * itself, because a dump from another cluster may have changed the passwords of the roles.
  */
 #include "pgctl/local/monitor/libraries_uv.h"
 
@@ -42,17 +42,18 @@ LOCAL_STATE(libraries);
 #define SEE_LIBRARIES "correct session_preload_libraries or local_preload_libraries"
 #define SEE_LOG       "look at PostgreSQL's log, and at the limit of its processes (TasksMax)"
 
-/* A LOAD for each library that ALTER SYSTEM makes sessions load; NULL: there is none. The list is
- * as ALTER SYSTEM writes it. PostgreSQL takes local libraries only from $libdir/plugins. */
-#define LIST_LOADS                                                                          \
-    "SELECT pg_catalog.string_agg(pg_catalog.format('LOAD %L', CASE"                        \
-    " WHEN name OPERATOR(pg_catalog.~*) '^local' THEN pg_catalog.regexp_replace(library,"   \
-    " '^([$]libdir/plugins/)?', '$libdir/plugins/') ELSE library END), '; ')"               \
-    " FROM pg_catalog.pg_file_settings,"                                                    \
-    " pg_catalog.regexp_matches(setting, '\"[^\"]+\"|[^\", ]+', 'g') AS item,"              \
-    " pg_catalog.btrim(item[1], '\"') AS library"                                           \
-    " WHERE applied AND name OPERATOR(pg_catalog.~*) '^(session|local)_preload_libraries$'" \
-    " AND sourcefile OPERATOR(pg_catalog.~) '/postgresql[.]auto[.]conf$'"
+/* A LOAD for each library that the files make sessions load; NULL: there is none. ALTER SYSTEM
+ * writes an empty value as a library with an empty name. PostgreSQL takes local libraries only from
+ * $libdir/plugins. */
+#define LIST_LOADS                                                                        \
+    "SELECT pg_catalog.string_agg(pg_catalog.format('LOAD %L', CASE"                      \
+    " WHEN name OPERATOR(pg_catalog.~*) '^local' THEN pg_catalog.regexp_replace(library," \
+    " '^([$]libdir/plugins/)?', '$libdir/plugins/') ELSE library END), '; ')"             \
+    " FROM pg_catalog.pg_file_settings,"                                                  \
+    " pg_catalog.regexp_matches(setting, '\"[^\"]*\"|[^\", ]+', 'g') AS item,"            \
+    " pg_catalog.btrim(item[1], '\"') AS library"                                         \
+    " WHERE applied AND name OPERATOR(pg_catalog.~*) '^(session|local)_preload_libraries$'"
+#define OF_ALTER_SYSTEM " AND sourcefile OPERATOR(pg_catalog.~) '/postgresql[.]auto[.]conf$'"
 
 /* tell(local, code, arguments...) */
 #define tell(local, ...) tell_with(local, FINDING_CALL(__VA_ARGS__, NULL))
@@ -157,9 +158,28 @@ static void on_listed(void *owner, const struct sql_result *result)
     examine(owner, result->failure == SQL_FAILURE_NONE ? sql_cell(result, 0, 0) : NULL, on_loaded);
 }
 
+/* A library that is set for a role or a database does not count. It fails on the next node too, and
+ * may spare the clients. */
+static void on_all_loaded(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    local->libraries->are_unloadable = is_unloadable(result);
+    if (is_unloadable(result)) {
+        refusal_note(local, result->failure);
+    }
+    examine(local, is_unloadable(result) ? LIST_LOADS OF_ALTER_SYSTEM : NULL, on_listed);
+}
+
+static void on_all_listed(void *owner, const struct sql_result *result)
+{
+    examine(
+        owner, result->failure == SQL_FAILURE_NONE ? sql_cell(result, 0, 0) : NULL, on_all_loaded);
+}
+
 static void on_examiner_connected(void *owner)
 {
-    examine(owner, LIST_LOADS, on_listed);
+    examine(owner, LIST_LOADS, on_all_listed);
 }
 
 static void on_examiner_failed(void *owner, enum sql_failure failure, const struct err *err)
@@ -235,10 +255,12 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     const bool is_locked_out = failure == SQL_FAILURE_AUTH;
     const bool is_database_gone = strstr(err->text, "  3D000:") != NULL;
     bool tries_again = false;
+    bool is_own_fault;
 
     if (local->libraries->sql == NULL) {
         return; /* It was let in, and the question has failed. */
     }
+    is_own_fault = refusal_is_own_fault(local->libraries->sql, failure, err);
     refusal_note(local, failure);
     local->libraries->timeouts += failure == SQL_FAILURE_TIMEOUT ? 1 : 0;
     if (is_locked_out || failure == SQL_FAILURE_DATABASE ||
@@ -262,6 +284,12 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     if (is_locked_out || is_database_gone) {
         tell_lockout(
             local, err->text, is_locked_out ? "authentication.superuser" : "postgresql.database");
+        return;
+    }
+    if (is_own_fault) {
+        tell(
+            local, FINDING_DAEMON_LOCKED_OUT, watch_words_of_server(err->text),
+            "authentication.superuser");
         return;
     }
     if (strstr(err->text, KEEP_OUT_LIBRARY) != NULL) {
@@ -383,7 +411,7 @@ static void on_connected(void *owner)
     struct libraries *libraries = local->libraries;
     const bool failed_here = libraries->locked_out || libraries->refuses_clients;
 
-    libraries->locked_out = false;
+    libraries->locked_out = libraries->are_unloadable = false;
     libraries->timeouts = 0;
     connect_note_success(local);
     if (sql_is_by_socket(libraries->sql)) {

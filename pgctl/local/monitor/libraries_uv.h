@@ -16,8 +16,9 @@ struct libraries {
     bool locked_out;              /* It was the log-in of the daemon itself that failed. */
     bool refuses_clients;         /* It was a log-in as that of clients. */
     char why[PG_TEXT_SIZE];       /* The error of the log-in whose cause is being looked for. */
-    bool took_back;               /* What ALTER SYSTEM had set, and that is not in effect yet. */
-    int64_t told_wall_ms;         /* The facts tell of it since then; 0: they do not. */
+    bool are_unloadable;  /* The files of this node name a library that no session can load. */
+    bool took_back;       /* What ALTER SYSTEM had set, and that is not in effect yet. */
+    int64_t told_wall_ms; /* The facts tell of it since then; 0: they do not. */
 };
 
 /* It keeps TOPIC_LOGIN, and is called with each answer to the

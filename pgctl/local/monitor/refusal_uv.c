@@ -19,6 +19,7 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/sql/fitness.h"
@@ -41,6 +42,13 @@ static enum fitness_login weigh(enum sql_failure failure)
     default:
         return FITNESS_LOGIN_UNEXPLAINED;
     }
+}
+
+bool refusal_is_own_fault(const struct sql *sql, enum sql_failure failure, const struct err *err)
+{
+    return !sql_is_by_socket(sql) &&
+           (failure == SQL_FAILURE_OTHER || failure == SQL_FAILURE_REFUSED) &&
+           !fitness_is_servers_error(err->text);
 }
 
 static void set_lost_memory(struct local *local, bool is_lost)
@@ -149,10 +157,12 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     struct local *local = owner;
     struct refusal *refusal = &local->probe->refusal;
     const bool by_socket = sql_is_by_socket(refusal->sql);
+    const enum fitness_login weight =
+        refusal_is_own_fault(refusal->sql, failure, err) ? FITNESS_LOGIN_HARMLESS : weigh(failure);
 
     connect_close(&refusal->sql);
     /* By TCP libpq does not pass on why the postmaster could not fork. */
-    if (refusal->error[0] == '\0' || weigh(failure) > weigh(refusal->at_socket)) {
+    if (refusal->error[0] == '\0' || weight > weigh(refusal->at_socket)) {
         const char *words = watch_words_of_server(err->text);
         const char *fork = strstr(words, "could not fork");
 
@@ -161,7 +171,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     if (by_socket) {
         refusal->at_socket = failure;
         log_in(local, CONNECT_BY_TCP);
-    } else if (fitness_logins_count(weigh(refusal->at_socket), weigh(failure))) {
+    } else if (fitness_logins_count(weigh(refusal->at_socket), weight)) {
         look(local);
     } else {
         acquit(local);
@@ -173,7 +183,10 @@ static void log_in(struct local *local, enum connect_way way)
     static const struct sql_events events = {
         .connected = on_connected, .failed = on_failed, .closed = connect_on_closed};
     const struct connect_limits limits = {
-        .connect_ms = LOCAL_QUERY_MS, .is_like_client = true, .way = way};
+        .connect_ms = LOCAL_QUERY_MS,
+        .loads_libraries = local->libraries->are_unloadable,
+        .is_like_client = true,
+        .way = way};
     struct err err;
 
     if (connect_here(local, limits, &events, &local->probe->refusal.sql, &err) != STATUS_OK) {

@@ -19,6 +19,10 @@ struct refusal {
     char why[PG_TEXT_SIZE];        /* The verdict; "": somebody gets in, or nothing is known. */
 };
 
+/* True if this log-in has failed by TCP without the server's doing, as with a certificate that
+ * libpq cannot read or does not trust. That says nothing about clients. */
+bool refusal_is_own_fault(const struct sql *sql, enum sql_failure failure, const struct err *err);
+
 /* Call this when a log-in at the server of this node has failed. */
 void refusal_note(struct local *local, enum sql_failure failure);
 /* These are for probe_uv.c. */
