@@ -34,6 +34,10 @@
 #define NOTE_SIZE ((size_t)8 * FILES_PATH_SIZE)
 #define END_MS    5000
 
+/* Releases up to 0.3.0 would take a bind mount for a volume that is missing. So a note that names
+ * one begins with this line, and they ignore it as the note of another directory. */
+#define BIND_MARK "With bind mounts:\n"
+
 /* The entry in the parent still has the inode of the directory that a mount covers. */
 static bool covers_another(const char *dir, const char *parent, ino_t inode)
 {
@@ -50,6 +54,37 @@ static bool covers_another(const char *dir, const char *parent, ino_t inode)
     }
     (void)closedir(entries); /* Was only read. */
     return covers;
+}
+
+static bool has_device_of_parent(const char *dir)
+{
+    char parent[FILES_PATH_SIZE + 3];
+    struct stat above;
+    struct stat info;
+
+    (void)snprintf(parent, sizeof parent, "%s/..", dir);
+    return stat(dir, &info) == 0 && stat(parent, &above) == 0 && info.st_dev == above.st_dev;
+}
+
+static enum status write_note(
+    const char *path, const char note[NOTE_SIZE], bool has_bind_mount, mode_t mode, struct err *err)
+{
+    char text[sizeof BIND_MARK + NOTE_SIZE];
+
+    (void)snprintf(text, sizeof text, "%s%s", has_bind_mount ? BIND_MARK : "", note);
+    return file_replace_if_changed(path, text, strlen(text), mode, NULL, err);
+}
+
+static enum status read_note(const char *path, char note[NOTE_SIZE], struct err *err)
+{
+    char text[sizeof BIND_MARK + NOTE_SIZE];
+    const enum status status = file_read(path, text, sizeof text, NULL, err);
+
+    if (status == STATUS_OK) {
+        text_copy_cut(
+            note, NOTE_SIZE, &text[text_starts_with(text, BIND_MARK) ? strlen(BIND_MARK) : 0]);
+    }
+    return status;
 }
 
 /* A directory that is mounted on itself does not count: the sandbox of a service is made of such.
@@ -80,8 +115,8 @@ static void find_mount_point(const char *data_dir, char dir[FILES_PATH_SIZE])
     }
 }
 
-/* Each volume once. What does not fit any more is not watched. */
-static void add_volume(char note[NOTE_SIZE], const char *place)
+/* Each volume once. What does not fit any more is not watched. True for a bind mount. */
+static bool add_volume(char note[NOTE_SIZE], const char *place)
 {
     const size_t length = strlen(note);
     char line[FILES_PATH_SIZE + 2];
@@ -92,6 +127,7 @@ static void add_volume(char note[NOTE_SIZE], const char *place)
     if (dir[0] != '\0' && strstr(note, line) == NULL && length + strlen(line) < NOTE_SIZE) {
         (void)snprintf(&note[length], NOTE_SIZE - length, "%s\n", dir);
     }
+    return dir[0] != '\0' && has_device_of_parent(dir);
 }
 
 enum status files_keep_volumes(
@@ -99,15 +135,15 @@ enum status files_keep_volumes(
 {
     char note[NOTE_SIZE];
     const size_t head = (size_t)snprintf(note, sizeof note, "%s\n", files->data_dir);
+    bool has_bind_mount = add_volume(note, files->data_dir);
 
-    add_volume(note, files->data_dir);
     for (uint32_t i = 0; i < count; i++) {
-        add_volume(note, places[i]);
+        has_bind_mount = add_volume(note, places[i]) || has_bind_mount;
     }
     if (strlen(note) == head) {
         return files_forget_volumes(files, err);
     }
-    return file_replace_if_changed(files->volume_path, note, strlen(note), 0600, NULL, err);
+    return write_note(files->volume_path, note, has_bind_mount, 0600, err);
 }
 
 static bool is_below(const char *path, const char *dir)
@@ -133,7 +169,7 @@ enum status files_check_volumes(const struct files *files, const char *place, st
     char *rest = NULL;
     const char *line;
 
-    if (file_read(files->volume_path, note, sizeof note, NULL, err) != STATUS_OK) {
+    if (read_note(files->volume_path, note, err) != STATUS_OK) {
         return STATUS_OK; /* Nothing is known. */
     }
     line = strtok_r(note, "\n", &rest);
@@ -313,6 +349,7 @@ enum status files_keep_store_volume(const struct files *files, struct err *err)
     char path[FILES_PATH_SIZE];
     char note[NOTE_SIZE];
     size_t length;
+    bool is_bind_mount;
     enum status status = files_path(path, files->data_dir, FILES_STORE_NOTE_NAME, err);
 
     if (status != STATUS_OK) {
@@ -321,13 +358,13 @@ enum status files_keep_store_volume(const struct files *files, struct err *err)
     files_dir_of(files->volume_path, store_dir);
     find_mount_point(store_dir, volume);
     find_mount_point(files->data_dir, own_volume);
+    is_bind_mount = has_device_of_parent(volume);
     length = print_store_head(store_dir, note);
     (void)snprintf(&note[length], NOTE_SIZE - length, "%s\n", volume);
     files_act_begin(files);
-    status =
-        volume[0] == '\0' || text_equal(volume, own_volume)
-            ? file_remove(path, err)
-            : file_replace_if_changed(path, note, strlen(note), files_mode_at(path), NULL, err);
+    status = volume[0] == '\0' || text_equal(volume, own_volume)
+                 ? file_remove(path, err)
+                 : write_note(path, note, is_bind_mount, files_mode_at(path), err);
     files_act_end(files);
     return status;
 }
@@ -340,8 +377,7 @@ enum status files_check_store_volume(const char *data_dir, const char *store_dir
     const size_t length = print_store_head(store_dir, head);
 
     if (files_path(path, data_dir, FILES_STORE_NOTE_NAME, err) != STATUS_OK ||
-        file_read(path, note, sizeof note, NULL, err) != STATUS_OK ||
-        !text_starts_with(note, head)) {
+        read_note(path, note, err) != STATUS_OK || !text_starts_with(note, head)) {
         return STATUS_OK; /* Nothing is known. */
     }
     note[length + strcspn(&note[length], "\n")] = '\0';

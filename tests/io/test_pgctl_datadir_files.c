@@ -1033,6 +1033,43 @@ static void test_the_data_directory_knows_that_the_volume_of_its_store_is_missin
     test_ok(files_check_store_volume(data_dir, store, &world->err), &world->err);
 }
 
+/* 0.3.0 heeds a note that begins as its own, and takes a bind mount for a missing volume. */
+static void test_an_older_release_can_ignore_the_notes_of_bind_mounts(void **state)
+{
+    static const char *const names[] = {"data", "raft", "disk-1", "disk-2"};
+    struct world *world = *state;
+    struct files *files = &world->files;
+    char dirs[ARRAY_SIZE(names)][TEST_PATH_SIZE];
+    char path[TEST_PATH_SIZE];
+    char note[4 * TEST_PATH_SIZE];
+
+    test_path(path, world->dir, "disk");
+    assert_int_equal(mkdir(path, 0755), 0);
+    mount_memory(path, "mode=755");
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        test_path(dirs[i], path, names[i]);
+        assert_int_equal(mkdir(dirs[i], 0700), 0);
+        give(world, dirs[i]);
+    }
+    assert_int_equal(mount(dirs[2], dirs[0], NULL, MS_BIND, NULL), 0);
+    assert_int_equal(mount(dirs[3], dirs[1], NULL, MS_BIND, NULL), 0);
+    text_copy_cut(files->data_dir, sizeof files->data_dir, dirs[0]);
+    test_path(files->volume_path, dirs[1], "volume");
+    fill(world);
+    test_ok(files_keep_places(files, &world->err), &world->err);
+
+    test_ok(file_read(files->volume_path, note, sizeof note, NULL, &world->err), &world->err);
+    assert_false(text_starts_with(note, files->data_dir));
+    test_path(path, files->data_dir, "pgbaton.store");
+    test_ok(file_read(path, note, sizeof note, NULL, &world->err), &world->err);
+    assert_false(text_starts_with(note, "On "));
+    test_ok(files_check_store_volume(dirs[0], dirs[1], &world->err), &world->err);
+    assert_int_equal(umount(dirs[1]), 0);
+    assert_int_equal(files_check_store_volume(dirs[0], dirs[1], &world->err), STATUS_INVALID);
+    test_path(path, world->dir, "disk");
+    assert_int_equal(umount2(path, MNT_DETACH), 0);
+}
+
 static void test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full(void **state)
 {
     struct world *world = *state;
@@ -2079,6 +2116,7 @@ int main(void)
         TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal),
         TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace),
         TEST(test_the_data_directory_knows_that_the_volume_of_its_store_is_missing),
+        TEST(test_an_older_release_can_ignore_the_notes_of_bind_mounts),
         TEST(test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full),
         TEST(test_the_high_water_mark_is_known_after_a_restart),
         TEST(test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside),
