@@ -443,7 +443,6 @@ static bool was_any_value_taken(const char *path)
         "tags.novote",
         "retry_timeout",
         "site",
-        "tls",
         "tls.names",
         "tls.verify",
         "synchronous_cross_site",
@@ -461,6 +460,52 @@ static bool was_any_value_taken(const char *path)
     return found;
 }
 
+/*
+ * A file may have had any new key for another program, so a value that does not fit is only a
+ * warning. tests/io/test_conf_released.c fails for a new key that is missing here.
+ */
+static bool may_be_foreign(const struct node *root, const char *path)
+{
+    static const struct {
+        const char *name; /* Of a key or a section. */
+        const char *sign; /* With this key the section is meant for us, and a default could harm. */
+    } newer[] = {
+        {"accept_findings",                  NULL                  },
+        {"auto_backup",                      "auto_backup.stanza"  },
+        {"bootstrap.limit_logical_messages", NULL                  },
+        {"copy_log",                         NULL                  },
+        {"ctl.force_without_quorum",         NULL                  },
+        {"on_event",                         NULL                  },
+        {"on_event_delay",                   NULL                  },
+        {"pgbouncer.kill_on_failover",       NULL                  },
+        {"port_probe_interval",              NULL                  },
+        {"tls",                              "tls.authority_secret"},
+        {"tuned_for",                        NULL                  },
+        {"vip_tickle",                       NULL                  },
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(newer); i++) {
+        const size_t length = strlen(newer[i].name);
+
+        if (text_starts_with(path, newer[i].name) &&
+            (path[length] == '\0' || path[length] == '.')) {
+            return newer[i].sign == NULL || tree_get(root, newer[i].sign) == NULL;
+        }
+    }
+    return false;
+}
+
+/* The problems from items[first] on are about the key at `path` below `root`. */
+static void soften(
+    const struct node *root, const char *path, struct problems *problems, uint32_t first)
+{
+    if (problems->count > first && may_be_foreign(root, path)) {
+        problems_call_foreign(problems, first);
+    } else if (was_any_value_taken(path)) {
+        problems_tolerate(problems, first);
+    }
+}
+
 void conf_read_keys(
     struct conf_table table, void *target, struct tree *tree, const struct node *root,
     struct problems *problems)
@@ -471,9 +516,7 @@ void conf_read_keys(
         const uint32_t first = problems->count;
 
         read_key(&reader, &table.keys[i], root);
-        if (was_any_value_taken(table.keys[i].path)) {
-            problems_tolerate(problems, first);
-        }
+        soften(root, table.keys[i].path, problems, first);
     }
 }
 
@@ -619,8 +662,11 @@ void conf_read_unknown(
             break;
         case CONF_MATCH_SECTION:
             if (node->kind != NODE_MAP && node->kind != NODE_NULL) {
-                (was_any_value_taken(path) ? problem_mistake : problem_error)(
+                const uint32_t first = problems->count;
+
+                problem_error(
                     problems, node, "%s is not right; give a map", node_kind_text(node->kind));
+                soften(root, path + above, problems, first);
                 walk.skip = true;
             }
             break;

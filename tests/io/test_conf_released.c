@@ -11,6 +11,7 @@
 #include "conf/effective_json.h"
 #include "conf/load_sys.h"
 #include "conf/pgparams.h"
+#include "conf/table.h"
 #include "conf/tree_json.h"
 #include "tests/lib/settings.h"
 
@@ -376,6 +377,101 @@ static void test_a_member_with_a_guessable_password_can_take_a_new_package(void 
     assert_int_equal(conf_check_main(world->dir, no_environment, NULL, false), 0);
 }
 
+/* `path` has dots. */
+static void assert_any_value_passes(struct world *world, const char *path)
+{
+    static const char *const values[] = {"true", "-7", "some words", "{a: b}", "[{a: b}]"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
+        char yaml[OUTCOME_SIZE];
+        struct text text;
+        int depth = 0;
+
+        text_init(&text, yaml, sizeof yaml);
+        for (const char *at = path; *at != '\0'; at++) {
+            if (*at == '.') {
+                text_addf(&text, ":\n%*s", ++depth, "");
+            } else {
+                text_add_bytes(&text, at, 1);
+            }
+        }
+        text_addf(&text, ": %s\n", values[i]);
+        if (start(world, yaml, 0) > WARNING) {
+            fail_msg("%s; see may_be_foreign()", world->problems.items[0].text);
+        }
+    }
+}
+
+/* 0.3.0 had these too. Its record has no values for them. */
+static bool is_unrecorded(const char *path)
+{
+    return text_equal(path, "restapi.certfile") || text_equal(path, "raft.certfile") ||
+           text_equal(path, "raft.password") || text_equal(path, "pgbouncer.databases_file") ||
+           text_equal(path, "bootstrap.dcs.standby_cluster.port");
+}
+
+/* Tries the key and the sections above it, as far as `known` lacks them. */
+static void assert_new_parts_pass(struct world *world, const char *known, char *path)
+{
+    /* These say that their section is ours. */
+    const bool is_sign =
+        text_ends_with(path, "authority_secret") || text_ends_with(path, ".stanza");
+
+    for (char *end = &path[strlen(path)]; end != NULL && !is_sign && !is_unrecorded(path);
+         end = strrchr(path, '.')) {
+        char key[2 * TREE_PATH_MAX];
+        char section[2 * TREE_PATH_MAX];
+
+        *end = '\0';
+        text_print(key, sizeof key, "\"key\": \"%s\"", path);
+        text_print(section, sizeof section, "\"key\": \"%s.", path);
+        if (strstr(known, key) == NULL && strstr(known, section) == NULL) {
+            assert_any_value_passes(world, path);
+        }
+    }
+}
+
+/* 0.3.0 took each of them for a key of the user's own. */
+static void test_no_value_of_a_newer_key_is_more_than_a_warning(void **state)
+{
+    static const struct {
+        enum conf_table_id id;
+        const char *above;
+    } tables[] = {
+        {CONF_TABLE_LOCAL,            ""                         },
+        {CONF_TABLE_POSTGRESQL_LOCAL, "postgresql."              },
+        {CONF_TABLE_POSTGRESQL_BOTH,  "postgresql."              },
+        {CONF_TABLE_POSTGRESQL_BOTH,  "bootstrap.dcs.postgresql."},
+        {CONF_TABLE_DYNAMIC,          "bootstrap.dcs."           },
+    };
+    char *known = NULL;
+    struct err err;
+
+    test_ok(
+        file_read_alloc("tests/releases/fcc3b0b5/keys.json", 1U << 24, &known, NULL, &err), &err);
+    for (size_t i = 0; i < ARRAY_SIZE(tables); i++) {
+        const struct conf_table table = conf_table(tables[i].id);
+
+        for (size_t k = 0; k < table.count; k++) {
+            char path[TREE_PATH_MAX];
+
+            text_print(path, sizeof path, "%s%s", tables[i].above, table.keys[k].path);
+            assert_new_parts_pass(*state, known, path);
+        }
+    }
+    free(known);
+}
+
+static void test_a_wrong_value_that_is_meant_for_us_is_refused(void **state)
+{
+    struct settings *settings = settings_new();
+    const struct node *stored = settings_parse(settings, "tuned_for: reports");
+
+    assert_int_equal(start(*state, "tls: {authority_secret: {a: b}}", 0), REFUSED);
+    assert_true(conf_dynamic_validate(&settings->tree, stored, stored, &settings->problems));
+    assert_false(conf_dynamic_validate(&settings->tree, stored, NULL, &settings->problems));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -387,6 +483,8 @@ int main(void)
         TEST(test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not),
         TEST(test_a_closed_directory_protects_its_files),
         TEST(test_a_member_with_a_guessable_password_can_take_a_new_package),
+        TEST(test_no_value_of_a_newer_key_is_more_than_a_warning),
+        TEST(test_a_wrong_value_that_is_meant_for_us_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
