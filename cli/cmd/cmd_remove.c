@@ -56,6 +56,9 @@ static int forget(struct ctl *ctl, const struct conf *conf, const char *scope, b
     struct node *answer = NULL;
     struct err err;
 
+    if (conf->scope == NULL || conf->name == NULL) {
+        return ctl_error("run this on a node of the cluster: this machine has no settings of one");
+    }
     if (!text_equal(scope, conf->scope)) {
         return ctl_error("this node is of the cluster \"%s\", not of \"%s\"", conf->scope, scope);
     }
