@@ -117,6 +117,19 @@ bool proc_is_stopped(pid_t pid)
     return state == 'T' || state == 't';
 }
 
+bool proc_lacks_handler(pid_t pid, int signal_number)
+{
+    static const char key[] = "\nSigCgt:";
+    char path[64];
+    char text[8192];
+    const char *at;
+    struct err err;
+
+    (void)snprintf(path, sizeof path, "/proc/%ld/status", (long)pid);
+    at = file_read(path, text, sizeof text, NULL, &err) == STATUS_OK ? strstr(text, key) : NULL;
+    return at != NULL && ((strtoull(&at[strlen(key)], NULL, 16) >> (signal_number - 1)) & 1) == 0;
+}
+
 bool proc_waits_for_disk(pid_t pid)
 {
     return read_state(pid) == 'D';

@@ -195,6 +195,9 @@ void proc_be_root(void);
 /* True if a signal or a debugger has stopped the process. */
 bool proc_is_stopped(pid_t pid);
 
+/* True if the process has set no handler for this signal. False if that cannot be told. */
+bool proc_lacks_handler(pid_t pid, int signal_number);
+
 /* True if the process is in a wait that no signal ends, as it is for a disk. */
 bool proc_waits_for_disk(pid_t pid);
 

@@ -1165,10 +1165,13 @@ void local_write_files(struct local *local, job_next *next)
     job_submit(local_conf_job(local, next));
 }
 
+/* SIGHUP would end a postmaster that is still being loaded. That one needs no signal, because it
+ * sets its handlers before it reads the files. */
 void local_signal_reload(struct local *local)
 {
     local->reloaded_ms = clock_boot_ms();
-    if (local->status.server_pid != 0) {
+    if (local->status.server_pid != 0 &&
+        !proc_lacks_handler((pid_t)local->status.server_pid, SIGHUP)) {
         (void)proc_signal((pid_t)local->status.server_pid, SIGHUP);
     }
 }
