@@ -65,6 +65,9 @@ static const char *after_fatal(const char *line)
 /* Lines that tell of a wrong setting, among those that tell what PostgreSQL does. */
 static bool is_about_settings(const char *message, const char *context)
 {
+    if (text_starts_with(message, "skipping missing ")) {
+        return false; /* That is what include_if_exists asks for, in any file. */
+    }
     return text_starts_with(message, BAD_PATTERN) || strstr(message, "parameter \"") != NULL ||
            strstr(message, " in file \"") != NULL ||
            strstr(message, "configuration file \"") != NULL ||

@@ -83,6 +83,18 @@ static void test_complaints_are_found_in_what_postgresql_writes(void **state)
     }
 }
 
+static void test_a_file_that_may_be_absent_is_no_complaint(void **state)
+{
+    static const char output[] =
+        "LOG:  skipping missing configuration file \"/run/more.conf\"\n" STARTS
+        "LOG:  skipping missing authentication file \"/run/more.hba\"\n"
+        "CONTEXT:  line 1 of configuration file \"" DIR "pg_hba.conf\"\n" PASSED;
+    struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX];
+
+    (void)state;
+    assert_int_equal(trial_read(output, complaints), 0);
+}
+
 /* As PostgreSQL 15 and 17 write it. */
 static void test_why_a_server_cannot_listen_is_told_with_what_helps(void **state)
 {
@@ -172,6 +184,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_complaints_are_found_in_what_postgresql_writes),
+        cmocka_unit_test(test_a_file_that_may_be_absent_is_no_complaint),
         cmocka_unit_test(test_why_a_server_cannot_listen_is_told_with_what_helps),
         cmocka_unit_test(test_a_complaint_is_about_one_parameter),
     };
