@@ -583,8 +583,8 @@ void files_dir_of(const char *path, char dir[FILES_PATH_SIZE])
 
     text_copy_cut(dir, FILES_PATH_SIZE, path);
     slash = strrchr(dir, '/');
-    if (slash != NULL && slash != dir) {
-        *slash = '\0';
+    if (slash != NULL) {
+        slash[slash == dir ? 1 : 0] = '\0';
     }
 }
 

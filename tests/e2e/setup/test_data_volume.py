@@ -1,0 +1,15 @@
+"""The data directory is a volume of its own, right below the root directory."""
+
+import net
+from empty_machine import empty_machines, members, wait_for
+
+
+def test_setup_begins_a_cluster_on_a_mount_point():
+    with empty_machines(["n1"]) as machines:
+        machine = machines["n1"]
+        assert machine.run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", "/media") == (0, "")
+        status, said = machine.run(
+            "pgbatonctl", "setup", f"n1={net.SUBNET}1", "--tls", "--data-dir", "/media")
+        assert status == 0, said
+        wait_for(lambda: members(machine).get("n1", {}).get("Role") == "Leader", "primary")
+        assert machine.run("test", "-f", "/media/PG_VERSION")[0] == 0
