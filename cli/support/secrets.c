@@ -233,6 +233,30 @@ static bool skip_word(const char **at, const char *word)
     return true;
 }
 
+/* SQL may go on in a later line, which begins with the words of the journal. A log in JSON has its
+ * line breaks as escapes. NULL if this line goes on, or if the next one has no string. */
+static const char *find_string_below(const char *at)
+{
+    const char *const first = at;
+
+    for (;;) {
+        if (text_starts_with(at, "--") || text_starts_with(at, "/*")) {
+            at += strcspn(at, "\n'$");
+        } else if (at[0] == '\\' && at[1] != '\0' && strchr("nrt", at[1]) != NULL) {
+            at += 2;
+        } else if (strspn(at, " \t\r\n") > 0) {
+            at++;
+        } else {
+            break;
+        }
+    }
+    if (at == first + strspn(first, " ")) {
+        return NULL;
+    }
+    at += strcspn(at, "\n'$");
+    return *at == '\'' || *at == '$' ? at : NULL;
+}
+
 /* Where the value of the name at `word` begins; NULL if it is only a word of a sentence. */
 static const char *find_value(const char *word, size_t length, bool begins_line)
 {
@@ -250,16 +274,19 @@ static const char *find_value(const char *word, size_t length, bool begins_line)
         return NULL;
     }
     if (*at == '=' || (*at == ':' && (is_field || text_equal(name, "authorization")))) {
-        return at + 1 + strspn(at + 1, " ");
+        at += 1 + strspn(at + 1, " ");
+        return strspn(at, "\r\n") > 0 ? find_string_below(at) : at;
     }
     if (word[0] == '-' && at != end) {
         return at;
     }
     (void)skip_word(&at, "changed");
     if (skip_word(&at, "to")) {
-        return *at == '"' || *at == '\'' ? at : NULL;
+        return *at == '"' || *at == '\'' ? at : find_string_below(at);
     }
-    return at != end && (*at == '\'' || *at == '$' || text_starts_with(at, "E'")) ? at : NULL;
+    return at != end && (*at == '\'' || *at == '$' || text_starts_with(at, "E'"))
+               ? at
+               : find_string_below(end);
 }
 
 /* "://name:password@host" */

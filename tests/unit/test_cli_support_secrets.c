@@ -120,6 +120,20 @@ static void test_values_behind_telling_names_are_replaced_in_logs(void **state)
     }
 }
 
+static void test_a_password_in_the_next_line_of_a_statement_is_replaced(void **state)
+{
+    (void)state;
+    assert_string_equal(scrub("PASSWORD\r\n\t\n\t 'x';\nnext"), "PASSWORD\r\n\t\n\t *****\nnext");
+    assert_string_equal(
+        scrub("PASSWORD\ndb1 pgbaton[7]: $$x$$"), "PASSWORD\ndb1 pgbaton[7]: *****");
+    assert_string_equal(scrub("PASSWORD -- new\n\t'x'"), "PASSWORD -- new\n\t*****");
+    assert_string_equal(scrub("PASSWORD\\n 'x'"), "PASSWORD\\n *****");
+    assert_string_equal(scrub("PASSWORD\t'x'"), "PASSWORD\t*****");
+    assert_string_equal(scrub("primary_conninfo =\n\t'x'"), "primary_conninfo =\n\t*****");
+    assert_string_equal(scrub("primary_conninfo TO\n\t'x'"), "primary_conninfo TO\n\t*****");
+    assert_string_equal(scrub("no password\nnext\n'a'"), "no password\nnext\n'a'");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +142,7 @@ int main(void)
         cmocka_unit_test_setup(test_a_hidden_value_is_replaced_wherever_it_is_quoted, set_up),
         cmocka_unit_test_setup(test_stars_do_not_show_that_a_common_word_is_the_password, set_up),
         cmocka_unit_test_setup(test_values_behind_telling_names_are_replaced_in_logs, set_up),
+        cmocka_unit_test_setup(test_a_password_in_the_next_line_of_a_statement_is_replaced, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
