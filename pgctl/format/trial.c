@@ -66,7 +66,7 @@ static const char *after_fatal(const char *line)
 static bool is_about_settings(const char *message, const char *context)
 {
     if (text_starts_with(message, "skipping missing ")) {
-        return false; /* That is what include_if_exists asks for, in any file. */
+        return false; /* include_if_exists asks for this, in any file. */
     }
     return text_starts_with(message, BAD_PATTERN) || strstr(message, "parameter \"") != NULL ||
            strstr(message, " in file \"") != NULL ||

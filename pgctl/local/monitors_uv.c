@@ -123,6 +123,7 @@ static const struct {
     {NEWS_WAL_END_WANTED, measure_start},
     {NEWS_LOOK_WANTED,    watch_look},
     {NEWS_LOOK_DONE,      clone_note_look},
+    {NEWS_COPIES_AWAITED, replay_hurry},
     {NEWS_DISK_FULL,      held_free_disk},
 };
 /* clang-format on */

@@ -13,7 +13,8 @@ enum local_news {
     NEWS_WAL_END_WANTED, /* The control file and the end of the WAL are to be read. */
     NEWS_LOOK_WANTED,    /* The data directory may be another one. */
     NEWS_LOOK_DONE,
-    NEWS_DISK_FULL, /* The record or the configuration files have found no room. */
+    NEWS_COPIES_AWAITED, /* A switchover waits for the copies of logical slots here. */
+    NEWS_DISK_FULL,      /* The record or the configuration files have found no room. */
 };
 
 /* What local_open() hands down, so that no file has to name a function above it. */

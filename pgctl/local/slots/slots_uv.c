@@ -27,7 +27,6 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
-#include "pgctl/local/monitor/replay_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/slot_places.h"
@@ -190,7 +189,7 @@ bool slots_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uin
         take_answer(
             local, (const char *)&bytes[SLOT_PLACES_HEADER_BYTES], size - SLOT_PLACES_HEADER_BYTES);
     } else if (kind == SLOT_PLACES_HURRY && peer == local->slots.primary) {
-        replay_hurry(local);
+        local_announce(local, NEWS_COPIES_AWAITED);
         logical_hurry(local);
     }
     return kind == SLOT_PLACES_QUESTION || kind == SLOT_PLACES_ANSWER || kind == SLOT_PLACES_HURRY;
