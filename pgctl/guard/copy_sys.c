@@ -52,8 +52,12 @@ static void pass_on(const char *bytes, size_t size)
  * of the daemon do not land inside them. */
 static size_t measure_lines(const char *bytes, size_t size)
 {
-    const char *end = size > PIPE_BUF ? memrchr(bytes, '\n', PIPE_BUF) : &bytes[size - 1];
+    const char *end;
 
+    if (size <= PIPE_BUF) {
+        return size;
+    }
+    end = memrchr(bytes, '\n', PIPE_BUF);
     end = end != NULL ? end : memchr(bytes, '\n', size);
     return end != NULL ? (size_t)(end - bytes) + 1 : size;
 }
