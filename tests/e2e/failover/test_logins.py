@@ -11,7 +11,7 @@ import threading
 import psycopg2
 import pytest
 
-from lab import BareLab
+from lab import BareLab, dsn
 
 # Without a line for the socket the daemon logs in by TCP.
 ONLY_TCP = ["host all all all scram-sha-256", "host replication all all scram-sha-256"]
@@ -125,23 +125,22 @@ def test_a_replica_that_lets_nobody_in_takes_no_reads_and_is_restarted_if_that_h
 
 @pytest.mark.long
 def test_failed_logins_of_the_daemon_do_not_count_while_clients_get_in():
-    # The daemon has lost its socket, and by TCP it demands TLS, which the server lacks.
+    # A file of the node names a library that is not there, and the clients ask for none.
     with BareLab(names=("n1",), dcs=IMPATIENT) as lab:
         node = lab.nodes["n1"]
-        node.change_settings(
-            {"postgresql": {"authentication": {"superuser": {"sslmode": "require"}}}})
         lab.start()
         lab.wait_until_healthy()
         sessions = [lab.connect("n1")]
-        directory = (node.data / "postmaster.pid").read_text().splitlines()[4]
-        os.unlink(f"/proc/{node.postmaster()}/root{directory}/.s.PGSQL.5432")
+        without_libraries = f"{dsn(node.address)} options=-csession_preload_libraries="
+        with open(node.data / "postgresql.base.conf", "a") as file:
+            file.write("session_preload_libraries = nowhere\n")
         make_it_log_in(sessions[0])
 
         def is_refusing():
             return "nobody can log in" in node.log.read_text()
 
         def clients_come():
-            sessions[:] = [sessions[-1], lab.connect("n1")]
+            sessions[:] = [sessions[-1], lab.connect(without_libraries)]
             return not is_refusing()
 
         lab.wait_while(clients_come, 12, "clients get in")

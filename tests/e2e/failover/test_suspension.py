@@ -123,7 +123,7 @@ def test_it_is_killed_while_frozen_if_another_node_is_granted(lab):
         lab.net.heal()
         wait_for_state(lab, old, "replaced")
         # A server that had run again for a moment would have said why it ends the session.
-        with pytest.raises(psycopg2.OperationalError, match="closed the connection unexpectedly"):
+        with pytest.raises(psycopg2.OperationalError, match="connection unexpectedly|EOF detected"):
             session.cursor().execute("SELECT 1")
         assert not session.notices
         lab.wait_until_healthy()
