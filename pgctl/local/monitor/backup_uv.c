@@ -407,7 +407,12 @@ static void on_line(void *owner, const char *line)
     const struct backup *backup = ((struct local *)owner)->backup;
     const char *warning = strstr(line, "WARN: ");
 
-    if (warning != NULL && backup->task != TASK_LOOK) {
+    if (warning == NULL || backup->task == TASK_LOOK) {
+        return;
+    }
+    if (text_starts_with(warning, "WARN: resumable backup ")) { /* After a planned change, too. */
+        log_info("pgBackRest: %s", warning + strlen("WARN: "));
+    } else {
         log_warning("pgBackRest: %s", warning + strlen("WARN: "));
     }
 }
