@@ -36,6 +36,8 @@ def replicas_that_let_nobody_in(lab):
 def test_a_replica_that_lets_nobody_in_is_promoted(lab):
     old = lab.primary()
     with replicas_that_let_nobody_in(lab):
+        if lab.is_shipped:  # Commits have done without the replicas while those were down.
+            lab.wait_for(lambda: lab.rest(old, "/forecast")[1].get("successor"), "a successor")
         lab.kill_node(old)
         new = lab.wait_for_another_primary(old)
     assert lab.sql(new, "SELECT id FROM rows") == [(1,)]

@@ -107,6 +107,7 @@ def test_the_cluster_starts_fails_over_rewinds_and_clones_while_the_name_server_
     lab.kill_daemon(primary)
     lab.recover()
 
+    lab.make_asynchronous()
     old = lab.wait_for_primary()
     for replica in lab.replicas():
         lab.net.cut_port(old, replica, POSTGRES_PORT)

@@ -54,7 +54,7 @@ def test_a_primary_that_comes_back_with_a_new_address_joins_with_its_data(lab):
     with table.open("rb"):  # While it is open, no other file gets its inode.
         inode = table.stat().st_ino
         lab.kill_node(name)
-        give_address(lab, name, f"{net.SUBNET}50")
+        give_address(lab, name, f"{net.SUBNET}40")
         settings = node.settings_file.read_text()
         node.change_settings({"raft": {"partner_addrs": [f"{net.SUBNET}60:{RAFT_PORT}"]}})
         lab.start(name)

@@ -23,7 +23,8 @@ def address(lab, name):
 
 
 def test_the_page_has_a_strict_policy_and_only_its_own_files(lab):
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    opener = urllib.request.build_opener(
+        urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=lab.tls))
     with lab.net.inside("client"), opener.open(address(lab, "n1") + "ui") as answer:
         policy = answer.headers["Content-Security-Policy"]
     assert policy.startswith("default-src 'none';") and "unsafe" not in policy

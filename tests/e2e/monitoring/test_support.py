@@ -85,6 +85,7 @@ def test_it_overwrites_nothing_and_can_leave_out_the_logs(lab):
     assert not [part for part in collect(lab, "n1", "short.txt", "--no-logs")[1] if "Log" in part]
 
 
+@pytest.mark.bare("with TLS the lab's daemon does not own the directory of its events")
 def test_it_works_with_nodes_down_and_with_settings_that_cannot_be_read(lab):
     node = lab.nodes[lab.wait_for_primary()]
     lab.patch_config({"retry_timeout": 12})

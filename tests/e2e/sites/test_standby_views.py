@@ -30,7 +30,8 @@ def settle(lab):
 
 @pytest.fixture(name="sites", scope="module")
 def make_sites():
-    with BareLab(names=("a1",), outsiders=SITE, dcs={"ttl": 6, "synchronous_mode": "quorum"}) as lab:
+    with BareLab(names=("a1",), outsiders=SITE,
+                 dcs={"ttl": 6, "synchronous_mode": "quorum"}) as lab:
         join(lab, SITE, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, ("a1",))}}})
         lab.node("w").change_settings({"witness": True, "postgresql": None, "vip": None})
         lab.start()

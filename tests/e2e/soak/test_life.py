@@ -269,6 +269,13 @@ def fail_back(life):
 
 # --- The tests. ---
 
+@pytest.fixture(name="named")
+def named_steps():
+    names = os.environ.get("STEPS", "").split()
+    assert set(names) <= STEPS.keys(), f"STEPS takes these names: {' '.join(STEPS)}"
+    return [STEPS[name] for name in names]
+
+
 @pytest.fixture(name="life")
 def new_life():
     with QuickStartLab(outsiders=[FAR]) as lab:
@@ -276,8 +283,7 @@ def new_life():
         yield Life(lab)
 
 
-def test_each_step_leaves_a_whole_cluster_whose_promised_moments_restore(life):
-    named = [STEPS[name] for name in os.environ.get("STEPS", "").split()]
+def test_each_step_leaves_a_whole_cluster_whose_promised_moments_restore(named, life):
     steps = [take for _ in range(LAPS)
              for take in named or life.chance.sample(list(STEPS.values()), len(STEPS))]
     life.live(steps)

@@ -17,7 +17,7 @@ def test_only_what_may_be_meant_has_become_a_note(
         has_old_daemons: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     old = Release("fcc3b0b5").programs()
     with AlwaysBareLab(daemon=(str((old if has_old_daemons else BUILD) / "pgbaton"),),
-             dcs={"synchronous_mode_strict": True}) as lab:
+                       dcs={"synchronous_mode_strict": True}) as lab:
         lab.start()
         lab.wait_until_healthy()
         primary, replica = lab.primary(), lab.replicas()[0]
