@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 
@@ -95,7 +96,7 @@ def five_incidents_at_once(whole_lab):
             "-cALTER TABLE prices ADD tax int"]))
         lab.sql("n1", "ALTER ROLE password PASSWORD 'another'")
         others = ",".join(name for name in ("postgres", *SHOPS) if name != "hba")
-        hba.write_text(lines.replace("host all all ", f"host all {others} "))
+        hba.write_text(re.sub(r"(host(ssl)? all) all ", rf"\1 {others} ", lines))
         lab.sql("n1", "SELECT pg_reload_conf()")
         yield idle.get_backend_pid()
     hba.write_text(lines)
