@@ -46,6 +46,7 @@ def test_a_subscriber_goes_on_at_the_next_primary(lab, reader):
 @pytest.mark.long
 def test_a_subscriber_that_was_ahead_of_the_next_primary_lacks_nothing_of_it(lab, reader):
     """It asks the next primary only for what comes after the rows that were lost."""
+    lab.make_asynchronous()
     wait_for_copies(lab)
     old = lab.primary()
     with lab.probe() as probe:
@@ -63,6 +64,7 @@ def test_a_subscriber_that_was_ahead_of_the_next_primary_lacks_nothing_of_it(lab
 @pytest.mark.long
 def test_a_rewind_does_not_call_a_slot_of_the_settings_lost(lab):
     """The daemon reads the slots from the files before it has the settings of the cluster."""
+    lab.make_asynchronous()
     exists = "SELECT 1 FROM pg_replication_slots WHERE slot_name = 'later'"
     old = lab.primary()
     lab.patch_config({"slots": {"later": {"type": "physical"}}})

@@ -51,7 +51,8 @@ def refusal(lab, name, system_user, host):
     psql = [POSTGRES_PROGRAMS / "psql", "-X", "-w", "-h", host, "-U", USER, "-c", "SELECT 1"]
     with lab.net.inside(name):
         done = subprocess.run(
-            psql, user=system_user, env=clean_environment(), cwd="/", capture_output=True, text=True
+            psql, user=system_user, env=clean_environment() | {"HOME": "/nonexistent"}, cwd="/",
+            capture_output=True, text=True
         )
     assert (done.returncode == 0) == (done.stderr == ""), done.stderr
     return done.stderr
@@ -81,7 +82,8 @@ def test_settings_with_which_postgresql_would_not_start_are_not_decided(lab):
     status, answer = lab.rest(name, "/config", "PATCH", change)
     assert status == 400
     assert "postgresql.pg_hba, line 1: invalid connection type" in str(answer)
-    assert "postgresql.parameters.ssl: PostgreSQL says: could not load server certif" in str(answer)
+    has_no_certificate = "postgresql.parameters.ssl: PostgreSQL says: could not load server certif"
+    assert (has_no_certificate in str(answer)) == (lab.tls is None)
     assert lab.rest(name, "/config") == before
 
 
@@ -244,7 +246,7 @@ def test_an_expired_password_of_the_replicas_is_told_while_they_stream(lab):
 # Asks whoever connects for the password in clear text, and writes down what it gets.
 IMPOSTOR = """
 import socket, struct, sys
-server = socket.create_server(("0.0.0.0", int(sys.argv[1])))
+server = socket.create_server(("::", int(sys.argv[1])), family=socket.AF_INET6, dualstack_ipv6=True)
 while True:
     client = server.accept()[0]
     client.settimeout(2)

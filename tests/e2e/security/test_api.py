@@ -94,6 +94,7 @@ def test_check_plugins_get_the_answers_that_they_compare(lab):
     primary, replicas = lab.primary(), lab.replicas()
     cluster = lab.rest(primary, "/cluster")[1]
     healthy = {"leader": ["running"], "replica": ["streaming", "in archive recovery"]}
+    healthy["quorum_standby"] = ["streaming"]
     assert len(cluster["members"]) == 3 and not cluster.get("pause")
     assert "scheduled_switchover" not in cluster
     for member in cluster["members"]:

@@ -15,6 +15,7 @@ from empty_machine import read_code
 from lab import PATIENCE, POSTGRES_PROGRAMS, BareLab, own_by_postgres
 from machines import Machines
 from test_cli import make_cluster, make_upgraded, refused  # noqa: F401
+from test_major_upgrade import DCS
 from test_major_upgrade import (  # noqa: F401
     NEWEST, Command, begin, finish, major, new_data, new_programs, succeed
 )
@@ -161,7 +162,7 @@ def hang_up(command, how):
 def test_an_upgrade_outlives_its_sessions_and_a_second_run_goes_on(programs):
     """Without systemd each command waits until we stop its daemon, so we know where it is."""
     stop = "(Stop the daemon of this node)"
-    with BareLab() as lab:
+    with BareLab(dcs=DCS) as lab:
         lab.start()
         lab.wait_until_healthy()
         primary, others = lab.primary(), lab.replicas()
@@ -205,7 +206,7 @@ def test_an_upgrade_outlives_its_sessions_and_a_second_run_goes_on(programs):
 
 @pytest.mark.long
 def test_the_way_back_ends_the_workers_that_wait_for_a_lost_one(programs):
-    with BareLab() as lab:
+    with BareLab(dcs=DCS) as lab:
         lab.start()
         lab.wait_until_healthy()
         primary, others = lab.primary(), lab.replicas()

@@ -20,6 +20,7 @@ from lab import (
 
 IS_BARE = True
 NEWEST = "18"
+DCS = {"auto_backup": None}  # Debian 12's pgBackRest is too old for it, so `upgrade` would refuse.
 
 
 @pytest.fixture(name="programs", scope="module")
