@@ -16,6 +16,7 @@
 
 #include "base/act.h"
 #include "base/clock_sys.h"
+#include "base/ip_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -405,6 +406,23 @@ static bool streams_here(const struct local *local)
            pg_is_streaming(&local->facts);
 }
 
+static bool listens_at(const struct local *local, const char *host)
+{
+    struct sockaddr_storage address;
+
+    return ip_socket_address(host, local_port(local), &address) != 0 &&
+           proc_listens((pid_t)local->status.server_pid, (const struct sockaddr *)&address);
+}
+
+/* With "*" PostgreSQL starts if it gets its port for one family of addresses. Seeing its socket for
+ * IPv6 proves that this daemon would see the other one too. */
+static bool lacks_ipv4(const struct local *local)
+{
+    return text_equal(local->pg.listen.host, "*") &&
+           strchr(local->pg.connect_address.host, ':') == NULL && !listens_at(local, "127.0.0.1") &&
+           listens_at(local, "::1");
+}
+
 static void on_connected(void *owner)
 {
     struct local *local = owner;
@@ -417,7 +435,12 @@ static void on_connected(void *owner)
     if (sql_is_by_socket(libraries->sql)) {
         probe_note_open_socket(local);
     }
-    if (streams_here(local)) {
+    if (sql_is_by_socket(libraries->sql) && lacks_ipv4(local)) {
+        connect_close(&libraries->sql);
+        tell_no_clients(
+            local, "its PostgreSQL has got its port only for IPv6",
+            "end the program that has this port, and restart PostgreSQL");
+    } else if (streams_here(local)) {
         connect_close(&local->libraries->sql);
         try_upstream(local, &local->pg.replication);
     } else if (!local->facts.writable || local->facts.replica_count == 0 || !ask_role(local)) {
