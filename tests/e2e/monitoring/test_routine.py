@@ -11,7 +11,8 @@ DCS = {"ttl": 10, "synchronous_mode": "quorum"}  # With this ttl a busy machine 
 # These are about the machine of the test, and true.
 OF_THE_MACHINE = re.compile(
     "the loop was busy|could not take a real-time priority|could not lock memory|"
-    "could not hide from the out-of-memory killer")
+    "could not hide from the out-of-memory killer|an earlier guard had left frozen")
+CUT_OFF = "backup has failed, and is tried again"  # A planned change may meet the first backup.
 
 
 def take_warnings(lab, offsets):
@@ -20,7 +21,7 @@ def take_warnings(lab, offsets):
         lines = node.log.read_text().splitlines()
         found += [f"{name}: {line}" for line in lines[offsets.get(name, 0):]
                   if re.match(r"\S+ \S+ (WARNING|ERROR|CRITICAL)|.*Access is denied", line)
-                  and not OF_THE_MACHINE.search(line)]
+                  and not OF_THE_MACHINE.search(line) and CUT_OFF not in line]
         offsets[name] = len(lines)
     return found
 

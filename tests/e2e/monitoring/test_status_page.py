@@ -29,7 +29,7 @@ def test_the_page_has_a_strict_policy_and_only_its_own_files(lab):
         policy = answer.headers["Content-Security-Policy"]
     assert policy.startswith("default-src 'none';") and "unsafe" not in policy
     for path in ("/ui/nothing.js", "/ui/../config", "/ui/ui.c"):
-        assert lab.status("n1", path) == 404
+        assert lab.rest("n1", path)[0] == 404
 
 
 def test_markup_in_a_tag_stays_text(lab, page):

@@ -153,6 +153,8 @@ def test_the_question_changes_nothing(lab, programs):
     ("password_encryption = 'plain'", 'invalid value for parameter "password_encryption"'),
 ])
 def test_a_replica_finds_out_beforehand_that_it_would_not_start(lab, programs, line, words):
+    if lab.tls and line == "ssl = on":
+        pytest.skip("this server has a certificate")
     node = lab.nodes[lab.replicas()[0]]
     (node.home / "shared.conf").write_text("old_snapshot_threshold = 10\n")
     own = node.data / "postgresql.base.conf"
