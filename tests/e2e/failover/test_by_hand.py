@@ -90,6 +90,7 @@ def test_a_writable_postgresql_that_the_system_starts_after_a_power_cut_gets_a_g
     lab, back_at_once
 ):
     """Somebody has removed the signal file, so nothing keeps it from being writable."""
+    lab.make_asynchronous()
     primary = lab.primary()
     node = lab.nodes[primary]
     lab.sql(primary, "CREATE TABLE IF NOT EXISTS kept (n int)")

@@ -127,7 +127,7 @@ def fit_to_a_bare_test(lab, node):
     if not node.raft.exists():  # systemd makes the state directory of the service.
         node.raft.mkdir()
     own_by_postgres(node.raft)
-    if node.daemon is None:
+    if node.daemon is None and node.settings_file.is_file():
         # pgBackRest makes no backups with another archive, or of a version that it does not know.
         text = node.settings_file.read_text()
         is_other = "archive_command" in text or str(POSTGRES_PROGRAMS) not in text

@@ -95,6 +95,7 @@ def test_check_plugins_get_the_answers_that_they_compare(lab):
     cluster = lab.rest(primary, "/cluster")[1]
     healthy = {"leader": ["running"], "replica": ["streaming", "in archive recovery"]}
     healthy["quorum_standby"] = ["streaming"]
+    mode = "/quorum" if lab.is_shipped else "/async"
     assert len(cluster["members"]) == 3 and not cluster.get("pause")
     assert "scheduled_switchover" not in cluster
     for member in cluster["members"]:
@@ -103,7 +104,7 @@ def test_check_plugins_get_the_answers_that_they_compare(lab):
         assert member["timeline"] == lab.timeline(primary)
     assert lab.status(primary, "/primary") == lab.status(primary, "/leader") == 200
     for name in replicas:
-        assert lab.status(name, "/replica?lag=1MB") == lab.status(name, "/async") == 200
+        assert lab.status(name, "/replica?lag=1MB") == lab.status(name, mode) == 200
         assert lab.status(name, "/primary") == lab.status(name, "/standby-leader") == 503
         assert lab.status(name, "/liveness") == 200
         node = lab.rest(name, "/patroni")[1]
