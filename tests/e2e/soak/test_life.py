@@ -29,6 +29,7 @@ from test_standby_cluster import follow, go_to_other_site
 SEED = int(os.environ.get("SEED") or 1)
 LAPS = int(os.environ.get("LAPS") or 1)
 COPY = "/var/lib/postgresql/copy"
+IN_MEMORY = "X-mount.mkdir,size=1g,mode=700,uid=postgres,gid=postgres"
 FAR = "far"  # The machine of the second site.
 SEGMENT_BYTES = 16 << 20
 
@@ -101,10 +102,13 @@ class Life:
     def check_copy(self, moment):
         name = self.chance.choice(list(self.lab.nodes))
         print(f"{text_of(time.time())}     {name} restores {text_of(moment)}", flush=True)
+        # On a disk, the syncs and the removal of each copy would take most of the test's time.
+        machine = self.lab.node(name).machine
+        assert machine.run("mount", "-t", "tmpfs", "-o", IN_MEMORY, "copy", COPY) == (0, "")
         self.lab.ctl("restore", "--to", text_of(moment), "--into", COPY, "--port", "15432", on=name)
         said = self.run(name, "psql", "-XAt", "-h", COPY, "-p", "15432", "-c", ledger.ROWS)
         self.run(name, "pg_ctl", "-D", COPY, "-m", "immediate", "stop")
-        shutil.rmtree(self.lab.outside(name, COPY))
+        assert machine.run("umount", "--lazy", COPY) == (0, "")
         self.ledger.assert_right(set(map(int, said.split())), moment,
                                  f"the restore to {text_of(moment)}")
         self.restores += 1
