@@ -8,9 +8,9 @@
 #include "base/assert.h"
 #include "base/name.h"
 #include "base/url.h"
+#include "cli/kit/place_sys.h"
 #include "cli/member.h"
 #include "cli/output/visible.h"
-#include "cli/place_sys.h"
 #include "conf/tree_json.h"
 
 #define TREE_BYTES  ((size_t)96 << 20) /* Touched only as far as it is used. */

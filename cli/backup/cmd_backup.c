@@ -12,14 +12,14 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
-#include "cli/backup/repository_sys.h"
-#include "cli/backup/welcome.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
+#include "cli/kit/query_pq.h"
+#include "cli/kit/repository/repository_sys.h"
+#include "cli/kit/repository/welcome.h"
+#include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
-#include "cli/query_pq.h"
-#include "cli/run_sys.h"
 #include "conf/backup.h"
 #include "conf/load_sys.h"
 

@@ -14,7 +14,7 @@
 #include "base/name.h"
 #include "base/number.h"
 #include "base/time.h"
-#include "cli/run_sys.h"
+#include "cli/kit/run_sys.h"
 #include "conf/load_sys.h"
 #include "findings/collect/databases.h"
 #include "pgctl/format/settings.h"

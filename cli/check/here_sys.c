@@ -21,8 +21,8 @@
 #include "base/ip_sys.h"
 #include "base/name.h"
 #include "cli/check/here_postgres_sys.h"
-#include "cli/place_sys.h"
-#include "cli/run_sys.h"
+#include "cli/kit/place_sys.h"
+#include "cli/kit/run_sys.h"
 #include "raft/disk_sys.h"
 
 /* The service makes it when it starts: StateDirectory in its unit. */

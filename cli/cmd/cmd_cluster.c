@@ -8,9 +8,9 @@
 
 #include "base/name.h"
 #include "cli/cmd.h"
+#include "cli/kit/place_sys.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
-#include "cli/place_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/told.h"
 #include "conf/value.h"

@@ -7,14 +7,14 @@
 #include "base/name.h"
 #include "base/url.h"
 #include "cli/cmd.h"
+#include "cli/kit/meet/invite.h"
+#include "cli/kit/meet/neighbours.h"
+#include "cli/kit/place_sys.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/table.h"
-#include "cli/place_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/select.h"
-#include "cli/setup/invite.h"
-#include "cli/setup/neighbours.h"
 
 #define ROWS_MAX      32
 #define QUESTION_SIZE 256

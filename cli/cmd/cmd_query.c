@@ -4,6 +4,7 @@
 
 #include "cli/cmd.h"
 #include "cli/editor_sys.h"
+#include "cli/kit/query_pq.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/show.h"
@@ -11,7 +12,6 @@
 #include "cli/output/visible.h"
 #include "cli/output/watch.h"
 #include "cli/prompt_sys.h"
-#include "cli/query_pq.h"
 #include "cli/select.h"
 #include "cli/zone_sys.h"
 

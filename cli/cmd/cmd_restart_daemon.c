@@ -13,8 +13,8 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "cli/cmd.h"
+#include "cli/kit/run_sys.h"
 #include "cli/prompt_sys.h"
-#include "cli/run_sys.h"
 
 #define OUTPUT_SIZE  4096
 #define PATIENCE_MS  30000

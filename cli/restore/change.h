@@ -7,7 +7,7 @@
 #ifndef PGBATON_CLI_RESTORE_CHANGE_H
 #define PGBATON_CLI_RESTORE_CHANGE_H
 
-#include "cli/finish_sys.h"
+#include "cli/kit/finish_sys.h"
 #include "cli/restore/restore.h"
 
 #define CHANGE_UNDO "--undo"

@@ -11,9 +11,9 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
-#include "cli/run_sys.h"
 #include "cli/upgrade/server_sys.h"
 #include "pgctl/sql/session.h"
 

@@ -5,7 +5,7 @@
 #define PGBATON_CLI_PASSWORDS_SYS_H
 
 #include "cli/ctl.h"
-#include "cli/place_sys.h"
+#include "cli/kit/place_sys.h"
 
 /* Removes the password files that the daemon has written with the settings `root`, and the key of
  * its certificate. */

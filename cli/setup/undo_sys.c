@@ -10,12 +10,12 @@
 
 #include "base/file_sys.h"
 #include "cli/check/here_sys.h"
+#include "cli/kit/meet/invite.h"
+#include "cli/kit/meet/proxies.h"
+#include "cli/kit/swap_sys.h"
+#include "cli/kit/watchdog_sys.h"
 #include "cli/prompt_sys.h"
-#include "cli/setup/invite.h"
 #include "cli/setup/passwords_sys.h"
-#include "cli/setup/proxies.h"
-#include "cli/tune/watchdog_sys.h"
-#include "cli/upgrade/swap_sys.h"
 #include "conf/load_sys.h"
 
 #define PATHS_MAX   8

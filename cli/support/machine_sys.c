@@ -18,8 +18,8 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/time.h"
-#include "cli/query_pq.h"
-#include "cli/run_sys.h"
+#include "cli/kit/query_pq.h"
+#include "cli/kit/run_sys.h"
 #include "pgctl/sql/session.h"
 
 #define PART_MS    60000

@@ -5,7 +5,7 @@
 #define PGBATON_CLI_TUNE_TUNE_H
 
 #include "cli/ctl.h"
-#include "cli/setup/plan.h"
+#include "cli/kit/meet/plan.h"
 
 /* Lets the cluster of these settings begin with parameters for the size of this machine. */
 void tune_put_first(struct tree *tree, struct node *settings);

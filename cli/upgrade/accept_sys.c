@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "base/file_sys.h"
-#include "cli/run_sys.h"
+#include "cli/kit/run_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "pgctl/format/settings.h"
 

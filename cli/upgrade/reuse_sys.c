@@ -18,7 +18,7 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/text.h"
-#include "cli/run_sys.h"
+#include "cli/kit/run_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "pgctl/format/controldata.h"
 

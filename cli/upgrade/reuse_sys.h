@@ -15,7 +15,7 @@
 #include <stdbool.h>
 
 #include "base/status.h"
-#include "cli/query_pq.h"
+#include "cli/kit/query_pq.h"
 #include "cli/upgrade/upgrade_sys.h"
 #include "pgctl/position.h"
 

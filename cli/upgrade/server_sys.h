@@ -5,7 +5,7 @@
 #ifndef PGBATON_CLI_UPGRADE_SERVER_SYS_H
 #define PGBATON_CLI_UPGRADE_SERVER_SYS_H
 
-#include "cli/query_pq.h"
+#include "cli/kit/query_pq.h"
 #include "cli/upgrade/upgrade.h"
 
 struct server {

@@ -11,7 +11,7 @@
 #include "base/attr.h"
 #include "base/file_sys.h"
 #include "base/text.h"
-#include "cli/run_sys.h"
+#include "cli/kit/run_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/server_sys.h"
 #include "conf/environment_sys.h"

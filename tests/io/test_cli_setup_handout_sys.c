@@ -1,4 +1,4 @@
-#include "cli/setup/handout_sys.h"
+#include "cli/kit/meet/handout_sys.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,4 +1,4 @@
-#include "cli/setup/proxies.h"
+#include "cli/kit/meet/proxies.h"
 
 #include <string.h>
 

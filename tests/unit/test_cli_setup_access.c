@@ -1,4 +1,4 @@
-#include "cli/setup/access.h"
+#include "cli/kit/meet/access.h"
 
 #include <stdio.h>
 

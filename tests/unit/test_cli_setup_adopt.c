@@ -1,4 +1,4 @@
-#include "cli/setup/adopt.h"
+#include "cli/adopt/adopt.h"
 
 #include "conf/conf.h"
 #include "tests/lib/settings.h"

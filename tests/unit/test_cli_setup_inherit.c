@@ -1,4 +1,4 @@
-#include "cli/setup/inherit.h"
+#include "cli/adopt/inherit.h"
 
 #include "tests/lib/settings.h"
 

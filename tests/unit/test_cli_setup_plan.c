@@ -1,4 +1,4 @@
-#include "cli/setup/plan.h"
+#include "cli/kit/meet/plan.h"
 
 #include <string.h>
 

@@ -1,0 +1,289 @@
+#include "cli/adopt/trial_sys.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/file_sys.h"
+#include "cli/check/here_postgres_sys.h"
+#include "cli/kit/meet/invite.h"
+#include "cli/kit/run_sys.h"
+#include "cli/member.h"
+#include "conf/environment_sys.h"
+#include "conf/hba.h"
+
+#define KNOCK_MS     2000
+#define SCRIPT_BYTES ((size_t)256 << 10)
+#define PID_LINES    6 /* Of postmaster.pid: the fifth has the socket, and the sixth the address. */
+
+struct run {
+    const struct adopt_trial *trial;
+    uint32_t major;
+    bool has_failed;
+};
+
+PRINTF(3, 4) static void tell(struct run *run, bool is_fatal, const char *format, ...)
+{
+    va_list args;
+
+    run->has_failed = run->has_failed || is_fatal;
+    (void)fputs(is_fatal ? "Problem: " : "Warning: ", stdout);
+    va_start(args, format);
+    (void)vprintf(format, args);
+    va_end(args);
+    (void)fputs(".\n", stdout);
+}
+
+static bool read_in_data_dir(const struct run *run, const char *name, char *text, size_t size)
+{
+    char path[PLACE_PATH_SIZE];
+    struct err missing;
+
+    (void)snprintf(path, sizeof path, "%s/%s", run->trial->postgresql->data_dir, name);
+    return file_read(path, text, size, NULL, &missing) == STATUS_OK;
+}
+
+/* --- Ports --- */
+
+/* Nobody listens there yet, so a refusal is the good answer. A firewall gives none, or another. */
+static void try_ports(struct run *run)
+{
+    const struct conf_raft *raft = &run->trial->conf->raft;
+
+    for (uint32_t i = 0; i < raft->partner_addrs.count; i++) {
+        const struct conf_address *partner = &raft->partner_addrs.items[i];
+        char address[PLAN_ADDRESS_SIZE];
+        int error;
+
+        if (!place_find_address(partner->host, address, sizeof address)) {
+            tell(run, true, "this machine does not know the host \"%s\"", partner->host);
+            continue;
+        }
+        error = place_knock(address, partner->port, KNOCK_MS);
+        if (error != 0 && error != ECONNREFUSED) {
+            tell(
+                run, true,
+                "port %u of %s: %s. The nodes agree through this port, so let it through the "
+                "firewalls",
+                (unsigned)partner->port, partner->host, strerror(error));
+        }
+    }
+    if (!run->trial->frees_raft_port && invite_is_port_used(&raft->bind_addr)) {
+        tell(
+            run, true, "port %u of this machine is in use. Begin again with another --raft-port",
+            (unsigned)raft->bind_addr.port);
+    }
+}
+
+/* --- Logins --- */
+
+/* With a NULL `user` it is that of replication. */
+static enum sql_failure log_in(
+    const struct run *run, const char *host, const char *port, const struct conf_user *user,
+    struct here_login *login)
+{
+    static struct conf conf;
+    const struct here_server server = {.host = host, .port = port, .major = run->major};
+
+    conf.postgresql = *run->trial->postgresql;
+    if (user != NULL) {
+        conf.postgresql.rewind_user = *user;
+    }
+    *login = (struct here_login){.replicates = user == NULL};
+    here_try_login(&conf, &server, login);
+    return login->failure;
+}
+
+/* As the daemon does it: through the socket, or else through the address. */
+static void try_own_server(struct run *run)
+{
+    const struct conf_user *user = &run->trial->postgresql->superuser;
+    const char *lines[PID_LINES] = {NULL};
+    char text[4 * PLACE_PATH_SIZE];
+    struct here_login login = {.why = "it listens on no socket and no address"};
+    char *rest = text;
+
+    if (!read_in_data_dir(run, "postmaster.pid", text, sizeof text)) {
+        return; /* It is stopped, and stays so or is started, as under Patroni. */
+    }
+    for (size_t i = 0; i < PID_LINES; i++) {
+        lines[i] = rest == NULL ? "" : strsep(&rest, "\n");
+    }
+    if ((lines[4][0] == '/' && log_in(run, lines[4], lines[3], user, &login) == SQL_FAILURE_NONE) ||
+        (lines[5][0] != '\0' && log_in(
+                                    run, value_is_wildcard(lines[5]) ? "localhost" : lines[5],
+                                    lines[3], user, &login) == SQL_FAILURE_NONE)) {
+        return;
+    }
+    tell(
+        run, login.failure != SQL_FAILURE_STARTING,
+        "\"%s\" cannot log in at PostgreSQL of this machine: %s. Check "
+        "postgresql.authentication.superuser, pg_hba, and where PostgreSQL listens",
+        user->username, login.why);
+}
+
+static const char *fate_without_rewind(const struct conf_postgresql *postgresql)
+{
+    return postgresql->remove_data_directory_on_rewind_failure ||
+                   postgresql->remove_data_directory_on_diverged_timelines
+               ? "is copied anew"
+               : "stays down until you run reinit";
+}
+
+/* `is_source`: this node or others stream from that server now, so the login must work. */
+static void try_server(
+    struct run *run, const char *name, const char *host, const char *port, bool is_source)
+{
+    const struct conf_postgresql *postgresql = run->trial->postgresql;
+    const bool same_lines =
+        postgresql->pg_hba_primary == NULL && postgresql->pg_hba_replica == NULL;
+    struct here_login login;
+    const enum sql_failure failure = log_in(run, host, port, NULL, &login);
+
+    if (failure != SQL_FAILURE_NONE) {
+        tell(
+            run, is_source || (failure == SQL_FAILURE_AUTH && same_lines),
+            "this node could not follow %s: %s. Look at pg_hba there, and at "
+            "postgresql.authentication.replication here",
+            name, login.why);
+    } else if (
+        postgresql->use_pg_rewind &&
+        log_in(run, host, port, &postgresql->rewind_user, &login) != SQL_FAILURE_NONE) {
+        tell(
+            run, false,
+            "pg_rewind cannot log in at %s, so after a failover a former primary here %s: %s", name,
+            fate_without_rewind(postgresql), login.why);
+    }
+}
+
+static void try_logins(struct run *run)
+{
+    const struct adopt_trial *trial = run->trial;
+    const struct node *members = tree_child(trial->cluster, "members");
+
+    try_own_server(run);
+    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
+         at = at->next) {
+        const char *name = member_field(at, "name");
+        const bool is_own = text_equal(name, trial->conf->name);
+
+        if (!is_own && !text_equal(member_field(at, "state"), "stopped")) {
+            try_server(
+                run, name, member_field(at, "host"), member_field(at, "port"),
+                member_is_leader(at) && trial->conf->tags.replicatefrom == NULL &&
+                    !trial->conf->tags.nostream);
+        }
+    }
+    if (trial->standby->host != NULL) {
+        try_server(
+            run, "the primary of standby_cluster", trial->standby->host, trial->standby->port,
+            text_equal(
+                member_field(member_find_leader(trial->cluster), "name"), trial->conf->name) &&
+                trial->standby->restore_command == NULL);
+    }
+}
+
+/* --- The sandbox of the service --- */
+
+static bool says_sudo(const char *text)
+{
+    for (const char *at = strstr(text, "sudo "); at != NULL; at = strstr(at + 1, "sudo ")) {
+        const char *before = at;
+
+        while (before > text && before[-1] != '\n' && before[-1] != '#') {
+            before--;
+        }
+        if (at == text ||
+            (strchr(" \t\n/;|&(\"'`", at[-1]) != NULL && (before == text || before[-1] != '#'))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In the command, or in the script that it names. */
+static bool uses_sudo(const char *command)
+{
+    char path[PLACE_PATH_SIZE];
+    char *script = NULL;
+    struct err no_script;
+    bool uses;
+
+    (void)snprintf(path, sizeof path, "%.*s", (int)strcspn(command, " \t"), command);
+    uses = says_sudo(command) ||
+           (path[0] == '/' &&
+            file_read_alloc(path, SCRIPT_BYTES, &script, NULL, &no_script) == STATUS_OK &&
+            says_sudo(script));
+    free(script);
+    return uses;
+}
+
+static void look_at_commands(struct run *run)
+{
+    struct tree_walk walk;
+
+    tree_walk_init(&walk, run->trial->postgresql->root);
+    while (tree_walk_next(&walk)) {
+        const char *key = walk.node->key == NULL ? "" : walk.node->key;
+        const bool is_command = text_ends_with(key, "command") || text_starts_with(key, "on_") ||
+                                text_equal(key, "pre_promote") || text_equal(key, "before_stop");
+        char path[TREE_PATH_MAX];
+
+        if (is_command && node_text(walk.node) != NULL && uses_sudo(walk.node->text) &&
+            !file_exists("/etc/systemd/system/" PRODUCT_NAME ".service.d/without-sandbox.conf")) {
+            tree_path(walk.node, path);
+            tell(
+                run, true,
+                "%s uses sudo, which does not work in the sandbox of the service. Copy "
+                "/usr/share/doc/" PRODUCT_NAME "/examples/without-sandbox.conf into "
+                "/etc/systemd/system/" PRODUCT_NAME ".service.d, and run systemctl daemon-reload",
+                path);
+        }
+    }
+}
+
+/* It runs in a process of its own, so that the variables and the user do not stay. */
+static int try_as_user(void *argument)
+{
+    struct run *run = argument;
+    struct err err;
+
+    (void)unsetenv("PGPASSWORD"); /* Those of root's shell will not be the daemon's. */
+    (void)unsetenv("PGPASSFILE");
+    if (environment_set(run->trial->postgresql->environment, &err) != STATUS_OK) {
+        tell(run, true, "%s", err.text);
+    }
+    try_logins(run);
+    look_at_commands(run);
+    return run->has_failed ? CTL_FAILED : CTL_OK;
+}
+
+bool trial_passes(const struct adopt_trial *trial)
+{
+    const char *data_dir = trial->postgresql->data_dir;
+    struct run run = {.trial = trial};
+    char version[32];
+    struct stat info;
+
+    if (!read_in_data_dir(&run, "PG_VERSION", version, sizeof version) ||
+        stat(data_dir, &info) != 0) {
+        tell(
+            &run, false,
+            "%s has no data, so ports and logins were not tested on this machine. If this node "
+            "should have data, check postgresql.data_dir",
+            data_dir);
+        return true;
+    }
+    if (info.st_uid != trial->user->uid) {
+        tell(
+            &run, true, "%s does not belong to the user postgres, as which the service runs",
+            data_dir);
+        return false;
+    }
+    run.major = (uint32_t)strtoul(version, NULL, 10);
+    try_ports(&run);
+    return run_as_owner(data_dir, try_as_user, &run) == CTL_OK;
+}

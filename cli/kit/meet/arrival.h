@@ -1,0 +1,13 @@
+/*
+ * cli/kit/meet/arrival.h - shows how a node that has joined, or was upgraded, gets its data.
+ */
+#ifndef PGBATON_CLI_ARRIVAL_H
+#define PGBATON_CLI_ARRIVAL_H
+
+#include "cli/ctl.h"
+
+/* Shows the clone of this machine's node until it streams. The daemon goes on if the user ends
+ * this with Ctrl-C. Returns an exit status. */
+int arrival_watch(struct ctl *ctl);
+
+#endif

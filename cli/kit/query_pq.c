@@ -1,0 +1,144 @@
+#include "cli/kit/query_pq.h"
+
+#include <libpq-fe.h>
+#include <stdlib.h>
+
+#include "base/name.h"
+#include "base/text.h"
+
+#define CONNECT_SECONDS "5"
+
+struct query {
+    PGconn *conn;
+    PGresult *result; /* NULL: none yet. */
+    char sqlstate[8];
+};
+
+/* Older versions of libpq know no word for a standby; then the role that the cluster tells counts.
+ */
+static const char *session_attributes(enum query_role role)
+{
+    if (role == QUERY_WRITABLE) {
+        return "read-write";
+    }
+    return role == QUERY_STANDBY && PQlibVersion() >= 140000 ? "standby" : "any";
+}
+
+/* The last line feed of libpq's messages would end our own line too early. */
+static enum status fail(struct err *err, const char *message)
+{
+    struct text text;
+    char line[sizeof err->text];
+
+    text_init(&text, line, sizeof line);
+    for (; *message != '\0' && !text_overflowed(&text); message++) {
+        if (*message != '\n' || message[1] != '\0') {
+            text_add_bytes(&text, *message == '\n' ? " " : message, 1);
+        }
+    }
+    return ERR(err, REFUSED, "%s", line);
+}
+
+enum status query_open(const struct query_target *target, struct query **query, struct err *err)
+{
+    const struct {
+        const char *key;
+        const char *value;
+    } settings[] = {
+        {"host",                      target->hosts                   },
+        {"port",                      target->ports                   },
+        {"target_session_attrs",      session_attributes(target->role)},
+        {"user",                      target->username                },
+        {"dbname",                    target->database                },
+        {"password",                  target->password                },
+        {"options",                   target->options                 },
+        {"fallback_application_name", CTL_NAME                        },
+        {"connect_timeout",           CONNECT_SECONDS                 },
+    };
+    const char *keys[ARRAY_SIZE(settings) + 1] = {NULL};
+    const char *values[ARRAY_SIZE(settings) + 1] = {NULL};
+    struct query *made = calloc(1, sizeof *made);
+
+    *query = made;
+    if (made == NULL) {
+        return ERR(err, FULL, "out of memory");
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
+        keys[i] = settings[i].key;
+        values[i] = settings[i].value;
+    }
+    made->conn = PQconnectdbParams(keys, values, 0);
+    if (PQstatus(made->conn) != CONNECTION_OK) {
+        const enum status status = fail(err, PQerrorMessage(made->conn));
+
+        return PQconnectionNeedsPassword(made->conn) == 0
+                   ? status
+                   : ERR(err, REFUSED,
+                         "the server wants a password: use --password, or put it into ~/.pgpass");
+    }
+    return query_run(made, "SET datestyle = ISO", err); /* What cli/output/value.h expects. */
+}
+
+void query_close(struct query *query)
+{
+    if (query != NULL) {
+        PQclear(query->result);
+        PQfinish(query->conn);
+        free(query);
+    }
+}
+
+enum status query_run(struct query *query, const char *sql, struct err *err)
+{
+    const char *sqlstate;
+    ExecStatusType status;
+
+    PQclear(query->result);
+    query->result = PQexec(query->conn, sql);
+    sqlstate = PQresultErrorField(query->result, PG_DIAG_SQLSTATE);
+    text_copy_cut(query->sqlstate, sizeof query->sqlstate, sqlstate == NULL ? "" : sqlstate);
+    status = PQresultStatus(query->result);
+    if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT) {
+        return ERR(err, INVALID, "COPY from or to the client needs psql");
+    }
+    return status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || status == PGRES_EMPTY_QUERY
+               ? STATUS_OK
+               : fail(err, PQerrorMessage(query->conn));
+}
+
+const char *query_sqlstate(const struct query *query)
+{
+    return query->sqlstate;
+}
+
+const char *query_tag(const struct query *query)
+{
+    return PQcmdStatus(query->result);
+}
+
+uint32_t query_column_count(const struct query *query)
+{
+    return (uint32_t)PQnfields(query->result);
+}
+
+uint32_t query_row_count(const struct query *query)
+{
+    return (uint32_t)PQntuples(query->result);
+}
+
+const char *query_column_name(const struct query *query, uint32_t column)
+{
+    return PQfname(query->result, (int)column);
+}
+
+uint32_t query_column_type(const struct query *query, uint32_t column)
+{
+    return PQftype(query->result, (int)column);
+}
+
+const char *query_value(const struct query *query, uint32_t row, uint32_t column)
+{
+    return PQgetisnull(query->result, (int)row, (int)column) == 1
+               ? NULL
+               : PQgetvalue(query->result, (int)row, (int)column);
+}

@@ -1,0 +1,226 @@
+#include "cli/kit/repository/welcome.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/kit/meet/invite.h"
+#include "cli/kit/place_sys.h"
+#include "cli/kit/repository/repository_sys.h"
+#include "cli/kit/run_sys.h"
+#include "cli/member.h"
+#include "conf/backup.h"
+#include "conf/tree_json.h"
+#include "conf/tuning.h"
+#include "pgctl/os/programs_sys.h"
+
+#define KEEP    "2"
+#define COMMENT "\n# When this node joined, the cluster had "
+
+enum status welcome_check_names(const struct conf_backup *backup, struct err *err)
+{
+    const char *why = backup_why_no_stanza(backup->stanza);
+
+    if (why != NULL) {
+        return ERR(err, INVALID, "\"%s\" cannot be a stanza; %s", backup->stanza, why);
+    }
+    why = backup->directory == NULL ? NULL : backup_why_no_directory(backup->directory);
+    return why == NULL ? STATUS_OK
+                       : ERR(err, INVALID, "\"%s\" cannot be the directory of the backups; %s",
+                             backup->directory, why);
+}
+
+struct node *welcome_section(struct tree *tree, const struct conf_backup *backup, bool sets_keep)
+{
+    struct node *section = tree_map(tree);
+
+    if (section == NULL) {
+        return NULL;
+    }
+    tree_put(tree, section, "stanza", tree_string(tree, backup->stanza));
+    if (backup->directory != NULL) {
+        tree_put(tree, section, "directory", tree_string(tree, backup->directory));
+        tree_put(tree, section, "require_mark", tree_scalar(tree, NODE_BOOL, "true"));
+    }
+    if (sets_keep) {
+        tree_put(tree, section, "keep", tree_scalar(tree, NODE_INT, KEEP));
+    }
+    return section;
+}
+
+bool welcome_has_mark(const char *marks, const char *node)
+{
+    for (const char *at = marks; *at != '\0'; at += *at == '\n') {
+        const size_t length = strcspn(at, "\n");
+
+        if (length == strlen(node) && memcmp(at, node, length) == 0) {
+            return true;
+        }
+        at += length;
+    }
+    return false;
+}
+
+/* 0: it is not known. Other checks say so if PostgreSQL is missing. */
+static uint32_t find_major(const struct node *root)
+{
+    const char *dir = node_text(tree_get(root, "postgresql.bin_dir"));
+    char program[1100];
+    const char *const arguments[] = {program, "--version", NULL};
+    char version[256];
+
+    (void)snprintf(
+        program, sizeof program, "%s%spostgres", dir == NULL ? "" : dir, dir == NULL ? "" : "/");
+    return run_program(arguments, version, sizeof version) == 0 ? programs_major(version) : 0;
+}
+
+static enum status check_machine(
+    const struct repository *repository, const struct node *root, bool *has_stanza, struct err *err)
+{
+    struct backups found;
+
+    if (repository_check_program(repository, find_major(root), err) != STATUS_OK ||
+        repository_check_directory(repository, err) != STATUS_OK ||
+        repository_read(repository, &found, err) != STATUS_OK) {
+        return err->status;
+    }
+    *has_stanza = found.has_stanza;
+    backups_free(&found);
+    return STATUS_OK;
+}
+
+enum status welcome_keep_volume(
+    const struct ctl *ctl, const struct conf_backup *backup, struct err *err)
+{
+    const char *path = ctl->settings.path;
+    const bool is_of_unit = path == NULL || text_equal(path, INVITE_DEFAULT_PATH);
+
+    return is_of_unit && backup->directory != NULL ? place_keep_volumes(err) : STATUS_OK;
+}
+
+static enum status equip(
+    const struct ctl *ctl, const struct repository *repository, const char *node, struct err *err)
+{
+    const enum status status = repository_mark(repository, node, err);
+
+    return status == STATUS_OK ? welcome_keep_volume(ctl, &repository->backup, err) : status;
+}
+
+enum status welcome_first(
+    struct ctl *ctl, const char *directory, bool is_again, struct node *root, struct err *err)
+{
+    const struct repository repository = {
+        .backup = {.stanza = member_field(root, "scope"), .directory = directory}
+    };
+    bool has_stanza = false;
+
+    if (directory == NULL) {
+        return STATUS_OK;
+    }
+    tree_put_path(
+        &ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION,
+        welcome_section(&ctl->tree, &repository.backup, true));
+    if (tree_full(&ctl->tree)) {
+        return ERR(err, FULL, "out of memory");
+    }
+    if (is_again) {
+        return STATUS_OK;
+    }
+    if (welcome_check_names(&repository.backup, err) != STATUS_OK ||
+        check_machine(&repository, root, &has_stanza, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (has_stanza) {
+        return ERR(
+            err, REFUSED,
+            "\"%s\" has the backups of another cluster with the name %s; give another directory, "
+            "or another name with --cluster",
+            directory, repository.backup.stanza);
+    }
+    return equip(ctl, &repository, member_field(root, "name"), err);
+}
+
+enum status welcome_tell(struct ctl *ctl, struct text *out, struct err *err)
+{
+    static const char *const keys[] = {BACKUP_SECTION, TUNING_KEY};
+    struct node *config = NULL;
+    struct node *told = tree_map(&ctl->tree);
+    enum status status = ctl_get(ctl, "/config", &config, NULL, err);
+
+    for (size_t i = 0; i < ARRAY_SIZE(keys) && status == STATUS_OK && told != NULL; i++) {
+        if (tree_get(config, keys[i]) != NULL) {
+            tree_put(&ctl->tree, told, keys[i], tree_copy(&ctl->tree, tree_get(config, keys[i])));
+        }
+    }
+    if (told == NULL || tree_full(&ctl->tree)) {
+        return ERR(err, FULL, "out of memory");
+    }
+    if (told->count == 0) {
+        return status;
+    }
+    text_add(out, COMMENT);
+    status = tree_json_print(told, 0, out, err);
+    text_add(out, "\n");
+    return status;
+}
+
+/* A mark of its own may be from an earlier try with a directory that only this machine has. */
+static enum status check_shared(
+    const struct repository *repository, const char *name, struct err *err)
+{
+    char *marks = NULL;
+    enum status status = repository_read_marks(repository, &marks, err);
+
+    if (status == STATUS_OK &&
+        strlen(marks) <= (welcome_has_mark(marks, name) ? strlen(name) + 1 : 0)) {
+        status = repository->backup.directory != NULL
+                     ? ERR(err, REFUSED,
+                           "\"%s\" is not the directory that the other nodes have for the backups; "
+                           "mount the same volume there",
+                           repository->backup.directory)
+                     : ERR(err, REFUSED,
+                           "pgBackRest does not find the stanza %s here; copy pgbackrest.conf from "
+                           "another node",
+                           repository->backup.stanza);
+    }
+    free(marks);
+    return status;
+}
+
+enum status welcome_read(
+    struct ctl *ctl, const struct node *root, const char *text, const struct node **config,
+    struct err *err)
+{
+    const char *comment = strstr(text, COMMENT);
+    struct node *told = NULL;
+    enum status status = STATUS_OK;
+
+    if (comment != NULL) {
+        comment += strlen(COMMENT);
+        status = tree_json_parse(&ctl->tree, comment, strcspn(comment, "\n"), &told, err);
+    }
+    *config = told != NULL ? told : tree_get(root, "bootstrap.dcs");
+    return status;
+}
+
+enum status welcome_other(
+    struct ctl *ctl, const struct node *root, const struct node *config, struct err *err)
+{
+    static struct conf_dynamic dynamic; /* It is large. */
+    const char *name = member_field(root, "name");
+    struct repository repository = {.environment = tree_get(root, "postgresql.environment")};
+    struct problems problems; /* The check of the settings, or the cluster, reports them. */
+    bool has_stanza = false;
+
+    problems_init(&problems);
+    conf_dynamic_read(&dynamic, &ctl->tree, config, &problems);
+    repository.backup = dynamic.backup;
+    if (repository.backup.stanza == NULL) {
+        return STATUS_OK;
+    }
+    if (check_machine(&repository, root, &has_stanza, err) != STATUS_OK ||
+        (!has_stanza && check_shared(&repository, name, err) != STATUS_OK)) {
+        return err->status;
+    }
+    return equip(ctl, &repository, name, err);
+}
