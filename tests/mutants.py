@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plants each bug of planted_bugs.py alone. The simulator or a test has to notice it.
+"""Plants each bug of planted_bugs.py and planted/*.toml alone. A seed or a test has to notice it.
 
 A bug replaces pieces of text in one file of a copy of the tree, in build/mutants. It is caught if a
 test fails with it and passes without it. The last line is "N passed, N failed".
@@ -22,6 +22,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tomllib
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -67,14 +68,37 @@ class Test(NamedTuple):
     def __str__(self) -> str:
         return f"{self.level}: {self.name} {self.part}".rstrip()
 
+    def exists(self) -> bool:
+        if self.level == "sim":
+            return self.name.isdigit()
+        pattern = f"*/{self.name}" if self.level == "e2e" else f"{self.name}.c"
+        return any(self.level != "unit" or f"void {self.part}" in path.read_text()
+                   for path in ROOT.glob(f"tests/{self.level}/{pattern}"))
+
     def programs(self) -> list[str]:
         return {"sim": ["pgbaton-sim"], "unit": [f"tests/unit/{self.name}"],
                 "io": [f"tests/io/{self.name}", *PROGRAMS], "e2e": PROGRAMS}[self.level]
 
 
-BUGS = {name: Bug(name, what, path, tuple(changes)) for name, what, path, *changes in MUTANTS}
-NAMED_TESTS = {**{name: Test("io", program) for name, program in IO_TESTS.items()},
-               **{name: Test("e2e", *case) for name, case in E2E_TESTS.items()}}
+def read_lists() -> tuple[dict[str, Bug], dict[str, Test]]:
+    """All bugs by their names, and the tests that some of them name."""
+    bugs = [Bug(name, what, path, tuple(changes)) for name, what, path, *changes in MUTANTS]
+    tests = {**{name: Test("io", program) for name, program in IO_TESTS.items()},
+             **{name: Test("e2e", *case) for name, case in E2E_TESTS.items()}}
+    for file in sorted(ROOT.glob("tests/planted/*.toml")):
+        for name, keys in tomllib.loads(file.read_text()).items():
+            if keys.keys() - {"test"} != {"what", "file", "changes"}:
+                sys.exit(f"{file}: {name} needs what, file and changes, and may have test")
+            bugs.append(Bug(name, keys["what"], keys["file"], tuple(keys["changes"])))
+            if "test" in keys:
+                tests[name] = Test(*keys["test"])
+    counts = collections.Counter(bug.name for bug in bugs)
+    if twice := [name for name, count in counts.items() if count > 1]:
+        sys.exit(f"two bugs have the same name: {' '.join(twice)}")
+    return {bug.name: bug for bug in bugs}, tests
+
+
+BUGS, NAMED_TESTS = read_lists()
 
 
 def run(command: list[str], **variables: str) -> tuple[int, str]:
@@ -344,9 +368,9 @@ def plant_all(bugs: list[Bug], seeds: int, resume: bool) -> int:
     levels: dict[Bug, str | None] = {
         bug: earlier[bug.name] for bug in bugs if resume and earlier.get(bug.name)}
     cheap = [bug for bug in bugs if bug.name not in NAMED_TESTS]
-    for likely, group in ((True, cheap), (False, cheap),
-                          (False, [bug for bug in bugs if bug.name in IO_TESTS]),
-                          (False, [bug for bug in bugs if bug.name in E2E_TESTS])):
+    named = [bug for level in ("sim", "unit", "io", "e2e") for bug in bugs
+             if bug.name in NAMED_TESTS and NAMED_TESTS[bug.name].level == level]
+    for likely, group in ((True, cheap), (False, cheap), (False, named)):
         for bug in group:
             if levels.get(bug) is None:
                 levels[bug] = try_bug(search, bug, likely)
@@ -365,6 +389,9 @@ def find_texts(bugs: list[Bug]) -> int:
         except (RunnerError, OSError) as error:
             lost += 1
             print(f"{bug.name}: {error}")
+        if bug.name in NAMED_TESTS and not NAMED_TESTS[bug.name].exists():
+            lost += 1
+            print(f"{bug.name}: there is no test {NAMED_TESTS[bug.name]}")
     return 1 if lost else 0
 
 
@@ -379,8 +406,6 @@ def main() -> int:
     options = parser.parse_args()
     if unknown := [name for name in options.names if name not in BUGS]:
         parser.error(f"not in the list: {' '.join(unknown)}")
-    if len(BUGS) != len(MUTANTS):
-        parser.error("two bugs of the list have the same name")
     bugs = [bug for name, bug in BUGS.items() if not options.names or name in options.names]
     return find_texts(bugs) if options.find_only else plant_all(bugs, options.seeds, options.resume)
 

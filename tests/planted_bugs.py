@@ -3,16 +3,6 @@
 # Name, what is taken away, file, then each text and its replacement. The numbers are those of
 # docs/dev/architecture.md; rules that speak of synchronous modes come with these.
 MUTANTS: list[tuple[str, ...]] = [
-    # What clients meet.
-    ("effects-outage-becomes-usual", "the periods of an incident count as usual",
-     "pgctl/effects/judge.c", "database->periods[at].is_harmed = true;",
-     "database->periods[at].is_harmed = false;"),
-    ("effects-guesser", "refusals count although the client lost no session when they began",
-     "pgctl/effects/judge.c", "client != NULL && kind->began_with_loss &&", "client != NULL &&"),
-    ("effects-brief-waits", "two transactions of one session count as one blocker",
-     "pgctl/effects/past.c", "database->blocker.began != blocker->began", "false"),
-    ("effects-rolled-back", "rows that were rolled back count as written",
-     "pgctl/effects/past.c", "past->committed_part : 1", "1.0F : 1"),
     # Answering a round.
     ("rule-1-newer-epoch", "a voter answers although its log holds a newer epoch",
      "ha/rules/lease.c",
