@@ -26,8 +26,9 @@ uint64_t clock_boot_ms(void)
 static atomic_uint refusals;
 static char refused_why[512];
 
-static void told(const struct handout_item *item, const char *address, const char *why)
+static void told(void *owner, const struct handout_item *item, const char *address, const char *why)
 {
+    (void)owner;
     assert_string_equal(address, "127.0.0.1");
     if (item == NULL) {
         (void)strncpy(refused_why, why, sizeof refused_why - 1);

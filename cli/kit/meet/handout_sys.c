@@ -297,7 +297,7 @@ static void expect(const struct handout *handout, struct text *text)
 static void tell_refusal(struct giver *giver, const struct visitor *visitor, const char *why)
 {
     if (giver->refusals++ < REFUSALS_MAX) {
-        giver->handout->told(NULL, visitor->address, why);
+        giver->handout->told(giver->handout->owner, NULL, visitor->address, why);
     }
 }
 
@@ -362,7 +362,7 @@ static void talk(struct giver *giver, struct visitor *visitor)
     if (status == STATUS_OK && visitor->item != NULL && has_line(channel, DONE)) {
         if (!visitor->item->is_taken) {
             visitor->item->is_taken = true;
-            giver->handout->told(visitor->item, visitor->address, NULL);
+            giver->handout->told(giver->handout->owner, visitor->item, visitor->address, NULL);
         }
         channel_close(channel);
     } else if (status != STATUS_OK || tls_input(channel->tls)->length > strlen(DONE)) {
@@ -439,7 +439,7 @@ enum status handout_give(struct handout *handout, struct err *err)
     status = make_keys(handout->code, &giver->keys, err);
     if (status == STATUS_OK) {
         status = open_port(handout, &giver->fd, err);
-        if (status == STATUS_OK) {
+        if (status == STATUS_OK && handout->ready != NULL) {
             handout->ready(handout);
         }
         while (status == STATUS_OK && !is_finished(handout)) {

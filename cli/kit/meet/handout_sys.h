@@ -53,9 +53,10 @@ struct handout {
     struct handout_item *items;
     uint32_t item_count;
     uint64_t timeout_ms;
-    void (*ready)(const struct handout *handout); /* Machines can come from now on. */
+    void (*ready)(const struct handout *handout); /* Machines can come from now on. Or NULL. */
     /* Somebody came. `item` is the node that has its settings now, or NULL if he was refused. */
-    void (*told)(const struct handout_item *item, const char *address, const char *why);
+    void (*told)(
+        void *owner, const struct handout_item *item, const char *address, const char *why);
     /* This node has not come after HANDOUT_LATE_MS, and after each HANDOUT_AGAIN_MS. Or NULL. */
     void (*late)(const struct handout *handout, const struct handout_item *item);
     /* Every few seconds it may mark items as taken whose nodes need not come. Or NULL. */

@@ -40,8 +40,9 @@ void invite_path_beside(const struct ctl *ctl, const char *name, char path[PLACE
 
 /* --- On a node of the cluster --- */
 
-void invite_tell(const struct handout_item *item, const char *address, const char *why)
+void invite_tell(void *owner, const struct handout_item *item, const char *address, const char *why)
 {
+    (void)owner;
     if (item != NULL) {
         (void)printf("%s has its settings.\n", item->name);
     } else {

@@ -77,7 +77,8 @@ bool invite_is_port_used(const struct conf_address *address);
 const char *invite_password(struct ctl *ctl, const char *path);
 
 /* Says that a node has its settings, or that somebody was refused; see struct handout. */
-void invite_tell(const struct handout_item *item, const char *address, const char *why);
+void invite_tell(
+    void *owner, const struct handout_item *item, const char *address, const char *why);
 
 /* Whether something else uses the ports of the node now, and will stop before the daemon starts. */
 enum invite_place {

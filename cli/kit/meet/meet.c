@@ -73,8 +73,9 @@ static void say_nothing(const struct handout *handout)
 }
 
 /* A node that waits for the next step asks again and again, and is refused meanwhile. */
-static void tell(const struct handout_item *item, const char *address, const char *why)
+static void tell(void *owner, const struct handout_item *item, const char *address, const char *why)
 {
+    (void)owner;
     (void)address;
     (void)why;
     if (item != NULL) {
@@ -83,8 +84,10 @@ static void tell(const struct handout_item *item, const char *address, const cha
     }
 }
 
-static void tell_nothing(const struct handout_item *item, const char *address, const char *why)
+static void tell_nothing(
+    void *owner, const struct handout_item *item, const char *address, const char *why)
 {
+    (void)owner;
     (void)item;
     (void)address;
     (void)why;

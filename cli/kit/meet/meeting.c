@@ -1,0 +1,247 @@
+#include "cli/kit/meet/meeting.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/clock_sys.h"
+#include "base/name.h"
+#include "cli/kit/place_sys.h"
+#include "cli/member.h"
+#include "cli/prompt_sys.h"
+
+#define NAMES_SIZE 400
+
+enum status meeting_read_code(struct meeting *meeting, struct err *err)
+{
+    return meeting->code_file == NULL ? STATUS_OK
+                                      : handout_read_code(meeting->code_file, meeting->code, err);
+}
+
+/* --- The host --- */
+
+void meeting_add(struct meeting *meeting, const char *name, const char *address, const char *text)
+{
+    const uint32_t i = meeting->count++;
+
+    ASSERT(i < MEETING_GUESTS_MAX);
+    text_copy_cut(meeting->addresses[i], IP_TEXT_SIZE, address);
+    meeting->guests[i] =
+        (struct handout_item){.name = name, .address = meeting->addresses[i], .text = text};
+}
+
+enum status meeting_add_members(
+    struct meeting *meeting, const struct node *cluster, const char *self, struct err *err)
+{
+    const struct node *members = tree_child(cluster, "members");
+
+    meeting->count = 0;
+    for (const struct node *at = members == NULL ? NULL : members->first;
+         at != NULL && meeting->count < MEETING_GUESTS_MAX; at = at->next) {
+        const char *name = member_field(at, "name");
+        char host[NODES_URL_SIZE];
+        char address[IP_TEXT_SIZE];
+
+        if (!nodes_host(member_field(at, "api_url"), host, sizeof host) ||
+            !place_find_address(host, address, sizeof address)) {
+            return ERR(
+                err, NOT_FOUND,
+                "this machine finds no IP address for %s, whose REST API is at \"%s\"; check its "
+                "restapi.connect_address, and the name server or /etc/hosts here",
+                name, member_field(at, "api_url"));
+        }
+        if (text_equal(name, self)) {
+            text_copy_cut(meeting->address, sizeof meeting->address, address);
+        } else {
+            meeting_add(meeting, name, address, NULL);
+        }
+    }
+    return STATUS_OK;
+}
+
+void meeting_tell_all(struct meeting *meeting, const char *text)
+{
+    for (uint32_t i = 0; i < meeting->count; i++) {
+        meeting->guests[i].text = text;
+    }
+}
+
+struct host {
+    struct meeting *meeting;
+    const struct meeting_call *call; /* NULL at a later meeting. */
+    const char *help;
+};
+
+/* "n2, n3 and n4". Returns how many guests have not come. */
+static uint32_t name_missing(const struct meeting *meeting, char names[NAMES_SIZE])
+{
+    uint32_t missing = 0;
+    struct text text;
+
+    text_init(&text, names, NAMES_SIZE);
+    for (uint32_t i = 0; i < meeting->count; i++) {
+        missing += !meeting->guests[i].is_taken;
+    }
+    for (uint32_t i = 0, named = 0; i < meeting->count; i++) {
+        if (!meeting->guests[i].is_taken) {
+            const char *between = ++named == missing ? " and " : ", ";
+
+            text_addf(&text, "%s%s", named == 1 ? "" : between, meeting->guests[i].name);
+        }
+    }
+    return missing;
+}
+
+static void say_what_to_do(const struct handout *handout)
+{
+    const struct host *host = handout->owner;
+    const bool has_file = host->meeting->code_file != NULL;
+    char names[NAMES_SIZE];
+
+    (void)name_missing(host->meeting, names);
+    (void)printf(
+        "Run this on %s within %u minutes:\n\n    sudo " CTL_NAME " %s %s%s\n\n%s", names,
+        MEETING_MINUTES, host->call->command, handout->address, has_file ? " --code-file FILE" : "",
+        host->call->remark == NULL ? "" : host->call->remark);
+    if (!has_file) {
+        (void)printf("It asks for this code: %s\n", handout->code);
+    }
+    if (!has_file && host->call->secret != NULL) {
+        (void)printf("Keep the code secret: it opens %s. Ctrl-C ends it.\n", host->call->secret);
+    }
+    (void)fflush(stdout);
+}
+
+/* A guest that waits for a later meeting asks again and again, and is refused meanwhile. So
+ * refusals are told only if there is a secret to lose. */
+static void say_who_came(
+    void *owner, const struct handout_item *guest, const char *address, const char *why)
+{
+    const struct meeting_call *call = ((const struct host *)owner)->call;
+
+    if (call != NULL && guest != NULL) {
+        (void)printf("%s %s.\n", guest->name, call->arrived);
+    } else if (call != NULL && call->secret != NULL) {
+        (void)printf("Somebody at %s was refused: %s.\n", address, why);
+    }
+    (void)fflush(stdout);
+}
+
+static void say_late(const struct handout *handout, const struct handout_item *guest)
+{
+    (void)printf("Waiting for %s. %s\n", guest->name, ((const struct host *)handout->owner)->help);
+    (void)fflush(stdout);
+}
+
+static void excuse_guests(struct handout *handout)
+{
+    const struct meeting_call *call = ((const struct host *)handout->owner)->call;
+
+    for (uint32_t i = 0; i < handout->item_count && call != NULL && call->excuse != NULL; i++) {
+        struct handout_item *guest = &handout->items[i];
+        const char *why = guest->is_taken ? NULL : call->excuse(call->owner, guest->name);
+
+        if (why != NULL) {
+            guest->is_taken = true;
+            (void)printf("%s %s.\n", guest->name, why);
+            (void)fflush(stdout);
+        }
+    }
+}
+
+static enum status hold(struct host *host, uint64_t patience_ms, struct err *err)
+{
+    struct meeting *meeting = host->meeting;
+    struct handout handout = {
+        .code = meeting->code,
+        .address = meeting->address,
+        .port = HANDOUT_PORT,
+        .items = meeting->guests,
+        .item_count = meeting->count,
+        .timeout_ms = patience_ms,
+        .ready = host->call != NULL ? say_what_to_do : NULL,
+        .told = say_who_came,
+        .late = host->call != NULL ? NULL : say_late,
+        .look = excuse_guests,
+        .owner = host,
+    };
+    char names[NAMES_SIZE];
+
+    for (uint32_t i = 0; i < meeting->count; i++) {
+        meeting->guests[i].is_taken = false;
+    }
+    excuse_guests(&handout);
+    if (name_missing(meeting, names) == 0 || handout_give(&handout, err) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    return err->status != STATUS_TIMEOUT
+               ? err->status
+               : ERR(err, TIMEOUT, "%s %s not come%s", names,
+                     name_missing(meeting, names) == 1 ? "has" : "have",
+                     host->call != NULL ? ", and the code has expired. Run this command again"
+                                        : "");
+}
+
+enum status meeting_open(struct meeting *meeting, const struct meeting_call *call, struct err *err)
+{
+    if (meeting->code[0] == '\0') {
+        handout_make_code(meeting->code);
+    }
+    return hold(&(struct host){.meeting = meeting, .call = call}, MEETING_MS, err);
+}
+
+enum status meeting_repeat(
+    struct meeting *meeting, uint64_t patience_ms, const char *help, struct err *err)
+{
+    return hold(&(struct host){.meeting = meeting, .help = help}, patience_ms, err);
+}
+
+/* --- A guest --- */
+
+enum status meeting_ask_code(struct meeting *meeting, struct err *err)
+{
+    return meeting->code[0] != '\0' || prompt_secret("Code", meeting->code, sizeof meeting->code)
+               ? STATUS_OK
+               : ERR(err, REFUSED, "no code was given; a script gives it with --code-file");
+}
+
+enum status meeting_visit(
+    const struct meeting *meeting, handout_keep *keep, void *owner, struct err *err)
+{
+    return handout_fetch(meeting->from, HANDOUT_PORT, meeting->code, keep, owner, err);
+}
+
+struct guest {
+    handout_keep *keep;
+    void *owner;
+    bool has_answer;
+};
+
+static enum status note_answer(void *owner, char *text, struct err *err)
+{
+    struct guest *guest = owner;
+
+    guest->has_answer = true;
+    return guest->keep(guest->owner, text, err);
+}
+
+enum status meeting_come(struct meeting *meeting, handout_keep *keep, void *owner, struct err *err)
+{
+    const uint64_t end_ms = clock_boot_ms() + MEETING_MS;
+    struct guest guest = {.keep = keep, .owner = owner};
+
+    if (meeting_ask_code(meeting, err) != STATUS_OK) {
+        return err->status;
+    }
+    for (bool is_first = true;; is_first = false) {
+        const enum status status = meeting_visit(meeting, note_answer, &guest, err);
+
+        if ((status != STATUS_IO && status != STATUS_TIMEOUT) || guest.has_answer ||
+            meeting->code_file == NULL || clock_boot_ms() >= end_ms || !prompt_pause(0.5)) {
+            return status;
+        }
+        if (is_first) {
+            (void)printf("%s. Trying for %u minutes.\n", err->text, MEETING_MINUTES);
+            (void)fflush(stdout);
+        }
+    }
+}
