@@ -6,6 +6,7 @@
 #define PGBATON_CLI_CMD_H
 
 #include "cli/ctl.h"
+#include "cli/output/rows.h"
 
 ctl_command cmd_setup;
 ctl_command cmd_join;
@@ -42,5 +43,8 @@ ctl_command cmd_show_config;
 ctl_command cmd_edit_config;
 ctl_command cmd_state;
 ctl_command cmd_backup;
+
+/* Prints the findings of `check`, which `support` also collects. Returns its exit status. */
+int check_report(struct ctl *ctl, const char *name, enum rows_form form, bool is_short);
 
 #endif

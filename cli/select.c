@@ -3,6 +3,10 @@
 #include <string.h>
 
 #include "cli/member.h"
+#include "cli/output/show.h"
+#include "cli/prompt_sys.h"
+
+#define QUESTION_SIZE 2048
 
 static bool is_named(const struct node *member, char *const names[], int name_count)
 {
@@ -107,4 +111,26 @@ void select_names(const struct selection *selection, struct text *out)
     for (uint32_t i = 0; i < selection->count; i++) {
         text_addf(out, "%s%s", i == 0 ? "" : ", ", member_field(selection->members[i], "name"));
     }
+}
+
+int select_confirm(const char *action, const struct selection *selection, bool force)
+{
+    char question[QUESTION_SIZE];
+    struct text text;
+
+    if (force) {
+        return CTL_OK;
+    }
+    text_init(&text, question, sizeof question);
+    text_addf(&text, "Are you sure you want to %s members ", action);
+    select_names(selection, &text);
+    text_add(&text, "?");
+    return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
+}
+
+int select_show_cluster(struct ctl *ctl, struct select_arguments *arguments, struct node **cluster)
+{
+    const int status = select_ask_cluster(ctl, arguments, cluster);
+
+    return status != CTL_OK ? status : show_members(ctl, *cluster, ROWS_PRETTY, false);
 }

@@ -47,4 +47,11 @@ int select_unknown(const struct node *members, const char *name);
 /* "n1, n2" */
 void select_names(const struct selection *selection, struct text *out);
 
+/* "Are you sure you want to <action> members n1, n2?" */
+MUST_CHECK int select_confirm(const char *action, const struct selection *selection, bool force);
+
+/* Asks for the cluster and shows it, as every command does that is about to change something. */
+MUST_CHECK int select_show_cluster(
+    struct ctl *ctl, struct select_arguments *arguments, struct node **cluster);
+
 #endif

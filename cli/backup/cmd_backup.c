@@ -12,6 +12,7 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/act/restart.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
 #include "cli/kit/query_pq.h"
@@ -329,8 +330,7 @@ static void await_pending(struct ctl *ctl)
 
 static int restart(const struct site *site, bool is_asked, bool has_changed)
 {
-    char words[][12] = {"restart", "--pending", "--force"};
-    char *argv[] = {words[0], words[1], words[2], NULL};
+    struct restart pending = {.pending = true, .force = true};
 
     if (!is_asked) {
         if (!is_told(site, COLUMN_ARCHIVES)) {
@@ -342,7 +342,7 @@ static int restart(const struct site *site, bool is_asked, bool has_changed)
     if (has_changed && !is_told(site, COLUMN_ARCHIVES)) {
         await_pending(site->ctl);
     }
-    return cmd_restart(site->ctl, (int)ARRAY_SIZE(words), argv);
+    return restart_run(site->ctl, (struct select_arguments){NULL, 0}, &pending);
 }
 
 static int enable(struct site *site, const char *directory, const char *stanza, bool restarts)

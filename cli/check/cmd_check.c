@@ -456,6 +456,24 @@ static int print(struct look *look, enum rows_form form, bool is_short)
     return show_rows(look->ctl, look->check.rows, &layout, form);
 }
 
+int check_report(struct ctl *ctl, const char *name, enum rows_form form, bool is_short)
+{
+    struct look *look = calloc(1, sizeof *look);
+    int status;
+
+    if (look == NULL) {
+        return ctl_error("out of memory");
+    }
+    look->ctl = ctl;
+    check_init(&look->check, &ctl->tree);
+    look->check.in_container = here_is_container();
+    look_at_all(look, name);
+    check_accept(&look->check, look->config);
+    status = print(look, form, is_short) == CTL_OK ? (int)check_worst(&look->check) : CHECK_WRONG;
+    free(look);
+    return status;
+}
+
 int cmd_check(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "check [OPTION]... [CLUSTER]";
@@ -466,23 +484,10 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG("quiet", 'q', &is_short, "leave out notes, and what is ok"),
         OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
     };
-    struct look *look;
-    int status;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
     if (!call.ok || call.count > 1 || !show_form(format, &form)) {
         return ctl_call_usage(&call, usage);
     }
-    look = calloc(1, sizeof *look);
-    if (look == NULL) {
-        return ctl_error("out of memory");
-    }
-    look->ctl = ctl;
-    check_init(&look->check, &ctl->tree);
-    look->check.in_container = here_is_container();
-    look_at_all(look, call.words[0]);
-    check_accept(&look->check, look->config);
-    status = print(look, form, is_short) == CTL_OK ? (int)check_worst(&look->check) : CHECK_WRONG;
-    free(look);
-    return status;
+    return check_report(ctl, call.words[0], form, is_short);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/name.h"
+#include "cli/act/pause.h"
 #include "cli/cmd.h"
 #include "cli/era.h"
 #include "cli/member.h"
@@ -30,8 +31,6 @@ static void warn_of_strict_mode(const struct node *config)
 /* In a pause nobody would start PostgreSQL, and without it this node cannot become the primary. */
 static int end_pause(struct ctl *ctl)
 {
-    char name[] = "resume";
-    char *words[] = {name, NULL};
     const struct nodes own = ctl->nodes;
     struct node *config = NULL;
     struct err err;
@@ -41,7 +40,7 @@ static int end_pause(struct ctl *ctl)
         return ctl_fail(&err);
     }
     warn_of_strict_mode(config);
-    status = member_flag(config, "pause") ? cmd_resume(ctl, 1, words) : CTL_OK;
+    status = member_flag(config, "pause") ? pause_change(ctl, NULL, false, false) : CTL_OK;
     ctl->nodes = own; /* What an old member says does not count any more. */
     return status;
 }

@@ -1,121 +1,21 @@
-/* What is asked of single members besides a restart: reload, reinit, flush. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/clock_sys.h"
 #include "base/time.h"
 #include "cli/cmd.h"
-#include "cli/each.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/colour_sys.h"
 #include "cli/output/progress_sys.h"
-#include "cli/output/show.h"
 #include "cli/prompt_sys.h"
+#include "cli/select.h"
 #include "cli/waiting.h"
 
 #define QUESTION_SIZE 2048
 #define POLL_SECONDS  2.0
 #define STOPPED_LOOKS 3
 #define STILL_MS      60000 /* It may have much WAL to replay first, so only standstill counts. */
-
-/* "Are you sure you want to <action> members n1, n2?" */
-static int confirm(const char *action, const struct selection *selection, bool force)
-{
-    char question[QUESTION_SIZE];
-    struct text text;
-
-    if (force) {
-        return CTL_OK;
-    }
-    text_init(&text, question, sizeof question);
-    text_addf(&text, "Are you sure you want to %s members ", action);
-    select_names(selection, &text);
-    text_add(&text, "?");
-    return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
-}
-
-/* Asks for the cluster and shows it, as every command does that is about to change something. */
-static int get_and_show(struct ctl *ctl, struct select_arguments *arguments, struct node **cluster)
-{
-    const int status = select_ask_cluster(ctl, arguments, cluster);
-
-    return status != CTL_OK ? status : show_members(ctl, *cluster, ROWS_PRETTY, false);
-}
-
-/* The code is 202 even if the member has refused its settings, because Patroni's is. */
-static int reload_member(struct ctl *ctl, const struct node *member)
-{
-    static const char failed[] = "reload failed: ";
-    static const char in_part[] = "reload scheduled, but ";
-    const struct ctl_request request = {
-        .method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS};
-    const char *name = member_field(member, "name");
-    struct client_answer answer;
-    int status = CTL_FAILED;
-    const char *body;
-    struct err err;
-
-    if (ctl_send_to(ctl, member, &request, &answer, &err) != STATUS_OK) {
-        (void)printf("Failed: reload for member %s, (%s)\n", name, err.text);
-        client_answer_deinit(&answer);
-        return status;
-    }
-    body = ctl_answer_text(&answer);
-    if (answer.code != 200 && answer.code != 202) {
-        (void)printf(
-            "Failed: reload for member %s, status code=%ld, (%s)\n", name, answer.code, body);
-    } else if (text_starts_with(body, failed)) {
-        (void)printf("Failed: reload for member %s: %s\n", name, &body[strlen(failed)]);
-    } else {
-        (void)printf(
-            "%s member %s\n",
-            answer.code == 200 ? "No changes to apply on" : "Reload request received for", name);
-        if (text_starts_with(body, in_part)) {
-            (void)printf("Warning: on member %s %s\n", name, &body[strlen(in_part)]);
-        }
-        status = CTL_OK;
-    }
-    client_answer_deinit(&answer);
-    return status;
-}
-
-static int reload_selected(struct ctl *ctl, const struct selection *selection)
-{
-    int status = CTL_OK;
-
-    for (uint32_t i = 0; i < selection->count; i++) {
-        status = reload_member(ctl, selection->members[i]) == CTL_OK ? status : CTL_FAILED;
-    }
-    return status;
-}
-
-int cmd_reload(struct ctl *ctl, int argc, char **argv)
-{
-    static const char usage[] = "reload [OPTION]... [CLUSTER] [MEMBER...]";
-    const char *role = NULL;
-    bool force = false;
-    const struct options_spec specs[] = {
-        OPTION_VALUE("role", 'r', &role, "leader|replica|any", "only members with this role"),
-        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
-    };
-    struct node *cluster = NULL;
-    struct selection selection;
-    int status;
-    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
-    struct select_arguments arguments;
-
-    if (!call.ok) {
-        return ctl_call_usage(&call, usage);
-    }
-    arguments = (struct select_arguments){call.words, call.count};
-    status = get_and_show(ctl, &arguments, &cluster);
-    if (status == CTL_OK) {
-        status = select_members(cluster, arguments.words, arguments.count, role, &selection);
-    }
-    status = status != CTL_OK ? status : confirm("reload", &selection, force);
-    return status != CTL_OK ? status : reload_selected(ctl, &selection);
-}
 
 struct reinit {
     bool force;
@@ -395,100 +295,11 @@ int cmd_reinit(struct ctl *ctl, int argc, char **argv)
         return ctl_call_usage(&call, usage);
     }
     arguments = (struct select_arguments){call.words, call.count};
-    status = get_and_show(ctl, &arguments, &cluster);
+    status = select_show_cluster(ctl, &arguments, &cluster);
     if (status == CTL_OK) {
         status =
             select_for_reinit(cluster, arguments.words, arguments.count, reinit.force, &selection);
     }
-    status = status != CTL_OK ? status : confirm("reinitialize", &selection, reinit.force);
+    status = status != CTL_OK ? status : select_confirm("reinitialize", &selection, reinit.force);
     return status != CTL_OK ? status : reinit_selected(ctl, &selection, &reinit);
-}
-
-static int flush_restart(
-    struct ctl *ctl, const struct node *cluster, char *const names[], int count, const char *role,
-    bool force)
-{
-    static const struct each_meaning meanings[] = {
-        {200, true, "flush scheduled restart for member", NULL},
-        {404, true, "no scheduled restart for member",    NULL},
-    };
-    const struct each_call call = {
-        .request = {.method = "DELETE", .path = "/restart", .timeout_ms = CTL_ACTION_MS},
-        .action = "flush scheduled restart",
-        .meanings = meanings,
-        .meaning_count = ARRAY_SIZE(meanings),
-    };
-    struct selection selection;
-    struct selection scheduled = {.count = 0};
-    int status = select_members(cluster, names, count, role, &selection);
-
-    if (status != CTL_OK) {
-        return status;
-    }
-    for (uint32_t i = 0; i < selection.count; i++) {
-        if (tree_get(selection.members[i], "scheduled_restart") != NULL) {
-            scheduled.members[scheduled.count++] = selection.members[i];
-        } else {
-            (void)printf(
-                "No scheduled restart for member %s\n", member_field(selection.members[i], "name"));
-        }
-    }
-    if (scheduled.count == 0) {
-        return CTL_OK;
-    }
-    status = confirm("flush the scheduled restart of", &scheduled, force);
-    return status != CTL_OK ? status : each_send(ctl, &scheduled, &call);
-}
-
-static int flush_switchover(struct ctl *ctl, const struct node *cluster)
-{
-    const struct ctl_request request = {
-        .method = "DELETE", .path = "/switchover", .timeout_ms = CTL_ACTION_MS};
-    struct client_answer answer;
-    struct err err;
-    int status = CTL_OK;
-
-    if (tree_get(cluster, "scheduled_switchover") == NULL &&
-        tree_child(member_find_leader(cluster), "preparing") == NULL) {
-        (void)printf("No scheduled switchover for cluster %s\n", member_field(cluster, "scope"));
-        return CTL_OK;
-    }
-    if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
-        status = ctl_fail(&err);
-    } else if (answer.code == 200 || answer.code == 404) {
-        (void)printf("Success: %s\n", ctl_answer_text(&answer));
-    } else {
-        (void)printf("Failed: %ld, %s\n", answer.code, ctl_answer_text(&answer));
-        status = CTL_FAILED;
-    }
-    client_answer_deinit(&answer);
-    return status;
-}
-
-int cmd_flush(struct ctl *ctl, int argc, char **argv)
-{
-    static const char usage[] = "flush [OPTION]... [CLUSTER] [MEMBER...] restart|switchover";
-    const char *role = NULL;
-    bool force = false;
-    const struct options_spec specs[] = {
-        OPTION_VALUE("role", 'r', &role, "leader|replica|any", "only members with this role"),
-        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
-    };
-    struct node *cluster = NULL;
-    struct select_arguments arguments;
-    int status;
-    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
-    const char *target = call.count >= 1 ? call.words[call.count - 1] : "";
-    const bool restart = text_equal(target, "restart");
-
-    if (!restart && !text_equal(target, "switchover")) {
-        return ctl_call_usage(&call, usage);
-    }
-    arguments = (struct select_arguments){call.words, call.count - 1};
-    status = select_ask_cluster(ctl, &arguments, &cluster);
-    if (status != CTL_OK) {
-        return status;
-    }
-    return restart ? flush_restart(ctl, cluster, arguments.words, arguments.count, role, force)
-                   : flush_switchover(ctl, cluster);
 }

@@ -14,6 +14,7 @@
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
+#include "cli/output/listing.h"
 #include "cli/output/visible.h"
 #include "cli/support/machine_sys.h"
 #include "cli/support/secrets.h"
@@ -107,19 +108,14 @@ static void read_settings(struct support *support)
 /* Its exit status says nothing that its output does not. */
 static void print_check(const struct support_place *place)
 {
-    char name[] = "check";
-    char *argv[] = {name, NULL};
-
-    (void)cmd_check(place->ctl, 1, argv);
+    (void)check_report(place->ctl, NULL, ROWS_PRETTY, false);
 }
 
 static void print_list(const struct support_place *place)
 {
-    char name[] = "list";
-    char option[] = "--extended";
-    char *argv[] = {name, option, NULL};
+    const struct listing view = {.form = ROWS_PRETTY, .extended = true};
 
-    (void)cmd_list(place->ctl, 2, argv);
+    (void)listing_show(place->ctl, NULL, 0, &view);
 }
 
 /* `why_not` is the reason why this machine has no such part; NULL: it may have it. */

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/name.h"
-#include "cli/cmd.h"
+#include "cli/act/standby.h"
 #include "cli/kit/place_sys.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
@@ -19,16 +19,7 @@
 #define WAITING_SIZE 1024
 #define HOST_SIZE    256
 
-struct change {
-    bool demotes;
-    bool force;
-    const char *host;
-    const char *port;
-    const char *restore_command;
-    const char *primary_slot_name;
-};
-
-static const char *role_after(const struct change *change)
+static const char *role_after(const struct standby_change *change)
 {
     return change->demotes ? "standby_leader" : "leader";
 }
@@ -40,7 +31,7 @@ static void put(struct ctl *ctl, struct node *section, const char *key, const ch
     }
 }
 
-static int send_change(struct ctl *ctl, const struct change *change)
+static int send_change(struct ctl *ctl, const struct standby_change *change)
 {
     struct node *body = tree_map(&ctl->tree);
     struct node *section = tree_map(&ctl->tree);
@@ -64,7 +55,7 @@ static bool is_up(const struct node *member)
 }
 
 /* Says what is still missing, until the user has seen enough. */
-static int wait_for_role(struct ctl *ctl, const struct change *change)
+static int wait_for_role(struct ctl *ctl, const struct standby_change *change)
 {
     const struct tree before = ctl->tree;
     char said[WAITING_SIZE] = "";
@@ -122,7 +113,7 @@ static bool is_host_of(const struct node *member, const char *host)
 }
 
 /* A node of this cluster that it is to follow; NULL: none. Nobody could write then, anywhere. */
-static const struct node *find_own(const struct node *cluster, const struct change *change)
+static const struct node *find_own(const struct node *cluster, const struct standby_change *change)
 {
     const struct node *members = tree_child(cluster, "members");
     const char *port = change->port == NULL ? "5432" : change->port;
@@ -152,7 +143,7 @@ static bool is_to_follow(struct ctl *ctl)
 }
 
 /* Only the other site knows whether it has the copies, and it may be lost. */
-static void warn_of_slots(const struct node *leader, const struct change *change)
+static void warn_of_slots(const struct node *leader, const struct standby_change *change)
 {
     if (!member_flag(leader, "has_failover_slots")) {
         return;
@@ -169,7 +160,7 @@ static void warn_of_slots(const struct node *leader, const struct change *change
               "ahead of this cluster. The slots are then blocked; see \"A logical slot is lost\".");
 }
 
-static int run(struct ctl *ctl, const char *name, const struct change *change)
+int standby_run(struct ctl *ctl, const char *name, const struct standby_change *change)
 {
     const struct node *own;
     struct node *cluster = NULL;
@@ -225,43 +216,4 @@ static int run(struct ctl *ctl, const char *name, const struct change *change)
     }
     status = send_change(ctl, change);
     return status != CTL_OK ? status : wait_for_role(ctl, change);
-}
-
-int cmd_demote_cluster(struct ctl *ctl, int argc, char **argv)
-{
-    struct change change = {.demotes = true};
-    const struct options_spec specs[] = {
-        OPTION_VALUE("host", 0, &change.host, "HOST", "follow the primary at this host"),
-        OPTION_VALUE("port", 0, &change.port, "PORT", "its port"),
-        OPTION_VALUE(
-            "restore-command", 0, &change.restore_command, "COMMAND",
-            "fetch WAL from its archive with this command"),
-        OPTION_VALUE(
-            "primary-slot-name", 0, &change.primary_slot_name, "NAME",
-            "use this replication slot there"),
-        OPTION_FLAG("force", 0, &change.force, "do not ask"),
-    };
-    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
-
-    if (!call.ok || call.count > 1) {
-        return ctl_call_usage(&call, "demote-cluster [OPTION]... [CLUSTER]");
-    }
-    if (change.host == NULL && change.port == NULL && change.restore_command == NULL) {
-        return ctl_error("give --host, --port or --restore-command: what is it to follow?");
-    }
-    return run(ctl, call.words[0], &change);
-}
-
-int cmd_promote_cluster(struct ctl *ctl, int argc, char **argv)
-{
-    struct change change = {.demotes = false};
-    const struct options_spec specs[] = {
-        OPTION_FLAG("force", 0, &change.force, "do not ask"),
-    };
-    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
-
-    if (!call.ok || call.count > 1) {
-        return ctl_call_usage(&call, "promote-cluster [OPTION]... [CLUSTER]");
-    }
-    return run(ctl, call.words[0], &change);
 }

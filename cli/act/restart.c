@@ -1,0 +1,292 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock_sys.h"
+#include "base/prng.h"
+#include "cli/act/restart.h"
+#include "cli/each.h"
+#include "cli/member.h"
+#include "cli/options_sys.h"
+#include "cli/output/show.h"
+#include "cli/prompt_sys.h"
+#include "cli/rolling.h"
+#include "cli/schedule.h"
+
+#define QUESTION_SIZE 2048
+#define LOOK_SECONDS  1.0
+#define QUIET_LOOKS   2
+
+/* Members that need no restart are left out now; a scheduled one looks again when it is due. */
+static void keep_pending(struct selection *selection)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < selection->count; i++) {
+        bool pending = false;
+
+        if (node_bool(tree_child(selection->members[i], "pending_restart"), &pending) && pending) {
+            selection->members[kept++] = selection->members[i];
+        }
+    }
+    selection->count = kept;
+}
+
+static void keep_any(struct selection *selection)
+{
+    struct prng prng;
+
+    prng_init(&prng, clock_random_u64());
+    selection->members[0] = selection->members[prng_between(&prng, 0, selection->count - 1)];
+    selection->count = 1;
+}
+
+/* Nothing to restart is no failure: playbooks call it with --pending after each change. */
+static void narrow(const struct restart *restart, struct selection *selection)
+{
+    if (restart->pending && restart->scheduled_at[0] == '\0') {
+        keep_pending(selection);
+    }
+    if (selection->count == 0) {
+        (void)printf("No member has a pending restart\n");
+    } else if (restart->any) {
+        keep_any(selection);
+    }
+}
+
+static int confirm(const struct restart *restart, const struct selection *selection)
+{
+    const bool later = restart->scheduled_at[0] != '\0';
+    char question[QUESTION_SIZE];
+    struct text text;
+
+    if (restart->force) {
+        return CTL_OK;
+    }
+    text_init(&text, question, sizeof question);
+    text_add(&text, "Are you sure you want to ");
+    text_add(&text, later ? "schedule restart of members " : "restart members ");
+    select_names(selection, &text);
+    if (later) {
+        text_addf(&text, " at %s", restart->scheduled_at);
+    }
+    if (later && restart->pending) {
+        text_add(&text, ", if a restart is pending then");
+    }
+    text_add(&text, "?");
+    return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
+}
+
+/* "" stands for any version. */
+static bool is_version(const char *typed)
+{
+    const char *dot = strchr(typed, '.');
+
+    return typed[0] == '\0' || (dot != NULL && dot != typed && dot[1] != '\0' &&
+                                strspn(typed, "0123456789.") == strlen(typed));
+}
+
+/* A switchover has no such conditions. */
+static int check_options(const struct restart *restart)
+{
+    return restart->switches_over && (restart->scheduled != NULL || restart->version != NULL)
+               ? ctl_error("--switchover cannot be used with --scheduled or --pg-version")
+               : CTL_OK;
+}
+
+static int ask_version(struct restart *restart)
+{
+    if (restart->version != NULL && !is_version(restart->version)) {
+        return ctl_error("\"%s\" is not a version; write it as 16.4", restart->version);
+    }
+    if (restart->version != NULL || restart->force || restart->switches_over) {
+        return CTL_OK;
+    }
+    for (;;) {
+        if (!prompt_text(
+                "Restart only where the PostgreSQL version is below (e.g. 16.4)", "",
+                restart->version_answer, sizeof restart->version_answer)) {
+            return CTL_FAILED;
+        }
+        restart->version = restart->version_answer;
+        if (is_version(restart->version)) {
+            return CTL_OK;
+        }
+        (void)ctl_error("\"%s\" is not a version; write it as 16.4", restart->version);
+    }
+}
+
+static int ask_time(struct restart *restart)
+{
+    if (restart->scheduled != NULL) {
+        return schedule_parse(restart->scheduled, restart->scheduled_at);
+    }
+    return restart->force || restart->switches_over
+               ? CTL_OK
+               : schedule_ask("restart", restart->scheduled_at);
+}
+
+/* In the order in which users know the questions. The selection may be empty afterwards. */
+static int prepare(struct restart *restart, const struct node *cluster, struct selection *selection)
+{
+    int status = check_options(restart);
+    bool paused = false;
+
+    status = status != CTL_OK ? status : ask_time(restart);
+    if (status != CTL_OK) {
+        return status;
+    }
+    narrow(restart, selection);
+    if (selection->count == 0) {
+        return CTL_OK;
+    }
+    status = confirm(restart, selection);
+    status = status != CTL_OK ? status : ask_version(restart);
+    if (status == CTL_OK && restart->scheduled_at[0] != '\0' &&
+        node_bool(tree_child(cluster, "pause"), &paused) && paused) {
+        return ctl_error("Can't schedule restart in the paused state");
+    }
+    return status;
+}
+
+static struct node *make_body(struct ctl *ctl, const struct restart *restart)
+{
+    struct node *body = tree_map(&ctl->tree);
+
+    /* Only what was asked for: the presence of a field alone has a meaning. */
+    if (restart->pending) {
+        ctl_put_true(ctl, body, "restart_pending");
+    }
+    if (restart->version != NULL && restart->version[0] != '\0') {
+        ctl_put_text(ctl, body, "postgres_version", restart->version);
+    }
+    if (restart->timeout != NULL) {
+        ctl_put_text(ctl, body, "timeout", restart->timeout);
+    }
+    if (restart->scheduled_at[0] != '\0') {
+        ctl_put_text(ctl, body, "schedule", restart->scheduled_at);
+    }
+    return body;
+}
+
+/* With --force a restart that is scheduled already makes room for the new one. */
+static int make_room(struct ctl *ctl, const struct selection *selection)
+{
+    static const struct each_meaning meanings[] = {
+        {200, true, "flush scheduled restart for member",       NULL},
+        {404, true, "no scheduled restart any more for member", NULL},
+    };
+    const struct each_call call = {
+        .request = {.method = "DELETE", .path = "/restart", .timeout_ms = CTL_ACTION_MS},
+        .action = "flush scheduled restart",
+        .meanings = meanings,
+        .meaning_count = ARRAY_SIZE(meanings),
+    };
+    struct selection scheduled = {.count = 0};
+
+    for (uint32_t i = 0; i < selection->count; i++) {
+        if (tree_get(selection->members[i], "scheduled_restart") != NULL) {
+            scheduled.members[scheduled.count++] = selection->members[i];
+        }
+    }
+    return each_send(ctl, &scheduled, &call);
+}
+
+static int send_restart(
+    struct ctl *ctl, const struct restart *restart, const struct node *cluster,
+    const struct selection *selection)
+{
+    static const struct each_meaning meanings[] = {
+        {200, true,  "restart on member",                                NULL                   },
+        {202, true,  "restart scheduled on member",                      NULL                   },
+        {409, false, "another restart is already scheduled on member",   NULL                   },
+        {503, true,  "no restart for this PostgreSQL version on member",
+         "server version is not lower than the one given"                                       },
+        {503, true,  "no restart is pending on member",                  "no restart is pending"},
+    };
+    const struct each_call call = {
+        .request =
+            {
+                      .method = "POST",
+                      .path = "/restart",
+                      .body = make_body(ctl, restart),
+                      .timeout_ms = CTL_WAIT_MS,
+                      },
+        .action = "restart",
+        .meanings = meanings,
+        .meaning_count = ARRAY_SIZE(meanings),
+    };
+    int status = CTL_OK;
+
+    if (tree_full(&ctl->tree)) {
+        return ctl_error("out of memory");
+    }
+    if (restart->force && restart->scheduled_at[0] != '\0') {
+        status = make_room(ctl, selection);
+    }
+    if (status != CTL_OK) {
+        return status;
+    }
+    if (restart->switches_over) {
+        return rolling_switch_over(ctl, cluster, selection, &call);
+    }
+    return restart->scheduled_at[0] != '\0' ? each_send(ctl, selection, &call)
+                                            : rolling_send(ctl, selection, &call);
+}
+
+static uint32_t count_pending(const struct node *cluster)
+{
+    const struct node *members = tree_child(cluster, "members");
+    uint32_t count = 0;
+
+    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
+         at = at->next) {
+        count += member_flag(at, "pending_restart");
+    }
+    return count;
+}
+
+/* Scripts run this right after edit-config or reload. The members find out one by one that they
+ * need a restart, and one that is left out would keep the old value without a word. */
+static int wait_for_pending(struct ctl *ctl, struct node **cluster)
+{
+    uint32_t most = count_pending(*cluster);
+
+    for (uint32_t quiet = 0; quiet < QUIET_LOOKS; quiet++) {
+        struct err err;
+
+        if (!prompt_pause(LOOK_SECONDS)) {
+            return CTL_FAILED;
+        }
+        if (ctl_get(ctl, "/cluster", cluster, NULL, &err) != STATUS_OK) {
+            return ctl_fail(&err);
+        }
+        if (count_pending(*cluster) > most) {
+            most = count_pending(*cluster);
+            quiet = 0;
+        }
+    }
+    return CTL_OK;
+}
+
+int restart_run(struct ctl *ctl, struct select_arguments arguments, struct restart *restart)
+{
+    struct node *cluster = NULL;
+    struct selection selection;
+    int status = select_ask_cluster(ctl, &arguments, &cluster);
+
+    if (status == CTL_OK && restart->pending) {
+        status = wait_for_pending(ctl, &cluster);
+    }
+    if (status != CTL_OK) {
+        return status;
+    }
+    status = show_members(ctl, cluster, ROWS_PRETTY, false);
+    if (status == CTL_OK) {
+        status =
+            select_members(cluster, arguments.words, arguments.count, restart->role, &selection);
+    }
+    status = status != CTL_OK ? status : prepare(restart, cluster, &selection);
+    return status != CTL_OK || selection.count == 0
+               ? status
+               : send_restart(ctl, restart, cluster, &selection);
+}

@@ -1,0 +1,19 @@
+/* cli/act/standby.h - demotes the cluster to a standby cluster, or promotes it. */
+#ifndef PGBATON_CLI_ACT_STANDBY_H
+#define PGBATON_CLI_ACT_STANDBY_H
+
+#include "cli/ctl.h"
+
+struct standby_change {
+    bool demotes;
+    bool force;
+    const char *host;
+    const char *port;
+    const char *restore_command;
+    const char *primary_slot_name;
+};
+
+/* Waits until the cluster `name`, or ours if NULL, has its new role. Returns an exit status. */
+int standby_run(struct ctl *ctl, const char *name, const struct standby_change *change);
+
+#endif

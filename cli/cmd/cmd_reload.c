@@ -1,0 +1,80 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cmd.h"
+#include "cli/member.h"
+#include "cli/select.h"
+
+/* The code is 202 even if the member has refused its settings, because Patroni's is. */
+static int reload_member(struct ctl *ctl, const struct node *member)
+{
+    static const char failed[] = "reload failed: ";
+    static const char in_part[] = "reload scheduled, but ";
+    const struct ctl_request request = {
+        .method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS};
+    const char *name = member_field(member, "name");
+    struct client_answer answer;
+    int status = CTL_FAILED;
+    const char *body;
+    struct err err;
+
+    if (ctl_send_to(ctl, member, &request, &answer, &err) != STATUS_OK) {
+        (void)printf("Failed: reload for member %s, (%s)\n", name, err.text);
+        client_answer_deinit(&answer);
+        return status;
+    }
+    body = ctl_answer_text(&answer);
+    if (answer.code != 200 && answer.code != 202) {
+        (void)printf(
+            "Failed: reload for member %s, status code=%ld, (%s)\n", name, answer.code, body);
+    } else if (text_starts_with(body, failed)) {
+        (void)printf("Failed: reload for member %s: %s\n", name, &body[strlen(failed)]);
+    } else {
+        (void)printf(
+            "%s member %s\n",
+            answer.code == 200 ? "No changes to apply on" : "Reload request received for", name);
+        if (text_starts_with(body, in_part)) {
+            (void)printf("Warning: on member %s %s\n", name, &body[strlen(in_part)]);
+        }
+        status = CTL_OK;
+    }
+    client_answer_deinit(&answer);
+    return status;
+}
+
+static int reload_selected(struct ctl *ctl, const struct selection *selection)
+{
+    int status = CTL_OK;
+
+    for (uint32_t i = 0; i < selection->count; i++) {
+        status = reload_member(ctl, selection->members[i]) == CTL_OK ? status : CTL_FAILED;
+    }
+    return status;
+}
+
+int cmd_reload(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "reload [OPTION]... [CLUSTER] [MEMBER...]";
+    const char *role = NULL;
+    bool force = false;
+    const struct options_spec specs[] = {
+        OPTION_VALUE("role", 'r', &role, "leader|replica|any", "only members with this role"),
+        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+    };
+    struct node *cluster = NULL;
+    struct selection selection;
+    int status;
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    struct select_arguments arguments;
+
+    if (!call.ok) {
+        return ctl_call_usage(&call, usage);
+    }
+    arguments = (struct select_arguments){call.words, call.count};
+    status = select_show_cluster(ctl, &arguments, &cluster);
+    if (status == CTL_OK) {
+        status = select_members(cluster, arguments.words, arguments.count, role, &selection);
+    }
+    status = status != CTL_OK ? status : select_confirm("reload", &selection, force);
+    return status != CTL_OK ? status : reload_selected(ctl, &selection);
+}

@@ -1,0 +1,14 @@
+#include "cli/act/pause.h"
+#include "cli/cmd.h"
+
+int cmd_resume(struct ctl *ctl, int argc, char **argv)
+{
+    bool wait = false;
+    const struct options_spec specs[] = {
+        OPTION_FLAG("wait", 0, &wait, "wait until all members have followed"),
+    };
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+
+    return call.ok && call.count <= 1 ? pause_change(ctl, call.words[0], false, wait)
+                                      : ctl_call_usage(&call, "resume [OPTION]... [CLUSTER]");
+}
