@@ -19,13 +19,13 @@
 #define SCRIPT_BYTES ((size_t)256 << 10)
 #define PID_LINES    6 /* Of postmaster.pid: the fifth has the socket, and the sixth the address. */
 
-struct run {
+struct trying {
     const struct adopt_trial *trial;
     uint32_t major;
     bool has_failed;
 };
 
-PRINTF(3, 4) static void tell(struct run *run, bool is_fatal, const char *format, ...)
+PRINTF(3, 4) static void tell(struct trying *run, bool is_fatal, const char *format, ...)
 {
     va_list args;
 
@@ -37,7 +37,7 @@ PRINTF(3, 4) static void tell(struct run *run, bool is_fatal, const char *format
     (void)fputs(".\n", stdout);
 }
 
-static bool read_in_data_dir(const struct run *run, const char *name, char *text, size_t size)
+static bool read_in_data_dir(const struct trying *run, const char *name, char *text, size_t size)
 {
     char path[PLACE_PATH_SIZE];
     struct err missing;
@@ -49,7 +49,7 @@ static bool read_in_data_dir(const struct run *run, const char *name, char *text
 /* --- Ports --- */
 
 /* Nobody listens there yet, so a refusal is the good answer. A firewall gives none, or another. */
-static void try_ports(struct run *run)
+static void try_ports(struct trying *run)
 {
     const struct conf_raft *raft = &run->trial->conf->raft;
 
@@ -82,7 +82,7 @@ static void try_ports(struct run *run)
 
 /* With a NULL `user` it is that of replication. */
 static enum sql_failure log_in(
-    const struct run *run, const char *host, const char *port, const struct conf_user *user,
+    const struct trying *run, const char *host, const char *port, const struct conf_user *user,
     struct here_login *login)
 {
     static struct conf conf;
@@ -98,7 +98,7 @@ static enum sql_failure log_in(
 }
 
 /* As the daemon does it: through the socket, or else through the address. */
-static void try_own_server(struct run *run)
+static void try_own_server(struct trying *run)
 {
     const struct conf_user *user = &run->trial->postgresql->superuser;
     const char *lines[PID_LINES] = {NULL};
@@ -135,7 +135,7 @@ static const char *fate_without_rewind(const struct conf_postgresql *postgresql)
 
 /* `is_source`: this node or others stream from that server now, so the login must work. */
 static void try_server(
-    struct run *run, const char *name, const char *host, const char *port, bool is_source)
+    struct trying *run, const char *name, const char *host, const char *port, bool is_source)
 {
     const struct conf_postgresql *postgresql = run->trial->postgresql;
     const bool same_lines =
@@ -159,7 +159,7 @@ static void try_server(
     }
 }
 
-static void try_logins(struct run *run)
+static void try_logins(struct trying *run)
 {
     const struct adopt_trial *trial = run->trial;
     const struct node *members = tree_child(trial->cluster, "members");
@@ -221,7 +221,7 @@ static bool uses_sudo(const char *command)
     return uses;
 }
 
-static void look_at_commands(struct run *run)
+static void look_at_commands(struct trying *run)
 {
     struct tree_walk walk;
 
@@ -248,7 +248,7 @@ static void look_at_commands(struct run *run)
 /* It runs in a process of its own, so that the variables and the user do not stay. */
 static int try_as_user(void *argument)
 {
-    struct run *run = argument;
+    struct trying *run = argument;
     struct err err;
 
     (void)unsetenv("PGPASSWORD"); /* Those of root's shell will not be the daemon's. */
@@ -264,7 +264,7 @@ static int try_as_user(void *argument)
 bool trial_passes(const struct adopt_trial *trial)
 {
     const char *data_dir = trial->postgresql->data_dir;
-    struct run run = {.trial = trial};
+    struct trying run = {.trial = trial};
     char version[32];
     struct stat info;
 

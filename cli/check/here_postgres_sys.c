@@ -1,30 +1,21 @@
 #include "cli/check/here_postgres_sys.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
-#include "base/name.h"
 #include "base/number.h"
-#include "base/time.h"
-#include "cli/kit/run_sys.h"
-#include "conf/load_sys.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/server_sys.h"
 #include "findings/collect/databases.h"
-#include "pgctl/format/settings.h"
 #include "pgctl/os/proc_sys.h"
-#include "pgctl/os/programs_sys.h"
 #include "pgctl/sql/login.h"
-#include "pgctl/sql/session.h"
 
-#define PATH_SIZE 1024
-#define SUBJECTS  20 /* Of one code. The last line counts the rest. */
+#define SUBJECTS 20 /* Of one code. The last line counts the rest. */
 
 /* The defaults of Linux. */
 #define KEEPALIVE_SECONDS 7200
@@ -37,67 +28,23 @@ static const char *or_default(const char *text, const char *fallback)
 
 /* --- Logins. --- */
 
-/* Until it is connected, or has its result. */
-static enum sql_failure wait_at_most(
-    struct sql_pq *pq, enum sql_pq_state wanted, uint32_t limit_ms, struct err *err)
-{
-    const uint64_t deadline_ms = clock_boot_ms() + limit_ms;
-
-    while (sql_pq_step(pq) != wanted && sql_pq_state(pq) != SQL_PQ_FAILED) {
-        const uint64_t left_ms = time_since(deadline_ms, clock_boot_ms());
-        const enum sql_pq_wait wait = sql_pq_wait(pq);
-        struct pollfd pollfd = {.fd = sql_pq_socket(pq)};
-
-        pollfd.events =
-            (short)((wait != SQL_PQ_WAIT_WRITE ? POLLIN : 0) | (wait != SQL_PQ_WAIT_READ ? POLLOUT : 0));
-        if (left_ms == 0 || poll(&pollfd, 1, (int)left_ms) == 0) {
-            (void)ERR(err, TIMEOUT, "no answer within %u ms", limit_ms);
-            return SQL_FAILURE_TIMEOUT;
-        }
-    }
-    return sql_pq_state(pq) == SQL_PQ_FAILED ? sql_pq_failure(pq, err) : SQL_FAILURE_NONE;
-}
-
 static enum sql_failure wait_for(struct sql_pq *pq, enum sql_pq_state wanted, struct err *err)
 {
-    return wait_at_most(pq, wanted, HERE_LOGIN_MS, err);
+    return server_await(pq, wanted, HERE_LOGIN_MS, err);
 }
 
-/* As the daemon connects to another node. `options` are those of a session, or "". */
-static struct sql_pq *open_there(
-    const struct conf *conf, const struct here_server *server, const struct conf_user *user,
-    const char *options, bool replicates)
+static struct server_login login_at(
+    const struct conf *conf, const struct here_server *server, const struct conf_user *user)
 {
-    struct sql_setting settings[SQL_SETTINGS_MAX];
-    size_t count = 0;
-
-    count = login_add(settings, count, "host", server->host);
-    count = login_add(settings, count, "port", server->port);
-    count = login_add(settings, count, "user", user->username);
-    count = login_add(settings, count, "password", user->password);
-    count = login_add(settings, count, "dbname", or_default(conf->postgresql.database, "postgres"));
-    count = login_add(settings, count, "application_name", CTL_NAME);
-    count = login_add(settings, count, "replication", replicates ? "true" : NULL);
-    count = login_add(settings, count, "options", options);
-    if (sql_pq_has_require_auth()) {
-        count = login_add(settings, count, "require_auth", login_require_auth(user));
-    }
-    count = login_add_tls(user, settings, count);
-    return sql_pq_create(settings, count);
-}
-
-/* No other user of the server can make such a session run anything. */
-static void add_session(
-    const struct conf *conf, const struct here_server *server, const struct conf_user *user,
-    struct text *options)
-{
-    const struct session session = {
-        .server_major = server->major,
-        .is_superuser = text_equal(user->username, conf->postgresql.superuser.username),
+    return (struct server_login){
+        .host = server->host,
+        .port = server->port,
+        .user = user,
+        .database = conf->postgresql.database,
+        .major = server->major,
+        .is_plain_user = !text_equal(user->username, conf->postgresql.superuser.username),
         .statement_timeout_ms = HERE_LOGIN_MS,
     };
-
-    session_add_options(&session, options);
 }
 
 void here_try_login(
@@ -106,23 +53,15 @@ void here_try_login(
     const struct conf_postgresql *postgresql = &conf->postgresql;
     const struct conf_user *user =
         login->replicates ? &postgresql->replication : &postgresql->rewind_user;
-    char options[SESSION_OPTIONS_SIZE];
+    struct server_login there = login_at(conf, server, user);
     struct err err = {.text = ""};
-    uint64_t start_ms;
-    struct sql_pq *pq;
-    struct text text;
+    const uint64_t start_ms = clock_boot_ms();
 
-    text_init(&text, options, sizeof options);
-    if (!login->replicates) {
-        add_session(conf, server, user, &text);
-    }
-    pq = open_there(conf, server, user, options, login->replicates);
-    start_ms = clock_boot_ms();
+    there.replicates = login->replicates;
     login->failure =
-        wait_at_most(pq, SQL_PQ_IDLE, login->is_patient ? 2 * HERE_LOGIN_MS : HERE_LOGIN_MS, &err);
+        server_try_login(&there, login->is_patient ? 2 * HERE_LOGIN_MS : HERE_LOGIN_MS, &err);
     login->took_ms = clock_boot_ms() - start_ms;
     text_copy_cut(login->why, sizeof login->why, err.text);
-    sql_pq_destroy(pq);
 }
 
 static void tell_rows(struct check *check, const char *member, const struct sql_result *result)
@@ -147,16 +86,12 @@ void here_ask_databases(
     const struct conf *conf, const struct here_server *server, const char *member,
     struct check *check)
 {
-    const struct conf_user *user = &conf->postgresql.superuser;
-    char options[SESSION_OPTIONS_SIZE];
+    const struct server_login login = login_at(conf, server, &conf->postgresql.superuser);
+    struct sql_pq *pq = server_connect(&login);
     char query[DATABASES_QUERY_SIZE];
     struct text text;
-    struct sql_pq *pq;
     struct err err;
 
-    text_init(&text, options, sizeof options);
-    add_session(conf, server, user, &text);
-    pq = open_there(conf, server, user, options, false);
     text_init(&text, query, sizeof query);
     databases_query(server->major, SUBJECTS, &text);
     ASSERT(!text_overflowed(&text));
@@ -312,96 +247,18 @@ void here_ask_pgbouncers(const struct conf_pgbouncer *conf, struct check *check)
 
 /* --- What PostgreSQL says of its parameters. --- */
 
-static void add_parameters(const struct node *parameters, struct text *out)
-{
-    const struct node *at = parameters == NULL ? NULL : parameters->first;
-
-    for (; at != NULL; at = at->next) {
-        /* The daemon writes wal_keep_size in the place of its old name. */
-        if (node_text(at) != NULL && !text_equal_nocase(at->key, "wal_keep_segments")) {
-            settings_add(out, at->key, node_text(at));
-        }
-    }
-}
-
-/* It reads them all before it prints one. */
-static void ask_postgres(const char *postgres, const char *dir, struct here *here)
-{
-    const char *const arguments[] = {postgres,           "-C", "port", "-D", dir, "-c",
-                                     "log_line_prefix=", NULL};
-    char output[8192];
-
-    if (run_program(arguments, output, sizeof output) > 0) {
-        here->complaint_count = trial_read(output, here->complaints);
-    }
-}
-
-/* Before there is a database, PostgreSQL reads them in a directory that has nothing else. */
-static void try_parameters(
-    const char *postgres, const struct conf_postgresql *postgresql, struct here *here)
-{
-    char above[] = "/tmp/pgbaton.check.XXXXXX";
-    char dir[sizeof above + 32];
-    char path[sizeof dir + 32];
-    static char settings[CONF_FILE_BYTES];
-    struct text text;
-    struct err err;
-
-    text_init(&text, settings, sizeof settings);
-    add_parameters(postgresql->parameters, &text);
-    add_parameters(postgresql->parameters_primary, &text);
-    if (text.length == 0 || text_overflowed(&text) || mkdtemp(above) == NULL) {
-        return;
-    }
-    (void)snprintf(dir, sizeof dir, "%s/%s", above, TRIAL_DIR);
-    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", dir);
-    if (mkdir(dir, 0700) == 0 && file_replace(path, "", 0, 0600, &err) == STATUS_OK) {
-        (void)snprintf(path, sizeof path, "%s/postgresql.conf", dir);
-        if (file_replace(path, settings, text.length, 0600, &err) == STATUS_OK) {
-            ask_postgres(postgres, dir, here);
-        }
-    }
-    (void)!file_remove_tree(above, &err);
-}
-
 void here_look_at_programs(const struct conf_postgresql *postgresql, struct here *here)
 {
-    const struct conf_bin_name *names = &postgresql->bin_name;
-    const char *const programs[] = {
-        or_default(names->postgres, "postgres"),
-        or_default(names->initdb, "initdb"),
-        or_default(names->pg_controldata, "pg_controldata"),
-        or_default(names->pg_basebackup, "pg_basebackup"),
-        or_default(names->pg_rewind, "pg_rewind"),
-        "pg_waldump",
-    };
-    char postgres[PATH_SIZE + 64];
+    struct this_node_programs programs;
 
-    here->bin_dir = postgresql->bin_dir;
-    if (here->bin_dir == NULL &&
-        programs_find(
-            programs[0], or_default(getenv("PATH"), ""), "", here->data_major, here->found_bin_dir,
-            sizeof here->found_bin_dir)) {
-        here->bin_dir = here->found_bin_dir;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(programs) && here->missing[0] == '\0'; i++) {
-        /* A whole path may be that of another directory. */
-        if (here->bin_dir == NULL ||
-            (programs[i][0] != '/' && !programs_are_in(here->bin_dir, programs[i]))) {
-            text_copy_cut(here->missing, sizeof here->missing, programs[i]);
-        }
-    }
-    if (here->missing[0] == '\0') {
-        (void)snprintf(
-            postgres, sizeof postgres, "%s%s%s", programs[0][0] == '/' ? "" : here->bin_dir,
-            programs[0][0] == '/' ? "" : "/", programs[0]);
-        (void)run_program(
-            (const char *const[]){postgres, "--version", NULL}, here->version,
-            sizeof here->version);
-        here->version[strcspn(here->version, "\n")] = '\0';
-        here->program_major = programs_major(here->version);
-        if (here->data_major == 0) {
-            try_parameters(postgres, postgresql, here);
-        }
+    this_node_look_at_programs(postgresql, here->data_major, &programs);
+    text_copy_cut(here->found_bin_dir, sizeof here->found_bin_dir, programs.dir);
+    text_copy_cut(here->missing, sizeof here->missing, programs.missing);
+    text_copy_cut(here->version, sizeof here->version, programs.version);
+    here->bin_dir = programs.dir[0] == '\0' ? NULL : here->found_bin_dir;
+    here->program_major = programs.major;
+    if (here->missing[0] == '\0' && here->data_major == 0) {
+        here->complaint_count =
+            this_node_try_parameters(programs.postgres, postgresql, here->complaints);
     }
 }

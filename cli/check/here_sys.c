@@ -21,9 +21,10 @@
 #include "base/ip_sys.h"
 #include "base/name.h"
 #include "cli/check/here_postgres_sys.h"
+#include "cli/kit/node_sys.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/run_sys.h"
-#include "raft/disk_sys.h"
+#include "cli/kit/server_sys.h"
 
 /* The service makes it when it starts: StateDirectory in its unit. */
 #define SERVICE_DIR "/var/lib/" PRODUCT_NAME
@@ -237,37 +238,12 @@ static bool has_file(const char *dir, const char *name)
 
 bool here_was_member(const char *store_dir)
 {
-    return has_file(store_dir, "data.mdb");
+    return this_node_was_member(store_dir);
 }
 
-/* Without a lock file there was no daemon yet, and none is made for it. */
 bool here_runs(const char *store_dir)
 {
-    struct err err;
-    int fd;
-
-    if (!has_file(store_dir, "owner.lock")) {
-        return false;
-    }
-    if (disk_lock(store_dir, &fd, &err) == STATUS_OK) {
-        disk_unlock(fd);
-        return false;
-    }
-    return err.status == STATUS_REFUSED;
-}
-
-static uint32_t read_major(const char *dir)
-{
-    char path[PATH_SIZE];
-    char text[16] = "";
-    struct err err;
-    const int length = snprintf(path, sizeof path, "%s/PG_VERSION", dir);
-
-    if (length <= 0 || (size_t)length >= sizeof path ||
-        file_read(path, text, sizeof text, NULL, &err) != STATUS_OK) {
-        return 0;
-    }
-    return (uint32_t)strtoul(text, NULL, 10);
+    return this_node_runs(store_dir);
 }
 
 bool here_is_container(void)
@@ -299,7 +275,7 @@ static void look_at_postgresql(const struct conf_postgresql *postgresql, struct 
         here, "postgresql.connect_address", &postgresql->connect_address, &postgresql->listen);
     if (postgresql->data_dir != NULL) {
         look_at_dir(postgresql->data_dir, &here->data_dir, found);
-        here->data_major = read_major(postgresql->data_dir);
+        here->data_major = server_read_version(postgresql->data_dir);
         here->has_other_files = here->data_major == 0 && here->data_dir.can_write &&
                                 !place_is_empty(postgresql->data_dir);
         /* The daemon was stopped or killed, and its PostgreSQL still runs. */
@@ -326,7 +302,7 @@ void here_look(const struct conf *conf, const struct conf_postgresql *postgresql
     }
     if (raft->data_dir != NULL) {
         look_at_dir(raft->data_dir, &here->store_dir, found);
-        here->was_member = here_was_member(raft->data_dir);
+        here->was_member = this_node_was_member(raft->data_dir);
         here->sync_ms = here->store_dir.can_write ? measure_sync(found) : HERE_NOT_MEASURED;
     }
     if (!conf->witness) {

@@ -41,10 +41,7 @@ static enum status fail(struct err *err, const char *message)
 
 enum status query_open(const struct query_target *target, struct query **query, struct err *err)
 {
-    const struct {
-        const char *key;
-        const char *value;
-    } settings[] = {
+    const struct sql_setting settings[] = {
         {"host",                      target->hosts                   },
         {"port",                      target->ports                   },
         {"target_session_attrs",      session_attributes(target->role)},
@@ -53,19 +50,25 @@ enum status query_open(const struct query_target *target, struct query **query, 
         {"password",                  target->password                },
         {"options",                   target->options                 },
         {"fallback_application_name", CTL_NAME                        },
-        {"connect_timeout",           CONNECT_SECONDS                 },
     };
-    const char *keys[ARRAY_SIZE(settings) + 1] = {NULL};
-    const char *values[ARRAY_SIZE(settings) + 1] = {NULL};
+
+    return query_connect(settings, ARRAY_SIZE(settings), query, err);
+}
+
+enum status query_connect(
+    const struct sql_setting settings[], size_t count, struct query **query, struct err *err)
+{
+    const char *keys[SQL_SETTINGS_MAX + 2] = {"connect_timeout"};
+    const char *values[SQL_SETTINGS_MAX + 2] = {CONNECT_SECONDS};
     struct query *made = calloc(1, sizeof *made);
 
     *query = made;
     if (made == NULL) {
         return ERR(err, FULL, "out of memory");
     }
-    for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
-        keys[i] = settings[i].key;
-        values[i] = settings[i].value;
+    for (size_t i = 0; i < count; i++) {
+        keys[i + 1] = settings[i].key;
+        values[i + 1] = settings[i].value;
     }
     made->conn = PQconnectdbParams(keys, values, 0);
     if (PQstatus(made->conn) != CONNECTION_OK) {

@@ -7,9 +7,11 @@
 #define PGBATON_CLI_KIT_QUERY_PQ_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/status.h"
+#include "pgctl/sql/sql_setting.h"
 
 enum query_role {
     QUERY_ANY,
@@ -29,9 +31,13 @@ struct query_target {
 
 struct query;
 
-/* Connects. Always call query_close() afterwards. */
+/* Connects as the user has asked. Always call query_close() afterwards. */
 MUST_CHECK enum status query_open(
     const struct query_target *target, struct query **query, struct err *err);
+
+/* The same for server_query(), which is the login with a role of the settings. */
+MUST_CHECK enum status query_connect(
+    const struct sql_setting settings[], size_t count, struct query **query, struct err *err);
 
 /* Allowed on NULL. */
 void query_close(struct query *query);

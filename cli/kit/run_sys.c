@@ -1,160 +1,278 @@
 #include "cli/kit/run_sys.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
+#include <poll.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/attr.h"
+#include "base/clock_sys.h"
+#include "base/time.h"
+#include "conf/environment_sys.h"
 
-#define ARGUMENTS_MAX 15
-#define NOT_RUN       127
+#define NOT_RUN 127
+#define TICK_MS 1000
+#define REAP_MS 5
 
-static void read_all(int fd, char *output, size_t size)
+enum status run_become(const char *user, struct err *err)
 {
-    size_t length = 0;
-    char rest[512]; /* It must be read, or the program waits. */
+    const bool is_named = text_equal(user, RUN_POSTGRES);
+    const struct passwd *found;
+    struct stat info = {0};
 
-    for (;;) {
-        const size_t room = size - 1 - length;
-        const ssize_t count =
-            room > 0 ? read(fd, output + length, room) : read(fd, rest, sizeof rest);
-
-        if (count == 0 || (count == -1 && errno != EINTR)) {
-            break;
-        }
-        length += room > 0 && count > 0 ? (size_t)count : 0;
+    if (geteuid() != 0) {
+        return STATUS_OK;
     }
-    output[length] = '\0';
+    if (!is_named && stat(user, &info) != 0) {
+        return ERR(err, NOT_FOUND, "could not find the owner of \"%s\": %s", user, strerror(errno));
+    }
+    found = is_named ? getpwnam(&RUN_POSTGRES[1]) : getpwuid(info.st_uid);
+    if (found != NULL) {
+        info = (struct stat){.st_uid = found->pw_uid, .st_gid = found->pw_gid};
+    } else if (is_named) {
+        return ERR(err, INVALID, "this machine has no user \"postgres\"; install PostgreSQL first");
+    }
+    /* libpq looks for certificates in the home directory. */
+    if (info.st_uid != 0 &&
+        ((found != NULL ? initgroups(found->pw_name, info.st_gid) : setgroups(0, NULL)) != 0 ||
+         setgid(info.st_gid) != 0 || setuid(info.st_uid) != 0 ||
+         setenv("HOME", found != NULL ? found->pw_dir : "/", 1) != 0)) {
+        return ERR(err, IO, "could not become the owner of \"%s\": %s", user, strerror(errno));
+    }
+    return STATUS_OK;
 }
 
-NORETURN static void run(const char *const arguments[])
-{
-    char *words[ARGUMENTS_MAX + 1] = {NULL};
+/* --- The child --- */
 
-    for (size_t i = 0; arguments[i] != NULL && i < ARGUMENTS_MAX; i++) {
-        words[i] = strdup(arguments[i]); /* execvp() takes no constants. */
+/* Both processes have this memory, so it needs no room on a disk. */
+struct shared {
+    struct err err; /* Why the child could not begin. */
+    char result[];
+};
+
+static enum status prepare(const struct run *run, int output, int errors, struct err *err)
+{
+    if ((run->user != NULL && run_become(run->user, err) != STATUS_OK) ||
+        environment_set(run->environment, err) != STATUS_OK) {
+        return err->status;
     }
-    (void)setenv("LC_ALL", "C", 1); /* What it says is parsed. */
-    if (words[0] != NULL) {
-        (void)execvp(words[0], words);
+    if (run->dir != NULL && chdir(run->dir) != 0) {
+        return ERR(err, IO, "could not enter \"%s\": %s", run->dir, strerror(errno));
     }
-    _exit(NOT_RUN);
+    /* If the command is killed, pg_upgrade must not go on behind the back of the next one. A change
+     * of the user would undo this setting. */
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 ||
+        (run->password != NULL && setenv("PGPASSWORD", run->password, 1) != 0) ||
+        (output != -1 && (setenv("LC_ALL", "C", 1) != 0 || dup2(output, STDOUT_FILENO) == -1 ||
+                          dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO) == -1)) ||
+        (errors != -1 && dup2(errors, STDERR_FILENO) == -1)) {
+        return ERR(err, IO, "could not prepare a process: %s", strerror(errno));
+    }
+    return STATUS_OK;
 }
 
-/* The exit status; -1: it was killed, or there is no such process. */
-static int await(pid_t pid)
+static int be_child(const struct run *run, int output, int errors, struct shared *shared)
 {
+    const union {
+        const char *const *given;
+        char *const *taken; /* execvp() changes nothing, but does not promise it. */
+    } argv = {run->argv};
+    int status;
+
+    if (prepare(run, output, errors != -1 ? errors : output, &shared->err) != STATUS_OK) {
+        return EXIT_FAILURE;
+    }
+    if (run->argv != NULL) {
+        (void)execvp(run->argv[0], argv.taken);
+        return NOT_RUN;
+    }
+    status = run->work(run->argument);
+    if (run->result != NULL) {
+        memcpy(shared->result, run->result, run->result_size);
+    }
+    (void)fflush(NULL);
+    return status;
+}
+
+/* --- The parent --- */
+
+static void close_end(int *fd)
+{
+    if (*fd != -1) {
+        (void)close(*fd);
+    }
+    *fd = -1;
+}
+
+/* What does not fit is read too, or the program would wait. */
+static void read_ready(struct pollfd *end, struct text *text)
+{
+    char chunk[4096];
+    const ssize_t count = end->revents == 0 ? 0 : read(end->fd, chunk, sizeof chunk);
+
+    if (count > 0) {
+        text_add_bytes(text, chunk, (size_t)count);
+    } else if (end->revents != 0) {
+        close_end(&end->fd);
+    }
+}
+
+static int watch(const struct run *run, pid_t pid, struct pollfd ends[2], struct err *err)
+{
+    const char *name = run->argv != NULL ? run->argv[0] : "the process of this step";
+    const uint64_t begun_ms = clock_boot_ms();
+    uint64_t ticked_ms = begun_ms;
     int how = 0;
 
-    while (pid != -1 && waitpid(pid, &how, 0) == -1) {
-        if (errno != EINTR) {
-            return -1;
+    for (pid_t ended = 0; ended != pid;) {
+        const bool is_open = ends[0].fd != -1 || ends[1].fd != -1;
+
+        if (run->limit_ms != 0 && time_since(clock_boot_ms(), begun_ms) >= run->limit_ms) {
+            (void)kill(pid, SIGKILL); /* One that waits for a disk does not end, so nobody waits. */
+            (void)ERR(
+                err, TIMEOUT, "%s has not ended within %u s", name,
+                (unsigned)(run->limit_ms / 1000));
+            return RUN_TIMED_OUT;
+        }
+        if (run->tick != NULL && time_since(clock_boot_ms(), ticked_ms) >= TICK_MS) {
+            ticked_ms = clock_boot_ms();
+            run->tick(run->argument);
+        }
+        ended =
+            is_open ? 0 : waitpid(pid, &how, run->limit_ms != 0 || run->tick != NULL ? WNOHANG : 0);
+        if (ended == -1 && errno != EINTR) {
+            (void)ERR(err, IO, "could not wait for %s: %s", name, strerror(errno));
+            return RUN_FAILED;
+        }
+        if (ended == 0 && poll(ends, 2, is_open ? TICK_MS : REAP_MS) > 0) {
+            read_ready(&ends[0], run->output);
+            read_ready(&ends[1], run->errors);
         }
     }
-    return pid != -1 && WIFEXITED(how) ? WEXITSTATUS(how) : -1;
+    if (!WIFEXITED(how)) {
+        (void)ERR(err, IO, "%s was killed: %s", name, strsignal(WTERMSIG(how)));
+        return RUN_FAILED;
+    }
+    if (WEXITSTATUS(how) == NOT_RUN) {
+        (void)ERR(err, NOT_FOUND, "%s, or a program that it needs, is not installed", name);
+        return RUN_MISSING;
+    }
+    if (WEXITSTATUS(how) != 0) {
+        (void)ERR(err, REFUSED, "%s failed with status %d", name, WEXITSTATUS(how));
+    }
+    return WEXITSTATUS(how);
 }
 
-static const int interrupts[] = {SIGINT, SIGHUP, SIGTERM};
+static int start_and_watch(const struct run *run, struct shared *shared, struct err *err)
+{
+    int output[2] = {-1, -1};
+    int errors[2] = {-1, -1};
+    const bool has_pipes = (run->output == NULL || pipe2(output, O_CLOEXEC) == 0) &&
+                           (run->errors == NULL || pipe2(errors, O_CLOEXEC) == 0);
+    struct pollfd ends[2] = {
+        {output[0], POLLIN, 0},
+        {errors[0], POLLIN, 0}
+    };
+    const pid_t pid = has_pipes ? fork() : -1;
+    int status;
+
+    if (pid == 0) {
+        _exit(be_child(run, output[1], errors[1], shared));
+    }
+    if (pid == -1) {
+        (void)ERR(err, IO, "could not start a process: %s", strerror(errno));
+    }
+    close_end(&output[1]);
+    close_end(&errors[1]);
+    status = pid == -1 ? RUN_FAILED : watch(run, pid, ends, err);
+    close_end(&ends[0].fd);
+    close_end(&ends[1].fd);
+    return status;
+}
 
 static void do_nothing(int number)
 {
     (void)number;
 }
 
-/* A program inherits what is ignored, but no handler. What is ignored already, as by nohup, stays
- * so. */
-static void outlive(struct sigaction before[ARRAY_SIZE(interrupts)])
+int run_process(const struct run *run, struct err *err)
 {
+    static const int signals[] = {SIGINT, SIGQUIT, SIGHUP, SIGTERM};
     const struct sigaction action = {.sa_handler = do_nothing};
+    struct sigaction before[ARRAY_SIZE(signals)];
+    const size_t size = sizeof(struct shared) + run->result_size;
+    struct shared *shared =
+        mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    int status;
 
-    for (size_t i = 0; i < ARRAY_SIZE(interrupts); i++) {
-        (void)sigaction(interrupts[i], NULL, &before[i]);
-        if (before[i].sa_handler != SIG_IGN) {
-            (void)sigaction(interrupts[i], &action, NULL);
+    if (shared == MAP_FAILED) {
+        (void)ERR(err, FULL, "out of memory");
+        return RUN_FAILED;
+    }
+    (void)fflush(NULL); /* Or both processes print it. */
+    /* A program inherits what is ignored, but no handler. What nohup ignores stays so. */
+    for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
+        (void)sigaction(signals[i], NULL, &before[i]);
+        if (run->outlives_signals && before[i].sa_handler != SIG_IGN) {
+            (void)sigaction(signals[i], &action, NULL);
         }
     }
+    status = start_and_watch(run, shared, err);
+    for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
+        (void)sigaction(signals[i], &before[i], NULL);
+    }
+    if (shared->err.status != STATUS_OK) {
+        (void)ERR(err, IO, "%.*s", (int)sizeof err->text - 1, shared->err.text);
+        status = RUN_FAILED;
+    } else if (status == 0 && run->result != NULL) {
+        memcpy(run->result, shared->result, run->result_size);
+    }
+    (void)munmap(shared, size);
+    return status;
 }
 
-/* If the command is killed, pg_upgrade must not go on behind the back of the next one. */
-static void end_with_parent(void)
+int run_program(const char *const arguments[], char *output, size_t size)
 {
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* It fails only for a signal that does not exist. */
+    struct text text;
+    struct err err;
+    int status;
+
+    text_init(&text, output, size);
+    status = run_process(
+        &(struct run){.argv = arguments, .limit_ms = RUN_SHORT_MS, .output = &text}, &err);
+    if (status == RUN_TIMED_OUT || status == RUN_FAILED) {
+        text_addf(&text, "%s\n", err.text);
+    }
+    return status < 0 ? -1 : status;
 }
 
 void run_become_owner(const char *path)
 {
-    const struct passwd *user;
-    struct stat info;
+    struct err err;
 
-    if (geteuid() != 0 || stat(path, &info) != 0 || info.st_uid == 0) {
-        return;
-    }
-    user = getpwuid(info.st_uid);
-    /* If any of these fails, we look as root, and are refused less. */
-    if (user != NULL && initgroups(user->pw_name, user->pw_gid) == 0 &&
-        setresgid(user->pw_gid, user->pw_gid, user->pw_gid) == 0) {
-        (void)!setresuid(user->pw_uid, user->pw_uid, user->pw_uid);
-        (void)setenv("HOME", user->pw_dir, 1); /* libpq looks for certificates there. */
+    if (run_become(path, &err) == STATUS_IO) {
+        (void)fprintf(stderr, "Error: %s\n", err.text);
+        exit(EXIT_FAILURE);
     }
 }
 
 int run_as_owner(const char *path, int (*work)(void *argument), void *argument)
 {
-    struct sigaction before[ARRAY_SIZE(interrupts)];
-    int result;
-    pid_t pid;
+    const struct run run = {
+        .work = work,
+        .argument = argument,
+        .user = access(path, F_OK) == 0 ? path : NULL,
+        .outlives_signals = true};
+    struct err err;
 
-    (void)fflush(NULL); /* Or both print it. */
-    outlive(before);
-    pid = fork();
-    if (pid == 0) {
-        int status;
-
-        run_become_owner(path);
-        end_with_parent(); /* A change of the user would undo it. */
-        status = work(argument);
-        (void)fflush(NULL);
-        _exit(status);
-    }
-    result = await(pid);
-    for (size_t i = 0; i < ARRAY_SIZE(interrupts); i++) {
-        (void)sigaction(interrupts[i], &before[i], NULL);
-    }
-    return result;
-}
-
-int run_program(const char *const arguments[], char *output, size_t size)
-{
-    int ends[2];
-    int status;
-    pid_t pid;
-
-    output[0] = '\0';
-    if (pipe(ends) != 0) {
-        return -1;
-    }
-    pid = fork();
-    if (pid == 0) {
-        end_with_parent();
-        (void)dup2(ends[1], STDOUT_FILENO);
-        (void)dup2(ends[1], STDERR_FILENO);
-        (void)close(ends[0]);
-        (void)close(ends[1]);
-        run(arguments);
-    }
-    (void)close(ends[1]);
-    if (pid != -1) {
-        read_all(ends[0], output, size);
-    }
-    (void)close(ends[0]);
-    status = await(pid);
-    return status == NOT_RUN ? -1 : status;
+    return run_process(&run, &err);
 }

@@ -9,6 +9,7 @@
 #define PGBATON_CLI_UPGRADE_CARRY_SYS_H
 
 #include "base/status.h"
+#include "cli/kit/carry_sys.h"
 #include "cli/upgrade/upgrade.h"
 
 /*
@@ -22,11 +23,5 @@ MUST_CHECK enum status carry_files(const struct upgrade *upgrade, bool tells, st
  * files of the node, in place of those that it has.
  */
 MUST_CHECK enum status carry_own_files(const struct upgrade *upgrade, struct err *err);
-
-/*
- * Moves the files of the node out of a data directory that a clone is going to fill. The daemon
- * brings them back, as after any clone. `config` is "" or the directory of the configuration.
- */
-MUST_CHECK enum status carry_to_stash(const char *data, const char *config, struct err *err);
 
 #endif

@@ -8,58 +8,20 @@
 #include <unistd.h>
 
 #include "base/file_sys.h"
-#include "pgctl/format/opts.h"
+#include "cli/kit/node_sys.h"
 #include "pgctl/format/owned.h"
 
 /* --- Paths --- */
-
-static void resolve(const char *path, char real[UPGRADE_PATH_SIZE])
-{
-    char *found = realpath(path, NULL);
-
-    if (found == NULL || !text_copy(real, UPGRADE_PATH_SIZE, found)) {
-        text_copy_cut(real, UPGRADE_PATH_SIZE, path);
-    }
-    free(found);
-}
-
-bool dirs_lies_in(const char *path, const char *dir)
-{
-    char real_path[UPGRADE_PATH_SIZE];
-    char real_dir[UPGRADE_PATH_SIZE];
-
-    resolve(path, real_path);
-    resolve(dir, real_dir);
-    return file_exists(path) && file_exists(dir) && text_starts_with(real_path, real_dir) &&
-           strchr("/", real_path[strlen(real_dir)]) != NULL; /* Or it ends there. */
-}
-
-static void copy_path(char to[UPGRADE_PATH_SIZE], const char *from)
-{
-    text_copy_cut(to, UPGRADE_PATH_SIZE, from);
-    while (text_ends_with(to, "/")) {
-        to[strlen(to) - 1] = '\0';
-    }
-}
-
-static void find_parent(const char *path, char parent[UPGRADE_PATH_SIZE])
-{
-    const char *slash = strrchr(path, '/');
-    const int length = slash == NULL ? 0 : (int)(slash - path);
-
-    (void)snprintf(
-        parent, UPGRADE_PATH_SIZE, "%.*s", length > 0 ? length : 1, length > 0 ? path : "/");
-}
 
 /* The nearest directory above `path` that exists. */
 static void find_existing(const char *path, char existing[UPGRADE_PATH_SIZE])
 {
     char below[UPGRADE_PATH_SIZE];
 
-    find_parent(path, existing);
+    dirs_find_parent(path, existing);
     while (!file_exists(existing) && !text_equal(existing, "/")) {
         text_copy_cut(below, sizeof below, existing);
-        find_parent(below, existing);
+        dirs_find_parent(below, existing);
     }
 }
 
@@ -113,7 +75,7 @@ static void name_new_data(struct upgrade *upgrade)
 {
     char real[UPGRADE_PATH_SIZE];
 
-    resolve(upgrade->old_data, real);
+    dirs_resolve(upgrade->old_data, real);
     name_new(upgrade, upgrade->old_data, upgrade->new_data);
     if (!is_on_volume_of(upgrade->new_data, real)) {
         name_new(upgrade, real, upgrade->new_data);
@@ -150,9 +112,9 @@ static void find_wal(const char *data, char wal[UPGRADE_PATH_SIZE])
     length = readlink(link, target, sizeof target - 1);
     target[length > 0 ? length : 0] = '\0';
     if (length > 0 && target[0] != '/') {
-        resolve(link, target);
+        dirs_resolve(link, target);
     }
-    copy_path(wal, dirs_lies_in(target, data) ? "" : target);
+    dirs_copy_path(wal, dirs_lies_in(target, data) ? "" : target);
 }
 
 static void find_clone_wal(const struct node *basebackup, char wal[UPGRADE_PATH_SIZE])
@@ -163,46 +125,17 @@ static void find_clone_wal(const struct node *basebackup, char wal[UPGRADE_PATH_
          at != NULL && path == NULL; at = at->next) {
         path = node_text(tree_child(at, "waldir"));
     }
-    copy_path(wal, path == NULL ? "" : path);
-}
-
-/* The last start knows it even if the settings do not say it. */
-static void find_config(const struct conf_postgresql *conf, struct upgrade *upgrade)
-{
-    char path[UPGRADE_FILE_SIZE];
-    char file[UPGRADE_PATH_SIZE];
-    char dir[UPGRADE_PATH_SIZE];
-    char text[8192];
-    struct err err;
-
-    copy_path(upgrade->old_config, conf->config_dir == NULL ? "" : conf->config_dir);
-    text_copy_cut(
-        upgrade->base_name, sizeof upgrade->base_name,
-        conf->config_base_name == NULL ? "postgresql" : conf->config_base_name);
-    (void)snprintf(path, sizeof path, "%s/postmaster.opts", upgrade->old_data);
-    if (file_read(path, text, sizeof text, NULL, &err) == STATUS_OK &&
-        opts_find_config(text, file, dir, sizeof file) && text_ends_with(file, ".conf") &&
-        file_exists(file)) {
-        find_parent(file, dir);
-        (void)snprintf(path, sizeof path, "%s/PG_VERSION", dir);
-        /* A copy has the file of its original, whose directory is not ours. */
-        if (!file_exists(path) || dirs_lies_in(upgrade->old_data, dir)) {
-            copy_path(upgrade->old_config, dir);
-            file[strlen(file) - strlen(".conf")] = '\0';
-            text_copy_cut(upgrade->base_name, sizeof upgrade->base_name, strrchr(file, '/') + 1);
-        }
-    }
-    if (text_equal(upgrade->old_config, upgrade->old_data) ||
-        (dirs_lies_in(upgrade->old_config, upgrade->old_data) &&
-         dirs_lies_in(upgrade->old_data, upgrade->old_config))) {
-        upgrade->old_config[0] = '\0';
-    }
+    dirs_copy_path(wal, path == NULL ? "" : path);
 }
 
 void dirs_find(
     const struct conf_postgresql *conf, const struct node *basebackup, struct upgrade *upgrade)
 {
-    find_config(conf, upgrade);
+    struct this_node_config config;
+
+    this_node_find_config(conf, upgrade->old_data, &config);
+    text_copy_cut(upgrade->old_config, sizeof upgrade->old_config, config.dir);
+    text_copy_cut(upgrade->base_name, sizeof upgrade->base_name, config.base_name);
     find_wal(upgrade->old_data, upgrade->old_wal);
     find_clone_wal(basebackup, upgrade->old_clone_wal);
     if (upgrade->new_data[0] == '\0') {
@@ -258,36 +191,6 @@ void dirs_config_file(const struct upgrade *upgrade, bool is_new, char path[UPGR
 
 /* --- Walks --- */
 
-enum status dirs_each(const char *dir, dirs_visitor *visit, void *context, struct err *err)
-{
-    DIR *entries = opendir(dir);
-    enum status status = STATUS_OK;
-
-    if (entries == NULL) {
-        return errno == ENOENT ? STATUS_OK
-                               : ERR(err, IO, "could not read \"%s\": %s", dir, strerror(errno));
-    }
-    while (status == STATUS_OK) {
-        const struct dirent *entry = file_next_entry(entries);
-        char path[PATH_MAX];
-
-        if (entry == NULL) {
-            status = errno == 0 ? STATUS_OK
-                                : ERR(err, IO, "could not read \"%s\": %s", dir, strerror(errno));
-            break;
-        }
-        if (snprintf(path, sizeof path, "%s/%s", dir, entry->d_name) >= (int)sizeof path) {
-            status =
-                ERR(err, INVALID, "a path in \"%s\" is too long: it has %d bytes or more", dir,
-                    PATH_MAX);
-        } else if (!text_equal(entry->d_name, ".") && !text_equal(entry->d_name, "..")) {
-            status = visit(path, entry->d_name, context, err);
-        }
-    }
-    (void)closedir(entries); /* Was only read. */
-    return status;
-}
-
 struct tablespace_walk {
     char prefix[16]; /* "PG_15_" */
     dirs_visitor *visit;
@@ -309,7 +212,7 @@ static enum status enter_tablespace(
     char real[UPGRADE_PATH_SIZE];
 
     (void)name;
-    resolve(path, real);
+    dirs_resolve(path, real);
     return dirs_each(real, visit_if_of_version, context, err);
 }
 
@@ -417,29 +320,6 @@ enum status dirs_check(const struct upgrade *upgrade, struct err *err)
                                : each_tablespace(old, upgrade->to, refuse_entry, NULL, err);
 }
 
-static mode_t mode_of(const char *path)
-{
-    struct stat info;
-
-    return stat(path, &info) == 0 ? (info.st_mode & 0777) | 0700 : 0700;
-}
-
-enum status dirs_make(const char *dir, const char *like, struct err *err)
-{
-    char parent[UPGRADE_PATH_SIZE];
-    char above_like[UPGRADE_PATH_SIZE];
-    enum status status;
-
-    find_parent(dir, parent);
-    find_parent(like, above_like);
-    status = file_make_dirs(parent, mode_of(above_like), err);
-    status = status != STATUS_OK ? status : file_make_dirs(dir, 0700, err);
-    if (status == STATUS_OK && chmod(dir, mode_of(like)) != 0) {
-        return ERR(err, IO, "could not set the mode of \"%s\": %s", dir, strerror(errno));
-    }
-    return status;
-}
-
 static enum status print_path(const char *path, const char *name, void *context, struct err *err)
 {
     (void)name;
@@ -513,7 +393,7 @@ enum status dirs_remove_old(const struct upgrade *upgrade, struct err *err)
     char old[UPGRADE_PATH_SIZE];
     enum status status;
 
-    resolve(upgrade->old_data, old);
+    dirs_resolve(upgrade->old_data, old);
     status = each_tablespace(upgrade->new_data, upgrade->to, refuse_if_inside, old, err);
     status = status != STATUS_OK ? status : refuse_if_inside(upgrade->new_data, "", old, err);
     if (status == STATUS_OK && dirs_lies_in(upgrade->old_wal, upgrade->new_wal)) {

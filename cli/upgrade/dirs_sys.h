@@ -11,7 +11,8 @@
 #include <stdio.h>
 
 #include "base/status.h"
-#include "cli/upgrade/moves.h"
+#include "cli/kit/dirs_sys.h"
+#include "cli/kit/moves.h"
 #include "cli/upgrade/upgrade.h"
 #include "conf/conf.h"
 
@@ -31,25 +32,13 @@ void dirs_config_file(const struct upgrade *upgrade, bool is_new, char path[UPGR
 /* True if the old directory of the configuration may have files of others, too. */
 bool dirs_config_is_shared(const struct upgrade *upgrade);
 
-/* True if `path` leads to `dir` or below it. False if one of them does not exist. */
-bool dirs_lies_in(const char *path, const char *dir);
-
 /* The other functions run as the owner of the data directory. */
 
 /* INVALID if a new directory exists or cannot be made, or if it would depend on an old one. */
 MUST_CHECK enum status dirs_check(const struct upgrade *upgrade, struct err *err);
 
-/* Makes a directory with the mode of `like`, and its parents. */
-MUST_CHECK enum status dirs_make(const char *dir, const char *like, struct err *err);
-
 /* Prints the new directories that exist, each in quotes, with commas between them. */
 void dirs_print_new(const struct upgrade *upgrade, FILE *out);
-
-/* Calls `visit` for each entry of a directory. One that is missing has none. */
-typedef enum status dirs_visitor(
-    const char *path, const char *name, void *context, struct err *err);
-MUST_CHECK enum status dirs_each(
-    const char *dir, dirs_visitor *visit, void *context, struct err *err);
 
 MUST_CHECK enum status dirs_remove_new(const struct upgrade *upgrade, struct err *err);
 

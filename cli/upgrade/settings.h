@@ -8,7 +8,7 @@
 #ifndef PGBATON_CLI_UPGRADE_SETTINGS_H
 #define PGBATON_CLI_UPGRADE_SETTINGS_H
 
-#include "cli/upgrade/moves.h"
+#include "cli/kit/moves.h"
 #include "cli/upgrade/upgrade.h"
 
 #define UPGRADE_SETTINGS_METHOD "reuse" /* Our method among create_replica_methods. */

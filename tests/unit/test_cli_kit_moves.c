@@ -1,4 +1,4 @@
-#include "cli/upgrade/moves.h"
+#include "cli/kit/moves.h"
 
 #include "tests/lib/test.h"
 

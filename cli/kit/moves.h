@@ -1,11 +1,11 @@
 /*
- * cli/upgrade/moves.h - says in a text where directories are after an upgrade. Pure.
+ * cli/kit/moves.h - says in a text where directories are after an upgrade. Pure.
  *
  * Settings, commands and links may name the directories of the old version. In the new version
  * they must name its own ones, or it would depend on the way back, and write there.
  */
-#ifndef PGBATON_CLI_UPGRADE_MOVES_H
-#define PGBATON_CLI_UPGRADE_MOVES_H
+#ifndef PGBATON_CLI_KIT_MOVES_H
+#define PGBATON_CLI_KIT_MOVES_H
 
 #include <stdbool.h>
 #include <stdint.h>

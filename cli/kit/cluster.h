@@ -1,0 +1,76 @@
+/*
+ * cli/kit/cluster.h - what commands ask of a cluster: an action, a change of its configuration, and
+ * the pause of an operation. await.h waits for the result.
+ */
+#ifndef PGBATON_CLI_KIT_CLUSTER_H
+#define PGBATON_CLI_KIT_CLUSTER_H
+
+#include "cli/ctl.h"
+
+/* The code with which this member answers a health check; 0 if it does not answer. */
+long cluster_health(struct ctl *ctl, const struct node *member, const char *path);
+
+/* Sends a POST to this member, or to any node if that is NULL. `body` may be NULL. REFUSED, with
+ * the node's words, unless the answer is 200. */
+MUST_CHECK enum status cluster_post(
+    struct ctl *ctl, const struct node *member, const char *path, const struct node *body,
+    uint64_t timeout_ms, struct err *err);
+
+/* Fills the empty map `patch`, in view of the newest configuration. */
+typedef enum status cluster_editor(
+    struct ctl *ctl, const struct node *config, struct node *patch, void *context, struct err *err);
+
+/*
+ * Reads the configuration, and sends the patch of `edit` with If-Match, unless it is empty. If
+ * somebody else was faster, it begins again. REFUSED, with "CODE, WORDS", if the cluster says no.
+ */
+MUST_CHECK enum status cluster_edit(
+    struct ctl *ctl, cluster_editor *edit, void *context, struct err *err);
+
+/* For a patch that does not depend on the configuration. `etag` is NULL, or else the version that
+ * the user has seen. `code` may be NULL, and becomes that of the answer, or 0. */
+MUST_CHECK enum status cluster_patch(
+    struct ctl *ctl, const struct node *patch, const char *etag, long *code, struct err *err);
+
+/* REFUSED if the daemon of a member is silent, or older than `least`, such as "0.4.0". `harm`
+ * follows "which" in the message: "could not renew a certificate". */
+MUST_CHECK enum status cluster_check_versions(
+    struct ctl *ctl, const char *least, bool with_witnesses, const char *harm, struct err *err);
+
+/* --- The pause --- */
+
+#define CLUSTER_NOTE_KEY "operation"
+
+/* The note of an operation in the configuration. It ends with its pause. */
+struct cluster_note {
+    const char *kind; /* "restore" */
+    const char *node; /* The member on which it runs. */
+    const char *back; /* The words that go back: "restore --undo". */
+};
+
+/* Begins or ends a pause of no operation. Patroni understands this too. */
+MUST_CHECK enum status cluster_set_pause(struct ctl *ctl, bool pause, struct err *err);
+
+/* Waits some seconds until all members of `cluster` have followed. The error names the others. */
+MUST_CHECK enum status cluster_await_pause(
+    struct ctl *ctl, const struct node *cluster, bool pause, struct err *err);
+
+/* REFUSED, with the ways on and back, if `config` has the note of another operation than `own`.
+ * `own` may be NULL. */
+MUST_CHECK enum status cluster_check_free(
+    const struct node *config, const struct cluster_note *own, struct err *err);
+
+/* Pauses the cluster and notes the operation, in one write. It can be repeated, and refuses as
+ * cluster_check_free() does. */
+MUST_CHECK enum status cluster_hold(
+    struct ctl *ctl, const struct cluster_note *note, struct err *err);
+
+/*
+ * Removes the note, and with `resumes` the pause too. The note of another operation stays, with its
+ * pause. A NULL as `own`, or as its node, matches any. An operation that is to leave the operator's
+ * own pause keeps in its journal whether there was one.
+ */
+MUST_CHECK enum status cluster_release(
+    struct ctl *ctl, const struct cluster_note *own, bool resumes, struct err *err);
+
+#endif

@@ -1,0 +1,232 @@
+#include "cli/kit/node_sys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/kit/dirs_sys.h"
+#include "cli/kit/run_sys.h"
+#include "conf/tls.h"
+#include "pgctl/format/opts.h"
+#include "pgctl/format/settings.h"
+#include "pgctl/os/programs_sys.h"
+#include "raft/disk_sys.h"
+
+const char *const *this_node_environment(void)
+{
+    return (const char *const *)environ;
+}
+
+enum status this_node_load(const char *path, struct this_node *node, struct err *err)
+{
+    const struct conf *conf = &node->file.conf;
+    struct problems problems;
+
+    *node = (struct this_node){.path = path};
+    problems_init(&problems);
+    if (conf_load(&node->file, path, this_node_environment(), CONF_CHECK_CTL, &problems) !=
+            STATUS_OK &&
+        path != NULL) {
+        return ERR(err, INVALID, "\"%s\" cannot be read; `" CTL_NAME " check` says why", path);
+    }
+    if (node->file.memory == NULL || conf->name == NULL ||
+        (conf->postgresql.data_dir == NULL && !conf->witness)) {
+        return ERR(
+            err, INVALID,
+            "run this on a node of the cluster, with sudo: this machine has no settings of one "
+            "that can be read");
+    }
+    node->postgresql = conf->postgresql;
+    conf_tls_imply(conf, false, &node->file.tree, &node->postgresql);
+    return STATUS_OK;
+}
+
+void this_node_apply(struct this_node *node, const struct node *config)
+{
+    const struct conf *conf = &node->file.conf;
+    struct tree *tree = &node->file.tree;
+    struct problems problems; /* The daemons report these. */
+
+    problems_init(&problems);
+    conf_dynamic_read(&node->dynamic, tree, config, &problems);
+    conf_postgresql_read(&node->postgresql, tree, conf, node->dynamic.postgresql, &problems);
+    conf_tls_imply(conf, node->dynamic.standby_cluster.active, tree, &node->postgresql);
+}
+
+static bool has_file(const char *dir, const char *name)
+{
+    char path[THIS_NODE_PATH_SIZE];
+    const int length = snprintf(path, sizeof path, "%s/%s", dir, name);
+
+    return length > 0 && (size_t)length < sizeof path && file_exists(path);
+}
+
+bool this_node_was_member(const char *store_dir)
+{
+    return has_file(store_dir, "data.mdb");
+}
+
+/* Without a lock file there was no daemon yet, and none is made for it. */
+bool this_node_runs(const char *store_dir)
+{
+    struct err err;
+    int fd;
+
+    if (!has_file(store_dir, "owner.lock")) {
+        return false;
+    }
+    if (disk_lock(store_dir, &fd, &err) == STATUS_OK) {
+        disk_unlock(fd);
+        return false;
+    }
+    return err.status == STATUS_REFUSED;
+}
+
+static const char *or_default(const char *text, const char *fallback)
+{
+    return text == NULL ? fallback : text;
+}
+
+static bool find_dir(
+    const struct conf_postgresql *conf, const char *postgres, const char *path, uint32_t major,
+    char dir[THIS_NODE_PATH_SIZE])
+{
+    if (conf->bin_dir != NULL ||
+        !programs_find(postgres, path, "", major, dir, THIS_NODE_PATH_SIZE)) {
+        text_copy_cut(dir, THIS_NODE_PATH_SIZE, or_default(conf->bin_dir, ""));
+    }
+    return dir[0] != '\0';
+}
+
+bool this_node_find_programs(
+    const struct conf_postgresql *conf, uint32_t major, char dir[THIS_NODE_PATH_SIZE])
+{
+    return find_dir(conf, "postgres", "", major, dir);
+}
+
+void this_node_look_at_programs(
+    const struct conf_postgresql *conf, uint32_t data_major, struct this_node_programs *programs)
+{
+    const char *const names[] = {
+        or_default(conf->bin_name.postgres, "postgres"),
+        or_default(conf->bin_name.initdb, "initdb"),
+        or_default(conf->bin_name.pg_controldata, "pg_controldata"),
+        or_default(conf->bin_name.pg_basebackup, "pg_basebackup"),
+        or_default(conf->bin_name.pg_rewind, "pg_rewind"),
+        "pg_waldump",
+    };
+    char dir[THIS_NODE_PATH_SIZE];
+    const bool is_found = find_dir(conf, names[0], or_default(getenv("PATH"), ""), data_major, dir);
+
+    *programs = (struct this_node_programs){.major = 0};
+    text_copy_cut(programs->dir, sizeof programs->dir, dir);
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        /* A whole path may be that of another directory. */
+        if (!is_found || (names[i][0] != '/' && !programs_are_in(dir, names[i]))) {
+            text_copy_cut(programs->missing, sizeof programs->missing, names[i]);
+            return;
+        }
+    }
+    (void)snprintf(
+        programs->postgres, sizeof programs->postgres, "%s%s%s", names[0][0] == '/' ? "" : dir,
+        names[0][0] == '/' ? "" : "/", names[0]);
+    (void)run_program(
+        (const char *const[]){programs->postgres, "--version", NULL}, programs->version,
+        sizeof programs->version);
+    programs->version[strcspn(programs->version, "\n")] = '\0';
+    programs->major = programs_major(programs->version);
+}
+
+void this_node_find_config(
+    const struct conf_postgresql *conf, const char *data_dir, struct this_node_config *config)
+{
+    char path[sizeof config->file];
+    char file[THIS_NODE_PATH_SIZE];
+    char dir[THIS_NODE_PATH_SIZE];
+    char text[8192];
+    struct err err;
+
+    dirs_copy_path(config->dir, conf->config_dir == NULL ? "" : conf->config_dir);
+    text_copy_cut(
+        config->base_name, sizeof config->base_name,
+        conf->config_base_name == NULL ? "postgresql" : conf->config_base_name);
+    (void)snprintf(path, sizeof path, "%s/postmaster.opts", data_dir);
+    if (file_read(path, text, sizeof text, NULL, &err) == STATUS_OK &&
+        opts_find_config(text, file, dir, sizeof file) && text_ends_with(file, ".conf") &&
+        file_exists(file)) {
+        dirs_find_parent(file, dir);
+        (void)snprintf(path, sizeof path, "%s/PG_VERSION", dir);
+        /* A copy has the file of its original, whose directory is not ours. */
+        if (!file_exists(path) || dirs_lies_in(data_dir, dir)) {
+            dirs_copy_path(config->dir, dir);
+            file[strlen(file) - strlen(".conf")] = '\0';
+            text_copy_cut(config->base_name, sizeof config->base_name, strrchr(file, '/') + 1);
+        }
+    }
+    if (text_equal(config->dir, data_dir) ||
+        (dirs_lies_in(config->dir, data_dir) && dirs_lies_in(data_dir, config->dir))) {
+        config->dir[0] = '\0';
+    }
+    (void)snprintf(
+        path, sizeof path, "%s/%s.conf", config->dir[0] != '\0' ? config->dir : data_dir,
+        config->base_name);
+    text_copy_cut(config->file, sizeof config->file, path);
+}
+
+static void add_parameters(const struct node *parameters, struct text *out)
+{
+    const struct node *at = parameters == NULL ? NULL : parameters->first;
+
+    for (; at != NULL; at = at->next) {
+        /* The daemon writes wal_keep_size in the place of its old name. */
+        if (node_text(at) != NULL && !text_equal_nocase(at->key, "wal_keep_segments")) {
+            settings_add(out, at->key, node_text(at));
+        }
+    }
+}
+
+/* PostgreSQL reads them all before it prints one. */
+static uint32_t ask_postgres(
+    const char *postgres, const char *dir, struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX])
+{
+    const char *const arguments[] = {postgres,           "-C", "port", "-D", dir, "-c",
+                                     "log_line_prefix=", NULL};
+    char output[8192];
+
+    return run_program(arguments, output, sizeof output) > 0 ? trial_read(output, complaints) : 0;
+}
+
+/* Before there is a database, PostgreSQL reads them in a directory that has nothing else. */
+uint32_t this_node_try_parameters(
+    const char *postgres, const struct conf_postgresql *postgresql,
+    struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX])
+{
+    char above[] = "/tmp/pgbaton.check.XXXXXX";
+    char dir[sizeof above + 32];
+    char path[sizeof dir + 32];
+    static char settings[CONF_FILE_BYTES];
+    uint32_t count = 0;
+    struct text text;
+    struct err err;
+
+    text_init(&text, settings, sizeof settings);
+    add_parameters(postgresql->parameters, &text);
+    add_parameters(postgresql->parameters_primary, &text);
+    if (text.length == 0 || text_overflowed(&text) || mkdtemp(above) == NULL) {
+        return 0;
+    }
+    (void)snprintf(dir, sizeof dir, "%s/%s", above, TRIAL_DIR);
+    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", dir);
+    if (mkdir(dir, 0700) == 0 && file_replace(path, "", 0, 0600, &err) == STATUS_OK) {
+        (void)snprintf(path, sizeof path, "%s/postgresql.conf", dir);
+        if (file_replace(path, settings, text.length, 0600, &err) == STATUS_OK) {
+            count = ask_postgres(postgres, dir, complaints);
+        }
+    }
+    (void)!file_remove_tree(above, &err);
+    return count;
+}

@@ -1,0 +1,265 @@
+#include "cli/kit/server_sys.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock_sys.h"
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "base/time.h"
+#include "cli/kit/run_sys.h"
+#include "pgctl/os/proc_sys.h"
+#include "pgctl/sql/login.h"
+#include "pgctl/sql/session.h"
+
+#define OUTPUT_SIZE 16384
+
+/* The lines of postmaster.pid. */
+enum {
+    LINE_PID,
+    LINE_PORT = 3,
+    LINE_SOCKET,
+    LINE_ADDRESS,
+    LINE_STATE = 7,
+    LINE_COUNT
+};
+
+static const char *join(const char *dir, const char *name, char path[PATH_MAX])
+{
+    return snprintf(path, PATH_MAX, "%s/%s", dir, name) < PATH_MAX ? path : "";
+}
+
+uint32_t server_read_version(const char *dir)
+{
+    char path[PATH_MAX];
+    char version[32];
+    struct err err;
+
+    return file_read(join(dir, "PG_VERSION", path), version, sizeof version, NULL, &err) ==
+                   STATUS_OK
+               ? (uint32_t)strtoul(version, NULL, 10)
+               : 0;
+}
+
+enum status server_read_pid(const char *dir, struct postmaster *postmaster, struct err *err)
+{
+    const char *lines[LINE_COUNT];
+    char path[PATH_MAX];
+    char text[4096];
+    char *rest = text;
+    const enum status status =
+        file_read(join(dir, "postmaster.pid", path), text, sizeof text, NULL, err);
+
+    for (size_t i = 0; i < LINE_COUNT; i++) {
+        lines[i] = rest == NULL ? "" : strsep(&rest, "\n");
+    }
+    postmaster->pid =
+        (int)labs(strtol(lines[LINE_PID], NULL, 10)); /* --single makes it negative. */
+    postmaster->has_relative_socket = strchr("/@", lines[LINE_SOCKET][0]) == NULL;
+    postmaster->is_ready = text_starts_with(lines[LINE_STATE], "ready");
+    text_copy_cut(postmaster->port, sizeof postmaster->port, lines[LINE_PORT]);
+    text_copy_cut(postmaster->address, sizeof postmaster->address, lines[LINE_ADDRESS]);
+    text_copy_cut(
+        postmaster->socket_dir, sizeof postmaster->socket_dir,
+        postmaster->has_relative_socket ? join(dir, lines[LINE_SOCKET], path) : lines[LINE_SOCKET]);
+    return status;
+}
+
+enum status server_find_socket(const char *dir, struct postmaster *postmaster, struct err *err)
+{
+    const enum status status = server_read_pid(dir, postmaster, err);
+
+    if (status != STATUS_OK || postmaster->socket_dir[0] != '\0') {
+        return status;
+    }
+    return postmaster->address[0] == '\0'
+               ? ERR(err, INVALID,
+                     "\"%s/postmaster.pid\" does not say where PostgreSQL listens; if it is just "
+                     "starting, wait and try again",
+                     dir)
+               : ERR(err, INVALID,
+                     "this command connects through the Unix socket, and PostgreSQL has none: set "
+                     "unix_socket_directories, and restart it");
+}
+
+/* After a power cut the file names no process, or another one, which pg_ctl would stop. */
+bool server_may_run(const char *dir)
+{
+    struct postmaster postmaster;
+    char path[PATH_MAX];
+    struct stat data;
+    struct stat cwd;
+    struct err err;
+
+    if (server_read_pid(dir, &postmaster, &err) != STATUS_OK) {
+        return file_exists(join(dir, "postmaster.pid", path));
+    }
+    return postmaster.pid > 0 && kill(postmaster.pid, 0) == 0 &&
+           (!proc_stat_link(postmaster.pid, "cwd", &cwd) || stat(dir, &data) != 0 ||
+            (cwd.st_dev == data.st_dev && cwd.st_ino == data.st_ino));
+}
+
+enum status server_read_control(
+    const char *programs, const char *dir, struct controldata *control, struct err *err)
+{
+    char path[PATH_MAX];
+    char output[OUTPUT_SIZE];
+    const char *const argv[] = {join(programs, "pg_controldata", path), dir, NULL};
+
+    return run_program(argv, output, sizeof output) == 0
+               ? controldata_parse(output, control, err)
+               : ERR(err, IO, "%s cannot read \"%s\": %s", path, dir, output);
+}
+
+/* pg_ctl has a time limit of its own. */
+static enum status run_pg_ctl(
+    const char *const argv[], const char *in, const char *dir, struct err *err)
+{
+    char output[OUTPUT_SIZE];
+    struct text text;
+    struct err why;
+
+    text_init(&text, output, sizeof output);
+    return run_process(&(struct run){.argv = argv, .dir = in, .output = &text}, &why) == 0
+               ? STATUS_OK
+               : ERR(err, IO, "the PostgreSQL of \"%s\" does not %s: %s", dir, argv[1],
+                     text.length > 0 ? output : why.text);
+}
+
+/* pg_ctl hands its paths to a shell, so it gets none that could need quotes. */
+enum status server_start(const char *programs, const char *dir, const char *log, struct err *err)
+{
+    char path[PATH_MAX];
+    const char *pg_ctl = join(programs, "pg_ctl", path);
+    const char *const argv[] = {pg_ctl, "start", "-s", "-t", "86400", "-D", ".", "-l", log, NULL};
+
+    return run_pg_ctl(argv, dir, dir, err);
+}
+
+enum status server_stop(
+    const char *programs, const char *dir, uint32_t seconds, bool insists, struct err *err)
+{
+    static const char *const modes[] = {"--mode=fast", "--mode=immediate"};
+    char path[PATH_MAX];
+    char limit[32];
+    const char *pg_ctl = join(programs, "pg_ctl", path);
+
+    (void)snprintf(limit, sizeof limit, "--timeout=%u", (unsigned)seconds);
+    for (size_t i = 0; server_may_run(dir); i++) {
+        if (i == (insists ? ARRAY_SIZE(modes) : 1)) {
+            return err->status;
+        }
+        if (run_pg_ctl(
+                (const char *const[]){pg_ctl, "stop", modes[i], limit, "-s", "-D", dir, NULL}, NULL,
+                dir, err) == STATUS_OK) {
+            break;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* --- The login --- */
+
+static bool is_by_socket(const struct server_login *login)
+{
+    return login->host[0] == '/' || login->host[0] == '@';
+}
+
+static size_t make_settings(
+    const struct server_login *login, char options[SESSION_OPTIONS_SIZE],
+    struct sql_setting settings[])
+{
+    const struct session session = {
+        .server_major = login->major,
+        .is_superuser = !login->is_plain_user,
+        .statement_timeout_ms = login->statement_timeout_ms,
+    };
+    size_t count = login_add(settings, 0, "host", login->host);
+    struct text text;
+
+    text_init(&text, options, SESSION_OPTIONS_SIZE);
+    if (login->shows_settings) {
+        text_add(&text, "-c search_path= -c role=none");
+    } else if (!login->replicates) {
+        session_add_options(&session, &text);
+    }
+    count = login_add(settings, count, "port", login->port);
+    count = login_add(settings, count, "user", login->user->username);
+    count = login_add(settings, count, "password", login->user->password);
+    count = login_add(
+        settings, count, "dbname", login->database != NULL ? login->database : "postgres");
+    count = login_add(settings, count, "application_name", CTL_NAME);
+    count = login_add(settings, count, "replication", login->replicates ? "true" : NULL);
+    count = login_add(
+        settings, count, "target_session_attrs", login->wants_primary ? "read-write" : "any");
+    count = login_add(settings, count, "options", options);
+    if (is_by_socket(login)) {
+        return count;
+    }
+    if (sql_pq_has_require_auth()) {
+        count = login_add(settings, count, "require_auth", login_require_auth(login->user));
+    }
+    return login_add_tls(login->user, settings, count);
+}
+
+enum status server_query(
+    const struct server_login *login, const char *sql, struct query **query, struct err *err)
+{
+    struct sql_setting settings[SQL_SETTINGS_MAX];
+    char options[SESSION_OPTIONS_SIZE];
+
+    if (query_connect(settings, make_settings(login, options, settings), query, err) == STATUS_OK) {
+        return sql == NULL ? STATUS_OK : query_run(*query, sql, err);
+    }
+    if (is_by_socket(login)) {
+        err_add_context(
+            err,
+            "this command connects through the Unix socket; begin postgresql.pg_hba with \"local "
+            "all %s %s\", by `" CTL_NAME " edit-config`",
+            login->user->username != NULL ? login->user->username : "postgres",
+            login->user->password == NULL ? "peer" : "md5");
+    }
+    return err->status;
+}
+
+struct sql_pq *server_connect(const struct server_login *login)
+{
+    struct sql_setting settings[SQL_SETTINGS_MAX];
+    char options[SESSION_OPTIONS_SIZE];
+
+    return sql_pq_create(settings, make_settings(login, options, settings));
+}
+
+enum sql_failure server_await(
+    struct sql_pq *pq, enum sql_pq_state wanted, uint32_t limit_ms, struct err *err)
+{
+    const uint64_t deadline_ms = clock_boot_ms() + limit_ms;
+
+    while (sql_pq_step(pq) != wanted && sql_pq_state(pq) != SQL_PQ_FAILED) {
+        const uint64_t left_ms = time_since(deadline_ms, clock_boot_ms());
+        const enum sql_pq_wait wait = sql_pq_wait(pq);
+        struct pollfd pollfd = {.fd = sql_pq_socket(pq)};
+
+        pollfd.events =
+            (short)((wait != SQL_PQ_WAIT_WRITE ? POLLIN : 0) | (wait != SQL_PQ_WAIT_READ ? POLLOUT : 0));
+        if (left_ms == 0 || poll(&pollfd, 1, (int)left_ms) == 0) {
+            (void)ERR(err, TIMEOUT, "no answer within %u ms", limit_ms);
+            return SQL_FAILURE_TIMEOUT;
+        }
+    }
+    return sql_pq_state(pq) == SQL_PQ_FAILED ? sql_pq_failure(pq, err) : SQL_FAILURE_NONE;
+}
+
+enum sql_failure server_try_login(
+    const struct server_login *login, uint32_t limit_ms, struct err *err)
+{
+    struct sql_pq *pq = server_connect(login);
+    const enum sql_failure failure = server_await(pq, SQL_PQ_IDLE, limit_ms, err);
+
+    sql_pq_destroy(pq);
+    return failure;
+}

@@ -1,0 +1,154 @@
+#include "cli/kit/settings_file_sys.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file_sys.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/rewrite.h"
+#include "conf/tree_yaml.h"
+
+static char bytes[CONF_FILE_BYTES + 1];
+
+static enum status load(
+    const char *path, enum conf_check check, struct conf_file *file, struct err *err)
+{
+    static struct problems problems;
+    uint32_t first = 0;
+
+    problems_init(&problems);
+    if (conf_load(file, path, this_node_environment(), check, &problems) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    while (first + 1 < problems.count && !problems.items[first].is_error) {
+        first++;
+    }
+    return ERR(err, INVALID, "%s", problems.items[first].text);
+}
+
+enum status settings_file_load(const char *path, struct conf_file *file, struct err *err)
+{
+    return load(path, CONF_CHECK_START, file, err);
+}
+
+static bool is_valid(const char *path, enum conf_check check, struct err *err)
+{
+    struct conf_file file;
+
+    if (load(path, check, &file, err) != STATUS_OK) {
+        return false;
+    }
+    conf_unload(&file);
+    return true;
+}
+
+/* A link counts only if its owner is root or has the file too. */
+static enum status open_file(const char *path, int *fd, struct stat *info, struct err *err)
+{
+    struct stat name;
+
+    *fd = lstat(path, &name) != 0 ? -1
+                                  : open(
+                                        path, O_RDONLY | O_NONBLOCK | O_CLOEXEC |
+                                                  (S_ISLNK(name.st_mode) ? 0 : O_NOFOLLOW));
+    if (*fd == -1) {
+        return ERR(err, IO, "could not read \"%s\": %s", path, strerror(errno));
+    }
+    if (fstat(*fd, info) == 0 && S_ISREG(info->st_mode) &&
+        (name.st_uid == 0 || name.st_uid == info->st_uid)) {
+        return STATUS_OK;
+    }
+    (void)close(*fd);
+    return ERR(
+        err, INVALID, "\"%s\" is no regular file that this command could change; name one with -c",
+        path);
+}
+
+enum status settings_file_read(
+    const char *path, struct tree *tree, struct settings_file *file, struct err *err)
+{
+    struct stat info = {0};
+    ssize_t length;
+    int fd;
+
+    if (open_file(path, &fd, &info, err) != STATUS_OK) {
+        return err->status;
+    }
+    length = read(fd, bytes, CONF_FILE_BYTES);
+    (void)close(fd);
+    *file = (struct settings_file){
+        .tree = tree,
+        .text = length == info.st_size ? tree_text_n(tree, bytes, (size_t)length) : NULL};
+    return file->text == NULL
+               ? ERR(err, IO, "could not read all of \"%s\", which may have 1 MB at most", path)
+               : tree_yaml_parse(tree, file->text, (size_t)length, path, &file->root, err);
+}
+
+/* Only root can give a file away. */
+static enum status write_like(
+    const char *path, const struct text *text, const struct stat *like, struct err *err)
+{
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    enum status status = STATUS_OK;
+
+    errno = fd == -1 ? errno : ENOSPC; /* A short write sets none. */
+    if (fd == -1 || (geteuid() == 0 && fchown(fd, like->st_uid, like->st_gid) != 0) ||
+        fchmod(fd, like->st_mode & 0777) != 0 ||
+        write(fd, text->data, text->length) != (ssize_t)text->length || fsync(fd) != 0) {
+        status = ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
+    }
+    if (fd != -1) {
+        (void)close(fd);
+    }
+    return status;
+}
+
+static enum status change(
+    const char *path, const struct settings_file *file, bool replaces, struct err *err)
+{
+    /* The daemon may have variables that we lack, without which no text is complete. */
+    const enum conf_check check =
+        is_valid(path, CONF_CHECK_START, err) ? CONF_CHECK_START : CONF_CHECK_CTL;
+    char beside[PATH_MAX];
+    struct stat info = {0};
+    struct text text;
+    enum status status;
+    int fd;
+
+    if (tree_full(file->tree) ||
+        snprintf(beside, sizeof beside, "%s.new", path) >= (int)sizeof beside) {
+        return ERR(err, FULL, "the new settings are too large, or their path is too long");
+    }
+    text_init(&text, bytes, sizeof bytes);
+    if (rewrite_yaml(file->tree, file->text, file->root, &text, err) != STATUS_OK ||
+        file_remove(beside, err) != STATUS_OK || open_file(path, &fd, &info, err) != STATUS_OK) {
+        return err->status;
+    }
+    (void)close(fd);
+    status = write_like(beside, &text, &info, err);
+    if (status == STATUS_OK && !is_valid(beside, check, err)) {
+        err_add_context(err, "the settings cannot take this change, and stay as they are");
+        status = err->status;
+    }
+    if (status == STATUS_OK && replaces) {
+        return file_rename(beside, path, err);
+    }
+    (void)unlink(beside); /* Otherwise the next change removes it. */
+    return status;
+}
+
+enum status settings_file_write(const char *path, const struct settings_file *file, struct err *err)
+{
+    return change(path, file, true, err);
+}
+
+enum status settings_file_try(const char *path, const struct settings_file *file, struct err *err)
+{
+    return change(path, file, false, err);
+}
