@@ -1,15 +1,14 @@
 #include "cli/editor_sys.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/file_sys.h"
 #include "base/text.h"
+#include "cli/kit/run_sys.h"
 
 #define TEXT_BYTES_MAX ((size_t)1 << 20)
 
@@ -19,66 +18,18 @@ static enum status sys_err(struct err *err, const char *what, const char *name)
 }
 
 /* Through the shell: $EDITOR may have arguments. The path is an argument, never part of it. The
- * shell has to outlive a Ctrl-C that the editor outlives. */
-static void exec_editor(const char *path)
-{
-    const char *editor = getenv("EDITOR");
-
-    if (editor != NULL && editor[0] != '\0') {
-        char command[1024];
-        struct text text;
-
-        text_init(&text, command, sizeof command);
-        text_addf(&text, "trap : INT QUIT; %s \"$1\"", editor);
-        if (!text_overflowed(&text)) {
-            (void)execl("/bin/sh", "sh", "-c", command, "sh", path, (char *)NULL);
-        }
-        _exit(127);
-    }
-    (void)execlp("editor", "editor", path, (char *)NULL);
-    (void)execlp("vi", "vi", path, (char *)NULL);
-    _exit(127);
-}
-
-/* The terminal sends Ctrl-C to both of us. It is meant for the editor, for which it may be a key
- * like any other: in vi it ends the typing of text. */
-static pid_t run_alone(const char *path, int *how)
-{
-    const struct sigaction ignore = {.sa_handler = SIG_IGN};
-    struct sigaction interrupt;
-    struct sigaction quit;
-    pid_t pid;
-    pid_t ended;
-
-    (void)sigaction(SIGINT, &ignore, &interrupt);
-    (void)sigaction(SIGQUIT, &ignore, &quit);
-    pid = fork();
-    if (pid == 0) {
-        (void)sigaction(SIGINT, &interrupt, NULL);
-        (void)sigaction(SIGQUIT, &quit, NULL);
-        exec_editor(path);
-    }
-    do {
-        ended = pid == -1 ? -1 : waitpid(pid, how, 0);
-    } while (ended == -1 && errno == EINTR);
-    (void)sigaction(SIGINT, &interrupt, NULL);
-    (void)sigaction(SIGQUIT, &quit, NULL);
-    return ended;
-}
-
+ * shell has to outlive a Ctrl-C, which in vi only ends the typing of text. */
 static enum status wait_for_editor(const char *path, struct err *err)
 {
-    int how = 0;
+    static const char line[] =
+        "trap : INT QUIT; eval \"${EDITOR:-$(command -v editor || echo vi)}\" '\"$1\"'";
+    const char *const argv[] = {"/bin/sh", "-c", line, "sh", path, NULL};
+    const int status = run_process(&(struct run){.argv = argv, .outlives_signals = true}, err);
 
-    if (run_alone(path, &how) == -1) {
-        return sys_err(err, "run an editor on", path);
+    if (status == 0 || status == RUN_FAILED) {
+        return status == 0 ? STATUS_OK : err->status;
     }
-    if (!WIFEXITED(how) || WEXITSTATUS(how) != 0) {
-        return ERR(
-            err, REFUSED, "the editor failed (status %d)",
-            WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how));
-    }
-    return STATUS_OK;
+    return ERR(err, REFUSED, "the editor failed (status %d)", status == RUN_MISSING ? 127 : status);
 }
 
 /* A name of a cluster may have characters that a file name should not. */

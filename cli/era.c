@@ -3,16 +3,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock_sys.h"
 #include "base/name.h"
 #include "base/url.h"
 #include "base/words.h"
+#include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
 
-#define LINE_SIZE    512
-#define LOOK_SECONDS 0.25
-#define LOOKS_MAX    240
+#define LINE_SIZE 512
+#define LOOK_MS   250
+#define LOOKS_MAX 240
 
 /* A node that has just started refuses for three seconds, and so does one that has heard the old
  * primary. So a try within less than this cannot succeed if that primary came back meanwhile. */
@@ -22,7 +22,7 @@ int era_ask(struct ctl *ctl, const char *path, const struct node *body)
 {
     const struct ctl_request request = {
         .method = "POST", .path = path, .body = body, .timeout_ms = CTL_ACTION_MS};
-    const uint64_t end_ms = clock_boot_ms() + TRIES_MS;
+    struct await await = await_begin(NULL, TRIES_MS, LOOK_MS);
     bool is_early = true;
     int status = CTL_OK;
 
@@ -34,9 +34,8 @@ int era_ask(struct ctl *ctl, const char *path, const struct node *body)
         if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
             status = ctl_fail(&err);
         } else if (answer.code != 200) {
-            is_early = clock_boot_ms() < end_ms &&
-                       strstr(ctl_answer_text(&answer), WORDS_TRY_AGAIN) != NULL &&
-                       prompt_pause(LOOK_SECONDS);
+            is_early =
+                strstr(ctl_answer_text(&answer), WORDS_TRY_AGAIN) != NULL && await_more(&await);
             if (!is_early) {
                 (void)printf("Failed: %ld, %s\n", answer.code, ctl_answer_text(&answer));
                 status = CTL_FAILED;
@@ -147,6 +146,7 @@ void era_put_discard(
 int era_fail_over(struct ctl *ctl, const char *candidate, const struct era_options *options)
 {
     struct node *body = tree_map(&ctl->tree);
+    struct await await = await_begin(NULL, AWAIT_FOR_EVER, LOOK_MS);
     const char *leads = NULL;
     char path[LINE_SIZE];
     struct text text;
@@ -162,7 +162,7 @@ int era_fail_over(struct ctl *ctl, const char *candidate, const struct era_optio
         return CTL_FAILED;
     }
     for (int i = 0; i < LOOKS_MAX && !(era_runs(ctl, candidate, &leads) && leads != NULL); i++) {
-        if (!prompt_pause(LOOK_SECONDS)) {
+        if (!await_more(&await)) {
             return CTL_FAILED;
         }
     }

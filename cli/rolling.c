@@ -5,14 +5,14 @@
 #include "base/clock_sys.h"
 #include "base/name.h"
 #include "base/time.h"
+#include "cli/kit/await.h"
 #include "cli/member.h"
-#include "cli/prompt_sys.h"
 #include "cli/switching_sys.h"
 #include "cli/waiting.h"
 
-#define POLL_SECONDS 0.5
-#define STILL_MS     300000 /* It may have much WAL to replay first, so only standstill counts. */
-#define NAMES_SIZE   2048
+#define POLL_MS    500
+#define STILL_MS   300000 /* It may have much WAL to replay first, so only standstill counts. */
+#define NAMES_SIZE 2048
 
 /* The replicas in their order, and then the leader. A witness has nothing to restart, and says so
  * only if it alone is asked. */
@@ -52,12 +52,12 @@ bool rolling_streams(struct ctl *ctl, const struct node *member)
 
 static int wait_until_it_streams(struct ctl *ctl, const struct node *member, bool *pending)
 {
+    struct await await = await_begin(NULL, AWAIT_FOR_EVER, POLL_MS);
     struct waiting waiting;
 
     waiting_begin(&waiting, ctl, member);
     while (!streams(ctl, member, pending)) {
-        if (time_since(clock_boot_ms(), waiting.moved_ms) >= STILL_MS ||
-            !prompt_pause(POLL_SECONDS)) {
+        if (time_since(clock_boot_ms(), waiting.moved_ms) >= STILL_MS || !await_more(&await)) {
             (void)printf(
                 "Failed: member %s does not stream from the primary since its restart\n",
                 member_field(member, "name"));

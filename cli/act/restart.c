@@ -5,6 +5,7 @@
 #include "base/prng.h"
 #include "cli/act/restart.h"
 #include "cli/each.h"
+#include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/show.h"
@@ -13,7 +14,7 @@
 #include "cli/schedule.h"
 
 #define QUESTION_SIZE 2048
-#define LOOK_SECONDS  1.0
+#define LOOK_MS       1000
 #define QUIET_LOOKS   2
 
 /* Members that need no restart are left out now; a scheduled one looks again when it is due. */
@@ -249,12 +250,13 @@ static uint32_t count_pending(const struct node *cluster)
  * need a restart, and one that is left out would keep the old value without a word. */
 static int wait_for_pending(struct ctl *ctl, struct node **cluster)
 {
+    struct await await = await_begin(NULL, AWAIT_FOR_EVER, LOOK_MS);
     uint32_t most = count_pending(*cluster);
 
     for (uint32_t quiet = 0; quiet < QUIET_LOOKS; quiet++) {
         struct err err;
 
-        if (!prompt_pause(LOOK_SECONDS)) {
+        if (!await_more(&await)) {
             return CTL_FAILED;
         }
         if (ctl_get(ctl, "/cluster", cluster, NULL, &err) != STATUS_OK) {

@@ -8,14 +8,15 @@
 
 #include "base/name.h"
 #include "cli/act/standby.h"
+#include "cli/kit/await.h"
+#include "cli/kit/cluster.h"
 #include "cli/kit/place_sys.h"
 #include "cli/member.h"
-#include "cli/options_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/told.h"
 #include "conf/value.h"
 
-#define POLL_SECONDS 1.0
+#define POLL_MS      1000
 #define WAITING_SIZE 1024
 #define HOST_SIZE    256
 
@@ -35,6 +36,7 @@ static int send_change(struct ctl *ctl, const struct standby_change *change)
 {
     struct node *body = tree_map(&ctl->tree);
     struct node *section = tree_map(&ctl->tree);
+    struct err err;
 
     put(ctl, section, "host", change->host);
     put(ctl, section, "port", change->port);
@@ -43,7 +45,7 @@ static int send_change(struct ctl *ctl, const struct standby_change *change)
     tree_put(
         &ctl->tree, body, "standby_cluster",
         change->demotes ? section : tree_scalar(&ctl->tree, NODE_NULL, ""));
-    return ctl_patch_config(ctl, body);
+    return cluster_patch(ctl, body, NULL, NULL, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
 static bool is_up(const struct node *member)
@@ -57,7 +59,7 @@ static bool is_up(const struct node *member)
 /* Says what is still missing, until the user has seen enough. */
 static int wait_for_role(struct ctl *ctl, const struct standby_change *change)
 {
-    const struct tree before = ctl->tree;
+    struct await await = await_begin(ctl, AWAIT_FOR_EVER, POLL_MS);
     char said[WAITING_SIZE] = "";
     char line[WAITING_SIZE];
 
@@ -89,11 +91,10 @@ static int wait_for_role(struct ctl *ctl, const struct standby_change *change)
             (void)fflush(stdout);
             memcpy(said, line, sizeof said);
         }
-        if (!prompt_pause(POLL_SECONDS)) {
+        if (!await_more(&await)) {
             return ctl_error("this command was interrupted while it waited, but the cluster goes "
                              "on changing its role; `list` shows how far it is");
         }
-        ctl->tree = before;
     }
 }
 

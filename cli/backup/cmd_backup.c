@@ -10,23 +10,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/act/restart.h"
-#include "cli/check/here_sys.h"
 #include "cli/cmd.h"
-#include "cli/kit/query_pq.h"
+#include "cli/kit/await.h"
+#include "cli/kit/cluster.h"
+#include "cli/kit/node_sys.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/kit/run_sys.h"
+#include "cli/kit/server_sys.h"
 #include "cli/member.h"
-#include "cli/prompt_sys.h"
 #include "conf/backup.h"
-#include "conf/load_sys.h"
 
-#define PATH_SIZE     1100
-#define LOOK_SECONDS  0.2
-#define PENDING_LOOKS 300
+#define LOOK_MS    200
+#define PENDING_MS 60000
 
 /* The last line of a parameter wins. The server shows no archive_command while its mode is off. */
 #define IN_FILES(name)                                                 \
@@ -55,11 +53,10 @@ static const char question[] =
 
 struct site {
     struct ctl *ctl;
-    struct conf_file file;
-    struct conf_dynamic dynamic;
-    struct conf_postgresql postgresql;
+    struct this_node node;
     struct repository repository; /* Of the configuration, until `enable` has chosen another. */
-    char host[PATH_SIZE];         /* At which this node's PostgreSQL has let us in. */
+    struct postmaster postmaster;
+    const char *host; /* At which this node's PostgreSQL has let us in. */
     struct backup_login login;
     struct query *answer;
 };
@@ -68,26 +65,14 @@ static enum status read_site(struct site *site, struct err *err)
 {
     struct ctl *ctl = site->ctl;
     struct node *config = NULL;
-    struct problems problems;
 
-    problems_init(&problems);
-    if (conf_load(&site->file, ctl->settings.path, here_environment(), CONF_CHECK_CTL, &problems) !=
-            STATUS_OK ||
-        site->file.conf.name == NULL ||
-        (site->file.conf.postgresql.data_dir == NULL && !site->file.conf.witness)) {
-        return ERR(
-            err, INVALID,
-            "this machine has no settings of a node that can be read; run this on a node, with "
-            "sudo");
-    }
-    if (ctl_get(ctl, "/config", &config, NULL, err) != STATUS_OK) {
+    if (this_node_load(ctl->settings.path, &site->node, err) != STATUS_OK ||
+        ctl_get(ctl, "/config", &config, NULL, err) != STATUS_OK) {
         return err->status;
     }
-    /* The daemons report what is wrong with these. */
-    conf_dynamic_read(&site->dynamic, &ctl->tree, config, &problems);
-    conf_postgresql_read(
-        &site->postgresql, &ctl->tree, &site->file.conf, site->dynamic.postgresql, &problems);
-    site->repository = (struct repository){site->dynamic.backup, site->postgresql.environment};
+    this_node_apply(&site->node, config);
+    site->repository =
+        (struct repository){site->node.dynamic.backup, site->node.postgresql.environment};
     return STATUS_OK;
 }
 
@@ -95,42 +80,30 @@ static enum status read_site(struct site *site, struct err *err)
 
 static enum status ask_at(struct site *site, const char *host, struct err *err)
 {
-    char port[8];
-    const struct query_target target = {
-        .hosts = site->host,
-        .ports = port,
-        .username = site->login.user,
+    const struct server_login login = {
+        .host = host,
+        .port = site->postmaster.port,
+        .user = &site->node.postgresql.superuser,
         .database = site->login.database,
-        .password = site->postgresql.superuser.password,
-    };
-    enum status status;
+        .major = server_read_version(site->node.postgresql.data_dir)};
 
-    (void)snprintf(site->host, sizeof site->host, "%.*s", (int)strcspn(host, "\n"), host);
-    (void)snprintf(port, sizeof port, "%u", site->login.port);
+    site->host = host;
     query_close(site->answer);
-    status = query_open(&target, &site->answer, err);
-    return status == STATUS_OK ? query_run(site->answer, question, err) : status;
+    return server_query(&login, question, &site->answer, err);
 }
 
-/* As the daemon does: by the socket, which the fifth line of postmaster.pid names, or else by TCP.
- */
+/* Logs in as the daemon does: by the socket, or else by TCP. */
 static enum status ask_server(struct site *site, struct err *err)
 {
-    const struct conf_postgresql *postgresql = &site->postgresql;
-    char path[PATH_SIZE];
-    char lines[4 * PATH_SIZE];
-    const char *socket_dir = lines;
+    const struct conf_postgresql *postgresql = &site->node.postgresql;
+    const char *socket_dir = site->postmaster.socket_dir;
 
     site->login = (struct backup_login){
         postgresql->listen.port, postgresql->superuser.username, postgresql->database};
-    run_become_owner(postgresql->data_dir);
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", postgresql->data_dir);
-    if (file_read(path, lines, sizeof lines, NULL, err) != STATUS_OK) {
+    if (run_become(postgresql->data_dir, err) != STATUS_OK ||
+        server_read_pid(postgresql->data_dir, &site->postmaster, err) != STATUS_OK) {
         err_add_context(err, "PostgreSQL must run on this node");
         return err->status;
-    }
-    for (int i = 0; i < 4 && strchr(socket_dir, '\n') != NULL; i++) {
-        socket_dir = strchr(socket_dir, '\n') + 1;
     }
     return socket_dir[0] == '/' && ask_at(site, socket_dir, err) == STATUS_OK
                ? STATUS_OK
@@ -165,10 +138,11 @@ static bool is_daemons(const struct site *site, const char *command)
 {
     char own[BACKUP_COMMAND_SIZE];
 
-    if (site->dynamic.backup.stanza == NULL) {
+    if (site->node.dynamic.backup.stanza == NULL) {
         return false;
     }
-    backup_print_wal_command(&site->dynamic.backup, site->postgresql.data_dir, BACKUP_PUSH, own);
+    backup_print_wal_command(
+        &site->node.dynamic.backup, site->node.postgresql.data_dir, BACKUP_PUSH, own);
     return text_equal(command, own);
 }
 
@@ -201,35 +175,6 @@ static enum status check_archive(const struct site *site, struct err *err)
     return STATUS_OK;
 }
 
-static enum status check_versions(struct ctl *ctl, struct err *err)
-{
-    struct node *state = NULL;
-    const enum status status = ctl_get(ctl, "/state", &state, NULL, err);
-    const struct node *members = status == STATUS_OK ? tree_child(state, "members") : NULL;
-
-    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
-         at = at->next) {
-        const char *version = member_field(at, "version");
-
-        if (member_flag(at, "witness")) {
-            continue;
-        }
-        if (version[0] == '\0') {
-            return ERR(
-                err, REFUSED, "%s does not answer; start it, or remove it from the cluster",
-                member_field(at, "name"));
-        }
-        if (text_starts_with(version, "0.") && strtoul(version + 2, NULL, 10) < 4) {
-            return ERR(
-                err, REFUSED,
-                "%s runs " PRODUCT_NAME " %s, which would archive nothing as the primary; upgrade "
-                "it first",
-                member_field(at, "name"), version);
-        }
-    }
-    return status;
-}
-
 static bool is_same_place(const struct conf_backup *a, const struct conf_backup *b)
 {
     return a->stanza != NULL && text_equal(a->stanza, b->stanza) &&
@@ -252,8 +197,8 @@ static enum status check_stanza(const struct site *site, bool *is_new, struct er
     backups_free(&found);
     *is_new = owner == BACKUPS_NOBODYS;
     /* A standby cluster has the identifier of its source. */
-    if (owner == BACKUPS_FOREIGN || (!*is_new && site->dynamic.standby_cluster.active &&
-                                     !is_same_place(&site->dynamic.backup, backup))) {
+    if (owner == BACKUPS_FOREIGN || (!*is_new && site->node.dynamic.standby_cluster.active &&
+                                     !is_same_place(&site->node.dynamic.backup, backup))) {
         return ERR(
             err, REFUSED,
             "the stanza %s in this repository is that of another cluster; give another name with "
@@ -294,10 +239,11 @@ static int set_keys(const struct site *site, bool is_new)
     const struct conf_backup *backup = &site->repository.backup;
     /* The file of pgBackRest may keep more of the backups that are there already. */
     const bool sets_keep = backup->keep == CONF_UNSET && is_new && backup->directory != NULL;
+    struct err err;
 
     tree_put(&ctl->tree, body, BACKUP_SECTION, welcome_section(&ctl->tree, backup, sets_keep));
-    if (ctl_patch_config(ctl, body) != CTL_OK) {
-        return CTL_FAILED;
+    if (cluster_patch(ctl, body, NULL, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
     (void)printf("Success: backups are on, in the stanza %s.\n", backup->stanza);
     if (backup->keep == CONF_UNSET && !sets_keep) {
@@ -309,10 +255,10 @@ static int set_keys(const struct site *site, bool is_new)
 /* `restart --pending` would leave out a member that has not found out yet. */
 static void await_pending(struct ctl *ctl)
 {
-    const struct tree before = ctl->tree;
+    struct await await = await_begin(ctl, PENDING_MS, LOOK_MS);
     bool waits = true;
 
-    for (int looks = 0; waits && looks < PENDING_LOOKS && prompt_pause(LOOK_SECONDS); looks++) {
+    while (waits && await_more(&await)) {
         struct node *cluster = NULL;
         struct err err;
         const struct node *members = ctl_get(ctl, "/cluster", &cluster, NULL, &err) == STATUS_OK
@@ -324,7 +270,6 @@ static void await_pending(struct ctl *ctl)
              at = at->next) {
             waits = waits || !(member_is_witness(at) || member_flag(at, "pending_restart"));
         }
-        ctl->tree = before;
     }
 }
 
@@ -348,7 +293,7 @@ static int restart(const struct site *site, bool is_asked, bool has_changed)
 static int enable(struct site *site, const char *directory, const char *stanza, bool restarts)
 {
     struct conf_backup *backup = &site->repository.backup;
-    const char *name = site->file.conf.name;
+    const char *name = site->node.file.conf.name;
     char unmarked[16 * (CONF_NAME_MAX + 2)];
     struct text text;
     bool is_new = false;
@@ -361,7 +306,8 @@ static int enable(struct site *site, const char *directory, const char *stanza, 
     text_init(&text, unmarked, sizeof unmarked);
     /* Only root can add to the unit, and ask_server() gives root up for good. */
     if (welcome_check_names(backup, &err) != STATUS_OK ||
-        check_versions(site->ctl, &err) != STATUS_OK ||
+        cluster_check_versions(
+            site->ctl, "0.4.0", false, "would archive nothing as the primary", &err) != STATUS_OK ||
         welcome_keep_volume(site->ctl, backup, &err) != STATUS_OK ||
         ask_server(site, &err) != STATUS_OK || check_archive(site, &err) != STATUS_OK ||
         repository_check_program(
@@ -373,7 +319,7 @@ static int enable(struct site *site, const char *directory, const char *stanza, 
         find_unmarked(site, &text, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    if (is_same_place(&site->dynamic.backup, backup)) {
+    if (is_same_place(&site->node.dynamic.backup, backup)) {
         (void)printf("Backups are on already, and %s can write to their repository.\n", name);
         return restart(site, restarts, false);
     }
@@ -426,18 +372,18 @@ static int back_up(struct site *site, bool is_full)
             return ctl_error("only a primary makes backups, and this cluster has none now");
         }
         return ctl_error(
-            "%s is not the primary; run this on the node of \"%s\"", site->file.conf.name,
+            "%s is not the primary; run this on the node of \"%s\"", site->node.file.conf.name,
             member_field(member_find_leader(cluster), "name"));
     }
     text_init(&text, line, sizeof line);
     text_add(&text, "PGHOST=");
     backup_add_quoted(&text, site->host);
     text_add(&text, " nice ");
-    backup_add_command(&text, backup, site->postgresql.data_dir);
+    backup_add_command(&text, backup, site->node.postgresql.data_dir);
     backup_add_login(&text, &site->login);
     text_add(&text, BACKUP_QUIET " --no-expire-auto");
     backup_add_backup(&text, backup, is_full);
-    if (!repository_run_shown(&site->repository, line, site->postgresql.superuser.password)) {
+    if (!repository_run_shown(&site->repository, line, site->node.postgresql.superuser.password)) {
         return ctl_error("pgBackRest has made no backup");
     }
     (void)printf("Success: the backup is in the stanza %s\n", backup->stanza);
@@ -471,19 +417,19 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     site.ctl = ctl;
     if (read_site(&site, &err) != STATUS_OK) {
         status = ctl_fail(&err);
-    } else if (site.file.conf.witness && enables) {
+    } else if (site.node.file.conf.witness && enables) {
         (void)printf("This node is a witness, and needs nothing for backups.\n");
         status = CTL_OK;
-    } else if (site.file.conf.witness) {
+    } else if (site.node.file.conf.witness) {
         status = ctl_error("this node is a witness; run this on one that has a PostgreSQL");
     } else if (enables) {
         status = enable(&site, call.words[1], stanza, restarts);
-    } else if (site.dynamic.backup.stanza == NULL) {
+    } else if (site.node.dynamic.backup.stanza == NULL) {
         status = ctl_error("backups are off; `" CTL_NAME " backup enable DIR` turns them on");
     } else {
         status = lists ? list(&site) : back_up(&site, is_full);
     }
     query_close(site.answer);
-    conf_unload(&site.file);
+    conf_unload(&site.node.file);
     return status;
 }

@@ -13,6 +13,7 @@
 #include "cli/cmd/config.h"
 #include "cli/edit.h"
 #include "cli/editor_sys.h"
+#include "cli/kit/cluster.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/colour.h"
@@ -294,14 +295,8 @@ static enum outcome send_difference(
     const struct node *wanted, struct text *wrong)
 {
     const struct node *difference = edit_difference(&ctl->tree, edited->config, wanted);
-    char etag[CLIENT_ETAG_SIZE];
-    const struct ctl_request request = {
-        .method = "PATCH",
-        .path = "/config",
-        .body = difference,
-        .if_match = etag,
-        .timeout_ms = CTL_ACTION_MS,
-    };
+    char etag[CLIENT_ETAG_SIZE] = "";
+    const struct ctl_request request = cluster_patch_request(difference, etag);
     enum outcome outcome = OUTCOME_ENDED;
     struct client_answer answer;
     bool again = true;

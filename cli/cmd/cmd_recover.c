@@ -7,12 +7,12 @@
 #include "cli/act/pause.h"
 #include "cli/cmd.h"
 #include "cli/era.h"
+#include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
-#include "cli/prompt_sys.h"
 
-#define LOOK_SECONDS 0.25
-#define LOOKS_MAX    60 /* The old lease may have to run out first. */
+#define LOOK_MS   250
+#define LOOKS_MAX 60 /* The old lease may have to run out first. */
 
 /* The primary will let no client commit, although all seems to be well. */
 static void warn_of_strict_mode(const struct node *config)
@@ -70,6 +70,7 @@ static uint32_t count_members(struct ctl *ctl)
 static int make_primary(struct ctl *ctl, const char *name)
 {
     struct node *body = tree_map(&ctl->tree);
+    struct await await = await_begin(NULL, AWAIT_FOR_EVER, LOOK_MS);
     bool is_asked = false;
     const char *leads;
     bool is_up = era_runs(ctl, name, &leads);
@@ -82,7 +83,7 @@ static int make_primary(struct ctl *ctl, const char *name)
                 return CTL_FAILED;
             }
         }
-        if (!prompt_pause(LOOK_SECONDS)) {
+        if (!await_more(&await)) {
             return CTL_FAILED;
         }
         is_up = era_runs(ctl, name, &leads);

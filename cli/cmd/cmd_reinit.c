@@ -4,6 +4,7 @@
 #include "base/clock_sys.h"
 #include "base/time.h"
 #include "cli/cmd.h"
+#include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/colour_sys.h"
@@ -13,7 +14,7 @@
 #include "cli/waiting.h"
 
 #define QUESTION_SIZE 2048
-#define POLL_SECONDS  2.0
+#define POLL_MS       2000
 #define STOPPED_LOOKS 3
 #define STILL_MS      60000 /* It may have much WAL to replay first, so only standstill counts. */
 
@@ -137,7 +138,7 @@ static bool gets_wal(const struct node *member, const struct node *status)
 static enum rebuild watch_rebuild(
     struct ctl *ctl, const struct node *member, struct progress *progress)
 {
-    const struct tree before = ctl->tree;
+    struct await await = await_begin(ctl, AWAIT_FOR_EVER, POLL_MS);
     struct waiting waiting;
 
     waiting_begin(&waiting, ctl, member);
@@ -146,10 +147,9 @@ static enum rebuild watch_rebuild(
         struct err err;
 
         show_progress(ctl, member, progress);
-        if (!prompt_pause(POLL_SECONDS)) {
+        if (!await_more(&await)) {
             return REBUILD_INTERRUPTED;
         }
-        ctl->tree = before;
         if (ctl_get_from(ctl, member, "/patroni", &status, &err) != STATUS_OK) {
             continue;
         }

@@ -13,13 +13,14 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "cli/cmd.h"
+#include "cli/kit/await.h"
 #include "cli/kit/run_sys.h"
 #include "cli/prompt_sys.h"
 
-#define OUTPUT_SIZE  4096
-#define PATIENCE_MS  30000
-#define ANSWER_MS    5000
-#define POLL_SECONDS 0.1
+#define OUTPUT_SIZE 4096
+#define PATIENCE_MS 30000
+#define ANSWER_MS   5000
+#define POLL_MS     100
 
 #define NOTE "/run/" PRODUCT_NAME "-unit/sha256" /* In the RuntimeDirectory of the unit. */
 
@@ -148,15 +149,15 @@ static int send_signal(const char *option)
 /* Waits for a new daemon. It gives up early if `answer_ms` pass and the old one has not stirred. */
 static enum outcome await_daemon(const char *before, uint64_t answer_ms)
 {
-    const uint64_t begun_ms = clock_boot_ms();
+    struct await await = await_begin(NULL, PATIENCE_MS, POLL_MS);
     char now[OUTPUT_SIZE];
 
-    while (time_since(clock_boot_ms(), begun_ms) < PATIENCE_MS && prompt_pause(POLL_SECONDS)) {
+    while (await_more(&await)) {
         if (!show_service(now)) {
             continue;
         }
         if (text_equal(now, before)) {
-            if (time_since(clock_boot_ms(), begun_ms) >= answer_ms) {
+            if (time_since(clock_boot_ms(), await.since_ms) >= answer_ms) {
                 return NO_ANSWER;
             }
         } else if (strstr(now, RUNS) != NULL && strstr(now, REPLACING) == NULL) {

@@ -48,15 +48,20 @@ enum status cluster_post(
     return send_request(ctl, member, &request, NULL, err);
 }
 
-enum status cluster_patch(
-    struct ctl *ctl, const struct node *patch, const char *etag, long *code, struct err *err)
+struct ctl_request cluster_patch_request(const struct node *patch, const char *etag)
 {
-    const struct ctl_request request = {
+    return (struct ctl_request){
         .method = "PATCH",
         .path = "/config",
         .body = patch,
         .if_match = etag,
         .timeout_ms = CTL_ACTION_MS};
+}
+
+enum status cluster_patch(
+    struct ctl *ctl, const struct node *patch, const char *etag, long *code, struct err *err)
+{
+    const struct ctl_request request = cluster_patch_request(patch, etag);
 
     return send_request(ctl, NULL, &request, code, err);
 }

@@ -32,6 +32,9 @@ MUST_CHECK enum status cluster_edit(
 MUST_CHECK enum status cluster_patch(
     struct ctl *ctl, const struct node *patch, const char *etag, long *code, struct err *err);
 
+/* The request of cluster_patch(), for a caller that shows a long refusal whole. */
+struct ctl_request cluster_patch_request(const struct node *patch, const char *etag);
+
 /* REFUSED if the daemon of a member is silent, or older than `least`, such as "0.4.0". `harm`
  * follows "which" in the message: "could not renew a certificate". */
 MUST_CHECK enum status cluster_check_versions(

@@ -3,33 +3,23 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <pwd.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "api/events_file_json.h"
-#include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
-#include "base/time.h"
-#include "cli/kit/query_pq.h"
 #include "cli/kit/run_sys.h"
-#include "pgctl/sql/session.h"
+#include "cli/kit/server_sys.h"
 
 #define PART_MS    60000
 #define PART_BYTES ((size_t)2 << 20)
 #define LOG_BYTES  ((off_t)256 << 10)
 #define QUERY_MS   5000
-
-/* The lines of postmaster.pid, from 0. */
-#define PORT_LINE   3
-#define SOCKET_LINE 4
 
 /* --- Parts. --- */
 
@@ -99,53 +89,34 @@ static void print_sessions(struct query *query)
                " AND pid <> pg_backend_pid() ORDER BY xact_start LIMIT 100) AS oldest");
 }
 
-/* Splits `text` in place. A line that it lacks is empty. */
-static void split_lines(char *text, const char *lines[], size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        const char *line = strsep(&text, "\n");
-
-        lines[i] = line == NULL ? "" : line;
-    }
-}
-
 /* The password goes only to a server of the owner of the data, which only a socket can prove. */
 void support_print_sessions(const struct support_place *place)
 {
-    struct session session = {.is_superuser = true, .statement_timeout_ms = QUERY_MS};
-    const char *lines[SOCKET_LINE + 1];
-    char options[SESSION_OPTIONS_SIZE];
-    char pid_file[2 * PATH_MAX];
-    char version[16];
+    const struct conf_user user = {.username = place->username, .password = place->password};
+    struct postmaster postmaster;
+    struct server_login login = {
+        .host = postmaster.socket_dir,
+        .port = postmaster.port,
+        .user = &user,
+        .database = place->database,
+        .statement_timeout_ms = QUERY_MS};
     struct query *query = NULL;
     const struct passwd *owner;
-    struct text text;
     struct err err;
 
     become_owner(place, place->data_dir);
-    if (!read_small(place->data_dir, "postmaster.pid", pid_file, sizeof pid_file) ||
-        !read_small(place->data_dir, "PG_VERSION", version, sizeof version)) {
+    if (server_read_pid(place->data_dir, &postmaster, &err) != STATUS_OK) {
+        (void)printf("Not collected: %s\n", err.text);
         return;
     }
-    split_lines(pid_file, lines, ARRAY_SIZE(lines));
     owner = getpwuid(geteuid());
-    if (lines[SOCKET_LINE][0] != '/' || owner == NULL ||
+    if (postmaster.socket_dir[0] != '/' || owner == NULL ||
         setenv("PGREQUIREPEER", owner->pw_name, 1) != 0 || unsetenv("PGHOSTADDR") != 0) {
         (void)puts("Not collected: PostgreSQL has no Unix socket, or its user has no name.");
         return;
     }
-    session.server_major = (uint32_t)strtoul(version, NULL, 10);
-    text_init(&text, options, sizeof options);
-    session_add_options(&session, &text);
-    if (query_open(
-            &(struct query_target){
-                .hosts = lines[SOCKET_LINE],
-                .ports = lines[PORT_LINE],
-                .username = place->username,
-                .database = place->database,
-                .password = place->password,
-                .options = options},
-            &query, &err) == STATUS_OK) {
+    login.major = server_read_version(place->data_dir);
+    if (server_query(&login, NULL, &query, &err) == STATUS_OK) {
         print_sessions(query);
     } else {
         (void)printf("Not collected: %s\n", err.text);
@@ -229,62 +200,36 @@ void support_print_journal(const struct support_place *place)
 
 /* --- Their processes. --- */
 
-/* Returns why it has stopped before the end; NULL: it has not. */
-static const char *read_part(int fd, struct text *out)
+struct capture {
+    support_part *part;
+    const struct support_place *place;
+};
+
+static int print_part(void *argument)
 {
-    const uint64_t deadline_ms = clock_boot_ms() + PART_MS;
-    char bytes[4096];
+    const struct capture *capture = argument;
 
-    for (size_t total = 0; total < PART_BYTES;) {
-        struct pollfd ready = {.fd = fd, .events = POLLIN};
-        ssize_t count;
-
-        if (poll(&ready, 1, (int)time_since(deadline_ms, clock_boot_ms())) != 1) {
-            return "it has not ended within a minute";
-        }
-        count = read(fd, bytes, sizeof bytes);
-        if (count <= 0) {
-            return count == 0 ? NULL : strerror(errno);
-        }
-        for (ssize_t i = 0; i < count; i++) {
-            text_add_bytes(out, bytes[i] == '\0' ? " " : &bytes[i], 1);
-        }
-        total += (size_t)count;
-    }
-    return "it is too long";
+    capture->part(capture->place);
+    return 0;
 }
 
 void support_capture(support_part *part, const struct support_place *place, struct text *out)
 {
-    const char *why = NULL;
-    int how = 0;
-    int ends[2];
-    pid_t pid;
+    static char bytes[PART_BYTES];
+    struct capture capture = {part, place};
+    struct text said;
+    const struct run run = {
+        .work = print_part, .argument = &capture, .limit_ms = PART_MS, .output = &said};
+    struct err err;
+    int status;
 
-    (void)fflush(NULL); /* Or both print it. */
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        text_addf(out, "Not collected: %s\n", strerror(errno));
-        return;
+    text_init(&said, bytes, sizeof bytes);
+    status = run_process(&run, &err);
+    for (size_t i = 0; i < said.length; i++) {
+        text_add_bytes(out, bytes[i] == '\0' ? " " : &bytes[i], 1);
     }
-    pid = fork();
-    if (pid == 0) {
-        (void)dup2(ends[1], STDOUT_FILENO);
-        (void)dup2(ends[1], STDERR_FILENO);
-        part(place);
-        (void)fflush(NULL);
-        _exit(0);
-    }
-    why = pid == -1 ? strerror(errno) : NULL;
-    (void)close(ends[1]);
-    why = why != NULL ? why : read_part(ends[0], out);
-    (void)close(ends[0]);
-    if (pid != -1 && why != NULL) {
-        (void)kill(pid, SIGKILL); /* One that waits for a disk does not end, so nobody waits. */
-    } else if (pid != -1 && waitpid(pid, &how, 0) == pid && WIFSIGNALED(how)) {
-        why = strsignal(WTERMSIG(how));
-    }
-    if (why != NULL) {
-        text_addf(out, "\nCut off: %s.\n", why);
+    if (status < 0 || text_overflowed(&said)) {
+        text_addf(out, "\nCut off: %s.\n", status < 0 ? err.text : "it is too long");
     }
 }
 

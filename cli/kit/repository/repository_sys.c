@@ -1,27 +1,16 @@
 #include "cli/kit/repository/repository_sys.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <grp.h>
-#include <poll.h>
-#include <pwd.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock_sys.h"
 #include "base/text.h"
-#include "base/time.h"
+#include "cli/kit/run_sys.h"
 #include "conf/backup.h"
-#include "conf/environment_sys.h"
 
 #define LIMIT_MS    60000
 #define ERRORS_SIZE 2048
-#define NOT_RUN     127
 
 /* The first version of pgBackRest 2 that knows a version of PostgreSQL. */
 static const struct {
@@ -34,71 +23,16 @@ static const struct {
     {0,  33}, /* It has the option --repo. */
 };
 
-/* Files that root leaves in the repository, or among the locks, would keep the daemon out. */
-static bool become_postgres(void)
+static int run_shell(
+    const struct repository *repository, const char *line, struct run how, struct err *err)
 {
-    const struct passwd *user = getpwnam("postgres");
+    const char *const argv[] = {"/bin/sh", "-c", line, NULL};
 
-    return geteuid() != 0 || (user != NULL && initgroups(user->pw_name, user->pw_gid) == 0 &&
-                              setgid(user->pw_gid) == 0 && setuid(user->pw_uid) == 0 &&
-                              setenv("HOME", user->pw_dir, 1) == 0);
-}
-
-NORETURN static void become_shell(const struct repository *repository, const char *line)
-{
-    struct err err;
-
-    if (!become_postgres() || chdir("/") != 0) {
-        (void)fputs("could not become the user postgres\n", stderr);
-    } else if (environment_set(repository->environment, &err) != STATUS_OK) {
-        (void)fprintf(stderr, "%s\n", err.text);
-    } else {
-        (void)execl("/bin/sh", "sh", "-c", line, (char *)NULL);
-    }
-    _exit(1);
-}
-
-static int await(pid_t pid)
-{
-    int how = 0;
-
-    while (waitpid(pid, &how, 0) == -1) {
-        if (errno != EINTR) {
-            return -1;
-        }
-    }
-    return WIFEXITED(how) ? WEXITSTATUS(how) : -1;
-}
-
-/* Reads both pipes to their ends. False if that takes too long. */
-static bool read_both(const int fds[2], struct text texts[2])
-{
-    struct pollfd polls[2] = {
-        {.fd = fds[0], .events = POLLIN},
-        {.fd = fds[1], .events = POLLIN}
-    };
-    const uint64_t begun_ms = clock_boot_ms();
-
-    while (polls[0].fd != -1 || polls[1].fd != -1) {
-        const uint64_t gone_ms = time_since(clock_boot_ms(), begun_ms);
-
-        if (gone_ms >= LIMIT_MS ||
-            (poll(polls, 2, (int)(LIMIT_MS - gone_ms)) == -1 && errno != EINTR)) {
-            return false;
-        }
-        for (size_t i = 0; i < 2; i++) {
-            char chunk[4096];
-            const ssize_t count =
-                polls[i].revents == 0 ? 0 : read(polls[i].fd, chunk, sizeof chunk);
-
-            if (count > 0) {
-                text_add_bytes(&texts[i], chunk, (size_t)count);
-            } else if (polls[i].revents != 0) {
-                polls[i].fd = -1;
-            }
-        }
-    }
-    return true;
+    how.argv = argv;
+    how.user = RUN_POSTGRES;
+    how.dir = "/";
+    how.environment = repository->environment;
+    return run_process(&how, err);
 }
 
 static enum status judge(int code, const char *errors, struct err *err)
@@ -108,7 +42,15 @@ static enum status judge(int code, const char *errors, struct err *err)
     if (code == 0) {
         return STATUS_OK;
     }
-    if (code == NOT_RUN) {
+    if (code == RUN_TIMED_OUT) {
+        return ERR(
+            err, TIMEOUT, "the repository does not answer for %d s; see whether its server runs",
+            LIMIT_MS / 1000);
+    }
+    if (code == RUN_FAILED) {
+        return err->status;
+    }
+    if (code == RUN_MISSING) {
         return ERR(
             err, NOT_FOUND, "this machine has no pgBackRest; install the package " BACKUP_PROGRAM);
     }
@@ -119,32 +61,6 @@ static enum status judge(int code, const char *errors, struct err *err)
         errors[0] == '\0' ? "pgBackRest has failed" : errors);
 }
 
-static enum status capture(
-    const struct repository *repository, const char *line, int out[2], int errors[2],
-    struct text texts[2], struct err *err)
-{
-    const pid_t pid = fork();
-
-    if (pid == 0) {
-        (void)dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-        (void)dup2(out[1], STDOUT_FILENO);
-        (void)dup2(errors[1], STDERR_FILENO);
-        become_shell(repository, line);
-    }
-    (void)close(out[1]);
-    (void)close(errors[1]);
-    if (pid == -1) {
-        return ERR(err, IO, "could not start pgBackRest: %s", strerror(errno));
-    }
-    if (!read_both((const int[]){out[0], errors[0]}, texts)) {
-        (void)kill(pid, SIGKILL); /* It may not even end then, so nobody waits for it. */
-        return ERR(
-            err, TIMEOUT, "the repository does not answer for %d s; see whether its server runs",
-            LIMIT_MS / 1000);
-    }
-    return judge(await(pid), texts[1].data, err);
-}
-
 /* `output` may be NULL. Otherwise the caller frees it after a success. */
 static enum status run(
     const struct repository *repository, const char *line, char **output, struct err *err)
@@ -152,18 +68,13 @@ static enum status run(
     char *bytes = malloc(BACKUPS_JSON_MAX + 1);
     char said[ERRORS_SIZE];
     struct text texts[2];
-    int out[2] = {-1, -1};
-    int errors[2] = {-1, -1};
+    const struct run how = {.limit_ms = LIMIT_MS, .output = &texts[0], .errors = &texts[1]};
     enum status status;
 
     ASSERT(bytes != NULL);
     text_init(&texts[0], bytes, BACKUPS_JSON_MAX + 1);
     text_init(&texts[1], said, sizeof said);
-    status = pipe2(out, O_CLOEXEC) == 0 && pipe2(errors, O_CLOEXEC) == 0
-                 ? capture(repository, line, out, errors, texts, err)
-                 : ERR(err, IO, "could not start pgBackRest: %s", strerror(errno));
-    (void)close(out[0]);
-    (void)close(errors[0]);
+    status = judge(run_shell(repository, line, how, err), said, err);
     if (status == STATUS_OK && output != NULL) {
         *output = bytes;
     } else {
@@ -291,15 +202,11 @@ enum status repository_read_marks(
 bool repository_run_shown(
     const struct repository *repository, const char *line, const char *password)
 {
-    pid_t pid;
+    struct err err;
+    const int status = run_shell(repository, line, (struct run){.password = password}, &err);
 
-    (void)fflush(NULL);
-    pid = fork();
-    if (pid == 0) {
-        if (password != NULL && setenv("PGPASSWORD", password, 1) != 0) {
-            _exit(1);
-        }
-        become_shell(repository, line);
+    if (status < 0) {
+        (void)fprintf(stderr, "Error: %s\n", err.text);
     }
-    return pid != -1 && await(pid) == 0;
+    return status == 0;
 }
