@@ -358,6 +358,7 @@ struct conf_backup {
     int64_t at_ms; /* The same, since midnight in UTC. */
     int64_t full_every_ms;
     bool require_mark;
+    bool verify;
     const char *upgraded_from; /* A system identifier. */
 };
 

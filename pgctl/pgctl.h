@@ -190,11 +190,26 @@ struct pg_order {
     uint64_t deadline_ms;
 };
 
+#define PG_WINDOWS_MAX 4
+
+/* The times that a restore reaches, the oldest first. Only a primary finds them out. */
+struct pg_windows {
+    bool are_known;
+    bool is_open; /* The last one grows with the archive. */
+    uint32_t count;
+    struct pg_window {
+        uint64_t from_wall_ms;
+        uint64_t to_wall_ms;
+    } items[PG_WINDOWS_MAX];
+};
+
 /* What this node has found in the repository of auto_backup. A time is 0 if there is none. */
 struct pg_backups {
     uint64_t looked_wall_ms; /* When the last look began that has succeeded. */
     uint64_t oldest_wall_ms; /* The first time to which a restore can go back. */
     uint64_t last_wall_ms;
+    uint64_t verified_wall_ms;
+    struct pg_windows windows;
     bool is_running;
 };
 

@@ -11,15 +11,17 @@
 #include <stdint.h>
 
 #include "conf/conf.h"
+#include "pgctl/format/backups_note.h"
 #include "pgctl/position.h"
 
-#define BACKUPS_HISTORY_MAX 16
+#define BACKUPS_HISTORY_MAX  16
+#define BACKUPS_SEGMENT_SIZE 25
 
 /* How a comment begins that a restore leaves in the history of its timeline. "N at MS" follows. */
 #define BACKUPS_RESTORED "# pgbaton left timeline "
 
 struct backups_item {
-    char label[40];
+    char label[BACKUPS_LABEL_SIZE];
     bool is_full;
     bool is_current;    /* It is of the database that the stanza has now. */
     uint64_t system_id; /* Of its database. */
@@ -29,7 +31,20 @@ struct backups_item {
     uint32_t timeline;  /* 0: it was made while PostgreSQL was stopped. */
     uint64_t start_lsn; /* 0: an old pgBackRest does not tell. */
     uint64_t stop_lsn;
-    uint64_t bytes; /* Of the restored data. */
+    uint64_t bytes;        /* Of the restored data. */
+    uint64_t stored_bytes; /* What it adds to the repository. */
+    char start_segment[BACKUPS_SEGMENT_SIZE];
+    char stop_segment[BACKUPS_SEGMENT_SIZE];
+    bool has_bad_pages; /* Their checksums were wrong on the node already. */
+    bool is_broken;     /* The last verification has refused it, or its full backup. */
+    bool lacks_wal;     /* Only backups_find_windows() sets this. */
+
+    /* From its annotations. Without them all of these are 0. */
+    uint32_t cluster; /* The upper half of its Raft id, which `recover` keeps. */
+    char node[CONF_NAME_MAX];
+    bool is_repair;
+    bool follows_gap;
+    uint64_t tablespace_wall_ms; /* After this time a tablespace was made that older ones lack. */
 };
 
 struct backups {
@@ -40,7 +55,16 @@ struct backups {
     uint64_t former_ids[BACKUPS_HISTORY_MAX]; /* Of the last databases before it; 0: none. */
     char archive_max[25];                     /* The last segment by name; "": none. */
     uint32_t count;
-    struct backups_item *items; /* The oldest one is first. */
+    struct backups_item *items;   /* The oldest one is first. */
+    char archive_id[24];          /* The folder of the database's WAL, such as "15-1". */
+    uint32_t segment_bytes;       /* As the backups suggest. Never 0 with a stanza. */
+    struct backups_note verified; /* When the last verification began, and what it has refused. */
+    struct backups_note damage;   /* When a primary last found new damage, and all that it knew. */
+    /* Only `info --set` tells these, of one backup. */
+    struct backups_detail {
+        char bad_file[128];     /* The first one with a damaged page. */
+        char tablespaces[2048]; /* Their OIDs, each between blanks; "": not known. */
+    } detail;
 };
 
 enum backups_owner {
@@ -56,6 +80,32 @@ enum backups_owner backups_owner(
 /* Of the database that the stanza has now. NULL: it has no backup. */
 const struct backups_item *backups_oldest(const struct backups *backups);
 const struct backups_item *backups_newest(const struct backups *backups);
+const struct backups_item *backups_newest_full(const struct backups *backups);
+
+/* True if backups say which cluster has made them, and none names this one. Each copy of a database
+ * has its system identifier, so backups_owner() cannot tell. */
+bool backups_belong_to_other(const struct backups *backups, uint32_t cluster);
+/* NULL: there is none. */
+const struct backups_item *backups_newest_foreign(const struct backups *backups, uint32_t cluster);
+const struct backups_item *backups_oldest_own(const struct backups *backups, uint32_t cluster);
+
+/* Sets `is_broken` of each item by `verified`. */
+void backups_mark_broken(struct backups *backups);
+
+/* Adds the command that stores both notes with a backup. There must be one. */
+void backups_add_annotate(
+    struct text *out, const struct conf_backup *conf, const struct backups *backups);
+
+/* The backup that the noted damage asks for. */
+enum backups_need {
+    BACKUPS_NEED_NONE,
+    BACKUPS_NEED_ANY,
+    BACKUPS_NEED_FULL, /* A repair: the newest full backup is hit, or something after it. */
+};
+
+enum backups_need backups_find_need(const struct backups *backups);
+/* False for a day after a repair. */
+bool backups_may_repair(const struct backups *backups, uint64_t now_wall_ms);
 
 /* The first time that a recovery from this backup can reach. */
 uint64_t backups_first_wall_ms(const struct backups_item *backup);
@@ -81,5 +131,26 @@ bool backups_lead_to(const struct backups_item *item, uint32_t timeline, const c
 /* False for a week after a restore. It may have gone to the wrong time, and the next try needs the
  * old backups. */
 bool backups_may_expire(const char *history, uint64_t now_wall_ms);
+
+/* A comment BACKUPS_RESTORED. */
+struct backups_left {
+    uint32_t timeline;
+    uint64_t wall_ms;
+};
+
+/* Reads the next one in a history, and moves `history` behind it. False after the last one. */
+MUST_CHECK bool backups_next_left(const char **history, struct backups_left *left);
+
+/* A part of an output that is too long to be kept whole. */
+struct backups_piece {
+    char text[512];
+    size_t length;
+};
+
+/* Adds a byte. True if that is `end`, and then `text` has the beginning of what came before it. */
+MUST_CHECK bool backups_piece_ends(struct backups_piece *piece, char byte, char end);
+
+/* True if this path in the archive, "FOLDER/SEGMENT-CHECKSUM...", is that of a whole segment. */
+MUST_CHECK bool backups_read_segment(const char *path, char name[BACKUPS_SEGMENT_SIZE]);
 
 #endif

@@ -10,10 +10,13 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "conf/tree_yaml.h"
+#include "pgctl/format/backups_archive.h"
 #include "pgctl/position.h"
 
 #define TREE_BYTES_PER_BYTE 24
 #define TREE_BYTES_LEAST    4096
+#define MEGABYTE            (UINT32_C(1) << 20)
+#define NOTED               "annotation."
 
 /* Of status.code. */
 #define CODE_OK             0
@@ -77,9 +80,62 @@ static bool read_item(const struct node *stanza, const struct node *node, struct
         .start_lsn = lsn_at(node, "lsn.start"),
         .stop_lsn = lsn_at(node, "lsn.stop"),
         .bytes = number_at(node, "info.size"),
+        .stored_bytes = number_at(node, "info.repository.delta"),
+        .has_bad_pages = text_equal(text_at(node, "error"), "true"),
+        .cluster = (uint32_t)strtoul(text_at(node, NOTED BACKUPS_CLUSTER), NULL, 16),
+        .is_repair = text_equal(text_at(node, NOTED BACKUPS_REASON), "repair"),
+        .follows_gap = text_equal(text_at(node, NOTED BACKUPS_REASON), "gap"),
+        .tablespace_wall_ms = number_at(node, NOTED BACKUPS_TABLESPACE),
     };
+    text_copy_cut(item->node, sizeof item->node, text_at(node, NOTED BACKUPS_NODE));
+    text_copy_cut(item->start_segment, sizeof item->start_segment, text_at(node, "archive.start"));
+    text_copy_cut(item->stop_segment, sizeof item->stop_segment, text_at(node, "archive.stop"));
     return text_copy(item->label, sizeof item->label, text_at(node, "label")) &&
            item->label[0] != '\0' && item->stop_wall_ms != 0;
+}
+
+static void read_detail(const struct node *node, struct backups_detail *detail)
+{
+    const struct node *file = first_of(node, "error-list");
+    struct text oids;
+
+    if (file != NULL && node_text(file) != NULL) {
+        text_copy_cut(detail->bad_file, sizeof detail->bad_file, node_text(file));
+    }
+    text_init(&oids, detail->tablespaces, sizeof detail->tablespaces);
+    text_add(&oids, " ");
+    for (const struct node *at = first_of(node, "tablespace"); at != NULL; at = at->next) {
+        text_addf(&oids, "%s ", text_at(at, "oid"));
+    }
+    if (text_overflowed(&oids) || tree_child(node, "database-ref") == NULL) {
+        detail->tablespaces[0] = '\0';
+    }
+}
+
+/* The stanza does not say it, but each backup names both its first segment and its first LSN. */
+static bool may_be_segment_size(const struct backups *backups, uint32_t bytes)
+{
+    for (uint32_t i = 0; i < backups->count; i++) {
+        const struct backups_item *item = &backups->items[i];
+
+        if (item->is_current && item->start_lsn != 0 &&
+            backups_segment_lsn(item->start_segment, bytes) != item->start_lsn / bytes * bytes) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static uint32_t find_segment_size(const struct backups *backups)
+{
+    const uint32_t usual = 16 * MEGABYTE;
+
+    for (uint32_t bytes = MEGABYTE; bytes <= 1024 * MEGABYTE; bytes *= 2) {
+        if (may_be_segment_size(backups, bytes) && !may_be_segment_size(backups, usual)) {
+            return bytes;
+        }
+    }
+    return usual;
 }
 
 static void read_databases(const struct node *stanza, struct backups *backups)
@@ -95,6 +151,7 @@ static void read_databases(const struct node *stanza, struct backups *backups)
     for (const struct node *at = first_of(stanza, "archive"); at != NULL; at = at->next) {
         if (number_at(at, "database.id") == id) {
             text_copy_cut(backups->archive_max, sizeof backups->archive_max, text_at(at, "max"));
+            text_copy_cut(backups->archive_id, sizeof backups->archive_id, text_at(at, "id"));
         }
     }
 }
@@ -120,7 +177,14 @@ static enum status read_backups(const struct node *stanza, struct backups *backu
             backups_free(backups);
             return refuse_form(err);
         }
+        if (backups->items[backups->count - 1].is_current) {
+            backups_note_read(&backups->verified, text_at(at, NOTED BACKUPS_VERIFIED));
+            backups_note_read(&backups->damage, text_at(at, NOTED BACKUPS_DAMAGE));
+            read_detail(at, &backups->detail);
+        }
     }
+    backups->segment_bytes = find_segment_size(backups);
+    backups_mark_broken(backups);
     return STATUS_OK;
 }
 

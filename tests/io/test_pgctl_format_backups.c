@@ -56,6 +56,29 @@ static void test_backups_of_both_databases_of_a_stanza_are_read(void **state)
     backups_free(&found);
 }
 
+static void test_annotations_details_and_the_size_of_a_segment_are_read(void **state)
+{
+    static const char json[] = HEAD
+        "{annotation: {pgbaton-cluster: '000000ab', pgbaton-node: n2, pgbaton-reason: repair,"
+        " pgbaton-verified: '7000 1-1F', pgbaton-damage: '9000 $(x)'}, label: 1-1F, error: true,"
+        " archive: {start: '000000010000000000000009'}, lsn: {start: 0/900028}, database: {id: 2},"
+        " timestamp: {stop: 1}, database-ref: [], error-list: [base/5/7], tablespace: [{oid: "
+        "8}]}" TAIL;
+    struct backups found;
+    struct err err;
+
+    (void)state;
+    assert_int_equal(parse(json, &found, &err), STATUS_OK);
+    assert_int_equal(found.segment_bytes, 1 << 20);
+    assert_int_equal(found.items[0].cluster, 0xab);
+    assert_true(found.items[0].is_repair && found.items[0].is_broken);
+    assert_true(found.items[0].has_bad_pages);
+    assert_int_equal(found.damage.wall_ms, 0);
+    assert_string_equal(found.detail.bad_file, "base/5/7");
+    assert_string_equal(found.detail.tablespaces, " 8 ");
+    backups_free(&found);
+}
+
 static void test_thousands_of_backups_are_read(void **state)
 {
     char *json = malloc(BACKUPS_JSON_MAX);
@@ -179,6 +202,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_backups_of_both_databases_of_a_stanza_are_read),
+        cmocka_unit_test(test_annotations_details_and_the_size_of_a_segment_are_read),
         cmocka_unit_test(test_thousands_of_backups_are_read),
         cmocka_unit_test(test_a_repository_that_cannot_be_read_is_not_an_empty_one),
         cmocka_unit_test(test_the_stanza_of_another_database_is_taken_over_only_after_an_upgrade),

@@ -1,0 +1,26 @@
+/*
+ * cli/kit/repository/archive_sys.h - reads the archive of a stanza. It needs no data directory.
+ */
+#ifndef PGBATON_CLI_KIT_REPOSITORY_ARCHIVE_SYS_H
+#define PGBATON_CLI_KIT_REPOSITORY_ARCHIVE_SYS_H
+
+#include "cli/kit/repository/repository_sys.h"
+#include "pgctl/format/backups_archive.h"
+
+/* `backups` comes from repository_read(), and has a stanza. */
+MUST_CHECK enum status repository_read_archive(
+    const struct repository *repository, const struct backups *backups,
+    struct backups_archive *archive, struct err *err);
+
+/* Fails unless backups_archive_has_history(). After a success the caller frees the text. */
+MUST_CHECK enum status repository_read_history(
+    const struct repository *repository, const struct backups *backups, uint32_t timeline,
+    char **history, struct err *err);
+
+/* Runs a line for the shell that may print a line for each file of the repository. `limit_ms` may
+ * be 0. After a success the caller frees the output. */
+MUST_CHECK enum status repository_capture(
+    const struct repository *repository, const char *line, uint64_t limit_ms, char **output,
+    struct err *err);
+
+#endif

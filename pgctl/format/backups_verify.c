@@ -1,0 +1,96 @@
+#include "pgctl/format/backups_verify.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "conf/backup.h"
+
+#define SPAN_SIZE ((size_t)2 * BACKUPS_LABEL_SIZE + 2)
+
+void backups_add_verify(struct text *out, const struct conf_backup *conf)
+{
+    text_add(out, "exec nice ");
+    backup_add_command(out, conf, NULL);
+    text_add(
+        out, " --log-level-console=info --log-level-stderr=error --repo=1 --output=text --verbose"
+             " verify");
+}
+
+static void refuse(struct backups_verify *verify, struct backups_span *span, const char *name)
+{
+    if (strlen(verify->note.words) + 3 * SPAN_SIZE < sizeof verify->note.words) {
+        backups_note_add(&verify->note, name);
+        return;
+    }
+    if (span->first[0] == '\0' || strcmp(name, span->first) < 0) {
+        text_copy_cut(span->first, sizeof span->first, name);
+    }
+    if (strcmp(name, span->last) > 0) {
+        text_copy_cut(span->last, sizeof span->last, name);
+    }
+}
+
+/* What follows `words` in the line; "" if they are not there. */
+static const char *after(const char *line, const char *words)
+{
+    const char *at = strstr(line, words);
+
+    return at == NULL ? "" : at + strlen(words);
+}
+
+static void read_line(struct backups_verify *verify, const struct backups *backups)
+{
+    const char *line = verify->piece.text + strspn(verify->piece.text, " ");
+    const char *in_archive = after(line, backups->archive_id);
+    char name[BACKUPS_LABEL_SIZE];
+
+    if (text_starts_with(line, "backup: ")) {
+        text_copy_cut(name, sizeof name, after(line, "backup: "));
+        name[strspn(name, BACKUPS_NAME_LETTERS)] = '\0';
+        verify->has_summary = true;
+        /* The summary also has backups that were cut off, or were still being made. */
+        for (uint32_t i = 0; i < backups->count; i++) {
+            if (text_equal(backups->items[i].label, name) &&
+                backups->items[i].stop_wall_ms <= verify->note.wall_ms &&
+                !text_starts_with(after(line, "status: "), "valid")) {
+                refuse(verify, &verify->labels, name);
+            }
+        }
+    } else if (text_starts_with(line, "archiveId: ") && in_archive[0] == ',') {
+        verify->counts_bad_wal = strtoull(after(line, "WAL checked: "), NULL, 10) !=
+                                 strtoull(after(line, "valid WAL: "), NULL, 10);
+    } else if (in_archive[0] == '/' && backups_read_segment(in_archive + 1, name)) {
+        verify->names_bad_wal = true;
+        refuse(verify, &verify->segments, name);
+    }
+}
+
+void backups_verify_read(
+    struct backups_verify *verify, const struct backups *backups, const char *bytes, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (backups_piece_ends(&verify->piece, bytes[i], '\n')) {
+            read_line(verify, backups);
+        }
+    }
+}
+
+static void add_span(struct backups_note *note, const struct backups_span *span)
+{
+    char word[SPAN_SIZE];
+
+    if (span->first[0] != '\0') {
+        text_print(word, sizeof word, "%s..%s", span->first, span->last);
+        backups_note_add(note, word);
+    }
+}
+
+const char *backups_verify_end(struct backups_verify *verify)
+{
+    add_span(&verify->note, &verify->segments);
+    add_span(&verify->note, &verify->labels);
+    if (verify->counts_bad_wal && !verify->names_bad_wal) {
+        return "pgBackRest counts damaged WAL, and does not name it";
+    }
+    return verify->has_summary ? NULL : "pgBackRest has checked no backup";
+}

@@ -1,0 +1,408 @@
+/*
+ * In these tests segment N arrives in second 10 * N + 9, and has its last commit in 10 * N + 5. A
+ * backup within segment N can be restored from second 10 * N + 1 on.
+ */
+#include "pgctl/format/backups_windows.h"
+
+#include <string.h>
+
+#include "pgctl/format/backups_expiry.h"
+#include "pgctl/format/backups_verify.h"
+#include "tests/lib/test.h"
+
+#define SEGMENT   (UINT32_C(1) << 24)
+#define DAY_MS    UINT64_C(86400000)
+#define FORK_IN_5 "1\t0/5000100\tno recovery target specified\n"
+
+static struct {
+    struct backups_item items[16];
+    struct backups backups;
+    struct backups_archive archive;
+    struct backups_sources sources;
+    const char *archived_history;
+    struct backups_windows windows;
+    struct conf_backup conf;
+    struct backups_program program;
+    struct backups_expiry_facts facts;
+} world;
+
+static const char *read_history(void *owner, uint32_t timeline)
+{
+    (void)owner;
+    return timeline == 1 ? "" : world.archived_history;
+}
+
+static uint64_t find_commit(void *owner, struct pg_position end, const char *history)
+{
+    (void)owner;
+    (void)history;
+    return end.lsn / SEGMENT * 10000 - 5000;
+}
+
+/* A pipe may cut the output anywhere. */
+static void list(const char *text)
+{
+    for (; *text != '\0'; text++) {
+        backups_archive_read(&world.archive, &world.backups, text, 1);
+    }
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    memset(&world, 0, sizeof world);
+    world.backups =
+        (struct backups){.items = world.items, .segment_bytes = SEGMENT, .archive_id = "15-1"};
+    world.sources = (struct backups_sources){
+        .backups = &world.backups,
+        .archive = &world.archive,
+        .timeline = 1,
+        .history = "",
+        .read_history = read_history,
+        .find_commit = find_commit,
+    };
+    world.archived_history = "";
+    world.conf =
+        (struct conf_backup){.stanza = "ha", .keep = 2, .every_ms = 10000, .full_every_ms = 100000};
+    world.facts = (struct backups_expiry_facts){
+        .backups = &world.backups,
+        .conf = &world.conf,
+        .program = &world.program,
+        .timeline = 1,
+        .history = "",
+    };
+    list("{\".\":{\"type\":\"path\"}");
+    return 0;
+}
+
+static void archive(unsigned timeline, unsigned first, unsigned last)
+{
+    char entry[200];
+
+    for (unsigned n = first; n <= last; n++) {
+        text_print(
+            entry, sizeof entry,
+            ",\"%08X%08X/%08X%08X%08X-0db0.zst\":{\"type\":\"file\",\"size\":60,\"time\":%u}",
+            timeline, n / 256, timeline, n / 256, n % 256, 10 * n + 9);
+        list(entry);
+    }
+}
+
+static void archive_history_2(void)
+{
+    list(",\"00000002.history\":{\"type\":\"file\",\"size\":41,\"time\":1}");
+}
+
+static struct backups_item *back_up(unsigned timeline, unsigned segment)
+{
+    struct backups_item *item = &world.items[world.backups.count++];
+
+    *item = (struct backups_item){
+        .is_full = true,
+        .is_current = true,
+        .timeline = timeline,
+        .cluster = 7,
+        .start_wall_ms = (uint64_t)segment * 10000,
+        .stop_wall_ms = (uint64_t)segment * 10000,
+        .stop_lsn = (uint64_t)segment * SEGMENT + 64,
+    };
+    text_print(item->label, sizeof item->label, "2026-%03uF", segment);
+    text_print(item->start_segment, sizeof item->start_segment, "%08X%016X", timeline, segment);
+    memcpy(item->stop_segment, item->start_segment, sizeof item->stop_segment);
+    return item;
+}
+
+/* The windows in seconds, "+" if the last one is open, and the damage. */
+static const char *windows(void)
+{
+    static char line[1200];
+    const struct pg_windows *shown = &world.windows.shown;
+    struct text text;
+
+    backups_find_windows(&world.sources, &world.windows);
+    text_init(&text, line, sizeof line);
+    for (uint32_t i = 0; i < shown->count; i++) {
+        text_addf(
+            &text, "[%u %u]", (unsigned)(shown->items[i].from_wall_ms / 1000),
+            (unsigned)(shown->items[i].to_wall_ms / 1000));
+    }
+    text_addf(&text, "%s%s", shown->is_open ? "+" : "", world.windows.damage.words);
+    return line;
+}
+
+static const char *verify(const char *output)
+{
+    struct backups_verify found = {.note.wall_ms = 45000};
+    const char *why;
+
+    backups_verify_read(&found, &world.backups, output, strlen(output));
+    why = backups_verify_end(&found);
+    world.backups.verified = found.note;
+    backups_mark_broken(&world.backups);
+    return why;
+}
+
+static void test_a_whole_archive_gives_one_open_window(void **state)
+{
+    (void)state;
+    back_up(1, 2);
+    back_up(1, 9);
+    archive(1, 1, 600);
+    assert_non_null(backups_archive_why_unusable(&world.archive));
+    list("}\n");
+    assert_null(backups_archive_why_unusable(&world.archive));
+    assert_string_equal(windows(), "[21 6009]+");
+    world.items[1].tablespace_wall_ms = 70000;
+    assert_string_equal(windows(), "[21 70][91 6009]+");
+}
+
+static void test_a_hole_ends_a_window_at_its_last_commit(void **state)
+{
+    (void)state;
+    back_up(1, 2);
+    archive(1, 2, 4);
+    list(",\"0000000100000000/000000010000000000000005-0d.gz\":{\"size\":0,\"time\":1}"
+         ",\"0000000100000000/000000010000000000000005-0d.gz.pgbackrest.tmp\":{\"time\":1}"
+         ",\"0000000100000000/000000010000000000000005.partial-0d.gz\":{\"time\":1}");
+    archive(1, 6, 9);
+    assert_string_equal(windows(), "[21 45] 000000010000000000000005");
+    assert_true(world.windows.has_ended);
+    back_up(1, 8);
+    assert_string_equal(windows(), "[21 45][81 99]+ 000000010000000000000005");
+    assert_false(world.windows.has_ended);
+    world.items[1].follows_gap = true;
+    assert_string_equal(windows(), "[21 45][81 99]+");
+}
+
+static void test_wal_that_is_on_its_way_is_no_gap(void **state)
+{
+    (void)state;
+    back_up(1, 2);
+    archive(1, 2, 3);
+    archive_history_2();
+    archive(2, 5, 6);
+    world.sources.timeline = 2;
+    world.sources.history = FORK_IN_5;
+    assert_string_equal(windows(), "[21 35] 000000010000000000000004");
+    world.sources.unarchived = (struct pg_position){.timeline = 1, .lsn = UINT64_C(4) * SEGMENT};
+    assert_string_equal(windows(), "[21 39]+");
+    assert_true(world.windows.awaits_wal);
+}
+
+static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
+{
+    (void)state;
+    back_up(1, 2);
+    back_up(1, 9);
+    archive(1, 2, 6);
+    archive(1, 8, 10);
+    archive(2, 5, 20);
+    world.sources.timeline = 2;
+    world.sources.history = FORK_IN_5;
+    assert_string_equal(windows(), "[21 45] 000000020000000000000005");
+    archive_history_2();
+    assert_string_equal(windows(), "[21 209]+");
+    world.sources.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000\n";
+    assert_string_equal(windows(), "[21 65][91 209]+ 000000010000000000000007");
+}
+
+static void test_expired_wal_is_no_damage_but_that_of_a_backup_is(void **state)
+{
+    (void)state;
+    for (unsigned n = 2; n <= 8; n += 2) {
+        back_up(1, n)->has_bad_pages = n >= 6;
+        archive(1, n, n);
+    }
+    assert_string_equal(windows(), "[41 41][81 89]+");
+    back_up(1, 9);
+    assert_string_equal(windows(), "[41 41][81 89]+ 2026-009F");
+}
+
+static void test_of_many_windows_the_oldest_and_the_newest_are_shown(void **state)
+{
+    (void)state;
+    for (unsigned n = 1; n < 18; n += 3) {
+        back_up(1, n)->cluster = 0;
+        archive(1, n, n + 1);
+    }
+    assert_string_equal(windows(), "[11 25][101 115][131 145][161 179]+");
+    for (unsigned n = 0; n < BACKUPS_RUNS_MAX; n++) {
+        archive(1, 20 + 2 * n, 20 + 2 * n);
+    }
+    list("}");
+    assert_non_null(backups_archive_why_unusable(&world.archive));
+}
+
+static void test_a_timeline_or_a_backup_of_another_cluster_is_found(void **state)
+{
+    (void)state;
+    archive_history_2();
+    windows();
+    assert_int_equal(world.windows.foreign_timeline, 2);
+    world.sources.timeline = 2;
+    world.sources.history = world.archived_history = FORK_IN_5;
+    windows();
+    assert_int_equal(world.windows.foreign_timeline, 0);
+    world.archived_history = "1\t0/4000000\tno recovery target specified\n";
+    windows();
+    assert_int_equal(world.windows.foreign_timeline, 2);
+    back_up(1, 1)->cluster = 0;
+    assert_false(backups_belong_to_other(&world.backups, 8));
+    back_up(1, 2);
+    assert_true(backups_belong_to_other(&world.backups, 8));
+    back_up(1, 3)->cluster = 8;
+    assert_false(backups_belong_to_other(&world.backups, 7));
+}
+
+static void test_what_verify_refuses_is_not_promised(void **state)
+{
+    (void)state;
+    back_up(1, 2);
+    back_up(1, 4);
+    back_up(1, 7)->is_full = false;
+    assert_non_null(verify("stanza: ha\nstatus: error\n  No usable backup.info file\n"));
+    assert_non_null(verify("  archiveId: 15-1, total WAL checked: 9, total valid WAL: 8\n"
+                           "  backup: 2026-002F, status: valid, total files checked: 9\n"));
+    assert_null(verify(
+        "P01 INFO: invalid checksum '13-2/0000000100000000/000000010000000000000003-1a.gz'\n"
+        "P01 INFO: invalid result 15-1/0000000100000000/000000010000000000000006-1a.gz: [29]\n"
+        "  archiveId: 15-1, total WAL checked: 9, total valid WAL: 8\n"
+        "  backup: 2026-002F, status: valid, total files checked: 9\n"
+        "  backup: 2026-004F, status: invalid, total files checked: 9\n"
+        "  backup: 2026-007F, status: in-progress, total files checked: 0\n"));
+    assert_string_equal(world.backups.verified.words, " 000000010000000000000006 2026-004F");
+    archive(1, 2, 9);
+    assert_string_equal(windows(), "[21 55] 2026-004F 000000010000000000000006");
+}
+
+static void test_a_note_that_is_full_still_has_each_damaged_segment(void **state)
+{
+    static char output[20000];
+    struct text text;
+
+    (void)state;
+    text_init(&text, output, sizeof output);
+    for (unsigned n = 200; n >= 3; n--) {
+        text_addf(&text, "invalid checksum '15-1/0000000100000000/00000001%016X-1a.gz'\n", n);
+    }
+    text_add(&text, "backup: 2026-002F, status: valid\n");
+    assert_null(verify(output));
+    archive(1, 2, 201);
+    assert_int_equal(world.archive.run_count, 2);
+    assert_int_equal(world.archive.runs[0].end_lsn, UINT64_C(3) * SEGMENT);
+    assert_int_equal(world.archive.runs[1].begin_lsn, UINT64_C(201) * SEGMENT);
+}
+
+static void test_a_repair_comes_once_a_day_and_lets_nothing_expire(void **state)
+{
+    (void)state;
+    back_up(1, 10);
+    back_up(1, 20);
+    assert_int_equal(backups_plan_expiry(&world.facts).fulls, 2);
+    world.backups.damage.wall_ms = 210000;
+    backups_note_add(&world.backups.damage, "2026-010F");
+    assert_int_equal(backups_find_need(&world.backups), BACKUPS_NEED_ANY);
+    backups_note_add(&world.backups.damage, "000000010000000000000015");
+    assert_int_equal(backups_find_need(&world.backups), BACKUPS_NEED_FULL);
+    back_up(1, 25)->is_repair = true;
+    assert_int_equal(backups_find_need(&world.backups), BACKUPS_NEED_NONE);
+    assert_int_equal(backups_plan_expiry(&world.facts).fulls, 3);
+    assert_false(backups_may_repair(&world.backups, DAY_MS));
+    assert_true(backups_may_repair(&world.backups, DAY_MS + 250000));
+    assert_true(backups_want_full(&world.backups, &world.conf, 300000));
+}
+
+static void test_the_last_sound_backup_stays_and_its_wal_for_one_more_period(void **state)
+{
+    struct backups_expiry expiry;
+
+    (void)state;
+    for (unsigned n = 10; n <= 40; n += 10) {
+        back_up(1, n)->has_bad_pages = n > 20;
+    }
+    expiry = backups_plan_expiry(&world.facts);
+    assert_true(expiry.kept == &world.items[1] && expiry.first == NULL && expiry.keeps_diffs);
+    assert_true(expiry.fulls == 3 && expiry.wal_fulls == 0);
+    world.facts.is_room_short = true;
+    assert_int_equal(backups_plan_expiry(&world.facts).wal_fulls, 2);
+    world.facts.is_room_short = false;
+    back_up(1, 50)->is_broken = true;
+    expiry = backups_plan_expiry(&world.facts);
+    assert_true(expiry.first == &world.items[2] && expiry.fulls == 0 && expiry.wal_fulls == 0);
+    back_up(1, 60)->lacks_wal = true;
+    assert_int_equal(backups_plan_expiry(&world.facts).wal_fulls, 2);
+    back_up(1, 70);
+    expiry = backups_plan_expiry(&world.facts);
+    assert_true(expiry.kept == NULL && expiry.first == NULL && expiry.fulls == 2);
+    world.conf.verify = true;
+    world.backups.verified.wall_ms = 650000;
+    assert_ptr_equal(backups_plan_expiry(&world.facts).kept, &world.items[1]);
+}
+
+#define HELP(name, value) "pgBackRest - 'backup' command - '" name "' option help\n\nText.\n" value
+#define PROGRAM(version, expires, retention, type)                                     \
+    backups_read_program("pgBackRest " version "\n" HELP("expire-auto", expires) HELP( \
+        "repo-retention-full", retention) HELP("repo-retention-full-type", type) "room 512 9 2\n")
+
+static void test_the_retention_of_the_users_file_holds(void **state)
+{
+    (void)state;
+    world.conf.keep = CONF_UNSET;
+    for (unsigned n = 10; n <= 40; n += 10) {
+        back_up(1, n);
+    }
+    assert_false(PROGRAM("2.40", "", "", "").annotates);
+    assert_false(PROGRAM("2.45", "current: false\n", "", "").expires);
+    assert_false(PROGRAM("2.45", "", "current: <multi>\n", "").expires);
+    assert_false(backups_read_program("pgBackRest 2.45\n").expires);
+    world.program = PROGRAM("2.45", "", "", "current: count\n");
+    assert_true(world.program.annotates && world.program.expires);
+    assert_int_equal(world.program.free_bytes, 1024);
+    assert_int_equal(backups_plan_expiry(&world.facts).fulls, 0);
+    world.program = PROGRAM("2.55.1", "", "current:\n  repo1: 1\n  repo2: 9\n", "");
+    assert_int_equal(backups_plan_expiry(&world.facts).fulls, 1);
+    world.program = PROGRAM("2.45", "", "current: 1\n", "current: time\n");
+    world.facts.now_wall_ms = DAY_MS + 250000;
+    assert_int_equal(backups_plan_expiry(&world.facts).fulls, 3);
+}
+
+static void test_a_public_reason_quotes_no_value(void **state)
+{
+    static const char *const cases[][2] = {
+        {"[041]: unable to open '/r/a': [13] Permission denied",
+         "unable to open '/r/a': [13] Permission denied"    },
+        {"[029]: key/value found outside of section at line 1: pass=secret",
+         "key/value found outside of section at line 1[...]"},
+        {"[032]: 'secret' is not valid for 'process-max' option",
+         "an option in its file has a wrong value"          },
+    };
+    char reason[200];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        backups_public_reason(cases[i][0], reason, sizeof reason);
+        assert_string_equal(reason, cases[i][1]);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_a_whole_archive_gives_one_open_window, begin),
+        cmocka_unit_test_setup(test_a_hole_ends_a_window_at_its_last_commit, begin),
+        cmocka_unit_test_setup(test_wal_that_is_on_its_way_is_no_gap, begin),
+        cmocka_unit_test_setup(test_each_time_is_judged_on_the_line_that_served_then, begin),
+        cmocka_unit_test_setup(test_expired_wal_is_no_damage_but_that_of_a_backup_is, begin),
+        cmocka_unit_test_setup(test_of_many_windows_the_oldest_and_the_newest_are_shown, begin),
+        cmocka_unit_test_setup(test_a_timeline_or_a_backup_of_another_cluster_is_found, begin),
+        cmocka_unit_test_setup(test_what_verify_refuses_is_not_promised, begin),
+        cmocka_unit_test_setup(test_a_note_that_is_full_still_has_each_damaged_segment, begin),
+        cmocka_unit_test_setup(test_a_repair_comes_once_a_day_and_lets_nothing_expire, begin),
+        cmocka_unit_test_setup(
+            test_the_last_sound_backup_stays_and_its_wal_for_one_more_period, begin),
+        cmocka_unit_test_setup(test_the_retention_of_the_users_file_holds, begin),
+        cmocka_unit_test_setup(test_a_public_reason_quotes_no_value, begin),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
