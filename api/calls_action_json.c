@@ -11,6 +11,7 @@
 #include "api/route.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "ha/events/event.h"
 
 /* The stop, and then as long as primary_start_timeout is unless the caller says otherwise. */
@@ -123,7 +124,7 @@ void call_switchover_delete(struct exchange *exchange)
     text_copy_cut(
         command->outcome.text, sizeof command->outcome.text,
         request->scheduled_wall_ms != 0 ? "scheduled switchover deleted"
-                                        : "Switchover called off: the primary has not changed");
+                                        : WORDS_CALLED_OFF ": the primary has not changed");
     answer_later(exchange, command->id);
 }
 

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "api/findings_json.h"
 #include "api/sites_json.h"
 #include "api/values_json.h"
 #include "base/act.h"
@@ -504,6 +505,7 @@ void events_put_cluster(json_t *root, const struct show *show)
     } else {
         json_decref(losses);
     }
+    findings_put_outlook(root, show);
 }
 
 json_t *events_make_reason(const struct show *show, const struct cluster_grant *grant)

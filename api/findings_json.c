@@ -1,6 +1,8 @@
 #include "api/findings_json.h"
 
 #include "api/values_json.h"
+#include "base/text.h"
+#include "findings/outlook.h"
 
 static void put_unless_empty(json_t *item, const char *key, const char *text)
 {
@@ -24,6 +26,9 @@ static json_t *make_finding(const char *member, const struct finding *one, bool 
     put_unless_empty(item, "detail", with_details ? one->detail : "");
     if ((one->traits & FINDING_ACCEPTED) != 0) {
         put(item, "accepted", json_true());
+    }
+    if ((one->traits & FINDING_URGENT) != 0) {
+        put(item, "urgent", json_true());
     }
     return item;
 }
@@ -58,4 +63,42 @@ void findings_put_json(json_t *root, const struct ha_view *view, bool with_detai
     }
     put(root, "findings", items);
     put(root, "findings_left_out", integer(left_out));
+}
+
+static void append_finding(void *items, const char *member, const struct finding *one)
+{
+    append(items, make_finding(member, one, false));
+}
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *value = json_string_value(json_object_get(object, key));
+
+    return value == NULL ? "" : value;
+}
+
+void findings_put_outlook(json_t *root, const struct show *show)
+{
+    const json_t *losses = json_object_get(root, "losses");
+    const struct outlook outlook = {
+        .view = show->view,
+        .scope = show->scope,
+        .is_paused = show->health->paused || show->health->pause_wanted,
+        .take = append_finding,
+        .owner = json_array(),
+    };
+
+    for (size_t i = 0; i < json_array_size(losses); i++) {
+        const json_t *loss = json_array_get(losses, i);
+
+        outlook_collect_loss(
+            &outlook, text_of(loss, "node"), text_of(loss, "text"),
+            text_equal(text_of(loss, "state"), "certain"));
+    }
+    outlook_collect(&outlook);
+    if (json_array_size(outlook.owner) > 0) {
+        put(root, "outlook", outlook.owner);
+    } else {
+        json_decref(outlook.owner);
+    }
 }

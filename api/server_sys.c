@@ -27,6 +27,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "base/url.h"
+#include "base/words.h"
 #include "conf/tls.h"
 
 #define VIEW_MS      50
@@ -39,7 +40,7 @@
 
 #define NOT_NOW "this is not possible now, because the daemon is stopping"
 #define STATUS_UNKNOWN \
-    "status unknown: there was no answer in time, the request may still be carried out"
+    WORDS_UNKNOWN ": there was no answer in time, the request may still be carried out"
 #define NOT_CONNECTED "this node has no connection to that member now"
 
 /* The receiver of an answer: a caller, or another node that has passed a request on. */
@@ -978,7 +979,7 @@ void server_close(struct server *server)
     while (server->calls != NULL) {
         settle(
             server, server->calls, 503,
-            "status unknown: the daemon stops before the request is finished");
+            WORDS_UNKNOWN ": the daemon stops before the request is finished");
     }
     conns_run(server->conns); /* Sends what they are told. */
     conns_close(server->conns);

@@ -2,7 +2,7 @@
  * base/words.h - parts of sentences by which a program decides.
  *
  * Where only a sentence crosses the wire, its writer and its reader share these words. They stay as
- * they are, because the two may be of different versions.
+ * they are, because the two may be of different versions. findings/older.c reads them.
  */
 #ifndef PGBATON_BASE_WORDS_H
 #define PGBATON_BASE_WORDS_H
@@ -14,6 +14,13 @@
 #define WORDS_DAEMON_STOPPED   "its daemon was stopped"
 #define WORDS_NO_WAL_FROM_SITE "gets no WAL from the other site"
 
+/* Their problem has these if a line of PostgreSQL's files stops its next start. */
+#define WORDS_NO_START "will not start again"
+
+/* The proof of a grant begins with one of these if it does not cover every commit. */
+#define WORDS_PROOF_NONE    "none, commits may be lost: "
+#define WORDS_PROOF_IN_PART "with a lower synchronous_commit, commits may be lost; other "
+
 /* Older versions look for this in why an action has failed. */
 #define WORDS_REINIT CTL_NAME " reinit"
 
@@ -21,8 +28,16 @@
 #define WORDS_PEER_IS_WRONG    "wrong "
 #define WORDS_PEER_CERTIFICATE "its certificate"
 
-/* An era is refused for a reason that passes within seconds. */
-#define WORDS_TRY_AGAIN "try this again"
+/* The answer to an action over HTTP is plain text, as Patroni's is. These words in it are its code.
+ */
+#define WORDS_TRY_AGAIN      "try this again"
+#define WORDS_BUSY           " already in progress"
+#define WORDS_UNKNOWN        "status unknown"
+#define WORDS_CALLED_OFF     "Switchover called off"
+#define WORDS_RELOAD_FAILED  "reload failed: "
+#define WORDS_RELOAD_IN_PART "reload scheduled, but "
+#define WORDS_NOT_PENDING    "no restart is pending"
+#define WORDS_NOT_LOWER      "server version is not lower than the one given"
 
 /* The first line of the daemon's password file. Its path may also be that of Patroni's file or of
  * the user's own, which `setup --undo` and debian/pgbaton.postrm must not remove. */

@@ -13,7 +13,7 @@ static int report(const struct each_call *call, const char *name, struct client_
         const struct each_meaning *meaning = &call->meanings[i];
 
         if (meaning->code == answer->code &&
-            (meaning->body == NULL || text_ends_with(body, meaning->body))) {
+            (meaning->answer == ANSWER_PLAIN || meaning->answer == older_answer_code(body))) {
             const char *result = meaning->success ? "Success: " : "Failed: ";
 
             (void)printf(

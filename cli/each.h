@@ -6,6 +6,7 @@
 
 #include "cli/ctl.h"
 #include "cli/select.h"
+#include "findings/older.h"
 
 /* What an answer with a certain code means. The name of the member follows the text. */
 struct each_meaning {
@@ -13,7 +14,7 @@ struct each_meaning {
     bool success;
     const char
         *text; /* "restart on member". "Success: " comes first, unless it begins with a capital. */
-    const char *body; /* The meaning is only that of an answer that ends so; NULL: any. */
+    enum answer_code answer; /* The meaning is only that of such an answer; PLAIN: of any. */
 };
 
 struct each_call {

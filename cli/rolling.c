@@ -110,7 +110,7 @@ static int restart_one(struct ctl *ctl, const struct node *member, const struct 
 static int switch_over(struct ctl *ctl, const struct node *leader)
 {
     static const struct each_meaning meanings[] = {
-        {200, true, "switchover and restart on member", NULL},
+        {200, true, "switchover and restart on member", ANSWER_PLAIN},
     };
     struct node *body = tree_map(&ctl->tree);
     struct each_call call = {

@@ -1,10 +1,8 @@
 #include "cli/told.h"
 
-#include <string.h>
-
 #include "base/name.h"
-#include "base/words.h"
 #include "cli/member.h"
+#include "findings/older.h"
 
 #define COPY(field, key) text_copy_short(field, sizeof(field), member_field(item, key))
 
@@ -59,23 +57,13 @@ static void read_item(const struct node *item, struct finding *finding)
     *finding = one;
 }
 
-/* The words of those releases do not change any more. */
-static enum finding_code find_older_code(const char *problem)
-{
-    return text_starts_with(problem, WORDS_COMMITS_WAIT)       ? FINDING_OLDER_COMMITS_WAIT
-           : text_starts_with(problem, WORDS_DAEMON_STOPPED)   ? FINDING_DAEMON_STOPPED
-           : text_starts_with(problem, WORDS_NO_WAL_FROM_SITE) ? FINDING_NO_WAL_FROM_SITE
-           : strstr(problem, "will not start again") != NULL   ? FINDING_LINE_STOPS_START
-                                                               : FINDING_OLDER_TROUBLE;
-}
-
 /* `item` is a member or the cluster. Before version 0.3.0 a problem has no level. */
 static void read_problem(const struct node *item, bool is_member, struct findings *found)
 {
     const char *level = member_field(item, "problem_level");
     struct finding one;
 
-    finding_make(&one, find_older_code(member_field(item, "problem")));
+    finding_make(&one, older_problem_code(member_field(item, "problem")));
     COPY(one.text, "problem");
     one.subject[0] = one.remedy[0] = '\0';
     one.level = level[0] != '\0' ? read_level(level)

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "daemon/daemon_impl_uv.h"
 
 #define ANSWER_SIZE 8192
@@ -111,22 +112,23 @@ void reload_answer(struct daemon *daemon)
     }
     text_init(&text, answer, sizeof answer);
     if (last->failure[0] != '\0') {
-        text_addf(&text, "reload failed: %s", last->failure);
+        text_addf(&text, WORDS_RELOAD_FAILED "%s", last->failure);
     } else if (last->has_new_mistake) {
-        text_addf(&text, "reload failed: " HAS_MISTAKES "%s%s", last->mistakes, refusals);
+        text_addf(&text, WORDS_RELOAD_FAILED HAS_MISTAKES "%s%s", last->mistakes, refusals);
     } else if (refusals[0] != '\0') {
         text_addf(
-            &text, "reload %s PostgreSQL refuses these settings, and all others are in effect:\n%s",
-            hash_refusals(refusals) != last->refusals_before ? "failed:" : "scheduled, but",
+            &text, "%sPostgreSQL refuses these settings, and all others are in effect:\n%s",
+            hash_refusals(refusals) != last->refusals_before ? WORDS_RELOAD_FAILED
+                                                             : WORDS_RELOAD_IN_PART,
             refusals);
     } else if (last->waiting[0] != '\0') {
         text_addf(
             &text,
-            "reload scheduled, but %s takes effect only when the daemon starts again; run "
-            "`" CTL_NAME " restart-daemon` there",
+            WORDS_RELOAD_IN_PART "%s takes effect only when the daemon starts again; run "
+                                 "`" CTL_NAME " restart-daemon` there",
             last->waiting);
     } else if (last->mistakes[0] != '\0') {
-        text_addf(&text, "reload scheduled, but " HAS_MISTAKES "%s", last->mistakes);
+        text_addf(&text, WORDS_RELOAD_IN_PART HAS_MISTAKES "%s", last->mistakes);
     } else {
         text_add(&text, "reload scheduled");
     }

@@ -38,7 +38,8 @@ enum finding_trait {
     FINDING_CAUSE = 1 << 4,
     FINDING_RISK = 1 << 5,
     FINDING_SETTING = 1 << 6,
-    FINDING_ACCEPTED = 1 << 7, /* The verdict sets it, for what accept_findings names. */
+    FINDING_ACCEPTED = 1 << 7, /* The judge sets these two: accept_findings names it; ... */
+    FINDING_URGENT = 1 << 8,   /* ... it is wrong, and harms more than one replica. */
 };
 
 #define FINDING_NAME_SIZE     48

@@ -10,6 +10,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/words.h"
+#include "findings/older.h"
 
 #define ARGS_MAX 8
 
@@ -271,8 +272,7 @@ void findings_from_texts(
     const bool is_told =
         text_equal(texts->trouble, texts->obstacle) || text_equal(texts->trouble, texts->cause);
 
-    /* Those releases have no other way to say it, and their words do not change any more. */
-    if (text_starts_with(progress, WORDS_COMMITS_WAIT)) {
+    if (older_problem_code(progress) == FINDING_OLDER_COMMITS_WAIT) {
         add_text(list, FINDING_OLDER_COMMITS_WAIT, progress);
     }
     add_text(list, FINDING_OLDER_CAUSE, texts->cause);

@@ -22,6 +22,10 @@
  *             end takes the place of the colon before the remedy.
  *   remedy    What helps; "" if the sentence or an argument says it.
  *
+ * SHARED(code, topic, level, level in check, label, traits, sentence, remedy) is a row that `check`
+ * also collects itself. For a daemon most of these are notes, because clients are served. But
+ * monitoring relies on the exit status that a release has given them. The label heads their line.
+ *
  * Findings of one level are shown in the order of their rows. A file that includes this one defines
  * ROW or TOPIC before.
  */
@@ -30,6 +34,9 @@
 #endif
 #ifndef ROW
 #define ROW(...)
+#endif
+#ifndef SHARED
+#define SHARED(code, topic, level, in_check, label, ...) ROW(code, topic, level, __VA_ARGS__)
 #endif
 /* clang-format off */
 
@@ -610,7 +617,7 @@ TOPIC(FILES, "Lines in PostgreSQL's configuration files")
 ROW(LINE_INVALID, FILES, WARNING, SETTING,
     NOT_IN_EFFECT "{*file}:{line}: {why};", "correct this line")
 ROW(LINE_STOPS_START, FILES, WARNING, SETTING,
-    NOT_IN_EFFECT "{*file}:{line}: {why};", "correct this line, or PostgreSQL will not start again")
+    NOT_IN_EFFECT "{*file}:{line}: {why};", "correct this line, or PostgreSQL " WORDS_NO_START)
 ROW(LINE_COMMENTED_OUT, FILES, WARNING, SETTING,
     NOT_IN_EFFECT "{*file}:{line}: {why}; the line is a comment now", "correct it, then run reload")
 ROW(INCLUDE_MISSING, FILES, WARNING, SETTING, NOT_IN_EFFECT "{why}", "")
@@ -682,4 +689,5 @@ ROW(OLDER_RISK, OLDER, WARNING, RISK, "{what_holds_up_clients}", "")
 
 /* clang-format on */
 #undef ROW
+#undef SHARED
 #undef TOPIC

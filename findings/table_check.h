@@ -6,98 +6,110 @@
 /* clang-format off */
 
 TOPIC(DATABASES, "The databases")
-ROW(WRAPAROUND_STOP, DATABASES, WARNING, OUTAGE,
+SHARED(WRAPAROUND_STOP, DATABASES, WARNING, WRONG, "database", OUTAGE,
     "PostgreSQL refuses writes to avoid wraparound, because the database \"{*database}\"{more} has "
     "very old rows that are not frozen",
     "end old transactions, prepared ones and unused slots, and run VACUUM there")
-ROW(WRAPAROUND_NEAR, DATABASES, NOTE, 0,
+SHARED(WRAPAROUND_NEAR, DATABASES, NOTE, WRONG, "database", 0,
     "the database \"{*database}\"{more} has very old rows that are not frozen, so PostgreSQL will "
     "refuse writes to avoid wraparound",
     "end old transactions, prepared ones and unused slots, and run VACUUM there")
-ROW(PAGES_DAMAGED, DATABASES, NOTE, 0,
+SHARED(PAGES_DAMAGED, DATABASES, NOTE, WRONG, "database", 0,
     "the database \"{*database}\"{more} has damaged pages",
     "see PostgreSQL's log for them, run " CTL("switchover") ", and then " CTL("reinit") " for this "
     "node; look at its disk")
-ROW(COLLATION_CHANGED, DATABASES, NOTE, 0,
+SHARED(COLLATION_CHANGED, DATABASES, NOTE, WRONG, "database", 0,
     "the database \"{*database}\"{more} was made with another version of the C library or of ICU, "
     "so its indexes on text may miss rows",
     "run REINDEX DATABASE there, and then ALTER DATABASE ... REFRESH COLLATION VERSION")
-ROW(PREPARED_TRANSACTION_OLD, DATABASES, NOTE, 0,
+SHARED(PREPARED_TRANSACTION_OLD, DATABASES, NOTE, WARNING, "database", 0,
     "the prepared transaction {*xid}{more} has been open for more than five minutes; it keeps its "
     "locks, and holds back VACUUM",
     "find its gid in pg_prepared_xacts, and end it with COMMIT PREPARED or ROLLBACK PREPARED")
-ROW(TRANSACTION_IDLE, DATABASES, NOTE, 0,
+SHARED(TRANSACTION_IDLE, DATABASES, NOTE, WARNING, "database", 0,
     "the session with pid {*pid}{more} has been idle in a transaction for more than five minutes; "
     "it keeps its locks, and holds back VACUUM",
     "see pg_stat_activity, and end it with pg_terminate_backend() if it is forgotten")
-ROW(DATABASE_CLOSED, DATABASES, NOTE, 0,
+SHARED(DATABASE_CLOSED, DATABASES, NOTE, NOTE, "database", 0,
     "the database \"{*database}\"{more} takes no connections of clients",
     "if that is not meant, run ALTER DATABASE ... ALLOW_CONNECTIONS true CONNECTION LIMIT -1")
-ROW(DATABASE_READ_ONLY, DATABASES, NOTE, 0,
+SHARED(DATABASE_READ_ONLY, DATABASES, NOTE, NOTE, "database", 0,
     "the database \"{*database}\"{more} has default_transaction_read_only, so its clients cannot "
     "write",
     "if that is not meant, run ALTER DATABASE ... RESET default_transaction_read_only")
-ROW(PASSWORD_EXPIRED, DATABASES, NOTE, 0,
+SHARED(PASSWORD_EXPIRED, DATABASES, NOTE, NOTE, "database", 0,
     "the password of the role \"{*role}\"{more} has expired, so its clients cannot log in",
     "run ALTER ROLE ... VALID UNTIL with a later time; if nobody needs it, give it NOLOGIN")
 
 TOPIC(MACHINE, "The machine")
-ROW(SERVER_CERTIFICATE_EXPIRED, MACHINE, WARNING, SHUTS_OUT | RANKS_LAST | RISK,
+SHARED(SERVER_CERTIFICATE_EXPIRED, MACHINE, WARNING, WRONG, "certificate", SHUTS_OUT | RANKS_LAST | RISK,
     "the TLS certificate of its PostgreSQL has expired, so clients that verify it cannot connect",
     "put a new one at ssl_cert_file, and run SELECT pg_reload_conf()")
-ROW(DISK_UNWRITABLE, MACHINE, WARNING, 0,
+SHARED(DISK_UNWRITABLE, MACHINE, WARNING, WRONG, "disk", 0,
     "nothing can be written to {*setting}: {why};",
     "look what the kernel says of the disk (`dmesg`), repair it, and restart the machine. Do it on "
     "one node after the other, a replica first: a daemon that cannot write its log takes part in "
     "no change of primary")
-ROW(DISK_NEARLY_FULL, MACHINE, WARNING, RISK,
+SHARED(DISK_NEARLY_FULL, MACHINE, WARNING, WRONG, "disk space", RISK,
     "the disk of {*setting} is more than 95 % full, and a full one stops this node",
     "make room there, or enlarge it; never delete files in pg_wal")
-ROW(DISK_LOW, MACHINE, NOTE, 0,
+SHARED(DISK_LOW, MACHINE, NOTE, WARNING, "disk space", 0,
     "the disk of {*setting} is {percent} % full, and a full one stops this node",
     "enlarge it, or find out what fills it. WAL is kept for an archive_command that fails and for "
     "slots that nobody reads: see pg_stat_archiver and pg_replication_slots")
-ROW(CERTIFICATE_UNREADABLE, MACHINE, NOTE, 0,
+SHARED(CERTIFICATE_UNREADABLE, MACHINE, NOTE, WRONG, "certificate", 0,
     "{*setting} cannot be read",
     "let PostgreSQL's user read the file, and see that it is a certificate in PEM format")
-ROW(CERTIFICATE_EXPIRED, MACHINE, NOTE, 0,
+SHARED(CERTIFICATE_EXPIRED, MACHINE, NOTE, WRONG, "certificate", 0,
     "{*setting} has expired {days} days ago",
     "put a new one in its place, and run `systemctl reload pgbaton`")
-ROW(CERTIFICATE_EXPIRES, MACHINE, NOTE, 0,
+SHARED(CERTIFICATE_EXPIRES, MACHINE, NOTE, WARNING, "certificate", 0,
     "{*setting} expires in {days} days", "put a new one in its place, and run `{reload}`")
-ROW(WATCHDOG_MISSING, MACHINE, NOTE, 0,
+SHARED(WATCHDOG_MISSING, MACHINE, NOTE, WARNING, "watchdog", 0,
     "the machine has no watchdog, so nothing resets it if PostgreSQL cannot be stopped in time",
     "`modprobe softdog`, and `echo softdog >/etc/modules-load.d/softdog.conf`; or set "
     "watchdog.mode: off")
-ROW(WATCHDOG_REFUSED, MACHINE, NOTE, 0,
+SHARED(WATCHDOG_REFUSED, MACHINE, NOTE, WARNING, "watchdog", 0,
     "PostgreSQL's user may not write to watchdog.device",
     "`chown postgres /dev/watchdog`, and for the next boot `echo 'KERNEL==\"watchdog\", "
     "OWNER=\"postgres\"' >/etc/udev/rules.d/61-watchdog.rules`; or set watchdog.mode: off")
-ROW(CLOCK_NOT_KEPT, MACHINE, NOTE, 0,
+SHARED(CLOCK_NOT_KEPT, MACHINE, NOTE, WARNING, "time service", 0,
     "nothing keeps the clock of this machine",
     "`apt install chrony`, or `timedatectl set-ntp true`")
 
 TOPIC(LAYOUT, "The layout of the cluster")
-ROW(FEW_VOTES, LAYOUT, NOTE, 0,
+SHARED(FEW_VOTES, LAYOUT, NOTE, WARNING, "votes", 0,
     "the cluster has only {votes} of the 3 votes that a failover needs",
     "add nodes until three have a vote; one of the three may be without PostgreSQL: "
     "`witness: true`")
-ROW(STRICT_MODE_IN_VAIN, LAYOUT, NOTE, 0,
+SHARED(STRICT_MODE_IN_VAIN, LAYOUT, NOTE, WARNING, "synchronous", 0,
     "synchronous_mode_strict has no effect without synchronous_mode",
     CTL("edit-config -s synchronous_mode=quorum"))
-ROW(SYNC_COUNT_LOW, LAYOUT, NOTE, 0,
+SHARED(SYNC_COUNT_LOW, LAYOUT, NOTE, WARNING, "synchronous", 0,
     "if the primary and {count} of the replicas are lost in one moment, perhaps no other node "
     "takes over by itself, because commits wait for only {count}",
     CTL("edit-config -s synchronous_node_count={better}"))
-ROW(SITE_MISSING, LAYOUT, NOTE, 0,
+SHARED(SITE_MISSING, LAYOUT, NOTE, WARNING, "site", 0,
     "{*member} has no site although other members have one, so the forecast assumes that it "
     "outlasts the loss of any site",
     "set `site` in its settings, and run " CTL("reload"))
-ROW(DAEMON_VERSIONS_DIFFER, LAYOUT, NOTE, 0,
+SHARED(DAEMON_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     PRODUCT_NAME " differs: {versions};", "install the newest one on all nodes")
-ROW(SERVER_VERSIONS_DIFFER, LAYOUT, NOTE, 0,
+SHARED(SERVER_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "PostgreSQL differs: {versions};",
     "install the newest one on all nodes, and then run " CTL("restart CLUSTER"))
+
+TOPIC(OUTLOOK, "In `check` and on the status page, without an effect on the verdict")
+ROW(CLUSTER_PAUSED, OUTLOOK, WARNING, 0,
+    "the cluster is paused, so there is no failover", CTL("resume"))
+ROW(FAILOVER_IMPOSSIBLE, OUTLOOK, WARNING, 0, "{why_no_node_takes_over}", "{advice}")
+ROW(SITE_AT_RISK, OUTLOOK, WARNING, 0, "{what_the_loss_of_a_site_would_do}", "{advice}")
+ROW(LOSS_UNACKNOWLEDGED, OUTLOOK, WARNING, 0, "{what_a_failover_has_lost}",
+    "see " CTL("lost") ", and then run " CTL("lost --acknowledge"))
+ROW(MEMBER_NOT_READY, OUTLOOK, WARNING, 0,
+    "{role}, {state}", "ask again later; " CTL("list -w 2") " shows how it goes on")
+ROW(RESTART_PENDING, OUTLOOK, WARNING, 0,
+    "new settings wait for a restart of PostgreSQL", "{first}" CTL("restart {scope} {name}"))
 
 TOPIC(CHECK_CLUSTER, "Only in `check`: what the nodes answer")
 ROW(NO_NODE_ANSWERS, CHECK_CLUSTER, WRONG, OUTAGE,
@@ -132,8 +144,6 @@ ROW(PEER_UNCONNECTED, CHECK_CLUSTER, WRONG, 0,
     "both nodes need the same scope and raft.password, valid certificates, and a way through the "
     "firewalls; if the connection is refused, look at raft.bind_addr there, and see that "
     "/etc/hosts there does not give this name as 127.0.1.1")
-ROW(MEMBER_NOT_READY, CHECK_CLUSTER, WARNING, 0,
-    "{role}, {state}", "ask again later; " CTL("list -w 2") " shows how it goes on")
 ROW(MEMBERS_MISSING, CHECK_CLUSTER, WARNING, 0,
     "the settings name {nodes} nodes, and the cluster has {members} members",
     "start the daemons that are missing, or correct raft.partner_addrs")
@@ -143,15 +153,8 @@ ROW(VOTES_GIVEN_UP, CHECK_CLUSTER, WARNING, 0,
 ROW(VOTERS_SILENT, CHECK_CLUSTER, WARNING, 0,
     "{votes} nodes have a vote, but only {answers} of them answer, and the cluster needs "
     "{majority}", "")
-ROW(CLUSTER_PAUSED, CHECK_CLUSTER, WARNING, 0,
-    "the cluster is paused, so there is no failover", CTL("resume"))
-ROW(FAILOVER_IMPOSSIBLE, CHECK_CLUSTER, WARNING, 0, "{why_no_node_takes_over}", "{advice}")
 ROW(FAILOVER_AT_RISK, CHECK_CLUSTER, WARNING, 0, "{what_a_failover_would_cost}", "{advice}")
-ROW(SITE_AT_RISK, CHECK_CLUSTER, WARNING, 0, "{what_the_loss_of_a_site_would_do}", "{advice}")
-ROW(LOSS_UNACKNOWLEDGED, CHECK_CLUSTER, WARNING, 0, "{what_a_failover_has_lost}", "{advice}")
 ROW(REPLAY_LONG, CHECK_CLUSTER, WARNING, 0, "{how_long_a_promotion_would_replay}", "{advice}")
-ROW(RESTART_PENDING, CHECK_CLUSTER, WARNING, 0,
-    "new settings wait for a restart of PostgreSQL", "{first}" CTL("restart {scope} {name}"))
 ROW(RAFT_DISK_SLOW, CHECK_CLUSTER, WARNING, 0,
     "a write to the disk of raft.data_dir takes {ms} ms",
     "give raft.data_dir a quicker disk, or one with less load")

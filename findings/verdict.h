@@ -1,8 +1,7 @@
 /*
  * findings/verdict.h - whether clients are served now, and would be after a failover. Pure.
  *
- * This is the one judge. It gives each finding its level, and `list`, `check`, the metrics and the
- * status page only show that. No decision depends on it.
+ * It sums up what judge.c says of the findings of all members. No decision depends on it.
  */
 #ifndef PGBATON_FINDINGS_VERDICT_H
 #define PGBATON_FINDINGS_VERDICT_H

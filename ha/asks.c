@@ -9,6 +9,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "ha/config_size.h"
 #include "ha/ha_impl.h"
 #include "ha/leader/leader.h"
@@ -339,18 +340,18 @@ static bool may_be_decided(const struct ha *ha)
 static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
 {
     if (may_be_decided(ha) || (era_needs_failover(ha) && ask->was_sent)) {
-        return "status unknown: the change may still take effect, so check for that before you "
-               "repeat it";
+        return WORDS_UNKNOWN ": the change may still take effect, so check for that before you "
+                             "repeat it";
     }
     if (era_needs_failover(ha)) {
         return "nothing was changed: the members that run can elect no leader; `" CTL_NAME
                " list` says what helps";
     }
-    return ask->was_sent
-               ? "status unknown, the change may still take effect: no majority of the voters is "
-                 "connected; start the nodes that are down, or repair the network" IF_LOST
-               : "nothing was changed: no majority of the voters is connected; start "
-                 "the nodes that are down, or repair the network" IF_LOST;
+    return ask->was_sent ? WORDS_UNKNOWN
+               ", the change may still take effect: no majority of the voters is "
+               "connected; start the nodes that are down, or repair the network" IF_LOST
+                         : "nothing was changed: no majority of the voters is connected; start "
+                           "the nodes that are down, or repair the network" IF_LOST;
 }
 
 /* A failover may lose commits, and the node that brings the majority back may have them. */

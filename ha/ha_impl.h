@@ -634,7 +634,8 @@ bool sync_would_have_everything(const struct ha *ha, uint64_t node);
 bool sync_keeps_clients_off(const struct ha *ha, uint64_t now_ms);
 /* Says where the WAL of each node ends, for whom commits waited, and if the grantee may lack some:
  * somebody named it, or the mode was asynchronous a moment ago. "" in asynchronous mode. */
-void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, size_t size);
+enum cluster_cover sync_describe_proof(
+    const struct ha *ha, uint64_t grantee, char *proof, size_t size);
 /* True if every rule on the list is a synchronous one. Then sync_has_everything() decides whether
  * something is lost, and not how far a node lags. */
 bool sync_covers_all(const struct ha *ha);

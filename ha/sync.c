@@ -14,6 +14,8 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
+#include "findings/older.h"
 #include "ha/ha_impl.h"
 #include "ha/sync_proof.h"
 #include "pgctl/standby_name.h"
@@ -28,10 +30,6 @@
 
 /* One that joins makes commits wait for it. It may not lack more than this. */
 #define JOIN_LAG_BYTES (UINT64_C(16) << 20)
-
-/* With these words begins a proof that does not cover all commits. The log keeps only the text. */
-#define PROOF_NONE    "none, commits may be lost: "
-#define PROOF_IN_PART "with a lower synchronous_commit, commits may be lost; other "
 
 /* Where the WAL of a node ends. */
 struct end {
@@ -765,12 +763,14 @@ static bool has_all_of_last(const struct ha *ha, uint64_t node)
              !was_rolled_back(ha, served->node, last)));
 }
 
-void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, size_t size)
+enum cluster_cover sync_describe_proof(
+    const struct ha *ha, uint64_t grantee, char *proof, size_t size)
 {
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
     const struct cluster_grant *served = cluster_last_served(&ha->cluster);
     const struct ha_status *status = ha_known_status(ha, grantee);
     const char *between = "; WAL ends: ";
+    enum cluster_cover cover = CLUSTER_COVER_ALL;
     char whole[HA_WHY_SIZE];
     char lsn[PG_LSN_TEXT_SIZE];
     struct text text;
@@ -780,19 +780,21 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
     text_init(&text, whole, sizeof whole);
     if (cluster_begins_era(&ha->cluster) && served != NULL && served->node != grantee &&
         !served->standby) {
-        text_print(proof, size, PROOF_NONE "what \"%s\" wrote alone is lost", served->name);
-        return;
+        text_print(proof, size, WORDS_PROOF_NONE "what \"%s\" wrote alone is lost", served->name);
+        return CLUSTER_COVER_NONE;
     }
     if (newest == NULL) {
-        return;
+        return CLUSTER_COVER_UNTOLD;
     }
     /* One that still serves has all that it acknowledged. */
     if ((status == NULL || !status->writable) &&
         !((sync_covers_all(ha) || has_all_of_last(ha, grantee)) &&
           sync_has_everything(ha, grantee))) {
-        text_add(&text, PROOF_NONE);
+        text_add(&text, WORDS_PROOF_NONE);
+        cover = CLUSTER_COVER_NONE;
     } else if (sync_some_commit_alone(ha)) {
-        text_add(&text, PROOF_IN_PART);
+        text_add(&text, WORDS_PROOF_IN_PART);
+        cover = CLUSTER_COVER_PART;
     }
     describe_rules(ha, &text);
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
@@ -805,12 +807,13 @@ void sync_describe_proof(const struct ha *ha, uint64_t grantee, char *proof, siz
         }
     }
     text_copy_short(proof, size, whole);
+    return cover;
 }
 
 bool sync_proof_holds(const struct cluster_grant *grant)
 {
-    return grant->proof[0] != '\0' && !text_starts_with(grant->proof, PROOF_NONE) &&
-           !text_starts_with(grant->proof, PROOF_IN_PART);
+    return grant->cover == CLUSTER_COVER_UNTOLD ? older_proof_holds(grant->proof)
+                                                : grant->cover == CLUSTER_COVER_ALL;
 }
 
 /* Rule 44: the lost nodes may have decided rules that the log of a new era lacks. */

@@ -1,7 +1,7 @@
 // What would happen if the primary or a site were lost now. The daemon computes it, and this only shows it.
 
 import { html, sentence, sign } from "./dom.js";
-import { bytes, capital, clock, day, duration } from "./format.js";
+import { bytes, clock, day, duration } from "./format.js";
 import { leaderOf } from "./views.js";
 
 /** @import { Cluster, Forecast } from "./views.js" */
@@ -45,17 +45,6 @@ function figures(forecast, isStandby) {
         forecast.slow_replay && figure("replays first", duration(forecast.replay_ms), true),
         forecast.slots_at_risk && figure("logical slots", "at risk", true),
         Boolean(unarchived) && figure("not archived", bytes(unarchived ?? 0), (unarchived ?? 0) >= BACKLOG_BYTES));
-}
-
-/**
- * The sites whose loss would stop the writes. If nobody would take over anyway, that says enough.
- * @param {Cluster} cluster
- * @returns {import("./problems.js").Problem[]}
- */
-export function findSiteProblems({ forecast }) {
-    const sites = forecast?.successor ? forecast.sites ?? [] : [];
-    return sites.flatMap(({ name, text, help }) =>
-        (help ? [{ level: "warning", subject: name, text: `${text} ${capital(help)}.`, commands: [] }] : []));
 }
 
 /** @param {string | undefined} stamp */

@@ -2,7 +2,7 @@
 
 import { html, part, show } from "./dom.js";
 import { drawEvents, watchEvents } from "./events.js";
-import { drawForecast, findSiteProblems } from "./forecast.js";
+import { drawForecast } from "./forecast.js";
 import { clock } from "./format.js";
 import { drawNodes } from "./nodes.js";
 import { drawPlot, watchPlot } from "./plot.js";
@@ -47,8 +47,7 @@ function announce(verdict, problems) {
 /** @param {import("./views.js").Present} now */
 function drawPresent(now) {
     const { cluster, state } = now;
-    const problems = [...findProblems(cluster), ...findSiteProblems(cluster)]
-        .sort((a, b) => Number(a.level === "busy") - Number(b.level === "busy"));
+    const problems = findProblems(cluster);
     part("views").hidden = false;
     show("scope", [cluster.scope]);
     show("source", [html("span", "live"), `seen from ${state.name} at ${clock(state.time_ms)}`]);

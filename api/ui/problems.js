@@ -1,10 +1,10 @@
-// What needs a person, each with the command that helps.
+// What needs a person, each with the command that helps. The daemon has judged it, and this only shows it.
 
 import { html, sentence, sign } from "./dom.js";
 import { word } from "./format.js";
-import { leaderOf, levelOf } from "./views.js";
+import { leaderOf } from "./views.js";
 
-/** @import { Cluster, Finding, Member } from "./views.js" */
+/** @import { Cluster, Finding } from "./views.js" */
 
 /**
  * @typedef {object} Problem
@@ -21,92 +21,47 @@ function textOf({ text, remedy }) {
     return remedy ? `${text}; ${remedy}` : text;
 }
 
-/**
- * The findings that need a person.
- * @param {Cluster} cluster
- * @param {string} [name] Of a member; without one, those of the cluster as a whole.
- */
-function findingsOf(cluster, name) {
-    return (cluster.findings ?? []).filter(({ level, member }) => level !== "note" && member === name);
-}
-
 /** @param {Cluster} cluster */
 function titleOf(cluster) {
     return leaderOf(cluster)?.role === "standby_leader" ? "standby leader" : "primary";
 }
 
 /**
+ * Some findings have a headline of their own, or commands to copy in the place of their remedy.
  * @param {Cluster} cluster
- * @returns {Generator<Problem>}
+ * @param {Finding} finding
+ * @returns {Partial<Problem>}
  */
-function* ofCluster(cluster) {
-    const { forecast } = cluster;
-    for (const finding of findingsOf(cluster)) {
-        const isWrong = finding.level === "wrong" && (!leaderOf(cluster) || cluster.verdict?.level === "wrong");
-        yield { level: isWrong ? "wrong" : "warning", subject: "Cluster", text: textOf(finding), code: finding.code, commands: [] };
-    }
-    for (const loss of cluster.losses ?? []) {
-        yield {
-            level: loss.state === "certain" ? "wrong" : "warning",
-            subject: "Loss",
-            headline: loss.state === "certain" ? "Commits were lost" : "Commits may have been lost",
-            text: loss.text,
+function wordsOf(cluster, finding) {
+    const { code, member, subject, text, urgent } = finding;
+    const target = `${word(cluster.scope)} ${word(member ?? "")}`;
+    const primary = `${leaderOf(cluster)?.name} is the ${titleOf(cluster)}`;
+    switch (code) {
+    case "loss_unacknowledged":
+        return {
+            subject: "Loss", text, headline: urgent ? "Commits were lost" : "Commits may have been lost",
             commands: ["pgbatonctl lost", "pgbatonctl lost --acknowledge  # afterwards"],
         };
-    }
-    if (cluster.pause) {
-        const isRestoring = cluster.findings?.some((one) => one.code === "restore_unfinished");
-        yield {
-            level: "warning",
-            subject: "Pause",
-            headline: "The cluster is paused",
-            text: "Nobody takes over if the primary fails.",
-            commands: isRestoring ? [] : [`pgbatonctl resume ${word(cluster.scope)}`],
-        };
-    } else if (forecast?.state === "none") {
-        const text = [forecast.reason, forecast.help].filter(Boolean).join("; ");
-        yield {
-            level: "warning",
-            subject: "Failover",
-            headline: `${forecast.primary} is the ${titleOf(cluster)}, but nobody would take over`,
-            text,
-            commands: [],
-        };
-    }
-}
-
-/**
- * @param {Cluster} cluster
- * @param {Member} member
- * @returns {Generator<Problem>}
- */
-function* ofMember(cluster, member) {
-    const target = `${word(cluster.scope)} ${word(member.name)}`;
-    const found = findingsOf(cluster, member.name);
-    /** @type {{text: string, code?: string}[]} */
-    const all = found.length > 0 || (!member.problem && levelOf(member) !== "wrong")
-        ? found.map((finding) => ({ text: textOf(finding), code: finding.code }))
-        : [{ text: member.problem ?? `its state is "${member.state}"; the log of its daemon says why` }];
-    for (const [index, one] of all.entries()) {
-        const fails = index === 0 && member === leaderOf(cluster) && levelOf(member) === "wrong";
-        const fault = cluster.verdict?.level === "wrong" ? "clients are not served" : "it gets no WAL";
-        yield {
-            ...one,
-            level: fails ? "wrong" : "warning",
-            ...(fails && { headline: `${member.name} is the ${titleOf(cluster)}, but ${fault}` }),
-            subject: member.name,
-            text: one.text.replace("`pgbatonctl reinit`", () => `\`pgbatonctl reinit ${target}\``),
-            commands: [],
-        };
-    }
-    if (member.pending_restart) {
-        const names = Object.keys(member.pending_restart_reason ?? {}).join(", ");
-        yield {
-            level: "busy",
-            subject: member.name,
-            text: `needs a restart for ${names || "many new settings"}`,
+    case "cluster_paused":
+        return { subject: "Pause", text, headline: "The cluster is paused", commands: [`pgbatonctl resume ${word(cluster.scope)}`] };
+    case "failover_impossible":
+        return { subject: "Failover", headline: `${primary}, but nobody would take over` };
+    case "site_at_risk":
+        return { subject: subject ?? "Site" };
+    case "restart_pending": {
+        const reasons = cluster.members.find(({ name }) => name === member)?.pending_restart_reason ?? {};
+        return {
+            level: "busy", text: `needs a restart for ${Object.keys(reasons).join(", ") || "many new settings"}`,
             commands: [`pgbatonctl restart ${target} --pending`],
         };
+    }
+    default: {
+        const fault = cluster.verdict?.level === "wrong" ? "clients are not served" : "it gets no WAL";
+        return member ? {
+            text: textOf(finding).replace("`pgbatonctl reinit`", () => `\`pgbatonctl reinit ${target}\``),
+            ...(urgent && { headline: `${primary}, but ${fault}` }),
+        } : {};
+    }
     }
 }
 
@@ -116,7 +71,15 @@ function* ofMember(cluster, member) {
  */
 export function findProblems(cluster) {
     const order = ["wrong", "warning", "busy"];
-    const all = [...ofCluster(cluster), ...cluster.members.flatMap((member) => [...ofMember(cluster, member)])];
+    /** @type {Problem[]} */
+    const all = [...cluster.outlook ?? [], ...cluster.findings ?? []].filter(({ level }) => level !== "note").map((finding) => ({
+        level: finding.urgent ? "wrong" : "warning",
+        subject: finding.member ?? "Cluster",
+        text: textOf(finding),
+        code: finding.code,
+        commands: [],
+        ...wordsOf(cluster, finding),
+    }));
     return all.sort((a, b) => order.indexOf(a.level) - order.indexOf(b.level));
 }
 
@@ -135,10 +98,10 @@ export function drawProblems(problems) {
  * Advice, and states that may be meant. They change no verdict. What several members have stands once.
  * @param {Cluster} cluster
  */
-export function drawNotes({ findings = [], findings_left_out: leftOut }) {
+export function drawNotes({ outlook = [], findings = [], findings_left_out: leftOut }) {
     /** @type {Map<string, {finding: Finding, names: string[]}>} */
     const notes = new Map();
-    for (const finding of findings.filter(({ level }) => level === "note")) {
+    for (const finding of [...outlook, ...findings].filter(({ level }) => level === "note")) {
         const key = `${finding.code} ${finding.accepted} ${finding.text}`;
         notes.set(key, { finding, names: [...(notes.get(key)?.names ?? []), finding.member ?? "Cluster"] });
     }

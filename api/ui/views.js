@@ -61,12 +61,15 @@
  * @property {string} [member] Without one it is about the cluster.
  * @property {string} text
  * @property {string} [remedy]
+ * @property {string} [subject]
  * @property {boolean} [accepted]
+ * @property {boolean} [urgent] It harms the cluster, and not only one replica.
  */
 
 /**
  * @typedef {object} Cluster
  * @property {Finding[]} [findings] The worst one comes first.
+ * @property {Finding[]} [outlook] These leave the verdict alone.
  * @property {number} [findings_left_out]
  * @property {string} scope
  * @property {Member[]} members
@@ -76,7 +79,6 @@
  * @property {{level: "ok" | "warning" | "wrong"}} [verdict]
  * @property {Forecast} [forecast]
  * @property {{last?: string, restorable_since?: string, running: boolean}} [backup]
- * @property {{state: "possible" | "certain", text: string}[]} [losses]
  */
 
 /**

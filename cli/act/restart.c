@@ -173,8 +173,8 @@ static struct node *make_body(struct ctl *ctl, const struct restart *restart)
 static int make_room(struct ctl *ctl, const struct selection *selection)
 {
     static const struct each_meaning meanings[] = {
-        {200, true, "flush scheduled restart for member",       NULL},
-        {404, true, "no scheduled restart any more for member", NULL},
+        {200, true, "flush scheduled restart for member",       ANSWER_PLAIN},
+        {404, true, "no scheduled restart any more for member", ANSWER_PLAIN},
     };
     const struct each_call call = {
         .request = {.method = "DELETE", .path = "/restart", .timeout_ms = CTL_ACTION_MS},
@@ -197,12 +197,11 @@ static int send_restart(
     const struct selection *selection)
 {
     static const struct each_meaning meanings[] = {
-        {200, true,  "restart on member",                                NULL                   },
-        {202, true,  "restart scheduled on member",                      NULL                   },
-        {409, false, "another restart is already scheduled on member",   NULL                   },
-        {503, true,  "no restart for this PostgreSQL version on member",
-         "server version is not lower than the one given"                                       },
-        {503, true,  "no restart is pending on member",                  "no restart is pending"},
+        {200, true,  "restart on member",                                ANSWER_PLAIN      },
+        {202, true,  "restart scheduled on member",                      ANSWER_PLAIN      },
+        {409, false, "another restart is already scheduled on member",   ANSWER_PLAIN      },
+        {503, true,  "no restart for this PostgreSQL version on member", ANSWER_NOT_LOWER  },
+        {503, true,  "no restart is pending on member",                  ANSWER_NOT_PENDING},
     };
     const struct each_call call = {
         .request =

@@ -6,7 +6,7 @@
 #include "cli/member.h"
 #include "cli/output/colour.h"
 #include "cli/told.h"
-#include "findings/accept.h"
+#include "findings/judge.h"
 
 #define LINE_SIZE 2048
 
@@ -14,43 +14,6 @@ static const char *const states[] = {
     [CHECK_OK] = "ok",
     [CHECK_WARNING] = "warning",
     [CHECK_WRONG] = "wrong",
-};
-
-/*
- * Findings that both a daemon and this command collect. For a daemon most are notes, because
- * clients are served. But monitoring has relied on the exit status for them since the first
- * release that had them. So they keep that level where this command finds them itself.
- */
-static const struct shared {
-    const char *what;
-    enum finding_code code;
-    enum finding_level level;
-} shared[] = {
-    {"database",     FINDING_WRAPAROUND_STOP,            FINDING_WRONG  },
-    {"database",     FINDING_WRAPAROUND_NEAR,            FINDING_WRONG  },
-    {"database",     FINDING_PAGES_DAMAGED,              FINDING_WRONG  },
-    {"database",     FINDING_COLLATION_CHANGED,          FINDING_WRONG  },
-    {"database",     FINDING_PREPARED_TRANSACTION_OLD,   FINDING_WARNING},
-    {"database",     FINDING_TRANSACTION_IDLE,           FINDING_WARNING},
-    {"database",     FINDING_DATABASE_CLOSED,            FINDING_NOTE   },
-    {"database",     FINDING_DATABASE_READ_ONLY,         FINDING_NOTE   },
-    {"database",     FINDING_PASSWORD_EXPIRED,           FINDING_NOTE   },
-    {"disk",         FINDING_DISK_UNWRITABLE,            FINDING_WRONG  },
-    {"disk space",   FINDING_DISK_NEARLY_FULL,           FINDING_WRONG  },
-    {"disk space",   FINDING_DISK_LOW,                   FINDING_WARNING},
-    {"certificate",  FINDING_SERVER_CERTIFICATE_EXPIRED, FINDING_WRONG  },
-    {"certificate",  FINDING_CERTIFICATE_UNREADABLE,     FINDING_WRONG  },
-    {"certificate",  FINDING_CERTIFICATE_EXPIRED,        FINDING_WRONG  },
-    {"certificate",  FINDING_CERTIFICATE_EXPIRES,        FINDING_WARNING},
-    {"watchdog",     FINDING_WATCHDOG_MISSING,           FINDING_WARNING},
-    {"watchdog",     FINDING_WATCHDOG_REFUSED,           FINDING_WARNING},
-    {"time service", FINDING_CLOCK_NOT_KEPT,             FINDING_WARNING},
-    {"votes",        FINDING_FEW_VOTES,                  FINDING_WARNING},
-    {"synchronous",  FINDING_STRICT_MODE_IN_VAIN,        FINDING_WARNING},
-    {"synchronous",  FINDING_SYNC_COUNT_LOW,             FINDING_WARNING},
-    {"site",         FINDING_SITE_MISSING,               FINDING_WARNING},
-    {"version",      FINDING_DAEMON_VERSIONS_DIFFER,     FINDING_WARNING},
-    {"version",      FINDING_SERVER_VERSIONS_DIFFER,     FINDING_WARNING},
 };
 
 /* Advice for a machine, and what takes its place in a container. */
@@ -145,16 +108,6 @@ static void set_accepted(struct check *check, struct node *row)
     tree_put(check->tree, row, "Accepted", tree_scalar(check->tree, NODE_BOOL, "true"));
 }
 
-static const struct shared *find_shared(enum finding_code code)
-{
-    for (size_t i = 0; i < ARRAY_SIZE(shared); i++) {
-        if (shared[i].code == code) {
-            return &shared[i];
-        }
-    }
-    return NULL;
-}
-
 static struct node *find_row(struct check *check, const char *member, const struct finding *one)
 {
     struct node *row = check->rows == NULL ? NULL : check->rows->first;
@@ -172,22 +125,22 @@ static void add_finding(
     struct check *check, const char *what, const char *member, const struct finding *one,
     bool is_own)
 {
-    const struct shared *both = find_shared(one->code);
-    struct node *row = both == NULL ? NULL : find_row(check, member, one);
+    const char *label = judge_shared_label(one->code);
+    struct node *row = label == NULL ? NULL : find_row(check, member, one);
     char help[LINE_SIZE];
     struct text text;
 
     if (row != NULL && !is_own) {
         return;
     }
-    row = row != NULL ? row : add_row(check, both != NULL ? both->what : what, member);
+    row = row != NULL ? row : add_row(check, label != NULL ? label : what, member);
     text_init(&text, help, sizeof help);
     add_for_container(one->remedy, &text);
     put(check, row, "Text", one->text);
     put(check, row, "Help", check->in_container ? help : one->remedy);
     put(check, row, "Code", one->name);
     put(check, row, "Subject", one->subject);
-    set_level(check, row, both != NULL && is_own ? both->level : one->level);
+    set_level(check, row, is_own ? judge_level_in_check(one) : one->level);
     if (row != NULL && ((one->traits & FINDING_ACCEPTED) != 0 || member_flag(row, "Accepted"))) {
         set_accepted(check, row);
     }
@@ -224,23 +177,6 @@ void check_find_with(
     check_add(check, what, member, &one);
 }
 
-/* The daemons have judged their own findings. Of the others, nobody can accept an outage. */
-static bool is_accepted(const struct node *row, const char *entry)
-{
-    const enum finding_code code = finding_code_of(member_field(row, "Code"));
-    struct finding one;
-
-    if (code == FINDING_UNKNOWN || entry == NULL) {
-        return false;
-    }
-    finding_make(&one, code);
-    text_copy_cut(one.subject, sizeof one.subject, member_field(row, "Subject"));
-    return (one.topic == TOPIC_CHECK_HERE || one.topic == TOPIC_CHECK_CLUSTER ||
-            find_shared(code) != NULL) &&
-           (one.traits & FINDING_OUTAGE) == 0 &&
-           accept_names(entry, member_field(row, "Member"), &one);
-}
-
 void check_accept(struct check *check, const struct node *config)
 {
     const struct node *entries = tree_child(config, "accept_findings");
@@ -248,7 +184,11 @@ void check_accept(struct check *check, const struct node *config)
     for (const struct node *entry = entries == NULL || check->rows == NULL ? NULL : entries->first;
          entry != NULL; entry = entry->next) {
         for (struct node *row = check->rows->first; row != NULL; row = row->next) {
-            if (is_accepted(row, node_text(entry))) {
+            const struct party party = {
+                .name = member_field(row, "Member"), .accepted = node_text(entry)};
+
+            if (judge_accepts_in_check(
+                    &party, member_field(row, "Code"), member_field(row, "Subject"))) {
                 set_accepted(check, row);
             }
         }

@@ -47,6 +47,6 @@ void check_losses(struct check *check, const struct node *cluster)
          loss = loss->next) {
         check_find(
             check, "loss", member_field(loss, "node"), FINDING_LOSS_UNACKNOWLEDGED,
-            member_field(loss, "text"), OUTLOOK_LOSS_HELP);
+            member_field(loss, "text"));
     }
 }

@@ -10,8 +10,8 @@ static int flush_restart(
     bool force)
 {
     static const struct each_meaning meanings[] = {
-        {200, true, "flush scheduled restart for member", NULL},
-        {404, true, "no scheduled restart for member",    NULL},
+        {200, true, "flush scheduled restart for member", ANSWER_PLAIN},
+        {404, true, "no scheduled restart for member",    ANSWER_PLAIN},
     };
     const struct each_call call = {
         .request = {.method = "DELETE", .path = "/restart", .timeout_ms = CTL_ACTION_MS},

@@ -1,15 +1,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/words.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/select.h"
+#include "findings/older.h"
 
 /* The code is 202 even if the member has refused its settings, because Patroni's is. */
 static int reload_member(struct ctl *ctl, const struct node *member)
 {
-    static const char failed[] = "reload failed: ";
-    static const char in_part[] = "reload scheduled, but ";
     const struct ctl_request request = {
         .method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS};
     const char *name = member_field(member, "name");
@@ -27,14 +27,15 @@ static int reload_member(struct ctl *ctl, const struct node *member)
     if (answer.code != 200 && answer.code != 202) {
         (void)printf(
             "Failed: reload for member %s, status code=%ld, (%s)\n", name, answer.code, body);
-    } else if (text_starts_with(body, failed)) {
-        (void)printf("Failed: reload for member %s: %s\n", name, &body[strlen(failed)]);
+    } else if (older_answer_code(body) == ANSWER_RELOAD_FAILED) {
+        (void)printf(
+            "Failed: reload for member %s: %s\n", name, &body[strlen(WORDS_RELOAD_FAILED)]);
     } else {
         (void)printf(
             "%s member %s\n",
             answer.code == 200 ? "No changes to apply on" : "Reload request received for", name);
-        if (text_starts_with(body, in_part)) {
-            (void)printf("Warning: on member %s %s\n", name, &body[strlen(in_part)]);
+        if (older_answer_code(body) == ANSWER_RELOAD_IN_PART) {
+            (void)printf("Warning: on member %s %s\n", name, &body[strlen(WORDS_RELOAD_IN_PART)]);
         }
         status = CTL_OK;
     }

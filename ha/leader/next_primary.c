@@ -168,7 +168,7 @@ static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *re
         !(sync_may_be_proven(ha, &command.sync) && sync_has_everything(ha, node))) {
         return; /* Then it needs the time. */
     }
-    sync_describe_proof(ha, node, command.proof, sizeof command.proof);
+    command.cover = sync_describe_proof(ha, node, command.proof, sizeof command.proof);
     if (leader_propose(ha, &command)) {
         leader_say_no_grant(ha, "");
         ha_note(

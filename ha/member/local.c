@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "ha/member/member.h"
 
 /* A time that is over for longer is not made up for: the machine slept, or its clock was set. */
@@ -48,10 +49,10 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
     const char *role = ha_role_name(is_primary ? HA_ROLE_PRIMARY : HA_ROLE_REPLICA);
 
     if (ha->restart.wanted) {
-        return "restart already in progress";
+        return "restart" WORDS_BUSY;
     }
     if (ha->reinit.wanted) {
-        return "reinitialize already in progress";
+        return "reinitialize" WORDS_BUSY;
     }
     if (!may_restart(ha)) {
         return "PostgreSQL is not running";
@@ -62,10 +63,10 @@ static const char *why_no_restart(const struct ha *ha, const struct ha_restart *
     }
     if (restart->below_version != 0 && facts->server_version >= restart->below_version) {
         /* Older versions of pgbatonctl compare the whole answer. */
-        return "server version is not lower than the one given";
+        return WORDS_NOT_LOWER;
     }
     if (restart->pending_only && !facts->pending_restart) {
-        return NOT_SATISFIED "no restart is pending";
+        return NOT_SATISFIED WORDS_NOT_PENDING;
     }
     return NULL;
 }
@@ -197,7 +198,7 @@ static void ask_reinit(struct ha *ha, const struct ha_local *local)
     }
     if (!local->force && (ha->reinit.wanted || is_long(ha->action.kind))) {
         (void)snprintf(
-            text, sizeof text, "%s already in progress",
+            text, sizeof text, "%s" WORDS_BUSY,
             ha->reinit.wanted ? "reinitialize" : pg_action_name(ha->action.kind));
         asks_reply(ha, local->id, 503, text);
         return;

@@ -98,6 +98,7 @@ struct ha_view {
     struct forecast forecast;
     struct forecast_sites sites;
     struct ha_verdict verdict;
+    const char *accepted; /* accept_findings, a line for each. */
     uint32_t member_count;
     struct ha_member_view members[CLUSTER_MEMBERS_MAX]; /* Sorted by name. */
 };

@@ -815,6 +815,7 @@ static void grant_to(
     text_copy_cut(grant->name, sizeof grant->name, name_of(cluster, command->node));
     text_copy_cut(grant->reason, sizeof grant->reason, command->reason);
     text_copy_cut(grant->proof, sizeof grant->proof, command->proof);
+    grant->cover = command->cover;
     push_history(cluster);
 
     cluster->epoch = command->epoch;

@@ -88,6 +88,14 @@ struct cluster_sync {
     struct cluster_standby standbys[CLUSTER_MEMBERS_MAX];
 };
 
+/* What the sentence `proof` of a grant says. Only the events read it. The numbers are stored. */
+enum cluster_cover {
+    CLUSTER_COVER_UNTOLD, /* There is no sentence, or an older version has made or passed it on. */
+    CLUSTER_COVER_NONE,
+    CLUSTER_COVER_PART, /* Commits with a lower synchronous_commit may be lost. */
+    CLUSTER_COVER_ALL,
+};
+
 /* One grant in the history. */
 struct cluster_grant {
     uint64_t epoch; /* 0: none. */
@@ -110,6 +118,7 @@ struct cluster_grant {
     char name[CLUSTER_NAME_SIZE]; /* The name of the node at that time. */
     char reason[CLUSTER_REASON_SIZE];
     char proof[CLUSTER_PROOF_SIZE]; /* For people: why no synchronous commit was lost. */
+    enum cluster_cover cover;
 };
 
 /*
@@ -277,6 +286,7 @@ struct command {
     uint64_t pause; /* RESUME, HANDOVER: the entry of the pause that stands; 0: none. */
     char reason[CLUSTER_REASON_SIZE];
     char proof[CLUSTER_PROOF_SIZE]; /* GRANT */
+    enum cluster_cover cover;       /* GRANT */
     struct cluster_member member;
     uint64_t sync_version;
     struct cluster_sync sync; /* GRANT, HANDOVER, SYNC_BESIDE: the grantee's; owner is not set. */

@@ -26,6 +26,7 @@ static const struct field command_fields[] = {
     FIELD_UINT("pause", struct command, pause),
     FIELD_TEXT("reason", struct command, reason),
     FIELD_TEXT("proof", struct command, proof),
+    FIELD_ENUM("cover", struct command, cover, FIELD_UP_TO(CLUSTER_COVER_ALL), CLUSTER_COVER_NONE),
     FIELDS_MEMBER("member.", struct command, member),
     FIELDS_REQUEST("request.", struct command, request),
     FIELDS_OUTCOME("outcome.", struct command, outcome),
@@ -77,6 +78,8 @@ static const struct field grant_fields[] = {
     FIELD_TEXT("name", struct cluster_grant, name),
     FIELD_TEXT("reason", struct cluster_grant, reason),
     FIELD_TEXT("proof", struct cluster_grant, proof),
+    FIELD_ENUM(
+        "cover", struct cluster_grant, cover, FIELD_UP_TO(CLUSTER_COVER_ALL), CLUSTER_COVER_NONE),
 };
 static const struct field_table grant_table = FIELD_TABLE("grant", grant_fields);
 

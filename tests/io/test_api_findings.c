@@ -90,6 +90,35 @@ static void test_each_code_of_a_member_is_one_series(void **state)
                 "\"n2\",code=\"slot_not_made\",level=\"warning\"} 5\n# HELP"));
 }
 
+static void expect_in_cluster(const struct show *show, const char *words)
+{
+    char *text = show_cluster(show);
+
+    assert_non_null(strstr(text, words));
+    free(text);
+}
+
+#define OUTLOOK(code, level) "\"outlook\": [{\"code\": \"" code "\", \"level\": \"" level "\""
+
+static void test_the_outlook_is_judged_like_the_findings(void **state)
+{
+    const struct show show = show_some();
+
+    (void)state;
+    node.view.members[1].status.pending_restart = true;
+    expect_in_cluster(&show, OUTLOOK("restart_pending", "warning"));
+    node.view.forecast.successor = 2;
+    node.view.sites.count = 1;
+    node.view.sites.sites[0].forecast.help = "add a site";
+    expect_in_cluster(&show, OUTLOOK("site_at_risk", "warning"));
+    node.view.forecast.state = FORECAST_NONE;
+    expect_in_cluster(&show, OUTLOOK("failover_impossible", "warning"));
+    node.health.paused = true;
+    expect_in_cluster(&show, OUTLOOK("cluster_paused", "warning"));
+    node.view.accepted = "cluster_paused";
+    expect_in_cluster(&show, OUTLOOK("cluster_paused", "note"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -97,6 +126,7 @@ int main(void)
         cmocka_unit_test(test_only_a_call_that_is_checked_has_the_details),
         cmocka_unit_test(test_the_notice_of_a_warning_does_not_say_that_clients_are_served),
         cmocka_unit_test(test_each_code_of_a_member_is_one_series),
+        cmocka_unit_test(test_the_outlook_is_judged_like_the_findings),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -396,6 +396,17 @@ static void test_the_texts_of_an_older_node_pass_on_with_their_levels(void **sta
     }
 }
 
+static void test_a_replica_that_is_down_is_wrong_but_not_urgent(void **state)
+{
+    (void)state;
+    findings_add(reported(1), FINDING_LOCALE_MISSING, "");
+    lab_power_off(lab, 2);
+    lab_run(lab, 6000);
+    expect(2, "daemon_unreachable", VERDICT_WRONG);
+    assert_true(findings_have_trait(&view.members[0].findings, FINDING_URGENT));
+    assert_false(findings_have_trait(&view.members[1].findings, FINDING_URGENT));
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -421,6 +432,7 @@ int main(void)
         TEST(test_a_full_list_does_not_change_the_rank),
         TEST(test_a_detail_stays_on_its_node),
         TEST(test_the_texts_of_an_older_node_pass_on_with_their_levels),
+        TEST(test_a_replica_that_is_down_is_wrong_but_not_urgent),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

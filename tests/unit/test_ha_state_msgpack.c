@@ -145,6 +145,7 @@ static void some_command(struct command *command)
     command->pause = some_u64();
     some_text(command->reason, sizeof command->reason);
     some_text(command->proof, sizeof command->proof);
+    command->cover = (enum cluster_cover)(some_u64() % (CLUSTER_COVER_ALL + 1));
     some_member(&command->member);
     command->sync_version = some_u64();
     if (some_bool()) {
@@ -179,6 +180,7 @@ static void some_grant(struct cluster_grant *grant, uint64_t epoch)
     some_text(grant->name, sizeof grant->name);
     some_text(grant->reason, sizeof grant->reason);
     some_text(grant->proof, sizeof grant->proof);
+    grant->cover = (enum cluster_cover)(some_u64() % (CLUSTER_COVER_ALL + 1));
 }
 
 /* Within what cluster_flaw() allows. */
@@ -394,9 +396,9 @@ static void some_message(struct ha_message *message)
  * byte only the padding comes back as zero. Its sum stands in the tests; where another one is
  * found, either it has changed or a field is lost.
  */
-#define COMMAND_PADDING 22
-#define CLUSTER_PADDING 758
-#define MESSAGE_PADDING 147
+#define COMMAND_PADDING 26
+#define CLUSTER_PADDING 1022
+#define MESSAGE_PADDING 151
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
@@ -423,6 +425,7 @@ static void end_grant(struct cluster_grant *grant)
     END_TEXT(grant->name);
     END_TEXT(grant->reason);
     END_TEXT(grant->proof);
+    grant->cover = CLUSTER_COVER_ALL;
 }
 
 static void full_command(struct command *command)
@@ -432,6 +435,7 @@ static void full_command(struct command *command)
     END_TEXT(command->reason);
     END_TEXT(command->request.site);
     END_TEXT(command->proof);
+    command->cover = CLUSTER_COVER_ALL;
     end_member(&command->member);
     command->sync.count = CLUSTER_MEMBERS_MAX;
     command->request.kind = CLUSTER_REQUEST_FAILOVER;

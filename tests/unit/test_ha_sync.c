@@ -1,6 +1,7 @@
 /*
  * Synchronous commits: for whom the primary waits, and who may take over.
  */
+#include "ha/sync_proof.h"
 #include "tests/lib/ha_lab.h"
 
 #include <string.h>
@@ -910,9 +911,15 @@ static void test_nobody_takes_over_who_may_lack_a_commit(void **state)
 static void assert_proof(const char *begin)
 {
     const struct cluster *cluster = lab_cluster(lab);
-    const char *proof = cluster->history[cluster->history_count - 1].proof;
+    struct cluster_grant grant = cluster->history[cluster->history_count - 1];
+    struct cluster_grant older = grant;
 
-    assert_int_equal(strncmp(proof, begin, strlen(begin)), 0);
+    assert_int_equal(strncmp(grant.proof, begin, strlen(begin)), 0);
+    /* The code says the same as the sentence, and needs none of its words. */
+    assert_int_not_equal(grant.cover, CLUSTER_COVER_UNTOLD);
+    older.cover = CLUSTER_COVER_UNTOLD;
+    grant.proof[0] = '?';
+    assert_int_equal(sync_proof_holds(&grant), sync_proof_holds(&older));
 }
 
 static void test_an_operator_may_name_one_that_may_lack_a_commit(void **state)

@@ -33,6 +33,10 @@ def finding(code, level, text, **more):
     return {"code": code, "level": level, "text": text, **more}
 
 
+def pending(name):
+    return [finding("restart_pending", "warning", "new settings wait", member=name)]
+
+
 LEADER = member("n1", "leader", "running")
 FORECAST = {
     "state": "ok", "primary": "n1", "successor": "n2", "reason": None, "help": None,
@@ -121,11 +125,12 @@ STATES = {
              "All is well", ["2 replicas stream", "2 kB behind", "next in line", "1 of 3"]),
     "behind": ({"members": [LEADER, *(member(each, "replica", lag=45 * MB)
                                       for each in ("n2", "n3"))],
-                "forecast": NOBODY},
+                "forecast": NOBODY, "outlook": [finding(
+                    "failover_impossible", "warning", NOBODY["reason"], remedy=NOBODY["help"])]},
                "n1 is the primary, but nobody would take over",
                ["45 MB behind", "let them catch up"]),
     "loss": ({"members": [LEADER, member("n2"), member("n3", "replica", "unknown", **UNHEARD)],
-              "losses": [{"state": "certain", "text": "1,318 commits of n3 were lost."}]},
+              "outlook": [finding("loss_unacknowledged", "warning", "1,318 commits", urgent=True)]},
              "Commits were lost", ["pgbatonctl lost --acknowledge", "not heard for 1 min 23 s"]),
     "no_primary": ({"members": [member("n1", "replica", "unknown"), member("n2", state="running"),
                                 member("n3", state="running")],
@@ -136,7 +141,8 @@ STATES = {
     "address": ({"members": [{**LEADER, "vip": "10.0.0.100"}, member("n2")]},
                 "All is well", ["n1 has the address 10.0.0.100", "vip 10.0.0.100"]),
     "kept_out": ({"members": [{**LEADER, "problem": "is full", "problem_level": "wrong"},
-                              member("n2")], "verdict": {"level": "wrong"}},
+                              member("n2")], "verdict": {"level": "wrong"},
+                  "findings": [finding("disk_full", "wrong", "is full", member="n1", urgent=True)]},
                  "n1 is the primary, but clients are not served", ["is full"]),
     "findings": ({"members": [LEADER, member("n2", problem="both", problem_level="warning")],
                   "findings_left_out": 7, "findings": [
@@ -152,24 +158,28 @@ STATES = {
     "backup": ({"members": [LEADER, member("n2")], "backup": {
         "last": "2031-03-15T12:00:00+00:00", "restorable_since": "2031-02-15T12:00:00+00:00",
         "running": True}}, "All is well", ["Mar 2031", "Feb 2031", "a backup is being made"]),
-    "paused": ({"members": [LEADER, member("n2")], "pause": True, "scope": "it's; mine"},
+    "paused": ({"members": [LEADER, member("n2")], "pause": True, "scope": "it's; mine",
+                "outlook": [finding("cluster_paused", "warning", "there is no failover")]},
                "The cluster is paused", ["pgbatonctl resume 'it'\\''s; mine'"]),
     "many": ({"members": [
         LEADER, member("n2", tags={"clonefrom": True, "site": "Paris"}),
         member("n3", "replica", upstream="n2", lag=MB, replay_lag=900 * MB, pending_restart=True,
                pending_restart_reason={"max_connections": {}}),
         member("n4", "replica", "creating replica", progress="1048576/4194304 kB (25%)"),
-        member("n5", "replica", "start failed", problem="is damaged: `pgbatonctl reinit` helps"),
-        member("n6", "witness", "running")]},
+        member("n5", "replica", "start failed", problem="is damaged"),
+        member("n6", "witness", "running")], "outlook": pending("n3"),
+        "findings": [finding("wal_reset", "wrong", "`pgbatonctl reinit` helps", member="n5")]},
         "n1 is the primary, and 2 things need attention",
         ["1 GB of 4 GB", "pgbatonctl reinit shop n5", "pgbatonctl restart shop n3 --pending",
          "replay 900 MB"]),
     "sites": ({"members": [{**LEADER, "site": "dc1"}, member("n2", site="dc1"),
                            member("n3", "replica", site=MARKUP),
                            member("n4", "replica", site=MARKUP, upstream="n3"),
-                           member("n5", "witness", "running")], "forecast": SITES},
+                           member("n5", "witness", "running")], "forecast": SITES,
+               "outlook": [finding("site_at_risk", "warning", "If dc1 is lost now", subject="dc1",
+                                   remedy="let commits wait")]},
               "n1 is the primary, and 1 thing needs attention",
-              ["2 of 5 votes", "If dc1 is lost now", "Let commits wait", "from n3",
+              ["2 of 5 votes", "If dc1 is lost now", "let commits wait", "from n3",
                "Without a site"]),
     "circle": ({"members": [LEADER, member("n2", upstream="n3"), member("n3", upstream="n2"),
                             member(MARKUP * 2, api_url="javascript:alert(1)")]},
@@ -211,19 +221,20 @@ def test_a_dead_site_has_no_green_tick_and_no_advice_assumes_systemd(show):
              for name in ("dc1", "dc2", "dc3")]
     page = show(forecast={**SITES, "sites": sites}, members=[
         {**LEADER, "site": "dc1"}, member("n2", site="dc2"),
-        member("n3", "replica", "unknown", site="dc3", **UNHEARD)])
+        member("n3", "replica", "unknown", site="dc3", **UNHEARD)],
+        findings=[finding("daemon_unreachable", "wrong", "is not reachable", member="n3")])
     assert page.count("[data-site=dc2] .answer .sign.good") == 1
     assert page.count("[data-site=dc3] .answer .sign.wrong") == 1
     assert "n3" in page.text("#problems") and "journalctl" not in page.text("main")
 
 
 def test_an_update_keeps_what_the_reader_has_chosen(show):
-    page = show(members=[LEADER, member("n2", pending_restart=True)])
+    page = show(members=[LEADER, member("n2", pending_restart=True)], outlook=pending("n2"))
     page.see("#events", "n3 was silent to all")
     page.click("#events summary")
     page.click("button[value=replay_lag]")
     page.evaluate("getSelection().selectAllChildren(document.querySelector('.command'))")
-    Node.cluster = {"members": [LEADER, member("n2", pending_restart=True, lag=MB)]}
+    Node.cluster |= {"members": [LEADER, member("n2", pending_restart=True, lag=MB)]}
     page.see("#nodes", "1 MB behind")
     assert page.count("#events details[open]") == 0
     assert "40 MB" in page.text(".legend")
