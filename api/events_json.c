@@ -130,7 +130,7 @@ static void put_amounts(json_t *item, struct event_loss loss)
     put(item, "bytes", number_if(is_none || loss.bytes > 0, is_none ? 0 : loss.bytes));
     put(item, "transactions",
         number_if(
-            loss.state != EVENT_LOSS_POSSIBLE,
+            is_none || loss.report != NULL,
             !is_none && loss.report != NULL ? loss.report->wal.transactions : 0));
 }
 
@@ -268,7 +268,7 @@ static void put_candidates(json_t *event, const struct event_change *change)
     json_t *list = json_array();
     struct sentence sentence;
 
-    for (uint32_t i = 0; i < change->choice.count; i++) {
+    for (uint32_t i = 0; i < change->choice.count && !change->is_restore; i++) {
         const struct event_candidate *one = &change->choice.candidates[i];
 
         story_add_candidate(change, one, begin(&sentence));
@@ -294,7 +294,9 @@ static void put_loss(
     if (loss.state == EVENT_LOSS_CERTAIN) {
         text_add(text, "; see `" CTL_NAME " lost`");
     }
-    text_add(text, loss.acknowledged ? " (an operator has acknowledged this loss)" : "");
+    text_add(
+        text, loss.acknowledged && !change->is_restore ? " (an operator has acknowledged this loss)"
+                                                       : "");
     add_line(event, "Lost", sentence.data);
 }
 
@@ -331,7 +333,7 @@ json_t *events_make_change(const struct show *show, const struct event_change *c
     add_line(event, "Held up", is_open ? show->view->problem : change->outage.obstacle);
     put_candidates(event, change);
     put(event, "reason", string(change->reason));
-    add_line(event, "Decision", change->reason);
+    add_line(event, "Decision", change->is_restore ? "" : change->reason);
     if (is_open) {
         put(event, "loss", json_null());
     } else {
@@ -517,8 +519,8 @@ json_t *events_make_reason(const struct show *show, const struct cluster_grant *
     struct text *text = begin(&sentence);
 
     text_add(text, grant->reason);
-    if (change != NULL && !story_is_planned(change) && story_cause(change) != EVENT_CAUSE_UNKNOWN &&
-        story_cause(change) != EVENT_CAUSE_UNFIT) {
+    if (change != NULL && (change->is_restore || !story_is_planned(change)) &&
+        story_cause(change) != EVENT_CAUSE_UNKNOWN && story_cause(change) != EVENT_CAUSE_UNFIT) {
         text_addf(text, " (%s: ", change->from);
         story_add_cause(change, text);
         text_add(text, ")");

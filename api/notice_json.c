@@ -39,7 +39,7 @@ static void tell_change(
     text_add(&words->subject, field(change, "text"));
     if (notice->told == EVENT_TOLD_NO_LOSS) {
         text_add(&words->subject, ", nothing was lost");
-    } else {
+    } else if (known->restored_timeline == 0) {
         text_addf(
             &words->subject, ", commits %s lost",
             notice->told == EVENT_TOLD_LOSS ? "were" : "may be");

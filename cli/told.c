@@ -192,3 +192,26 @@ bool told_anywhere(const struct node *cluster, enum finding_code code)
     }
     return at != NULL;
 }
+
+bool told_operation(const struct node *cluster, struct finding *one)
+{
+    const struct node *list = tree_child(cluster, "outlook");
+
+    for (const struct node *at = list == NULL ? NULL : list->first; at != NULL; at = at->next) {
+        read_item(at, one);
+        if (one->code == FINDING_OPERATION_UNFINISHED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void told_add_operation(const struct node *cluster, const char *before, struct text *out)
+{
+    char sentence[FINDING_SENTENCE_SIZE];
+    struct finding one;
+
+    if (told_operation(cluster, &one)) {
+        text_addf(out, "%s%s\n", before, finding_sentence(&one, sentence, sizeof sentence));
+    }
+}

@@ -38,4 +38,9 @@ bool told_has(const struct node *cluster, const struct node *member, enum findin
 /* True if any member has it. */
 bool told_anywhere(const struct node *cluster, enum finding_code code);
 
+/* Gets the finding about the operation that holds the pause. False if there is none. */
+bool told_operation(const struct node *cluster, struct finding *one);
+/* Adds a line with that finding, or nothing. */
+void told_add_operation(const struct node *cluster, const char *before, struct text *out);
+
 #endif

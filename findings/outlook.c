@@ -54,7 +54,12 @@ void outlook_collect(const struct outlook *outlook)
     const struct ha_view *view = outlook->view;
     struct finding one;
 
-    if (outlook->is_paused) {
+    if (view->operation.kind[0] != '\0') {
+        finding_make(
+            &one, FINDING_OPERATION_UNFINISHED, view->operation.kind, view->operation.node,
+            view->operation.back);
+        hand_over(outlook, "", &one);
+    } else if (outlook->is_paused) {
         finding_make(&one, FINDING_CLUSTER_PAUSED);
         hand_over(outlook, "", &one);
     } else if (view->forecast.state == FORECAST_NONE) {

@@ -100,6 +100,10 @@ SHARED(SERVER_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "install the newest one on all nodes, and then run " CTL("restart CLUSTER"))
 
 TOPIC(OUTLOOK, "In `check` and on the status page, without an effect on the verdict")
+ROW(OPERATION_UNFINISHED, OUTLOOK, WARNING, 0,
+    "the cluster is paused for the {*operation} on {node}, which runs or was cut off;",
+    "run the same " CTL("{operation}") " there again, which shows it or goes on, or go back with "
+    CTL("{way_back}"))
 ROW(CLUSTER_PAUSED, OUTLOOK, WARNING, 0,
     "the cluster is paused, so there is no failover", CTL("resume"))
 ROW(FAILOVER_IMPOSSIBLE, OUTLOOK, WARNING, 0, "{why_no_node_takes_over}", "{advice}")

@@ -9,19 +9,6 @@
 #include "ha/ha_impl.h"
 #include "ha/report/view.h"
 
-/* Then the pause is that of the restore, and no member may advise to end it. */
-static bool is_restoring(const struct ha *ha)
-{
-    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
-
-        if (status != NULL && findings_find(&status->findings, FINDING_RESTORE_UNFINISHED, NULL)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool gets_wal(const struct ha_status *status)
 {
     return status->in_recovery && (status->streaming || status->restores_wal);
@@ -85,8 +72,13 @@ static void amend_forecast(const struct ha *ha, struct ha_view *view)
         primary != NULL && forecast->successor == 0 && ha->cluster.pause_index == 0 &&
         peers_find_closed(ha, forecast->primary, primary)) {
         forecast->help = "let the replicas reach the port of the primary's PostgreSQL";
-    } else if (ha->cluster.pause_index != 0 && is_restoring(ha)) {
-        forecast->help = "let the restore end";
+    }
+    /* Nothing may advise to end the pause of an operation. */
+    for (uint32_t i = 0; i <= view->sites.count && view->operation.kind[0] != '\0'; i++) {
+        forecast = i == 0 ? &view->forecast : &view->sites.sites[i - 1].forecast;
+        if (forecast->state == FORECAST_NONE && ha->cluster.pause_index != 0) {
+            forecast->help = "let the command that holds the pause end";
+        }
     }
 }
 
@@ -108,6 +100,7 @@ void verdict_make(const struct ha *ha, struct ha_view *view)
     }
     cluster.is_down = !serves;
     judge_all(&cluster, &found, &view->findings);
+    view->operation = ha_find_operation(ha);
     view->accepted = ha->dynamic.accepted;
     view->verdict = (struct ha_verdict){
         .level = !serves || cluster.has_outage        ? VERDICT_WRONG

@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "findings/operation.h"
 #include "ha/rules/sites.h"
 #include "ha/state/cluster.h"
 #include "ha/state/message.h"
@@ -57,8 +58,9 @@ struct ha_dynamic {
     bool clone_after_failed_rewind;
     bool clone_diverged;    /* The same, and also where a rewind is not possible. */
     bool clone_without_wal; /* A replica that needs WAL which the primary has removed is cloned. */
-    bool clone_without_primary; /* A method of the settings restores backups. */
-    bool standby_cluster;       /* The cluster follows a primary outside of it. */
+    bool clone_without_primary;    /* A method of the settings restores backups. */
+    bool standby_cluster;          /* The cluster follows a primary outside of it. */
+    struct ha_operation operation; /* No decision reads it. */
     char accepted[4096]; /* accept_findings, a line for each. Only findings/verdict.c reads it. */
 };
 

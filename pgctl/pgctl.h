@@ -558,6 +558,7 @@ struct pg_action {
     struct pg_position end;
     struct pg_forks forks; /* FOLLOW: those between `end` and the timeline of `upstream`. */
     uint64_t shared_lsn; /* CLONE, REWIND: only this node has the WAL behind it; 0: it has none. */
+    bool shares_more;    /* After a restore the grants do not tell how much more WAL both have. */
     struct pg_upstream upstream;
     /* PREPARE_STOP: work that only shortens the outage ends by this time; 0: there is no limit. */
     uint64_t until_ms;

@@ -52,11 +52,28 @@ function moment(stamp) {
     return stamp ? `${day(Date.parse(stamp))}, ${clock(Date.parse(stamp))}` : "–";
 }
 
+/**
+ * From when to when a restore works. An older primary tells only its oldest backup.
+ * @param {NonNullable<Cluster["backup"]>} backup
+ */
+function reach({ windows, verified, restorable_since: since }) {
+    if (!windows) {
+        return [figure("back to", moment(since), false)];
+    }
+    const spans = windows.map(({ from, to, open }, index) => figure(index === 0 ? "restores" : "after a gap",
+        open ? `${moment(from)} to the newest archived WAL` : from === to ? `only ${moment(from)}` : `${moment(from)} to ${moment(to)}`,
+        !open && index === windows.length - 1));
+    return [
+        ...spans.length > 0 ? spans : [figure("restores", "nothing", true)],
+        figure("verified", verified ? moment(verified) : "not yet", false),
+    ];
+}
+
 /** @param {Cluster} cluster */
 function drawBackup({ backup }) {
     return backup ? [html("h2", "", "Backups"), html("dl", "lines",
         figure("last", moment(backup.last), false),
-        figure("back to", moment(backup.restorable_since), false),
+        ...reach(backup),
         backup.running && figure("now", "a backup is being made", false))] : [];
 }
 

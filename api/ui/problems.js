@@ -42,6 +42,8 @@ function wordsOf(cluster, finding) {
             subject: "Loss", text, headline: urgent ? "Commits were lost" : "Commits may have been lost",
             commands: ["pgbatonctl lost", "pgbatonctl lost --acknowledge  # afterwards"],
         };
+    case "operation_unfinished":
+        return { subject: "Pause", headline: `The cluster is paused for its ${subject}` };
     case "cluster_paused":
         return { subject: "Pause", text, headline: "The cluster is paused", commands: [`pgbatonctl resume ${word(cluster.scope)}`] };
     case "failover_impossible":
@@ -66,13 +68,24 @@ function wordsOf(cluster, finding) {
 }
 
 /**
+ * Behind a load balancer the answer may be that of an older node, which has no outlook.
+ * @param {Cluster} cluster
+ * @returns {Finding[]}
+ */
+function outlookOf({ outlook, pause, losses, forecast }) {
+    const text = "the node that answers is older than this page, and tells of a pause, a loss or no failover";
+    const hasSome = pause || losses || forecast?.state === "none";
+    return outlook ?? (hasSome ? [{ code: "older_trouble", level: "warning", text, remedy: "run `pgbatonctl check`" }] : []);
+}
+
+/**
  * The worst problem comes first.
  * @param {Cluster} cluster
  */
 export function findProblems(cluster) {
     const order = ["wrong", "warning", "busy"];
     /** @type {Problem[]} */
-    const all = [...cluster.outlook ?? [], ...cluster.findings ?? []].filter(({ level }) => level !== "note").map((finding) => ({
+    const all = [...outlookOf(cluster), ...cluster.findings ?? []].filter(({ level }) => level !== "note").map((finding) => ({
         level: finding.urgent ? "wrong" : "warning",
         subject: finding.member ?? "Cluster",
         text: textOf(finding),

@@ -78,7 +78,9 @@
  * @property {{at: string, to?: string}} [scheduled_switchover]
  * @property {{level: "ok" | "warning" | "wrong"}} [verdict]
  * @property {Forecast} [forecast]
- * @property {{last?: string, restorable_since?: string, running: boolean}} [backup]
+ * @property {{last?: string, restorable_since?: string, running: boolean, verified?: string,
+ *     windows?: {from: string, to: string, open: boolean}[]}} [backup]
+ * @property {object[]} [losses]
  */
 
 /**

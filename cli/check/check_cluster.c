@@ -443,8 +443,13 @@ void check_cluster(
     struct check *check, const struct node *cluster, const struct check_member members[],
     uint32_t count, uint32_t wanted)
 {
+    struct finding operation;
+
     check_primary(check, cluster);
-    if (member_flag(cluster, "pause") && !told_anywhere(cluster, FINDING_RESTORE_UNFINISHED)) {
+    if (told_operation(cluster, &operation)) {
+        check_add_told(check, "pause", "", &operation);
+    } else if (
+        member_flag(cluster, "pause") && !told_anywhere(cluster, FINDING_RESTORE_UNFINISHED)) {
         check_find(check, "pause", "", FINDING_CLUSTER_PAUSED);
     }
     check_names(check, members, count);

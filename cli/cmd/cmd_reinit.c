@@ -12,6 +12,7 @@
 #include "cli/prompt_sys.h"
 #include "cli/select.h"
 #include "cli/waiting.h"
+#include "findings/older.h"
 
 #define QUESTION_SIZE 2048
 #define POLL_MS       2000
@@ -52,7 +53,7 @@ static int send_reinit(
         (void)printf("Success: reinitialize for member %s\n", name);
         status = CTL_OK;
     } else {
-        *busy = text_ends_with(ctl_answer_text(&answer), " already in progress");
+        *busy = older_answer_code(ctl_answer_text(&answer)) == ANSWER_BUSY;
         (void)printf(
             "Failed: reinitialize for member %s, status code=%ld, (%s)\n", name, answer.code,
             ctl_answer_text(&answer));

@@ -10,6 +10,7 @@
 #include "cli/options_sys.h"
 #include "cli/output/show.h"
 #include "cli/output/why.h"
+#include "cli/told.h"
 
 static bool is_number(const char *word)
 {
@@ -75,6 +76,9 @@ int cmd_why(struct ctl *ctl, int argc, char **argv)
     if (ctl_cluster(ctl, names == 1 ? call.words[0] : NULL, &cluster, &err) != STATUS_OK ||
         events_get(ctl, &root, &err) != STATUS_OK) {
         return ctl_fail(&err);
+    }
+    if (form == ROWS_PRETTY) {
+        told_add_operation(cluster, "Now ", &ctl->text);
     }
     return all ? show_all(ctl, tree_child_mutable(root, "events"), form)
                : show_one(ctl, tree_child(root, "events"), epoch, form);

@@ -782,6 +782,7 @@ void rows_footer(const struct node *cluster, bool with_forecast, struct text *ou
     }
     if (node_bool(tree_child(cluster, "pause"), &pause) && pause) {
         text_add(out, " Maintenance mode: on\n");
+        told_add_operation(cluster, " Operation: ", out);
     }
     add_ttl_change(tree_child(cluster, "ttl_change"), out);
     add_switchover(tree_child(cluster, "scheduled_switchover"), out);

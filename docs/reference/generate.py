@@ -251,6 +251,10 @@ def level_of(level: str, traits: str) -> str:
 def findings_page() -> str:
     source = re.sub(r'#include "(.*)"', lambda m: (ROOT / m[1]).read_text(),
                     (ROOT / "findings/table.h").read_text())
+    shared = re.compile(r'^SHARED\((\w+), (\w+), (\w+), (\w+), "[^"]*",', re.MULTILINE)
+    in_check = {code: f"; {own.lower()} in `check`"
+                for code, _, level, own in shared.findall(source) if own != level}
+    source = shared.sub(r"ROW(\1, \2, \3,", source)
     rows = re.findall(rf"^ROW\((\w+), (\w+), (\w+), ([\w |]+),({STRINGS}),({STRINGS})\)$", source,
                       re.MULTILINE)
     if len(rows) != source.count("\nROW("):
@@ -258,7 +262,8 @@ def findings_page() -> str:
     parts = [FINDINGS_HEAD]
     for topic, title in re.findall(r'^TOPIC\((\w+), "(.*)"\)', source, re.MULTILINE):
         parts += [f"## {title}", table(["code", "level", "what it says", "what helps"], (
-            [f"`{code.lower()}`", level_of(level, traits), words_of(sentence), words_of(remedy)]
+            [f"`{code.lower()}`", level_of(level, traits) + in_check.get(code, ""),
+             words_of(sentence), words_of(remedy)]
             for code, of, level, traits, sentence, remedy in rows if of == topic))]
     return page("Findings", parts)
 

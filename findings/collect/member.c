@@ -37,8 +37,13 @@ static const struct ha_status *find_promoted_by_hand(const struct ha *ha)
 static void collect_left_stopped(const struct ha *ha, struct findings *found)
 {
     const struct ha_status *promoted = find_promoted_by_hand(ha);
+    struct finding one;
 
-    if (promoted == NULL) {
+    if (ha_find_operation(ha).kind[0] != '\0') {
+        finding_make(&one, FINDING_STOPPED_IN_PAUSE);
+        one.remedy[0] = '\0'; /* The operation has stopped it, and has its own advice. */
+        findings_put(found, &one);
+    } else if (promoted == NULL) {
         findings_add(found, FINDING_STOPPED_IN_PAUSE);
     } else {
         findings_add(found, FINDING_PROMOTED_BY_HAND, promoted->member.name);

@@ -117,6 +117,11 @@ void event_merge_change(struct event_store *store, const struct event_change *ch
         known->wait = change->wait;
         touch(store, &known->head, is_own);
     }
+    if (change->is_restore && !known->is_restore) {
+        known->is_restore = true;
+        known->restored_timeline = change->restored_timeline;
+        touch(store, &known->head, is_own);
+    }
     if (change->told > known->told) {
         known->told = change->told;
         touch(store, &known->head, is_own);
@@ -228,15 +233,30 @@ const struct event_note *event_find_crash(
 
 /* Losses. */
 
+#define CLOCKS_MS 5000 /* The clocks of two nodes may differ by this much. */
+
 static uint64_t bytes_between(uint64_t from_lsn, uint64_t to_lsn)
 {
     return to_lsn > from_lsn ? to_lsn - from_lsn : 0;
 }
 
-/* The lost WAL begins where that of the new primary ended. */
-static bool has_dropped(const struct event_change *change, const struct event_report *report)
+/* The lost WAL begins where that of the new primary ended. But restored data have written some WAL
+ * of their own before, so a report belongs to the first restore that has left its timeline. */
+static bool has_dropped(
+    const struct event_store *store, const struct event_change *change,
+    const struct event_report *report)
 {
-    return change->start_lsn == report->wal.from_lsn;
+    const struct pg_lost_wal *wal = &report->wal;
+    bool is_first = wal->timeline < change->restored_timeline && wal->from_lsn <= change->start_lsn;
+
+    for (uint32_t i = 0; i < store->change_count && is_first; i++) {
+        const struct event_change *other = &store->changes[i];
+
+        is_first = other->start_lsn != wal->from_lsn &&
+                   (other->head.id >= change->head.id || other->restored_timeline <= wal->timeline);
+    }
+    return change->start_lsn == wal->from_lsn ||
+           (is_first && report->head.wall_ms + CLOCKS_MS >= change->head.wall_ms);
 }
 
 struct event_loss event_loss_of(const struct event_store *store, const struct event_change *change)
@@ -249,14 +269,17 @@ struct event_loss event_loss_of(const struct event_store *store, const struct ev
     for (uint32_t i = 0; i < store->report_count; i++) {
         const struct event_report *report = &store->reports[i];
 
-        if (has_dropped(change, report)) {
+        if (has_dropped(store, change, report)) {
             are_acknowledged = are_acknowledged && report->acknowledged;
             if (loss.report == NULL || report->wal.transactions > loss.report->wal.transactions) {
                 loss.report = report;
             }
         }
     }
-    if (change->choice.proof == EVENT_PROOF_SYNCHRONOUS) {
+    if (change->restored_timeline != 0) {
+        loss.state = EVENT_LOSS_CERTAIN;
+        loss.acknowledged = true; /* The operator has asked for it. */
+    } else if (change->choice.proof == EVENT_PROOF_SYNCHRONOUS) {
         loss.state = EVENT_LOSS_NONE; /* No client was told of the commits in a report. */
     } else if (loss.report != NULL) {
         loss.state = EVENT_LOSS_CERTAIN;
@@ -275,7 +298,7 @@ struct event_loss event_loss_alone(
     const struct event_store *store, const struct event_report *report)
 {
     for (uint32_t i = 0; i < store->change_count; i++) {
-        if (has_dropped(&store->changes[i], report)) {
+        if (has_dropped(store, &store->changes[i], report)) {
             return (struct event_loss){.state = EVENT_LOSS_NONE};
         }
     }

@@ -44,7 +44,8 @@
     X(REBOOTED, "rebooted", false, "its machine went down, and was started again")        \
     X(DAEMON_DOWN, "daemon_down", false, "its daemon was killed, or has crashed")         \
     X(GUARD, "guard", false, "no majority confirmed it as the primary within ttl")        \
-    X(PROMOTION, "promotion", true, "the promotion of its cluster was asked for")
+    X(PROMOTION, "promotion", true, "the promotion of its cluster was asked for")         \
+    X(RESTORE, "restore", true, "its PostgreSQL was stopped for a restore")
 
 enum event_cause {
 #define X(code, word, planned, text) EVENT_CAUSE_##code,
@@ -141,6 +142,9 @@ struct event_change {
     char reason[CLUSTER_REASON_SIZE];
     char proof[CLUSTER_PROOF_SIZE];
     bool acknowledged; /* Somebody knows that commits may be lost. */
+    bool is_restore;   /* A restore held the pause on that node, ... */
+    uint32_t
+        restored_timeline; /* ... and other data serve on this timeline; 0: the same ones do. */
     enum event_told told;
     struct event_outage outage;
     struct event_testimony testimony;

@@ -34,6 +34,8 @@ static const struct field change_fields[] = {
     FIELD_TEXT("reason", struct event_change, reason),
     FIELD_TEXT("proof", struct event_change, proof),
     FIELD_BOOL("acknowledged", struct event_change, acknowledged),
+    FIELD_BOOL("restore", struct event_change, is_restore),
+    FIELD_UINT("restore.timeline", struct event_change, restored_timeline),
     FIELD_ENUM("told", struct event_change, told, FIELD_UP_TO(EVENT_TOLD_LOSS), EVENT_TOLD_LOSS),
     FIELD_UINT("outage", struct event_change, outage.rank),
     FIELD_UINT("outage.since", struct event_change, outage.since_wall_ms),

@@ -162,6 +162,9 @@ static void close_change(
         return;
     }
     change->head = (struct event_head){.id = grant->epoch, .wall_ms = grant->wall_ms};
+    change->is_restore = change->is_restore && grant->node == change->from_node;
+    change->restored_timeline =
+        change->is_restore && grant->parent == 0 ? grant->served_at.timeline : 0;
     change->start_lsn = grant->start.lsn;
     text_copy_cut(change->to, sizeof change->to, grant->name);
     text_copy_cut(change->reason, sizeof change->reason, grant->reason);
@@ -217,7 +220,11 @@ static void follow_open(struct recorder *recorder, const struct ha *ha)
 {
     struct event_store *store = &recorder->store;
     const uint64_t testified = store->open.testimony.rank;
+    const struct ha_operation operation = ha_find_operation(ha);
 
+    store->open.is_restore |= ha->cluster.served.epoch == store->open.from_epoch &&
+                              text_equal(operation.kind, HA_OPERATION_RESTORE) &&
+                              text_equal(operation.node, store->open.from);
     witness_look(recorder, ha);
     store->open.outage.duration_ms = find_duration(recorder, ha);
     if (ha->cluster.served.epoch > store->open.from_epoch) {

@@ -23,6 +23,9 @@ enum event_cause story_cause(const struct event_change *change)
 {
     const enum event_cause own = change->testimony.cause;
 
+    if (change->is_restore) {
+        return EVENT_CAUSE_RESTORE;
+    }
     return own == EVENT_CAUSE_UNKNOWN || causes[change->outage.cause].is_planned
                ? change->outage.cause
                : own;
@@ -97,6 +100,8 @@ void story_add_title(const struct event_change *change, struct story_kinds kinds
 
     if (change->head.id == 0) {
         text_addf(out, "No node is known to be %s. The last one was %s", role, change->from);
+    } else if (change->restored_timeline != 0) {
+        text_addf(out, "Restore on %s: the cluster went back to earlier data", change->to);
     } else if (kinds.was_standby != kinds.is_standby) {
         text_addf(
             out, "The cluster was %s, and %s became the %s",
@@ -256,6 +261,10 @@ static void add_no_loss(const struct event_change *change, struct event_loss los
 
 void story_add_loss(const struct event_change *change, struct event_loss loss, struct text *out)
 {
+    if (change != NULL && change->restored_timeline != 0) {
+        text_add(out, "what was written after those data, which the restore has given up");
+        return;
+    }
     if (loss.state == EVENT_LOSS_CERTAIN) {
         const struct pg_lost_wal *wal = &loss.report->wal;
 

@@ -78,6 +78,18 @@ static uint64_t find_shared(const struct ha *ha)
     return facts->wal_end.lsn > shared_lsn ? shared_lsn : 0;
 }
 
+/* The primary's data go back to files that came from outside, after the WAL of this node began. */
+static bool was_restored_since(const struct ha *ha)
+{
+    const struct cluster_grant *grant = &ha->cluster.last;
+
+    while (grant != NULL && grant->parent != 0) {
+        grant = cluster_parent_of(&ha->cluster, grant);
+    }
+    return grant != NULL && !grant->standby && postgres_marker(ha) != 0 &&
+           grant->epoch > postgres_marker(ha);
+}
+
 static void rebuild(
     struct ha *ha, enum pg_action_kind kind, const struct pg_upstream *upstream, const char *why)
 {
@@ -109,6 +121,7 @@ static void rebuild(
         .is_reinit = ha->reinit.wanted,
         .has_spare_copies = supply_has_spare_copies(ha),
         .shared_lsn = find_shared(ha),
+        .shares_more = was_restored_since(ha),
     };
     if (kind == PG_ACTION_CLONE && !upstream->remote) {
         upstream_choose_clone_source(ha, &action.upstream);

@@ -104,6 +104,9 @@ const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
     if (ha->reinit.wanted || facts->data == PG_DATA_EMPTY) {
         return NULL;
     }
+    if (ha->dynamic.pause && ha->dynamic.operation.kind[0] != '\0') {
+        return "it cannot follow the primary until the command that holds the pause has ended";
+    }
     if (ha->dynamic.pause) {
         return "it cannot follow the primary, and nothing rebuilds it in a pause: run `" CTL_NAME
                " resume` or `" WORDS_REINIT "`";

@@ -7,6 +7,7 @@
 #ifndef PGBATON_HA_VIEW_H
 #define PGBATON_HA_VIEW_H
 
+#include "findings/operation.h"
 #include "findings/verdict.h"
 #include "ha/report/forecast.h"
 #include "ha/rules/replay.h"
@@ -98,6 +99,7 @@ struct ha_view {
     struct forecast forecast;
     struct forecast_sites sites;
     struct ha_verdict verdict;
+    struct ha_operation operation;
     const char *accepted; /* accept_findings, a line for each. */
     uint32_t member_count;
     struct ha_member_view members[CLUSTER_MEMBERS_MAX]; /* Sorted by name. */

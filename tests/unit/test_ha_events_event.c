@@ -275,6 +275,27 @@ static void test_configurations_and_outages_do_not_push_all_other_notes_out(void
     flood_with(ACT_OUTAGE);
 }
 
+static void test_a_restore_takes_its_reports_and_leaves_that_of_a_failover(void **state)
+{
+    const struct event_change failover = change_of(2, EVENT_PROOF_NONE);
+    struct event_change restore = change_of(3, EVENT_PROOF_NONE);
+
+    (void)state;
+    event_merge_change(&store, &restore, true); /* As an older node has seen it. */
+    restore.is_restore = true;
+    restore.restored_timeline = 4;
+    event_merge_change(&other, &restore, true);
+    assert_int_equal(send_to(&other, EVENT_FOR_FILE, &store), STATUS_OK);
+    assert_int_equal(story_cause(&store.changes[0]), EVENT_CAUSE_RESTORE);
+    add_report(25000, 7);
+    assert_int_equal(event_loss_of(&store, &store.changes[0]).report->wal.transactions, 7);
+    assert_int_equal(event_sum_losses(&store).certain + event_sum_losses(&store).possible, 0);
+    event_merge_change(&store, &failover, true);
+    add_report(failover.start_lsn, 9);
+    assert_int_equal(event_sum_losses(&store).transactions, 9);
+    assert_int_equal(event_loss_of(&store, &store.changes[0]).report->wal.transactions, 7);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -288,6 +309,8 @@ int main(void)
         cmocka_unit_test_setup(test_a_full_store_comes_back_whole_from_its_file, set_up),
         cmocka_unit_test_setup(test_bytes_that_are_cut_or_of_another_cluster_are_refused, set_up),
         cmocka_unit_test(test_a_candidate_with_as_much_wal_may_have_lost_a_tie),
+        cmocka_unit_test_setup(
+            test_a_restore_takes_its_reports_and_leaves_that_of_a_failover, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

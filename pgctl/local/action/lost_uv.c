@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "pgctl/datadir/files_lost_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
@@ -22,6 +23,7 @@
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 
 /* pg_waldump reads some 500 MB/s. */
 #define DUMP_LIMIT_MS 60000
@@ -31,6 +33,7 @@ struct lost {
     struct pg_lost_wal reports[PG_LOST_MAX]; /* See lost_uv.c. */
     uint32_t count;
     struct files_lost wal; /* What the running action keeps. */
+    uint64_t from_lsn;     /* Only this node has the WAL behind it; 0: it has none. */
 };
 LOCAL_STATE(lost);
 
@@ -231,9 +234,8 @@ static void copy_up_to(struct local *local, struct pg_position end)
     struct job *job;
     struct begin_args *args;
 
-    if (local->action.shared_lsn == 0 || !local->control_known ||
-        end.lsn <= local->action.shared_lsn ||
-        is_reported(local, end.timeline, local->action.shared_lsn)) {
+    if (local->lost->from_lsn == 0 || !local->control_known || end.lsn <= local->lost->from_lsn ||
+        is_reported(local, end.timeline, local->lost->from_lsn)) {
         go_on(local);
         return;
     }
@@ -250,7 +252,7 @@ static void copy_up_to(struct local *local, struct pg_position end)
             {
                     .wall_ms = clock_wall_ms(),
                     .timeline = end.timeline,
-                    .from_lsn = local->action.shared_lsn,
+                    .from_lsn = local->lost->from_lsn,
                     .to_lsn = end.lsn,
                     },
     };
@@ -278,7 +280,7 @@ static void after_history(struct local *local, struct job *job)
     if (lsn == 0) {
         log_warning("it is not known where the timeline of this node begins");
     } else if (*shared_lsn == 0 || lsn < *shared_lsn) {
-        *shared_lsn = lsn;
+        local->lost->from_lsn = *shared_lsn = lsn;
     }
     copy_up_to(local, local->facts.wal_end);
 }
@@ -294,6 +296,78 @@ static bool was_promoted(const struct local *local)
            (wrote || (local->action.kind == PG_ACTION_REWIND && local->action.shared_lsn == 0));
 }
 
+/* --- 0. After a restore only the two histories tell where the WAL parts. --- */
+
+struct fork_args {
+    uint32_t their_timeline;
+    struct pg_position end;
+    uint64_t fork_lsn; /* 0: the histories do not tell. */
+};
+
+static enum status work_fork(struct job *job, struct err *err)
+{
+    struct fork_args *args = job_args(job, sizeof *args);
+    char *ours = NULL;
+    const enum status status = files_read_history(&job->files, args->end.timeline, &ours, err);
+
+    if (status == STATUS_OK &&
+        history_continues(job->text, args->their_timeline, ours, args->end, &args->fork_lsn)) {
+        args->fork_lsn = args->end.lsn;
+    }
+    free(ours);
+    return status;
+}
+
+static void copy_without_fork(struct local *local)
+{
+    log_warning("it is not known where the restored data part from these, so `pgbatonctl lost` may "
+                "list rows that exist");
+    step_disconnect(local);
+    copy_up_to(local, local->facts.wal_end);
+}
+
+static void after_fork(struct local *local, struct job *job)
+{
+    const struct fork_args *args = job_args(job, sizeof *args);
+
+    if (args->fork_lsn == 0) {
+        copy_without_fork(local);
+        return;
+    }
+    local->lost->from_lsn = args->fork_lsn;
+    step_disconnect(local);
+    copy_up_to(local, local->facts.wal_end);
+}
+
+static void on_their_history(struct local *local, const struct sql_result *result)
+{
+    struct job *job;
+    struct fork_args *args;
+
+    if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
+        sql_cell(result, 0, 1) == NULL) {
+        copy_without_fork(local);
+        return;
+    }
+    job = job_new(local, work_fork, after_fork);
+    args = job_args(job, sizeof *args);
+    *args = (struct fork_args){
+        .their_timeline = local->action.upstream.timeline, .end = local->facts.wal_end};
+    job->may_fail = true;
+    job->text = strdup(sql_cell(result, 0, 1));
+    ASSERT(job->text != NULL);
+    job_submit_action(job);
+}
+
+static void ask_their_history(struct local *local)
+{
+    char question[40];
+
+    text_print(
+        question, sizeof question, "TIMELINE_HISTORY %" PRIu32, local->action.upstream.timeline);
+    step_sql(local, local->work, question, LOCAL_QUERY_MS, on_their_history);
+}
+
 void lost_keep(struct local *local, local_step *next)
 {
     struct job *job;
@@ -301,6 +375,13 @@ void lost_keep(struct local *local, local_step *next)
 
     ASSERT(local->busy && local->awaits.lost_next == NULL);
     local->awaits.lost_next = next;
+    local->lost->from_lsn = local->action.shared_lsn;
+    if (local->action.shares_more && local->action.shared_lsn != 0 &&
+        local->action.upstream.node != 0 &&
+        local->action.upstream.timeline > local->facts.wal_end.timeline) {
+        step_try_there(local, &local->pg.replication, ask_their_history, copy_without_fork);
+        return;
+    }
     if (!was_promoted(local)) {
         copy_up_to(local, local->facts.wal_end);
         return;

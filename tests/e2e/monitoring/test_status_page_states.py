@@ -158,6 +158,17 @@ STATES = {
     "backup": ({"members": [LEADER, member("n2")], "backup": {
         "last": "2031-03-15T12:00:00+00:00", "restorable_since": "2031-02-15T12:00:00+00:00",
         "running": True}}, "All is well", ["Mar 2031", "Feb 2031", "a backup is being made"]),
+    "windows": ({"members": [LEADER, member("n2")], "backup": {
+        "last": "2031-04-15T12:00:00+00:00", "verified": "2031-05-15T12:00:00+00:00", "windows": [
+            {"from": "2031-01-15T12:00:00+00:00", "to": "2031-02-15T12:00:00+00:00", "open": False},
+            {"from": "2031-03-15T12:00:00+00:00", "to": "2031-06-15T12:00:00+00:00", "open": True},
+        ]}}, "All is well",
+        ["Jan 2031", "Feb 2031", "after a gap", "Mar 2031", "newest archived WAL", "May 2031"]),
+    "operation": ({"members": [LEADER, member("n2")], "pause": True, "outlook": [
+        finding("operation_unfinished", "warning", "on n1", subject="upgrade", remedy="go back")]},
+        "The cluster is paused for its upgrade", ["on n1; go back"]),
+    "older": ({"members": [LEADER, member("n2")], "pause": True},
+              "n1 is the primary, and 1 thing needs attention", ["tells of a pause"]),
     "paused": ({"members": [LEADER, member("n2")], "pause": True, "scope": "it's; mine",
                 "outlook": [finding("cluster_paused", "warning", "there is no failover")]},
                "The cluster is paused", ["pgbatonctl resume 'it'\\''s; mine'"]),
