@@ -117,6 +117,15 @@ static bool pauses(const struct node *config)
     return node_bool(tree_child(config, "pause"), &pause) && pause;
 }
 
+/* The note of an operation ends with its pause. An older daemon leaves it behind, and the next
+ * pause must not revive it. */
+static void drop_ended_note(struct node *config)
+{
+    if (!pauses(config) && tree_get(config, "pgbaton_operation.kind") != NULL) {
+        (void)tree_remove(config, "pgbaton_operation");
+    }
+}
+
 /* A replica would take over, with all that this recovery was to undo. False if the caller was told
  * so. */
 static bool may_resume(struct exchange *exchange, const struct ha_view *view)
@@ -212,9 +221,12 @@ static bool is_newest(struct exchange *exchange, const struct ha_view *view)
 void call_config_put(struct exchange *exchange)
 {
     const struct show show = calls_look(exchange->api);
+    struct node *config = tree_copy(exchange->tree, exchange->body);
 
     if (is_newest(exchange, show.view)) {
-        set_config(exchange, show.view, exchange->body);
+        drop_ended_note(config);
+        /* If the copy has found no room, set_config() says so. */
+        set_config(exchange, show.view, config != NULL ? config : exchange->body);
     }
 }
 
@@ -237,7 +249,9 @@ void call_config_patch(struct exchange *exchange)
         answer_sentence(exchange, 503, err.text);
         return;
     }
+    drop_ended_note(config);
     if (tree_merge(exchange->tree, config, exchange->body)) {
+        drop_ended_note(config);
         set_config(exchange, show.view, config);
         return;
     }

@@ -387,6 +387,11 @@ struct conf_dynamic {
     int64_t maximum_lag_on_syncnode_bytes; /* 0, -1: no limit. */
     bool failsafe_mode;
     bool pause;
+    struct conf_operation {
+        const char *kind;
+        const char *node;
+        const char *back;
+    } operation; /* The command that holds the pause. Either all three are NULL, or none is. */
     int64_t member_slots_ttl_ms;
     int64_t tuned_memory_bytes; /* Both may be CONF_UNSET; see tuning.h. */
     int64_t tuned_processors;

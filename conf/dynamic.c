@@ -225,6 +225,10 @@ static void fill_in(struct conf_dynamic *dynamic, struct problems *problems)
         dynamic->master_stop_timeout_ms != CONF_UNSET) {
         dynamic->primary_stop_timeout_ms = dynamic->master_stop_timeout_ms;
     }
+    if (!dynamic->pause || dynamic->operation.kind == NULL || dynamic->operation.node == NULL ||
+        dynamic->operation.back == NULL) {
+        dynamic->operation = (struct conf_operation){NULL, NULL, NULL};
+    }
     standby->active =
         standby->host != NULL || standby->port != NULL || standby->restore_command != NULL;
 }

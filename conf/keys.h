@@ -590,6 +590,12 @@
       "The numbers of parallel workers follow from this many processors in the same way.")         \
     X("pause", "", BOOL, pause, "", "false", NULL, RELOAD,                                         \
       "Nothing happens by itself: no failover, and nobody starts or stops PostgreSQL.")            \
+    X("pgbaton_operation.kind", "", TEXT, operation.kind, "", NULL, "restore", RELOAD,             \
+      "The command that holds the pause. It sets this section, which ends with that pause.")       \
+    X("pgbaton_operation.node", "", TEXT, operation.node, "", NULL, "n1", RELOAD,                  \
+      "The member on which that command runs.")                                                    \
+    X("pgbaton_operation.back", "", TEXT, operation.back, "", NULL, "restore --undo", RELOAD,      \
+      "The words after pgbatonctl that take that command back.")                                   \
     X("member_slots_ttl", "", SECONDS, member_slots_ttl_ms, "0..31536000", "30min", NULL, RELOAD,  \
       "The slot of a member that has vanished is kept this long, and so is an unknown slot "       \
       "whose reader has left.")                                                                    \

@@ -7,6 +7,7 @@
 
 #include "cli/act/switchover.h"
 #include "cli/era.h"
+#include "cli/kit/cluster.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/outlook.h"
@@ -441,6 +442,11 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
     }
     if (status != CTL_OK) {
         return status;
+    }
+    /* An operation cannot go on with another primary, so it must not keep `resume` out. */
+    if (!change->planned && member_flag(cluster, "pause") &&
+        cluster_release(ctl, NULL, false, &err) != STATUS_OK) {
+        (void)fprintf(stderr, "Warning: `resume` may need --force: %s\n", err.text);
     }
     /* It has happened; that nobody can show it now does not change that. */
     if (ctl_cluster(ctl, name, &cluster, &err) != STATUS_OK) {

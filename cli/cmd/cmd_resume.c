@@ -1,14 +1,27 @@
 #include "cli/act/pause.h"
 #include "cli/cmd.h"
+#include "cli/kit/cluster.h"
 
 int cmd_resume(struct ctl *ctl, int argc, char **argv)
 {
     bool wait = false;
+    bool force = false;
     const struct options_spec specs[] = {
         OPTION_FLAG("wait", 0, &wait, "wait until all members have followed"),
+        OPTION_FLAG("force", 0, &force, "even if a restore or an upgrade has not finished"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    struct node *cluster = NULL;
+    struct node *config = NULL;
+    struct err err;
 
-    return call.ok && call.count <= 1 ? pause_change(ctl, call.words[0], false, wait)
-                                      : ctl_call_usage(&call, "resume [OPTION]... [CLUSTER]");
+    if (!call.ok || call.count > 1) {
+        return ctl_call_usage(&call, "resume [OPTION]... [CLUSTER]");
+    }
+    if (!force && (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK ||
+                   ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK ||
+                   cluster_check_free(config, NULL, &err) != STATUS_OK)) {
+        return ctl_fail(&err);
+    }
+    return pause_change(ctl, call.words[0], false, wait);
 }

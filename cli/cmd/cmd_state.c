@@ -15,6 +15,7 @@
 #include "cli/cmd/config.h"
 #include "cli/edit.h"
 #include "cli/editor_sys.h"
+#include "cli/kit/cluster.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/rows.h"
@@ -86,6 +87,7 @@ static int dump(struct ctl *ctl)
         ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
+    (void)tree_remove(config, CLUSTER_NOTE_KEY);
     edit_sort(config);
     leader = member_find(state, member_field(member_find_leader(cluster), "name"));
     put_copy(ctl, root, "scope", cluster, "scope");

@@ -42,13 +42,14 @@ MUST_CHECK enum status cluster_check_versions(
 
 /* --- The pause --- */
 
-#define CLUSTER_NOTE_KEY "operation"
+#define CLUSTER_NOTE_KEY "pgbaton_operation"
 
 /* The note of an operation in the configuration. It ends with its pause. */
 struct cluster_note {
-    const char *kind; /* "restore" */
-    const char *node; /* The member on which it runs. */
-    const char *back; /* The words that go back: "restore --undo". */
+    const char *kind;       /* "restore" */
+    const char *node;       /* The member on which it runs. */
+    const char *back;       /* The words that go back: "restore --undo". */
+    bool spares_bare_pause; /* cluster_release() leaves a pause that has no note. */
 };
 
 /* Begins or ends a pause of no operation. Patroni understands this too. */
@@ -64,7 +65,7 @@ MUST_CHECK enum status cluster_check_free(
     const struct node *config, const struct cluster_note *own, struct err *err);
 
 /* Pauses the cluster and notes the operation, in one write. It can be repeated, and refuses as
- * cluster_check_free() does. */
+ * cluster_check_free() does. While a daemon is older than 0.5.0, there is no note. */
 MUST_CHECK enum status cluster_hold(
     struct ctl *ctl, const struct cluster_note *note, struct err *err);
 

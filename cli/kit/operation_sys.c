@@ -324,8 +324,8 @@ static void tell_step(void *argument)
 
     if (read_journal(operation->journal, &tree, &journal, &err) == STATUS_OK &&
         tree_child(journal, "at") != NULL) {
-        (void)printf(
-            "The step \"%s\" is still %s\n", member_field(journal, "at"),
+        (void)fprintf(
+            stderr, "The step \"%s\" is still %s\n", member_field(journal, "at"),
             member_flag(journal, "undoing") ? "being undone" : "under way");
     }
 }
@@ -365,13 +365,15 @@ int operation_check(struct operation *operation)
 int operation_begin(struct operation *operation)
 {
     const int status = walk_here(operation, OPERATION_ASK);
+    struct err err;
 
     if (status != CTL_OK || operation_step(operation)->name == NULL) {
         return status;
     }
-    if (operation_forget(operation) != CTL_OK || note_step(operation) != CTL_OK) {
+    if (worker_kill(operation->log, &err) != STATUS_OK ||
+        operation_save(operation, &err) != STATUS_OK) {
         (void)undo_here(operation); /* The steps say what fails. */
-        return CTL_FAILED;
+        return ctl_fail(&err);
     }
     return run_worker(operation, work_on);
 }
