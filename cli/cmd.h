@@ -43,6 +43,7 @@ ctl_command cmd_show_config;
 ctl_command cmd_edit_config;
 ctl_command cmd_state;
 ctl_command cmd_backup;
+ctl_command cmd_pgbackrest;
 
 /* Prints the findings of `check`, which `support` also collects. Returns its exit status. */
 int check_report(struct ctl *ctl, const char *name, enum rows_form form, bool is_short);

@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "base/amount.h"
 #include "base/assert.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "cli/output/visible.h"
 #include "conf/conf.h"
@@ -234,12 +236,14 @@ void edit_tell_overruled(const struct node *patch, const struct node *own, struc
     }
 }
 
-static void find_problems(struct tree *tree, const struct node *config, struct problems *problems)
+static struct conf_backup find_problems(
+    struct tree *tree, const struct node *config, struct problems *problems)
 {
     struct conf_dynamic dynamic;
 
     problems_init(problems);
     conf_dynamic_read(&dynamic, tree, config, problems);
+    return dynamic.backup;
 }
 
 static bool is_among(const struct problems *problems, const struct problem *problem)
@@ -275,15 +279,53 @@ static void tell_unknown_codes(
 }
 
 /* The cluster judges the errors, because its version may know other settings than this one. */
+/* A full backup comes no more often than any backup. Without `keep` the count is not known here. */
+static uint64_t describe_reach(const struct conf_backup *backup, struct text *out)
+{
+    const uint64_t day_ms = UINT64_C(86400000);
+    const uint64_t period_ms = u64_max((uint64_t)backup->full_every_ms, (uint64_t)backup->every_ms);
+    const uint64_t reach_ms = period_ms * (backup->keep == CONF_UNSET ? 1 : (uint64_t)backup->keep);
+
+    if (reach_ms > day_ms && reach_ms % day_ms == 0) {
+        text_addf(out, "%llu days", (unsigned long long)(reach_ms / day_ms));
+    } else {
+        amount_add_span(out, reach_ms);
+    }
+    text_add(
+        out, backup->keep == CONF_UNSET ? " for each full backup that pgbackrest.conf keeps" : "");
+    return reach_ms;
+}
+
+static void tell_reach(
+    const struct conf_backup *before, const struct conf_backup *wanted, struct text *out)
+{
+    char spans[2][128];
+    struct text was;
+    struct text will_be;
+
+    text_init(&was, spans[0], sizeof spans[0]);
+    text_init(&will_be, spans[1], sizeof spans[1]);
+    if (before->stanza != NULL && wanted->stanza != NULL &&
+        (describe_reach(wanted, &will_be) < describe_reach(before, &was) ||
+         (before->keep == CONF_UNSET && wanted->keep != CONF_UNSET))) {
+        text_addf(
+            out,
+            "Warning: a restore can go back up to %s now, and only up to %s after this change. "
+            "Older backups expire. A bare number means seconds, so write 12h or 7d\n",
+            was.data, will_be.data);
+    }
+}
+
 void edit_tell_warnings(
     struct tree *tree, const struct node *before, const struct node *wanted, struct text *out)
 {
     struct problems old;
     struct problems found;
+    const struct conf_backup old_backup = find_problems(tree, before, &old);
+    const struct conf_backup new_backup = find_problems(tree, wanted, &found);
 
     tell_unknown_codes(before, wanted, out);
-    find_problems(tree, before, &old);
-    find_problems(tree, wanted, &found);
+    tell_reach(&old_backup, &new_backup, out);
     for (uint32_t i = 0; i < found.count; i++) {
         const struct problem *problem = &found.items[i];
 

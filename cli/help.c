@@ -147,6 +147,13 @@ static const struct help {
      {"backup enable /srv/backup --restart", "backup list", "backup now"},
      "--restart restarts PostgreSQL on each member, which ends its sessions. While the repository "
      "cannot be reached, WAL piles up on the disk of the primary."},
+    {"pgbackrest",
+     "Run this on a node. It runs a command of pgBackRest as the user postgres, with the stanza, "
+     "the repository and the data directory of this node, even while the cluster is down. Your own "
+     "options win. The exit status is that of pgBackRest.",
+     {"pgbackrest info", "pgbackrest check"},
+     "`expire` and `stanza-delete` remove backups, and `stop` stops the archive. `restore` needs "
+     "a --pg1-path, and is only for a copy."},
     {"upgrade",
      "Upgrades the cluster to a new major version of PostgreSQL, with pg_upgrade. Install that "
      "version and run --check on each node. Then begin on the primary, which shows a command for "

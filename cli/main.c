@@ -33,6 +33,7 @@ static const struct command_row {
     {"restart",         cmd_restart,         "restart PostgreSQL on members"                     },
     {"restart-daemon",  cmd_restart_daemon,  "replace the daemon here, while PostgreSQL runs on" },
     {"backup",          cmd_backup,          "turn backups on, list them, or make one now"       },
+    {"pgbackrest",      cmd_pgbackrest,      "run pgBackRest with the stanza of the cluster"     },
     {"upgrade",         cmd_upgrade,         "upgrade PostgreSQL to a new major version"         },
     {"restore",         cmd_restore,         "go back to a point in time, or make a copy of it"  },
     {"reload",          cmd_reload,          "reload the settings of members"                    },

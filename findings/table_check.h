@@ -275,6 +275,11 @@ ROW(HAPROXY_LACKS_NODE, CHECK_HERE, WRONG, 0,
 ROW(HAPROXY_ASKS_NO_ROLE, CHECK_HERE, WARNING, 0,
     "its settings here ask no node whether it is the primary, so writes go to replicas, too",
     "add `option httpchk OPTIONS /primary`, and `check port 8008` to each server")
+ROW(BACKUP_NOT_ENCRYPTED, CHECK_HERE, WARNING, 0,
+    "backups are not encrypted, because pgbackrest.conf has repo1-cipher-pass without "
+    "repo1-cipher-type",
+    "a stanza cannot change its cipher, so on each node put repo1-cipher-type=aes-256-cbc into a "
+    "section [NEW] of that file, and run " CTL("backup enable --stanza NEW"))
 ROW(POOLER_CLIENTS_WAIT, CHECK_HERE, WRONG, 0,
     "at {*host}: a client has waited for {seconds} s, so it is paused, a pool is full, or it does "
     "not reach the primary",

@@ -13,6 +13,7 @@
 #include "cli/check/here_postgres_sys.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
+#include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
@@ -400,6 +401,18 @@ static bool load(struct check *check, struct conf_file *file, const char *path)
     return true;
 }
 
+static void look_at_repository(struct look *look, const struct conf *conf)
+{
+    const struct repository repository = {
+        .backup.stanza = node_text(tree_get(look->config, "auto_backup.stanza")),
+        .environment = conf->postgresql.environment};
+
+    if (repository.backup.stanza != NULL && !conf->witness &&
+        repository_ignores_passphrase(&repository)) {
+        check_find(&look->check, "backups", conf->name, FINDING_BACKUP_NOT_ENCRYPTED);
+    }
+}
+
 static void look_at_all(struct look *look, const char *name)
 {
     const char *path = look->ctl->settings.path;
@@ -433,6 +446,7 @@ static void look_at_all(struct look *look, const char *name)
                                       : find_trusted_view(look->ctl, &file.conf);
 
         look_at_own_name(look, &file.conf);
+        look_at_repository(look, &file.conf);
         for (uint32_t i = 0; i < look->member_count && view != NULL; i++) {
             ask_server(&look->check, &file.conf, view, &look->members[i]);
         }

@@ -213,6 +213,51 @@ static void tell_missing(const struct node *file, const struct node *cluster)
     }
 }
 
+/* The cluster of the file may run on, and two clusters that archive into one stanza spoil it. */
+static int keep_own_archive(struct ctl *ctl, struct node *wanted)
+{
+    static const char *const keys[] = {
+        "auto_backup.stanza",
+        "auto_backup.directory",
+        "auto_backup.require_mark",
+        "auto_backup.upgraded_from",
+        "postgresql.parameters.archive_command",
+        "postgresql.recovery_conf.restore_command",
+    };
+    const char *theirs = node_text(tree_get(wanted, keys[0]));
+    const char *ours;
+    struct node *config = NULL;
+    struct err err;
+
+    if (ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    ours = node_text(tree_get(config, keys[0]));
+    if (ours == NULL && theirs != NULL) {
+        (void)printf(
+            "Warning: this cluster will archive into the stanza %s. If the cluster of the file "
+            "runs on, first give auto_backup in the file another stanza.\n",
+            theirs);
+    }
+    if (ours == NULL || (theirs != NULL && text_equal(ours, theirs) &&
+                         text_equal(
+                             member_field(tree_child(config, "auto_backup"), "directory"),
+                             member_field(tree_child(wanted, "auto_backup"), "directory")))) {
+        return CTL_OK;
+    }
+    (void)printf("This cluster keeps its own repository and its stanza %s.\n", ours);
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        const struct node *own = tree_get(config, keys[i]);
+
+        if (own != NULL || tree_get(wanted, keys[i]) != NULL) {
+            tree_put_path(
+                &ctl->tree, wanted, keys[i],
+                own != NULL ? tree_copy(&ctl->tree, own) : tree_scalar(&ctl->tree, NODE_NULL, ""));
+        }
+    }
+    return CTL_OK;
+}
+
 static int load(struct ctl *ctl, const char *path, bool force)
 {
     struct node *file = NULL;
@@ -238,7 +283,8 @@ static int load(struct ctl *ctl, const char *path, bool force)
     }
     config = tree_child_mutable(file, "config");
     (void)tree_remove(config, "pause");
-    status = config_replace(ctl, cluster, config, force);
+    status = keep_own_archive(ctl, config);
+    status = status != CTL_OK ? status : config_replace(ctl, cluster, config, force);
     if (status == CTL_OK) {
         tell_missing(file, cluster);
     }

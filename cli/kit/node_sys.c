@@ -11,6 +11,7 @@
 #include "cli/kit/dirs_sys.h"
 #include "cli/kit/run_sys.h"
 #include "conf/tls.h"
+#include "conf/tree_json.h"
 #include "pgctl/format/opts.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/os/programs_sys.h"
@@ -43,6 +44,25 @@ enum status this_node_load(const char *path, struct this_node *node, struct err 
     node->postgresql = conf->postgresql;
     conf_tls_imply(conf, false, &node->file.tree, &node->postgresql);
     return STATUS_OK;
+}
+
+const struct node *this_node_stored_config(const struct this_node *node, struct tree *tree)
+{
+    const char *data_dir = node->postgresql.data_dir;
+    char path[THIS_NODE_PATH_SIZE + 32];
+    struct node *config = NULL;
+    char *text = NULL;
+    size_t length = 0;
+    struct err none;
+    bool has_copy = data_dir != NULL;
+
+    if (has_copy) {
+        text_print(path, sizeof path, "%s/patroni.dynamic.json", data_dir);
+        has_copy = file_read_alloc(path, CONF_FILE_BYTES, &text, &length, &none) == STATUS_OK &&
+                   tree_json_parse(tree, text, length, &config, &none) == STATUS_OK;
+    }
+    free(text);
+    return has_copy ? config : tree_get(node->file.root, "bootstrap.dcs");
 }
 
 void this_node_apply(struct this_node *node, const struct node *config)

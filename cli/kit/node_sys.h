@@ -22,6 +22,10 @@ const char *const *this_node_environment(void);
 /* `path` is usually ctl->settings.path. It fails with advice if there are no settings of a node. */
 MUST_CHECK enum status this_node_load(const char *path, struct this_node *node, struct err *err);
 
+/* The cluster's configuration while no daemon answers: the copy in the data directory, or else
+ * bootstrap.dcs, or else NULL. */
+const struct node *this_node_stored_config(const struct this_node *node, struct tree *tree);
+
 /* Adds the cluster's configuration, which also decides whether logins verify the server. */
 void this_node_apply(struct this_node *node, const struct node *config);
 

@@ -5,12 +5,14 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/name.h"
 #include "base/text.h"
 #include "cli/kit/run_sys.h"
 #include "conf/backup.h"
 
-#define LIMIT_MS    60000
-#define ERRORS_SIZE 2048
+#define LIMIT_MS       60000
+#define ERRORS_SIZE    2048
+#define LEAST_FOR_HOST 55
 
 /* The first version of pgBackRest 2 that knows a version of PostgreSQL. */
 static const struct {
@@ -61,8 +63,7 @@ static enum status judge(int code, const char *errors, struct err *err)
         errors[0] == '\0' ? "pgBackRest has failed" : errors);
 }
 
-/* `output` may be NULL. Otherwise the caller frees it after a success. */
-static enum status run(
+enum status repository_run(
     const struct repository *repository, const char *line, char **output, struct err *err)
 {
     char *bytes = malloc(BACKUPS_JSON_MAX + 1);
@@ -83,13 +84,6 @@ static enum status run(
     return status;
 }
 
-static void begin_line(const struct repository *repository, struct text *text, char *line)
-{
-    text_init(text, line, BACKUP_COMMAND_SIZE);
-    text_add(text, "exec ");
-    backup_add_command(text, &repository->backup, NULL);
-}
-
 enum status repository_read(
     const struct repository *repository, struct backups *backups, struct err *err)
 {
@@ -98,9 +92,11 @@ enum status repository_read(
     char *json = NULL;
     enum status status;
 
-    begin_line(repository, &text, line);
+    text_init(&text, line, sizeof line);
+    text_add(&text, "exec ");
+    backup_add_command(&text, &repository->backup, NULL);
     text_add(&text, BACKUP_INFO);
-    status = run(repository, line, &json, err);
+    status = repository_run(repository, line, &json, err);
     if (status == STATUS_OK) {
         status = backups_parse(json, strlen(json), backups, err);
         free(json);
@@ -111,30 +107,115 @@ enum status repository_read(
     return status;
 }
 
-enum status repository_check_program(
-    const struct repository *repository, uint32_t major, struct err *err)
+/* 45 for version 2.45. A version after 2 counts as new enough. */
+static enum status read_version(
+    const struct repository *repository, uint32_t *minor, struct err *err)
 {
     static const char begin[] = "pgBackRest 2.";
     char *version = NULL;
-    enum status status = run(repository, "exec " BACKUP_PROGRAM " version", &version, err);
+    const enum status status =
+        repository_run(repository, "exec " BACKUP_PROGRAM " version", &version, err);
+
+    *minor = status == STATUS_OK && text_starts_with(version, begin)
+                 ? (uint32_t)strtoul(version + strlen(begin), NULL, 10)
+                 : UINT32_MAX;
+    free(version);
+    return status;
+}
+
+enum status repository_check_program(
+    const struct repository *repository, uint32_t major, struct err *err)
+{
+    uint32_t minor = 0;
+    const enum status status = read_version(repository, &minor, err);
     size_t i = 0;
 
-    if (status != STATUS_OK) {
-        return status;
-    }
     while (needs[i].major > major) {
         i++;
     }
-    if (text_starts_with(version, begin) &&
-        strtoul(version + strlen(begin), NULL, 10) < needs[i].least) {
-        status = ERR(
-            err, INVALID,
-            "this machine has %.*s, which is too old for PostgreSQL %u; install version 2.%u or "
-            "later",
-            (int)text_line_length(version), version, (unsigned)major, (unsigned)needs[i].least);
+    return minor >= needs[i].least
+               ? status
+               : ERR(err, INVALID,
+                     "this machine has pgBackRest 2.%u, which is too old for PostgreSQL %u; "
+                     "install version 2.%u or later",
+                     (unsigned)minor, (unsigned)major, (unsigned)needs[i].least);
+}
+
+/* `help` ends with "current: VALUE" and "default: VALUE". With several repositories, newer versions
+ * put a line "repoN: VALUE" for each below "current:". `before` sets variables. */
+static enum status read_option(
+    const struct repository *repository, const char *before, const char *name,
+    char value[REPOSITORY_OPTION_SIZE], struct err *err)
+{
+    static const char *const labels[] = {"\n  repo1: ", "\ncurrent: ", "\ndefault: "};
+    char line[BACKUP_COMMAND_SIZE];
+    char *help = NULL;
+    struct text text;
+    enum status status;
+
+    text_init(&text, line, sizeof line);
+    text_addf(&text, "%sexec ", before);
+    backup_add_command(&text, &repository->backup, NULL);
+    text_addf(&text, " help backup %s", name);
+    status = repository_run(repository, line, &help, err);
+    text_init(&text, value, REPOSITORY_OPTION_SIZE);
+    for (size_t i = 0; i < ARRAY_SIZE(labels) && status == STATUS_OK && text.length == 0; i++) {
+        const char *found = strstr(help, labels[i]);
+
+        if (found != NULL) {
+            found += strlen(labels[i]);
+            text_add_bytes(&text, found, text_line_length(found));
+        }
     }
-    free(version);
-    return status;
+    free(help);
+    return text_overflowed(&text)
+               ? ERR(err, INVALID, "%s in pgbackrest.conf is too long; give at most %d bytes", name,
+                     REPOSITORY_OPTION_SIZE - 1)
+               : status;
+}
+
+enum status repository_read_option(
+    const struct repository *repository, const char *name, char value[REPOSITORY_OPTION_SIZE],
+    struct err *err)
+{
+    return read_option(repository, "", name, value, err);
+}
+
+/* pgBackRest shows a passphrase only if there is a cipher. */
+bool repository_ignores_passphrase(const struct repository *repository)
+{
+    static const char with_cipher[] = "export PGBACKREST_REPO1_CIPHER_TYPE=aes-256-cbc; ";
+    char value[REPOSITORY_OPTION_SIZE];
+    struct err err; /* The daemon reports a pgBackRest that does not work. */
+
+    return read_option(repository, with_cipher, "repo-cipher-pass", value, &err) == STATUS_OK &&
+           value[0] != '\0' &&
+           read_option(repository, "", "repo-cipher-pass", value, &err) == STATUS_OK &&
+           value[0] == '\0';
+}
+
+enum status repository_check_options(const struct repository *repository, struct err *err)
+{
+    char host[REPOSITORY_OPTION_SIZE];
+    uint32_t minor = 0;
+
+    if (read_version(repository, &minor, err) != STATUS_OK ||
+        repository_read_option(repository, "repo-host", host, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (host[0] != '\0' && minor < LEAST_FOR_HOST) {
+        return ERR(
+            err, REFUSED,
+            "pgbackrest.conf has repo1-host, and pgBackRest 2.%u can then make backups only on %s; "
+            "install version 2.%d or later there and on each node, or use a shared directory or S3",
+            (unsigned)minor, host, LEAST_FOR_HOST);
+    }
+    if (repository_ignores_passphrase(repository)) {
+        (void)printf("Warning: backups are not encrypted, because pgbackrest.conf has "
+                     "repo1-cipher-pass without repo1-cipher-type. `" CTL_NAME
+                     " check` has the remedy.\n");
+    }
+    return STATUS_OK;
 }
 
 enum status repository_check_directory(const struct repository *repository, struct err *err)
@@ -156,47 +237,7 @@ enum status repository_check_directory(const struct repository *repository, stru
                " echo \"the user postgres may not write to \\\"$d\\\"; mount the shared volume"
                " there, and then run: sudo chown postgres: $d\";"
                " else exit 0; fi >&2; exit 1");
-    return run(repository, line, NULL, err);
-}
-
-enum status repository_mark(const struct repository *repository, const char *node, struct err *err)
-{
-    const struct conf_backup *backup = &repository->backup;
-    char line[BACKUP_COMMAND_SIZE];
-    struct text text;
-    enum status status;
-
-    begin_line(repository, &text, line);
-    text_addf(&text, BACKUP_QUIET " --repo=1 repo-put " BACKUP_MARKS "/%s/", backup->stanza);
-    backup_add_quoted(&text, node);
-    status = run(repository, line, NULL, err);
-    if (status != STATUS_OK) {
-        err_add_context(err, "this machine cannot write to the repository");
-    }
-    if (status != STATUS_OK || backup->directory == NULL) {
-        return status;
-    }
-    text_init(&text, line, sizeof line);
-    text_add(&text, "test -d ");
-    backup_add_quoted(&text, backup->directory);
-    text_addf(
-        &text,
-        "/" BACKUP_MARKS "/%s || { echo 'pgbackrest.conf says that repo1 is no directory of this "
-        "machine; to use that repository, run `backup enable` without a directory' >&2; exit 1; }",
-        backup->stanza);
-    return run(repository, line, NULL, err);
-}
-
-enum status repository_read_marks(
-    const struct repository *repository, char **names, struct err *err)
-{
-    char line[BACKUP_COMMAND_SIZE];
-    struct text text;
-
-    begin_line(repository, &text, line);
-    text_addf(
-        &text, BACKUP_QUIET " --repo=1 repo-ls " BACKUP_MARKS "/%s", repository->backup.stanza);
-    return run(repository, line, names, err);
+    return repository_run(repository, line, NULL, err);
 }
 
 bool repository_run_shown(

@@ -29,13 +29,24 @@ MUST_CHECK enum status repository_check_program(
 MUST_CHECK enum status repository_check_directory(
     const struct repository *repository, struct err *err);
 
-/* Leaves the mark of this node, which shows the others that they have the same repository. */
-MUST_CHECK enum status repository_mark(
-    const struct repository *repository, const char *node, struct err *err);
+#define REPOSITORY_OPTION_SIZE 1024
 
-/* The names of the nodes that have left a mark, one in each line. The caller frees the text. */
-MUST_CHECK enum status repository_read_marks(
-    const struct repository *repository, char **names, struct err *err);
+/* The value that an option of `backup`, such as "repo-type", has for repo1; "" if it has none. */
+MUST_CHECK enum status repository_read_option(
+    const struct repository *repository, const char *name, char value[REPOSITORY_OPTION_SIZE],
+    struct err *err);
+
+/* True if the user has given a passphrase, and nothing is encrypted with it. */
+bool repository_ignores_passphrase(const struct repository *repository);
+
+/* Refuses options with which each backup would fail, and warns of an ignored passphrase. */
+MUST_CHECK enum status repository_check_options(
+    const struct repository *repository, struct err *err);
+
+/* Runs a line for the shell. `output` may be NULL. Otherwise the caller frees it after a success.
+ */
+MUST_CHECK enum status repository_run(
+    const struct repository *repository, const char *line, char **output, struct err *err);
 
 /* Runs a line for the shell, without a time limit and with the output of this process. `password`
  * is PostgreSQL's, or NULL. True if it has succeeded. */

@@ -6,6 +6,7 @@
 
 #include "cli/kit/meet/invite.h"
 #include "cli/kit/place_sys.h"
+#include "cli/kit/repository/marks.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
@@ -14,8 +15,9 @@
 #include "conf/tuning.h"
 #include "pgctl/os/programs_sys.h"
 
-#define KEEP    "2"
-#define COMMENT "\n# When this node joined, the cluster had "
+#define FILE_NAME "pgbackrest.conf"
+#define KEEP      "2"
+#define COMMENT   "\n# When this node joined, the cluster had "
 
 enum status welcome_check_names(const struct conf_backup *backup, struct err *err)
 {
@@ -48,17 +50,12 @@ struct node *welcome_section(struct tree *tree, const struct conf_backup *backup
     return section;
 }
 
-bool welcome_has_mark(const char *marks, const char *node)
+const char *welcome_directory(const char *typed)
 {
-    for (const char *at = marks; *at != '\0'; at += *at == '\n') {
-        const size_t length = strcspn(at, "\n");
-
-        if (length == strlen(node) && memcmp(at, node, length) == 0) {
-            return true;
-        }
-        at += length;
-    }
-    return false;
+    return text_equal(typed, FILE_NAME) || text_equal(typed, "/etc/" FILE_NAME) ||
+                   text_equal(typed, "/etc/pgbackrest/" FILE_NAME)
+               ? NULL
+               : typed;
 }
 
 /* 0: it is not known. Other checks say so if PostgreSQL is missing. */
@@ -99,9 +96,12 @@ enum status welcome_keep_volume(
 }
 
 static enum status equip(
-    const struct ctl *ctl, const struct repository *repository, const char *node, struct err *err)
+    const struct ctl *ctl, const struct repository *repository, const struct node *root,
+    struct err *err)
 {
-    const enum status status = repository_mark(repository, node, err);
+    const char *bin_dir = node_text(tree_get(root, "postgresql.bin_dir"));
+    const enum status status =
+        marks_leave(repository, member_field(root, "name"), NULL, bin_dir, err);
 
     return status == STATUS_OK ? welcome_keep_volume(ctl, &repository->backup, err) : status;
 }
@@ -109,17 +109,21 @@ static enum status equip(
 enum status welcome_first(
     struct ctl *ctl, const char *directory, bool is_again, struct node *root, struct err *err)
 {
-    const struct repository repository = {
-        .backup = {.stanza = member_field(root, "scope"), .directory = directory}
-    };
+    struct repository repository = {.backup.stanza = member_field(root, "scope")};
+    char retention[REPOSITORY_OPTION_SIZE] = "";
     bool has_stanza = false;
 
     if (directory == NULL) {
         return STATUS_OK;
     }
+    repository.backup.directory = welcome_directory(directory);
+    if (repository.backup.directory == NULL &&
+        repository_read_option(&repository, "repo-retention-full", retention, err) != STATUS_OK) {
+        return err->status;
+    }
     tree_put_path(
         &ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION,
-        welcome_section(&ctl->tree, &repository.backup, true));
+        welcome_section(&ctl->tree, &repository.backup, retention[0] == '\0'));
     if (tree_full(&ctl->tree)) {
         return ERR(err, FULL, "out of memory");
     }
@@ -127,6 +131,7 @@ enum status welcome_first(
         return STATUS_OK;
     }
     if (welcome_check_names(&repository.backup, err) != STATUS_OK ||
+        repository_check_options(&repository, err) != STATUS_OK ||
         check_machine(&repository, root, &has_stanza, err) != STATUS_OK) {
         return err->status;
     }
@@ -137,7 +142,7 @@ enum status welcome_first(
             "or another name with --cluster",
             directory, repository.backup.stanza);
     }
-    return equip(ctl, &repository, member_field(root, "name"), err);
+    return equip(ctl, &repository, root, err);
 }
 
 enum status welcome_tell(struct ctl *ctl, struct text *out, struct err *err)
@@ -169,10 +174,9 @@ static enum status check_shared(
     const struct repository *repository, const char *name, struct err *err)
 {
     char *marks = NULL;
-    enum status status = repository_read_marks(repository, &marks, err);
+    enum status status = marks_read(repository, &marks, err);
 
-    if (status == STATUS_OK &&
-        strlen(marks) <= (welcome_has_mark(marks, name) ? strlen(name) + 1 : 0)) {
+    if (status == STATUS_OK && strlen(marks) <= (marks_has(marks, name) ? strlen(name) + 1 : 0)) {
         status = repository->backup.directory != NULL
                      ? ERR(err, REFUSED,
                            "\"%s\" is not the directory that the other nodes have for the backups; "
@@ -222,5 +226,5 @@ enum status welcome_other(
         (!has_stanza && check_shared(&repository, name, err) != STATUS_OK)) {
         return err->status;
     }
-    return equip(ctl, &repository, name, err);
+    return equip(ctl, &repository, root, err);
 }

@@ -14,8 +14,8 @@ MUST_CHECK enum status welcome_check_names(const struct conf_backup *backup, str
 /* The section auto_backup for this stanza and directory. NULL if the tree is full. */
 struct node *welcome_section(struct tree *tree, const struct conf_backup *backup, bool sets_keep);
 
-/* `marks` is the text of repository_read_marks(). */
-bool welcome_has_mark(const char *marks, const char *node);
+/* NULL if the user has named pgbackrest.conf in place of a directory. */
+const char *welcome_directory(const char *typed);
 
 /* Lets the service of this node stop before the directory of the backups is unmounted. */
 MUST_CHECK enum status welcome_keep_volume(

@@ -1234,6 +1234,31 @@ def test_the_state_is_loaded_into_a_new_cluster(cluster, dump):
     assert cluster["n1"].body("PATCH /config") == CONFIG | {"pause": None}
 
 
+def test_the_state_leaves_a_cluster_its_own_stanza(cluster, dump):
+    state = yaml.safe_load(dump.read_text())
+    state["config"] = {
+        "auto_backup": {"stanza": "production", "directory": "/srv/backup", "keep": 4},
+        "postgresql": {"parameters": {"archive_command": "to production", "work_mem": "8MB"}}}
+    dump.write_text(yaml.safe_dump(state))
+    assert "will archive into the stanza production" in cluster.ctl(
+        "state", "load", str(dump), answers="n\n").stdout
+    cluster.answer_all("GET /config", 200, {"auto_backup": {"stanza": "staging"}})
+    assert "its stanza staging" in well(cluster.ctl("state", "load", "--force", str(dump)))
+    assert cluster["n1"].body("PATCH /config") == {
+        "auto_backup": {"keep": 4}, "postgresql": {"parameters": {"work_mem": "8MB"}}}
+
+
+@pytest.mark.parametrize("settings, reach", [
+    (["every=12", "full_every=7"], "24.0 s"), (["keep=1"], "7 days"), (["every=12h"], None),
+    (["keep=3"], None),
+])
+def test_edit_config_warns_before_its_question_if_backups_reach_less_far(cluster, settings, reach):
+    cluster.answer_all("GET /config", 200, {"auto_backup": {"stanza": "ha", "keep": 2}})
+    said = cluster.ctl("edit-config", *(f"--set=auto_backup.{one}" for one in settings),
+                       answers="n\n").stdout.partition("Apply these")[0]
+    assert f"14 days now, and only up to {reach} after" in said if reach else "Warning" not in said
+
+
 @pytest.mark.parametrize("new, text", [
     # One node went on alone.
     ({"cluster_id": "5f0000aa02345677"}, "is for a cluster that was rebuilt"),

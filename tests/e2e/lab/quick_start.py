@@ -29,9 +29,10 @@ class QuickStartLab(Lab):
         node.home = machine.root / "var/lib/postgresql"
         self.repository = Repository(shipped.prepare_machine(machine), "demo")
 
-    def set_up(self):
+    def set_up(self, *options):
         first, *others = self.nodes
-        setup = self.invite(first, [*shipped.setup_command(), "--cluster", "demo"], others)
+        setup = self.invite(
+            first, [*shipped.setup_command(), "--cluster", "demo", *options], others)
         shipped.trust(self, self.ctl("tls", "authority", on=first).stdout)
         for node in self.nodes.values():
             node.change_settings(

@@ -1,0 +1,70 @@
+#include "cli/backup/job.h"
+
+#include "cli/kit/run_sys.h"
+
+/* The last line of a parameter wins. The server shows no archive_command while its mode is off. */
+#define IN_FILES(name)                                                 \
+    "(SELECT setting FROM pg_file_settings WHERE lower(name) = '" name \
+    "' ORDER BY seqno DESC LIMIT 1)"
+#define MODE_IN_FILES    IN_FILES("archive_mode")
+#define COMMAND_IN_FILES IN_FILES("archive_command")
+#define LIBRARY_IN_FILES IN_FILES("archive_library")
+
+static const char question[] =
+    "SET search_path = pg_catalog, pg_temp;"
+    " SELECT system_identifier, current_setting('server_version_num')::int / 10000,"
+    " pg_is_in_recovery(), current_setting('archive_mode') <> 'off',"
+    " coalesce(lower(" MODE_IN_FILES ") IN ('off', 'false', 'no', '0'), false),"
+    " " COMMAND_IN_FILES ", nullif(" LIBRARY_IN_FILES ", '') FROM pg_control_system()";
+
+enum status backup_read_node(struct backup_job *job, bool needs_cluster, struct err *err)
+{
+    struct ctl *ctl = job->ctl;
+    struct node *config = NULL;
+
+    if (this_node_load(ctl->settings.path, &job->node, err) != STATUS_OK ||
+        (ctl_get(ctl, "/config", &config, NULL, err) != STATUS_OK && needs_cluster)) {
+        return err->status;
+    }
+    job->config = config != NULL ? config : this_node_stored_config(&job->node, &ctl->tree);
+    this_node_apply(&job->node, job->config);
+    job->repository =
+        (struct repository){job->node.dynamic.backup, job->node.postgresql.environment};
+    return STATUS_OK;
+}
+
+static enum status ask_at(struct backup_job *job, const char *host, struct err *err)
+{
+    const struct server_login login = {
+        .host = host,
+        .port = job->postmaster.port,
+        .user = &job->node.postgresql.superuser,
+        .database = job->login.database,
+        .major = server_read_version(job->node.postgresql.data_dir)};
+
+    job->host = host;
+    query_close(job->answer);
+    return server_query(&login, question, &job->answer, err);
+}
+
+enum status backup_ask_server(struct backup_job *job, struct err *err)
+{
+    const struct conf_postgresql *postgresql = &job->node.postgresql;
+    const char *socket_dir = job->postmaster.socket_dir;
+
+    job->login = (struct backup_login){
+        postgresql->listen.port, postgresql->superuser.username, postgresql->database};
+    if (run_become(postgresql->data_dir, err) != STATUS_OK ||
+        server_read_pid(postgresql->data_dir, &job->postmaster, err) != STATUS_OK) {
+        err_add_context(err, "PostgreSQL must run on this node");
+        return err->status;
+    }
+    return socket_dir[0] == '/' && ask_at(job, socket_dir, err) == STATUS_OK
+               ? STATUS_OK
+               : ask_at(job, postgresql->connect_address.host, err);
+}
+
+bool backup_is_told(const struct backup_job *job, enum column column)
+{
+    return text_equal(query_value(job->answer, 0, column), "t");
+}

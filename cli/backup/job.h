@@ -1,0 +1,50 @@
+/* cli/backup/job.h - what `backup` and `pgbackrest` know of this node and its PostgreSQL. */
+#ifndef PGBATON_CLI_BACKUP_JOB_H
+#define PGBATON_CLI_BACKUP_JOB_H
+
+#include "cli/ctl.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/repository/repository_sys.h"
+#include "cli/kit/server_sys.h"
+#include "conf/backup.h"
+
+/* The columns of `answer`. */
+enum column {
+    COLUMN_SYSTEM_ID,
+    COLUMN_MAJOR,
+    COLUMN_IN_RECOVERY,
+    COLUMN_ARCHIVES,
+    COLUMN_STAYS_OFF,
+    COLUMN_COMMAND,
+    COLUMN_LIBRARY,
+};
+
+struct backup_job {
+    struct ctl *ctl;
+    struct this_node node;
+    const struct node *config;
+    struct repository repository; /* Of the configuration, until `enable` has chosen another. */
+    struct postmaster postmaster;
+    const char *host; /* At which this node's PostgreSQL has let us in. */
+    struct backup_login login;
+    struct query *answer;
+
+    /* For `enable`: */
+    bool restarts;
+    bool is_new;      /* The repository does not have the stanza yet. */
+    bool has_changed; /* This run has turned backups on. */
+};
+
+/* Without `needs_cluster` the node's own copy of the configuration will do. */
+MUST_CHECK enum status backup_read_node(
+    struct backup_job *job, bool needs_cluster, struct err *err);
+
+/* Becomes the owner of the data for good, logs in by the socket or else by TCP, and sets `answer`.
+ */
+MUST_CHECK enum status backup_ask_server(struct backup_job *job, struct err *err);
+bool backup_is_told(const struct backup_job *job, enum column column);
+
+/* `backup enable`. Each argument may be NULL. Returns an exit status. */
+int backup_enable(struct backup_job *job, const char *directory, const char *stanza);
+
+#endif
