@@ -1,111 +1,27 @@
 #include "cli/restore/change.h"
 
-#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/act/switchover.h"
+#include "cli/kit/await.h"
+#include "cli/kit/cluster.h"
+#include "cli/kit/worker_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
-#include "cli/restore/copy_sys.h"
+#include "cli/restore/coming_sys.h"
+#include "cli/restore/plan_sys.h"
 #include "cli/restore/serving_sys.h"
 #include "cli/restore/sets_sys.h"
 #include "cli/told.h"
+#include "pgctl/record.h"
 
-#define POLL_SECONDS     0.1
+#define POLL_MS          UINT64_C(100)
 #define WAIT_MS          300000 /* For something that takes seconds. */
 #define CHECKPOINT_BYTES 1024
-#define TELL_MS          30000
 #define SETTLE_MS        60000
-
-#define RUN_AGAIN                                                                         \
-    "No row is lost. Run the same command again, or go back to the data of before with: " \
-    "sudo " CTL_NAME " restore --undo"
-
-/* --- The note --- */
-
-static void put_number(struct ctl *ctl, struct node *note, const char *key, uint64_t number)
-{
-    char text[24];
-
-    (void)snprintf(text, sizeof text, "%" PRIu64, number);
-    ctl_put_text(ctl, note, key, text);
-}
-
-static uint64_t get_number(const struct node *note, const char *key)
-{
-    return strtoull(member_field(note, key), NULL, 10);
-}
-
-static int reach(struct change *change, enum change_step step)
-{
-    const struct restore_facts *facts = &change->restore.facts;
-    struct ctl *ctl = change->restore.node.ctl;
-    struct node *note = tree_map(&ctl->tree);
-    struct err err;
-
-    if (note != NULL) {
-        put_number(ctl, note, "step", step);
-        ctl_put_text(ctl, note, "what", change->what);
-        ctl_put_text(ctl, note, "data_dir", change->restore.node.upgrade.old_data);
-        ctl_put_text(ctl, note, "in", facts->in);
-        ctl_put_text(ctl, note, "out", facts->out);
-        ctl_put_text(ctl, note, "roles", facts->roles);
-        put_number(ctl, note, "line", facts->line);
-        put_number(ctl, note, "timeline", facts->timeline);
-        put_number(ctl, note, "highest", facts->highest);
-        put_number(ctl, note, "had_losses", change->had_losses);
-        put_number(ctl, note, "left_ms", facts->left_wall_ms);
-    }
-    if (tree_full(&ctl->tree)) {
-        return ctl_error("out of memory");
-    }
-    if (finish_write(&change->finish, note, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    change->step = step;
-    return CTL_OK;
-}
-
-int change_recall(struct change *change)
-{
-    struct restore_facts *facts = &change->restore.facts;
-    struct upgrade *upgrade = &change->restore.node.upgrade;
-    struct node *note = NULL;
-    struct err err;
-
-    if (finish_read(&change->finish, &change->restore.node.ctl->tree, &note, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    if (note == NULL) {
-        return CTL_OK;
-    }
-    change->what = member_field(note, "what");
-    change->step = (enum change_step)get_number(note, "step");
-    text_copy_cut(upgrade->old_data, sizeof upgrade->old_data, member_field(note, "data_dir"));
-    text_copy_cut(facts->in, sizeof facts->in, member_field(note, "in"));
-    text_copy_cut(facts->out, sizeof facts->out, member_field(note, "out"));
-    text_copy_cut(facts->roles, sizeof facts->roles, member_field(note, "roles"));
-    facts->line = (uint32_t)get_number(note, "line");
-    facts->timeline = (uint32_t)get_number(note, "timeline");
-    facts->highest = (uint32_t)get_number(note, "highest");
-    change->had_losses = get_number(note, "had_losses") != 0;
-    facts->left_wall_ms = get_number(note, "left_ms");
-    return change->step <= CHANGE_SERVED && upgrade->old_data[0] == '/' && facts->in[0] == '.' &&
-                   facts->out[0] == '.'
-               ? CTL_OK
-               : ctl_error("\"%s\" is damaged", change->finish.note);
-}
-
-/* This one has ended, so the next run begins anew. */
-static int fail_for_good(const struct change *change)
-{
-    struct err err;
-
-    return finish_forget(&change->finish, &err) == STATUS_OK ? CTL_FAILED : ctl_fail(&err);
-}
 
 /* --- What the daemon of this node says --- */
 
@@ -123,148 +39,255 @@ struct sight {
     uint64_t epoch;
 };
 
-static const char *own_name(const struct change *change)
+static const char *own_name(const struct restore *restore)
 {
-    return change->restore.node.file.conf.name;
+    return restore->node.file.conf.name;
 }
 
-static const struct node *own_member(const struct change *change)
+static const struct node *own_member(const struct restore *restore)
 {
-    return member_find(change->restore.cluster, own_name(change));
+    return member_find(restore->cluster, own_name(restore));
 }
 
-static struct sight look(const struct change *change)
+/* NULL if the daemon does not answer. */
+static const struct node *ask(const struct restore *restore, const char *path)
 {
-    struct ctl *ctl = change->restore.node.ctl;
-    const struct tree before = ctl->tree;
-    struct sight sight = {.answers = false};
-    struct node *status = NULL;
-    struct node *config = NULL;
-    struct node *state = NULL;
+    struct node *root = NULL;
     struct err silent;
 
-    if (ctl_get_from(ctl, own_member(change), "/state", &state, &silent) == STATUS_OK &&
-        ctl_get_from(ctl, own_member(change), "/config", &config, &silent) == STATUS_OK &&
-        ctl_get_from(ctl, own_member(change), "/patroni", &status, &silent) == STATUS_OK) {
-        const struct node *epoch = tree_child(state, "epoch");
-        const struct node *raft = tree_child(state, "raft");
-        const struct node *server = tree_child(state, "postgresql");
+    return ctl_get_from(restore->ctl, own_member(restore), path, &root, &silent) == STATUS_OK
+               ? root
+               : NULL;
+}
 
-        sight = (struct sight){
-            .answers = member_number(epoch, "number") != 0 &&
-                       member_number(raft, "applied_index") >= member_number(raft, "last_index"),
-            .epoch = member_number(epoch, "number"),
-            .is_paused = member_flag(config, "pause"),
-            .pause_stands = member_flag(status, "pause"),
-            .is_granted = text_equal(member_field(epoch, "grantee"), own_name(change)),
-            .is_serving = text_equal(member_field(epoch, "phase"), "serving"),
-            .is_stopped = text_equal(member_field(server, "run"), "stopped"),
-            .is_writable = member_flag(server, "writable"),
-            .has_marker = member_number(server, "marker_epoch") != 0,
-            .has_id = strtoull(member_field(server, "data_dir"), NULL, 16) != 0,
-        };
-        (void)!pg_lsn_parse(member_field(server, "wal_end"), &sight.wal_end_lsn); /* Or it is 0. */
-    }
-    ctl->tree = before;
+static struct sight look(const struct restore *restore)
+{
+    const struct node *state = ask(restore, "/state");
+    const struct node *config = ask(restore, "/config");
+    const struct node *status = ask(restore, "/patroni");
+    const struct node *epoch = tree_child(state, "epoch");
+    const struct node *raft = tree_child(state, "raft");
+    const struct node *server = tree_child(state, "postgresql");
+    struct sight sight = {
+        .answers = config != NULL && status != NULL && member_number(epoch, "number") != 0 &&
+                   member_number(raft, "applied_index") >= member_number(raft, "last_index"),
+        .epoch = member_number(epoch, "number"),
+        .is_paused = member_flag(config, "pause"),
+        .pause_stands = member_flag(status, "pause"),
+        .is_granted = text_equal(member_field(epoch, "grantee"), own_name(restore)),
+        .is_serving = text_equal(member_field(epoch, "phase"), "serving"),
+        .is_stopped = text_equal(member_field(server, "run"), "stopped"),
+        .is_writable = member_flag(server, "writable"),
+        .has_marker = member_number(server, "marker_epoch") != 0,
+        .has_id = strtoull(member_field(server, "data_dir"), NULL, 16) != 0,
+    };
+
+    (void)!pg_lsn_parse(member_field(server, "wal_end"), &sight.wal_end_lsn); /* Or it is 0. */
     return sight;
 }
 
-typedef bool condition(const struct change *change, const struct sight *sight);
+typedef bool condition(const struct restore *restore, const struct sight *sight);
 
-/* `sight` becomes the one in which it is so. */
-static int await(
-    const struct change *change, condition *is_so, const char *what, struct sight *sight)
+/* `sight` becomes the one in which it is so. Without `is_so` any answer will do. */
+static int see(
+    const struct restore *restore, condition *is_so, const char *what, struct sight *sight)
 {
-    const uint64_t end_ms = clock_boot_ms() + WAIT_MS;
+    struct await await = await_begin(restore->ctl, WAIT_MS, POLL_MS);
 
-    for (*sight = look(change); !sight->answers || !is_so(change, sight); *sight = look(change)) {
-        if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
-            return ctl_error(
-                "the daemon of this node has not %s; `" CTL_NAME " list` says why", what);
+    do {
+        *sight = look(restore);
+        if (sight->answers && (is_so == NULL || is_so(restore, sight))) {
+            return CTL_OK;
         }
+        await_tell(&await, "The daemon of this node has not %s yet", what);
+    } while (await_more(&await));
+    return ctl_error("the daemon of this node has not %s; `" CTL_NAME " list` says why", what);
+}
+
+static int post(
+    const struct restore *restore, const struct node *to, const char *path, const struct node *body,
+    uint64_t timeout_ms)
+{
+    struct err err;
+
+    return cluster_post(restore->ctl, to, path, body, timeout_ms, &err) == STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+/* `state` is that of a daemon, or NULL if none has answered. */
+static bool is_away(const struct node *state, const struct node *member)
+{
+    const struct node *heard =
+        state == NULL ? NULL : member_find(state, member_field(member, "name"));
+
+    return heard != NULL && (!member_flag(heard, "fresh") || member_flag(heard, "leaving"));
+}
+
+/* --- Beside the cluster --- */
+
+static bool is_undo(const struct restore *restore)
+{
+    return text_equal(restore->what, RESTORE_UNDO);
+}
+
+static int plan(void *job)
+{
+    const struct restore *restore = job;
+    const struct node *members = tree_child(restore->cluster, "members");
+    const struct node *state = ask(restore, "/state");
+
+    if (serving_as_owner(job, is_undo(restore) ? plan_undo : plan_restore) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    for (const struct node *at = members->first; at != NULL; at = at->next) {
+        if (!member_is_witness(at) && is_away(state, at)) {
+            (void)printf(
+                "%s does not answer. When it is back, it may need `" CTL_NAME " reinit`\n",
+                member_field(at, "name"));
+        }
+    }
+    if (!member_is_leader(own_member(restore))) {
+        (void)printf("First a switchover makes this node the primary\n");
     }
     return CTL_OK;
 }
 
-static bool answers(const struct change *change, const struct sight *sight)
+static int confirm(void *job)
 {
-    (void)change;
-    return sight->answers;
+    const struct restore *restore = job;
+    const char *question =
+        is_undo(restore) ? "Undo the restore?" : "Take the whole cluster back to that time?";
+
+    return restore->force || prompt_confirm(question) ? CTL_OK : CTL_FAILED;
 }
 
-/* --- Requests --- */
-
-static int ask_of(
-    const struct change *change, const struct node *member, const struct ctl_request *request)
+static bool serves(const struct restore *restore, const struct sight *sight)
 {
-    struct ctl *ctl = change->restore.node.ctl;
-    struct client_answer answer;
-    struct err err;
-    int status = CTL_OK;
+    (void)restore;
+    return sight->is_granted && sight->is_serving && sight->is_writable && sight->has_marker;
+}
 
-    if (ctl_send_to(ctl, member, request, &answer, &err) != STATUS_OK) {
-        status = ctl_error("%s: %s", member_field(member, "name"), err.text);
-    } else if (answer.code != 200) {
-        status = ctl_error("%s: %s", member_field(member, "name"), ctl_answer_text(&answer));
+static int take_over(void *job)
+{
+    struct restore *restore = job;
+    const struct node *cluster;
+    struct sight sight;
+
+    if (member_is_leader(own_member(restore))) {
+        return CTL_OK;
     }
-    client_answer_deinit(&answer);
-    return status;
+    if (switchover_to(restore->ctl, own_name(restore)) != CTL_OK ||
+        see(restore, serves, "taken over", &sight) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    cluster = ask(restore, "/cluster");
+    restore->cluster = cluster != NULL ? cluster : restore->cluster;
+    return serving_as_owner(restore, plan_undo_timeline);
 }
 
-static int set_pause(const struct change *change, bool pause)
+static int recover(void *job)
 {
-    struct tree *tree = &change->restore.node.ctl->tree;
-    struct node *body = tree_map(tree);
-
-    tree_put(
-        tree, body, "pause",
-        pause ? tree_scalar(tree, NODE_BOOL, "true") : tree_scalar(tree, NODE_NULL, ""));
-    return ask_of(
-        change, own_member(change),
-        &(struct ctl_request){
-            .method = "PATCH", .path = "/config", .body = body, .timeout_ms = CTL_ACTION_MS});
+    return is_undo(job) ? CTL_OK : serving_as_owner(job, coming_recover);
 }
+
+static int discard(void *job)
+{
+    if (serving_as_owner(job, coming_discard) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf("This was called off. The cluster goes on with the data that it had\n");
+    return CTL_OK;
+}
+
+static int leave(void *job)
+{
+    struct restore *restore = job;
+    const struct node *cluster;
+    const struct node *losses;
+
+    if (serving_as_owner(restore, serving_leave) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    cluster = ask(restore, "/cluster");
+    losses = tree_child(cluster, "losses");
+    restore->had_losses = cluster == NULL || (losses != NULL && losses->count > 0);
+    restore->stage = RESTORE_HELD;
+    (void)printf("If this breaks off, the cluster stays paused. Then run the same command again\n");
+    return CTL_OK;
+}
+
+/* --- The pause --- */
+
+#define NOTE(restore) \
+    (&(struct cluster_note){.kind = "restore", .node = own_name(restore), .back = "restore --undo"})
 
 /* The primary loses its standby.signal when its guard has let go of it. A stop before that would
  * be a failover. */
-static bool is_left_to_us(const struct change *change, const struct sight *sight)
+static bool is_left_to_us(const struct restore *restore, const struct sight *sight)
 {
-    char signal[UPGRADE_FILE_SIZE];
+    char signal[LINKS_FILE_SIZE];
 
-    (void)snprintf(
-        signal, sizeof signal, "%s/standby.signal", change->restore.node.upgrade.old_data);
+    (void)snprintf(signal, sizeof signal, "%s/standby.signal", restore->data);
     return sight->is_paused &&
            (!sight->is_granted ||
             (sight->pause_stands && (sight->is_stopped || !file_exists(signal))));
 }
 
-static int hold(const struct change *change, struct sight *sight)
+static int hold(const struct restore *restore, struct sight *sight)
 {
-    return set_pause(change, true) == CTL_OK ? await(change, is_left_to_us, "paused", sight)
-                                             : CTL_FAILED;
+    struct err err;
+
+    return cluster_hold(restore->ctl, NOTE(restore), &err) == STATUS_OK
+               ? see(restore, is_left_to_us, "paused", sight)
+               : ctl_fail(&err);
+}
+
+static int release(const struct restore *restore, bool resumes)
+{
+    struct err err;
+
+    return cluster_release(restore->ctl, NOTE(restore), resumes, &err) == STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+/* A second run may begin with any step, so each one that touches the data calls this too. */
+static int begin_pause(void *job)
+{
+    struct sight sight = {.answers = false};
+
+    if (hold(job, &sight) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return sight.is_granted
+               ? CTL_OK
+               : ctl_error("this node is not the primary any more, so this cannot go on");
+}
+
+static int end_pause(void *job)
+{
+    return release(job, true);
 }
 
 /* --- The directories --- */
 
-static bool has_set(const struct change *change, const char *end)
+static int seal(void *job)
 {
-    return sets_exists(change->restore.node.upgrade.old_data, end);
-}
-
-static enum status stop_and_seal(struct restore *restore, struct err *err)
-{
-    return serving_stop(restore, restore->node.upgrade.old_data, err) == STATUS_OK
-               ? copy_seal(restore, err)
-               : err->status;
+    if (begin_pause(job) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf("The cluster is paused, and its primary stops\n");
+    return serving_as_owner(job, coming_seal);
 }
 
 /* Without a primary the daemon starts what it finds, even in a pause. So only a directory that has
  * another name is sure to stay without a server. */
 static enum status move_links(struct restore *restore, struct err *err)
 {
-    const char *data = restore->node.upgrade.old_data;
+    const char *data = restore->data;
     const struct restore_facts *facts = &restore->facts;
-    char going[UPGRADE_PATH_SIZE];
+    char going[DIRS_PATH_SIZE];
 
     sets_name(data, facts->out, going);
     if (!sets_exists(data, facts->in)) {
@@ -277,14 +300,14 @@ static enum status move_links(struct restore *restore, struct err *err)
                : err->status;
 }
 
-static enum status exchange(struct restore *restore, struct err *err)
+static enum status rename_sets(struct restore *restore, struct err *err)
 {
-    const char *data = restore->node.upgrade.old_data;
+    const char *data = restore->data;
     struct controldata control;
 
     if (move_links(restore, err) != STATUS_OK ||
         sets_bring_in(data, restore->facts.in, err) != STATUS_OK ||
-        serving_read_control(restore, data, &control, err) != STATUS_OK) {
+        server_read_control(restore->programs, data, &control, err) != STATUS_OK) {
         return err->status;
     }
     restore->facts.checkpoint_lsn = control.checkpoint_lsn;
@@ -292,218 +315,143 @@ static enum status exchange(struct restore *restore, struct err *err)
     return STATUS_OK;
 }
 
-static enum status clear_up(struct restore *restore, struct err *err)
+static int exchange(void *job)
 {
-    return serving_stop(restore, restore->node.upgrade.new_data, err) == STATUS_OK
-               ? copy_discard(restore, err)
-               : err->status;
+    return begin_pause(job) == CTL_OK ? serving_as_owner(job, rename_sets) : CTL_FAILED;
+}
+
+/* Just after the renames the daemon still tells the marker of the other files. */
+static bool has_served(const struct restore *restore, const struct sight *sight)
+{
+    char path[LINKS_FILE_SIZE];
+    char text[RECORD_TEXT_SIZE];
+    struct pg_record record;
+    struct err none;
+
+    (void)snprintf(path, sizeof path, "%s/" RECORD_FILE_NAME, restore->data);
+    return file_read(path, text, sizeof text, NULL, &none) == STATUS_OK &&
+                   record_parse(text, &record, &none) == STATUS_OK
+               ? record.marker_epoch != 0
+               : sight->has_marker;
 }
 
 /* The daemon looks at the directory once a second. Until then it would write the record of the
  * other files into it, and tell their end of WAL. */
-static bool has_end(const struct change *change, const struct sight *sight)
+static bool has_end(const struct restore *restore, const struct sight *sight)
 {
-    const struct restore_facts *facts = &change->restore.facts;
+    const struct restore_facts *facts = &restore->facts;
 
     return sight->wal_end_lsn > facts->checkpoint_lsn &&
            (!facts->is_clean || sight->wal_end_lsn - facts->checkpoint_lsn < CHECKPOINT_BYTES);
 }
 
-/* --- Back --- */
-
-static bool sees_old_data(const struct change *change, const struct sight *sight)
+static bool sees_old_data(const struct restore *restore, const struct sight *sight)
 {
-    return sight->has_marker && (!sight->is_stopped || has_end(change, sight));
+    return sight->has_marker && (!sight->is_stopped || has_end(restore, sight));
 }
 
 /* The data directory has WAL of the cluster, and it is not the one from before. Its rows may be
  * nowhere else. */
-static bool is_in_use(const struct change *change, const struct sight *sight)
+static bool is_in_use(const struct restore *restore, const struct sight *sight)
 {
-    const struct restore_facts *facts = &change->restore.facts;
-
-    return has_set(change, facts->out) && has_set(change, "/PG_VERSION") &&
-           (sight->has_marker || has_set(change, facts->in));
-}
-
-static int leave_as_it_is(const struct change *change)
-{
-    (void)ctl_error(
-        "the cluster has gone on meanwhile, so no directory is touched. Look whether its primary "
-        "has the data that you want, and whether it is still paused. Those from before are in "
-        "\"%s%s\"",
-        change->restore.node.upgrade.old_data, change->restore.facts.out);
-    return fail_for_good(change);
+    return sets_exists(restore->data, "/PG_VERSION") &&
+           (has_served(restore, sight) || sets_exists(restore->data, restore->facts.in));
 }
 
 /* The links move to their end first, so that the way back is the same work. */
-static int turn_round(struct change *change)
+static int turn_round(struct restore *restore)
 {
-    struct restore_facts *facts = &change->restore.facts;
-    char in[RESTORE_END_SIZE];
+    const struct restore_facts before = restore->facts;
+    struct sight sight;
+    struct err err;
 
-    if (serving_as_owner(&change->restore, move_links) != CTL_OK) {
+    /* A cluster that has gone on is not paused again. And while the pause is awaited, a start
+     * that is under way may end, so only the last look decides. */
+    if (see(restore, NULL, "answered", &sight) != CTL_OK ||
+        (!is_in_use(restore, &sight) && hold(restore, &sight) != CTL_OK)) {
         return CTL_FAILED;
     }
-    text_copy_cut(in, sizeof in, facts->in);
-    text_copy_cut(facts->in, sizeof facts->in, facts->out);
-    text_copy_cut(facts->out, sizeof facts->out, in);
-    return reach(change, CHANGE_BACK);
+    if (is_in_use(restore, &sight)) {
+        (void)ctl_error(
+            "the cluster has gone on meanwhile, so no directory is touched. Look whether its "
+            "primary has the data that you want, and whether it is still paused. Those from before "
+            "are in \"%s%s\"",
+            restore->data, before.out);
+        return release(restore, false) == CTL_OK ? OPERATION_ENDED : CTL_FAILED;
+    }
+    if (serving_as_owner(restore, move_links) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    text_copy_cut(restore->facts.in, RESTORE_END_SIZE, before.out);
+    text_copy_cut(restore->facts.out, RESTORE_END_SIZE, before.in);
+    restore->stage = RESTORE_BACK;
+    return operation_save(&restore->operation, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
 /* After the pause the cluster starts the data of before, or another node takes over. */
-static int take_back(struct change *change)
+static int exchange_back(void *job)
 {
-    struct restore *restore = &change->restore;
+    struct restore *restore = job;
+    const bool turns =
+        restore->stage != RESTORE_BACK && sets_exists(restore->data, restore->facts.out);
+    const int status = turns ? turn_round(restore) : CTL_OK;
     struct sight sight;
 
-    if (change->step == CHANGE_HELD && has_set(change, restore->facts.out)) {
-        /* A cluster that has gone on is not paused again. And while the pause is awaited, a start
-         * that is under way may end, so only the last look decides. */
-        if (await(change, answers, "answered", &sight) != CTL_OK ||
-            (!is_in_use(change, &sight) && hold(change, &sight) != CTL_OK)) {
-            return ctl_error("this has stopped half way. " RUN_AGAIN);
-        }
-        if (is_in_use(change, &sight)) {
-            return leave_as_it_is(change);
-        }
-        if (turn_round(change) != CTL_OK) {
-            return ctl_error("this has stopped half way. " RUN_AGAIN);
-        }
+    if (status != CTL_OK || restore->stage != RESTORE_BACK) {
+        return status;
     }
-    if ((change->step == CHANGE_BACK && has_set(change, restore->facts.in) &&
-         (hold(change, &sight) != CTL_OK || serving_as_owner(restore, exchange) != CTL_OK)) ||
-        (change->step == CHANGE_BACK &&
-         await(change, sees_old_data, "read the data", &sight) != CTL_OK) ||
-        (change->step != CHANGE_BESIDE && set_pause(change, false) != CTL_OK) ||
-        serving_as_owner(restore, clear_up) != CTL_OK) {
-        return ctl_error("this has stopped half way. " RUN_AGAIN);
+    if ((sets_exists(restore->data, restore->facts.in) && hold(restore, &sight) != CTL_OK) ||
+        serving_as_owner(restore, rename_sets) != CTL_OK) {
+        return CTL_FAILED;
     }
-    (void)printf("This was called off. The cluster goes on with the data that it had\n");
-    return CTL_OK;
+    return see(restore, sees_old_data, "read the data", &sight);
 }
 
-static int give_up(struct change *change)
+static bool is_decided(const struct restore *restore, const struct sight *sight)
 {
-    return take_back(change) == CTL_OK ? fail_for_good(change) : CTL_FAILED;
+    return !sight->is_granted || serves(restore, sight);
 }
 
-/* --- On --- */
-
-static bool is_decided(const struct change *change, const struct sight *sight)
+static bool is_ready_or_decided(const struct restore *restore, const struct sight *sight)
 {
-    (void)change;
-    return !sight->is_granted || (sight->is_serving && sight->is_writable && sight->has_marker);
-}
+    const bool is_read = has_served(restore, sight) ? sight->has_marker && sight->wal_end_lsn != 0
+                                                    : !sight->has_marker && has_end(restore, sight);
 
-static bool is_ready_or_decided(const struct change *change, const struct sight *sight)
-{
-    const bool has_served = change->restore.facts.checkpoint_lsn == 0;
-
-    return is_decided(change, sight) || (sight->is_stopped && sight->has_id &&
-                                         sight->has_marker == has_served && has_end(change, sight));
+    return is_decided(restore, sight) || (sight->is_stopped && sight->has_id && is_read);
 }
 
 /* A restart in a pause hands over to the same node, with the files that it has then. */
-static int start(struct change *change)
+static int start(void *job)
 {
-    const struct ctl_request restart = {
-        .method = "POST",
-        .path = "/restart",
-        .body = tree_map(&change->restore.node.ctl->tree),
-        .timeout_ms = CTL_WAIT_MS};
+    struct restore *restore = job;
+    const struct node *body = tree_map(&restore->ctl->tree);
     struct sight sight;
 
-    if (await(change, is_ready_or_decided, "read the data", &sight) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    if (sight.is_granted && sight.is_stopped &&
-        ask_of(change, own_member(change), &restart) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    if (await(change, is_decided, "started the data", &sight) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    return sight.is_granted ? CTL_OK : ctl_error("this node is not the primary any more");
-}
-
-static int change_over(struct change *change)
-{
-    struct restore *restore = &change->restore;
-    const uint64_t since_ms = clock_boot_ms();
-    struct sight sight;
-
-    if (hold(change, &sight) != CTL_OK) {
+    if (exchange(restore) != CTL_OK || /* A second run has to read the checkpoint again. */
+        see(restore, is_ready_or_decided, "read the data", &sight) != CTL_OK ||
+        (sight.is_granted && sight.is_stopped &&
+         post(restore, own_member(restore), "/restart", body, CTL_WAIT_MS) != CTL_OK) ||
+        see(restore, is_decided, "started the data", &sight) != CTL_OK) {
         return CTL_FAILED;
     }
     if (!sight.is_granted) {
-        return ctl_error("this node is not the primary any more, so this cannot go on");
+        return ctl_error("this node is not the primary any more");
     }
-    if (!has_set(change, restore->facts.out)) {
-        (void)printf("The cluster is paused, and its primary stops\n");
-        if (serving_as_owner(restore, stop_and_seal) != CTL_OK) {
-            return CTL_FAILED;
-        }
-    } else if (!has_set(change, restore->facts.in) && sight.has_marker) {
-        restore->facts.checkpoint_lsn = 0; /* The daemon has started them before. */
-        return start(change);
-    }
-    if (serving_as_owner(restore, exchange) != CTL_OK || start(change) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    (void)printf(
-        "The primary serves these data, after %.0f s\n",
-        (double)(clock_boot_ms() - since_ms) / 1000);
+    restore->stage = RESTORE_SERVED;
+    (void)printf("The primary serves these data\n");
     return CTL_OK;
 }
 
 /* --- The replicas --- */
 
-/* `state` is that of a daemon, or NULL if none has answered. */
-static bool is_away(const struct node *state, const struct node *member)
+static bool is_behind(
+    const struct restore *restore, const struct node *state, const struct node *member)
 {
-    const struct node *heard =
-        state == NULL ? NULL : member_find(state, member_field(member, "name"));
+    const char *does = member_field(member, "state");
 
-    return heard != NULL && (!member_flag(heard, "fresh") || member_flag(heard, "leaving"));
-}
-
-static const struct node *ask_state(const struct change *change)
-{
-    struct node *state = NULL;
-    struct err silent;
-
-    return ctl_get_from(change->restore.node.ctl, own_member(change), "/state", &state, &silent) ==
-                   STATUS_OK
-               ? state
-               : NULL;
-}
-
-static bool is_replica(const struct node *state, const struct node *member)
-{
-    return !member_is_leader(member) && !member_is_witness(member) && !is_away(state, member);
-}
-
-void change_tell_away(const struct change *change)
-{
-    const struct node *members = tree_child(change->restore.cluster, "members");
-    const struct node *state = ask_state(change);
-
-    for (const struct node *at = members->first; at != NULL; at = at->next) {
-        if (!member_is_witness(at) && is_away(state, at)) {
-            (void)printf(
-                "%s does not answer. When it is back, it may need `" CTL_NAME " reinit`\n",
-                member_field(at, "name"));
-        }
-    }
-}
-
-static bool follows(const struct change *change, const struct node *member)
-{
-    const char *state = member_field(member, "state");
-
-    return member_number(member, "timeline") > change->restore.facts.timeline &&
-           (text_equal(state, "streaming") || text_equal(state, "in archive recovery"));
+    return !member_is_leader(member) && !member_is_witness(member) && !is_away(state, member) &&
+           !(member_number(member, "timeline") > restore->recovery.plan.timeline &&
+             (text_equal(does, "streaming") || text_equal(does, "in archive recovery")));
 }
 
 static bool is_copied(const struct node *member)
@@ -513,46 +461,69 @@ static bool is_copied(const struct node *member)
 
 /* A rewind would need all WAL since the fork, and would report it as lost. Another method than
  * pg_basebackup may take a backup of the line that was left. */
-static int copy_replicas(const struct change *change)
+static bool copy_replicas(const struct restore *restore)
 {
-    struct ctl *ctl = change->restore.node.ctl;
-    struct node *body = tree_map(&ctl->tree);
-    const struct ctl_request request = {
-        .method = "POST", .path = "/reinitialize", .body = body, .timeout_ms = CTL_ACTION_MS};
-    const struct node *state = ask_state(change);
-    struct node *cluster = NULL;
-    struct err err;
-    int status = CTL_OK;
+    const struct node *members = tree_child(ask(restore, "/cluster"), "members");
+    const struct node *state = ask(restore, "/state");
+    struct node *body = tree_map(&restore->ctl->tree);
+    bool are_asked = members != NULL;
 
-    ctl_put_true(ctl, body, "force");
-    ctl_put_true(ctl, body, "from_leader");
-    if (ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    for (const struct node *at = tree_child(cluster, "members")->first; at != NULL; at = at->next) {
-        if (is_replica(state, at) && !text_equal(member_field(at, "name"), own_name(change)) &&
-            !follows(change, at) && !is_copied(at) && ask_of(change, at, &request) != CTL_OK) {
-            status = CTL_FAILED;
+    ctl_put_true(restore->ctl, body, "force");
+    ctl_put_true(restore->ctl, body, "from_leader");
+    for (const struct node *at = are_asked ? members->first : NULL; at != NULL; at = at->next) {
+        if (is_behind(restore, state, at) && !is_copied(at) &&
+            !text_equal(member_field(at, "name"), own_name(restore))) {
+            are_asked &= post(restore, at, "/reinitialize", body, CTL_ACTION_MS) == CTL_OK;
         }
     }
-    return status;
+    return are_asked;
 }
 
-/* False if all follow. `moves` becomes true if one is being copied. */
-static bool find_behind(const struct change *change, bool tells, bool *moves)
+static int leave_behind(void)
 {
-    struct ctl *ctl = change->restore.node.ctl;
-    const struct tree before = ctl->tree;
-    const struct node *state = ask_state(change);
-    struct node *cluster = NULL;
-    struct err silent;
-    bool is_behind = ctl_get(ctl, "/cluster", &cluster, NULL, &silent) != STATUS_OK;
+    (void)ctl_error("the primary serves, but a replica does not follow it yet. `" CTL_NAME
+                    " list` says why, and `" CTL_NAME " reinit --from-leader` copies it");
+    return OPERATION_ENDED;
+}
 
-    for (const struct node *at = is_behind ? NULL : tree_child(cluster, "members")->first;
-         at != NULL; at = at->next) {
-        if (is_replica(state, at) && !follows(change, at)) {
-            is_behind = true;
-            *moves |= is_copied(at);
+static int resume(void *job)
+{
+    struct restore *restore = job;
+    struct sight sight;
+    bool are_asked;
+
+    if (see(restore, NULL, "answered", &sight) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    restore->epoch = sight.is_paused ? sight.epoch : 0;
+    are_asked = !sight.is_paused || copy_replicas(restore);
+    if (end_pause(restore) != CTL_OK) {
+        return ctl_error("the cluster is still paused");
+    }
+    (void)printf(
+        "The data of before are in \"%s%s\". When you no longer need them, run on this node: "
+        "sudo " CTL_NAME " restore --done\n",
+        restore->data, restore->facts.out);
+    if (!is_undo(restore)) {
+        (void)printf("To go back to them, run on this node: sudo " CTL_NAME " restore --undo\n");
+    }
+    return are_asked ? CTL_OK : leave_behind();
+}
+
+/* A copy takes as long as it takes, and the daemon ends one that hangs. */
+static bool all_follow(const struct restore *restore, struct await *await)
+{
+    const struct node *members = tree_child(ask(restore, "/cluster"), "members");
+    const struct node *state = ask(restore, "/state");
+    const bool tells = await_is_late(await);
+    bool all = members != NULL;
+
+    for (const struct node *at = all ? members->first : NULL; at != NULL; at = at->next) {
+        if (is_behind(restore, state, at)) {
+            all = false;
+            if (is_copied(at)) {
+                await_extend(await);
+            }
             if (tells) {
                 (void)printf(
                     "%s: %s %s\n", member_field(at, "name"), member_field(at, "state"),
@@ -560,225 +531,158 @@ static bool find_behind(const struct change *change, bool tells, bool *moves)
             }
         }
     }
-    ctl->tree = before;
-    return is_behind;
+    return all;
 }
 
-/* A copy takes as long as it takes, and the daemon ends one that hangs. */
-static bool await_replicas(const struct change *change)
+static int follow(void *job)
 {
-    uint64_t end_ms = clock_boot_ms() + WAIT_MS;
-    uint64_t tell_ms = clock_boot_ms() + TELL_MS;
+    const struct restore *restore = job;
+    struct await await = await_begin(restore->ctl, WAIT_MS, 5 * POLL_MS);
 
-    for (;;) {
-        const bool tells = clock_boot_ms() >= tell_ms;
-        bool moves = false;
-
-        if (!find_behind(change, tells, &moves)) {
-            return true;
-        }
-        tell_ms = tells ? clock_boot_ms() + TELL_MS : tell_ms;
-        end_ms = moves ? clock_boot_ms() + WAIT_MS : end_ms;
-        if (clock_boot_ms() >= end_ms || !prompt_pause(5 * POLL_SECONDS)) {
-            return false;
+    (void)printf("The replicas are being copied\n");
+    while (!all_follow(restore, &await)) {
+        if (!await_more(&await)) {
+            return leave_behind();
         }
     }
-}
-
-/* True also if nobody tells. */
-static bool has_losses(const struct change *change)
-{
-    struct node *cluster = NULL;
-    struct err silent;
-
-    return ctl_cluster(change->restore.node.ctl, NULL, &cluster, &silent) != STATUS_OK ||
-           (tree_child(cluster, "losses") != NULL && tree_child(cluster, "losses")->count > 0);
-}
-
-/* The cluster reports what the replicas have given up. The loss of a failover, before the restore
- * or since, must stay in sight. */
-static void settle_losses(const struct change *change, const struct sight *first)
-{
-    const struct ctl_request request = {
-        .method = "POST", .path = "/acknowledge", .timeout_ms = CTL_QUERY_MS};
-
-    if (change->had_losses || !first->is_paused || look(change).epoch != first->epoch ||
-        ask_of(change, own_member(change), &request) != CTL_OK) {
+    /* The cluster reports what the replicas have given up. The loss of a failover, before the
+     * restore or since, must stay in sight. */
+    if (restore->had_losses || restore->epoch == 0 || look(restore).epoch != restore->epoch ||
+        post(restore, own_member(restore), "/acknowledge", NULL, CTL_QUERY_MS) != CTL_OK) {
         (void)printf("`" CTL_NAME " list` may report what was given up as lost commits. Look at "
                      "`" CTL_NAME " lost`, and end that with its option --acknowledge\n");
     }
-}
-
-static int let_follow(const struct change *change)
-{
-    const struct restore *restore = &change->restore;
-    bool are_asked = true;
-    struct sight sight;
-
-    if (await(change, answers, "answered", &sight) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    if (sight.is_paused) {
-        are_asked = copy_replicas(change) == CTL_OK;
-        if (set_pause(change, false) != CTL_OK) {
-            return ctl_error("the cluster is still paused. Run the same command again");
-        }
-    }
-    (void)printf(
-        "The data of before are in \"%s%s\". When you no longer need them, run on this node: "
-        "sudo " CTL_NAME " restore --done\n",
-        restore->node.upgrade.old_data, restore->facts.out);
-    if (!text_equal(change->what, CHANGE_UNDO)) {
-        (void)printf("To go back to them, run on this node: sudo " CTL_NAME " restore --undo\n");
-    }
-    (void)printf("The replicas are being copied\n");
-    if (!are_asked || !await_replicas(change)) {
-        (void)ctl_error("the primary serves, but a replica does not follow it yet. `" CTL_NAME
-                        " list` says why, and `" CTL_NAME " reinit --from-leader` copies it");
-        return fail_for_good(change);
-    }
-    settle_losses(change, &sight);
     (void)printf("The replicas follow\n");
     return CTL_OK;
 }
 
-/* --- The worker --- */
+/* --- The operation --- */
 
-static void name_coming(struct change *change)
+static const struct operation_step *steps(const void *job)
 {
-    struct upgrade *upgrade = &change->restore.node.upgrade;
+    static const struct operation_step table[] = {
+        {"plan",       plan,        NULL,          OPERATION_CHECK, RESTORE_BESIDE},
+        {"confirm",    confirm,     NULL,          OPERATION_ASK,   RESTORE_BESIDE},
+        {"switchover", take_over,   NULL,          OPERATION_ASK,   RESTORE_BESIDE},
+        {"recover",    recover,     discard,       OPERATION_WORK,  RESTORE_BESIDE},
+        {"leave",      leave,       NULL,          OPERATION_WORK,  RESTORE_BESIDE},
+        {"pause",      begin_pause, end_pause,     OPERATION_WORK,  RESTORE_HELD  },
+        {"seal",       seal,        NULL,          OPERATION_WORK,  RESTORE_HELD  },
+        {"exchange",   exchange,    exchange_back, OPERATION_WORK,  RESTORE_HELD  },
+        {"start",      start,       NULL,          OPERATION_WORK,  RESTORE_HELD  },
+        {"resume",     resume,      NULL,          OPERATION_FINAL, RESTORE_SERVED},
+        {"follow",     follow,      NULL,          OPERATION_FINAL, RESTORE_SERVED},
+        {NULL,         NULL,        NULL,          OPERATION_FINAL, 0             },
+    };
 
-    sets_name(
-        upgrade->old_data,
-        change->step == CHANGE_BACK ? change->restore.facts.out : change->restore.facts.in,
-        upgrade->new_data);
+    (void)job;
+    return table;
 }
 
-static int work_on(void *argument)
+static void advise(const void *job)
 {
-    struct change *change = argument;
-
-    if (change->step == CHANGE_HELD &&
-        (change_over(change) != CTL_OK || reach(change, CHANGE_SERVED) != CTL_OK)) {
-        return give_up(change);
-    }
-    return let_follow(change);
+    (void)job;
+    (void)ctl_error("this has stopped half way. No row is lost. Run the same command again, or go "
+                    "back to the data of before with: sudo " CTL_NAME " restore --undo");
 }
 
-static int work_begin(void *argument)
+int change_recall(struct restore *restore)
 {
-    struct change *change = argument;
-    struct restore *restore = &change->restore;
+    static const struct operation_field fields[] = {
+        OPERATION_FIELD("step", NUMBER, struct restore, stage),
+        OPERATION_FIELD("what", TEXT, struct restore, what),
+        OPERATION_FIELD("data_dir", CHARS, struct restore, data),
+        OPERATION_FIELD("in", CHARS, struct restore, facts.in),
+        OPERATION_FIELD("out", CHARS, struct restore, facts.out),
+        OPERATION_FIELD("roles", CHARS, struct restore, facts.roles),
+        OPERATION_FIELD("line", NUMBER, struct restore, recovery.plan.line),
+        OPERATION_FIELD("timeline", NUMBER, struct restore, recovery.plan.timeline),
+        OPERATION_FIELD("highest", NUMBER, struct restore, recovery.plan.highest),
+        OPERATION_FIELD("had_losses", FLAG, struct restore, had_losses),
+        OPERATION_FIELD("left_ms", NUMBER, struct restore, facts.left_wall_ms),
+        OPERATION_FIELD("epoch", NUMBER, struct restore, epoch),
+        {.key = NULL},
+    };
+    static const struct operation_kind kind = {"restore", steps, fields, advise};
+    struct operation *operation = &restore->operation;
+    struct err err;
 
-    if ((!text_equal(change->what, CHANGE_UNDO) &&
-         (serving_as_owner(restore, copy_discard) != CTL_OK ||
-          serving_as_owner(restore, copy_restore) != CTL_OK)) ||
-        serving_as_owner(restore, serving_leave) != CTL_OK) {
-        return give_up(change);
+    operation_init(operation, &kind, restore->ctl, restore->node.file.conf.raft.data_dir, restore);
+    if (operation_recall(operation, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
-    change->had_losses = has_losses(change);
-    if (reach(change, CHANGE_HELD) != CTL_OK) {
-        return give_up(change);
+    if (operation->is_recalled &&
+        (restore->stage > RESTORE_SERVED || restore->what == NULL || restore->data[0] != '/' ||
+         restore->facts.in[0] != '.' || restore->facts.out[0] != '.')) {
+        return ctl_error("\"%s\" is damaged", operation->journal);
     }
-    (void)printf("If this breaks off, the cluster stays paused. Then run the same command again\n");
-    return work_on(change);
+    /* Release 0.4.0 notes only the stage, so the directories tell the step. */
+    if (operation->version == 0 &&
+        (restore->stage == RESTORE_HELD || restore->stage == RESTORE_BACK)) {
+        operation->is_undoing = restore->stage == RESTORE_BACK;
+        operation->at = operation_index(
+            operation, operation->is_undoing || sets_exists(restore->data, restore->facts.out)
+                           ? "exchange"
+                           : "seal");
+    }
+    return CTL_OK;
 }
 
 /* If somebody has ended the pause, the cluster has commits of which the user has not been told. */
-static int work_again(void *argument)
+int change_go_on(struct restore *restore)
 {
-    struct change *change = argument;
+    struct operation *operation = &restore->operation;
     struct sight sight;
 
-    if (change->step == CHANGE_BESIDE) {
-        return ctl_error("the earlier run has just ended. Run this command again");
-    }
-    if (await(change, answers, "answered", &sight) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    if (change->step == CHANGE_BACK || (change->step == CHANGE_HELD && !sight.is_paused)) {
-        (void)printf(
-            "The earlier run cannot go on, because %s\n",
-            change->step == CHANGE_BACK ? "it was being called off" : "its pause was ended");
-        if (take_back(change) != CTL_OK) {
+    if (restore->stage == RESTORE_HELD && !operation->had_worker) {
+        if (see(restore, NULL, "answered", &sight) != CTL_OK) {
             return CTL_FAILED;
         }
-        (void)ctl_error("the cluster has not gone back. To begin anew, run the same command again");
-        return fail_for_good(change);
+        if (!sight.is_paused) {
+            (void)printf("The earlier run cannot go on, because its pause was ended\n");
+            operation->is_undoing = true;
+        }
     }
-    return work_on(change);
+    return change_settle(restore, operation_go_on(operation));
 }
 
-static int work_call_off(void *argument)
+/* A worker may have come further since the journal was read. */
+int change_call_off(struct restore *restore)
 {
-    return take_back(argument);
+    struct err err;
+
+    if (worker_kill(restore->operation.log, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return change_recall(restore) == CTL_OK
+               ? change_settle(restore, operation_undo(&restore->operation))
+               : CTL_FAILED;
 }
 
 /* The daemon notices the end only after some seconds, and a replica that follows may not take over
  * yet. Until then `check` would warn. A cluster that had no failover before is not waited for. */
-static void await_calm(const struct change *change, bool has_worked)
+int change_settle(const struct restore *restore, int status)
 {
-    struct ctl *ctl = change->restore.node.ctl;
-    const struct node *earlier = change->restore.cluster;
+    const struct node *earlier = restore->cluster;
     const bool wants_successor =
-        has_worked &&
+        status == CTL_OK &&
         (member_field(tree_child(earlier, "forecast"), "successor")[0] != '\0' ||
          (member_flag(earlier, "pause") && tree_child(earlier, "members")->count > 2));
-    const uint64_t end_ms = clock_boot_ms() + SETTLE_MS;
-    const struct tree before = ctl->tree;
-    struct node *cluster = NULL;
-    struct err silent;
+    struct await await = await_begin(restore->ctl, SETTLE_MS, 2 * POLL_MS);
+    const struct node *cluster;
 
-    while (ctl_get(ctl, "/cluster", &cluster, NULL, &silent) == STATUS_OK) {
+    while (!file_exists(restore->operation.journal) &&
+           (cluster = ask(restore, "/cluster")) != NULL) {
         const struct node *forecast = tree_child(cluster, "forecast");
 
         if ((!told_anywhere(cluster, FINDING_RESTORE_UNFINISHED) &&
              (!wants_successor || member_field(forecast, "successor")[0] != '\0')) ||
-            clock_boot_ms() >= end_ms || !prompt_pause(2 * POLL_SECONDS)) {
+            !await_more(&await)) {
             if (wants_successor) {
                 (void)printf("%s\n", member_field(forecast, "text"));
             }
-            return;
+            break;
         }
-        ctl->tree = before;
-    }
-}
-
-static int run_worker(struct change *change, int (*work)(void *argument))
-{
-    int status;
-
-    name_coming(change);
-    status = finish_run(&change->finish, work, change);
-    if (!file_exists(change->finish.note)) {
-        await_calm(change, status == CTL_OK);
     }
     return status;
-}
-
-int change_begin(struct change *change)
-{
-    return reach(change, CHANGE_BESIDE) == CTL_OK ? run_worker(change, work_begin) : CTL_FAILED;
-}
-
-int change_go_on(struct change *change)
-{
-    return run_worker(change, work_again);
-}
-
-int change_call_off(struct change *change)
-{
-    struct err err;
-
-    /* A worker may have come further than its note said. */
-    if (finish_is_running(&change->finish)) {
-        change->step = change->step == CHANGE_BESIDE ? CHANGE_HELD : change->step;
-        if (finish_forget(&change->finish, &err) != STATUS_OK) {
-            return ctl_fail(&err);
-        }
-        if (reach(change, change->step) != CTL_OK) {
-            return CTL_FAILED;
-        }
-    }
-    return run_worker(change, work_call_off);
 }

@@ -2,30 +2,29 @@
  * The command restore: takes the cluster, or a copy of it, back to a point in time.
  */
 #include <inttypes.h>
-#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
-#include "cli/check/here_sys.h"
 #include "cli/cmd.h"
+#include "cli/kit/await.h"
+#include "cli/kit/cluster.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
 #include "cli/restore/change.h"
-#include "cli/restore/copy_sys.h"
+#include "cli/restore/coming_sys.h"
 #include "cli/restore/plan_sys.h"
 #include "cli/restore/serving_sys.h"
 #include "cli/restore/sets_sys.h"
-#include "cli/upgrade/dirs_sys.h"
 #include "cli/zone_sys.h"
 #include "conf/backup.h"
 #include "conf/tree_json.h"
 
-#define FIRST_PORT   15432
-#define MEMBERS_MS   20000
-#define POLL_SECONDS 0.2
+#define FIRST_PORT 15432
+#define MEMBERS_MS 20000
+#define POLL_MS    200
 
 /* Beside the exit statuses. */
 #define BEGIN_ANEW (-1)
@@ -43,47 +42,6 @@ struct request {
     bool force;
 };
 
-/* --- What was typed --- */
-
-static int read_time(const struct request *request, struct restore *restore)
-{
-    struct when *to = &restore->to;
-    bool has_zone;
-
-    if (!zone_parse(request->to, to)) {
-        return ctl_error(
-            "--to: \"%s\" is not a time; write it as \"2026-08-01 03:00:00+02:00\". A name such as "
-            "CET must be the one that this machine's zone had then",
-            request->to);
-    }
-    has_zone = to->has_zone;
-    if (!has_zone && request->force && request->into == NULL) {
-        return ctl_error(
-            "--to: with --force nobody checks the time zone, so add it to \"%s\", for example "
-            "+00:00 for UTC",
-            request->to);
-    }
-    zone_complete(to);
-    if (!has_zone && !zone_is_unique(to)) {
-        return ctl_error(
-            "--to: when the clocks of this machine's time zone were changed, they showed \"%s\" "
-            "twice or not at all; add the zone, for example +02:00",
-            request->to);
-    }
-    if (!has_zone) {
-        (void)printf("\"%s\" has no time zone, so that of this machine counts\n", request->to);
-    }
-    if (!when_to_wall_ms(to, &restore->to_wall_ms) || restore->to_wall_ms > clock_wall_ms()) {
-        char now[WHEN_SIZE];
-
-        when_print(clock_wall_ms(), 'T', now);
-        return ctl_error(
-            "--to: no archive has \"%s\", because it is %s now; check the date and the time zone",
-            request->to, now);
-    }
-    return CTL_OK;
-}
-
 static int read_number(const char *option, const char *typed, uint32_t most, uint32_t *number)
 {
     const unsigned long long value = typed == NULL ? 0 : strtoull(typed, NULL, 10);
@@ -99,64 +57,46 @@ static int read_number(const char *option, const char *typed, uint32_t most, uin
 
 /* --- The node and its cluster --- */
 
-/* After a power cut the data directory may be away, and then the set that has gone out tells. */
-static int find_node(struct change *change)
+static int read_node(struct restore *restore, bool recalls)
 {
-    struct upgrade *upgrade = &change->restore.node.upgrade;
-    struct conf_postgresql conf = change->restore.node.file.conf.postgresql;
-    char data[UPGRADE_PATH_SIZE];
-    char present[UPGRADE_PATH_SIZE];
+    const struct conf_postgresql *conf = &restore->node.file.conf.postgresql;
+    char present[DIRS_PATH_SIZE];
+    struct err err;
 
-    text_copy_cut(data, sizeof data, upgrade->old_data);
-    sets_name(data, file_exists(data) ? "" : change->restore.facts.out, present);
-    conf.data_dir = present;
-    upgrade_find_old(&conf, upgrade);
-    if (upgrade->from == 0) {
-        return ctl_error(
-            "\"%s/PG_VERSION\" cannot be read: run this with sudo, on a node that has data", data);
+    if (this_node_load(restore->ctl->settings.path, &restore->node, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
-    if (upgrade->old_programs[0] == '\0') {
-        return ctl_error("the programs of PostgreSQL %u are missing", upgrade->from);
-    }
-    upgrade->to = upgrade->from;
-    text_copy_cut(upgrade->old_data, sizeof upgrade->old_data, data);
-    sets_name(data, RESTORE_NEW, upgrade->new_data);
-    dirs_find(&change->restore.node.file.conf.postgresql, NULL, upgrade);
-    return CTL_OK;
-}
-
-static int read_node(struct ctl *ctl, struct change *change, bool recalls)
-{
-    struct upgrade_node *node = &change->restore.node;
-    struct problems problems;
-    char real[PATH_MAX];
-
-    *node = (struct upgrade_node){.ctl = ctl, .settings = ctl->settings.path};
-    if (node->settings == NULL) {
-        return ctl_error("run this on a node of the cluster: this machine has no settings of one");
-    }
-    problems_init(&problems);
-    if (conf_load(&node->file, node->settings, here_environment(), CONF_CHECK_CTL, &problems) !=
-        STATUS_OK) {
-        return ctl_error("\"%s\" cannot be read; `" CTL_NAME " check` says why", node->settings);
-    }
-    if (node->file.conf.witness) {
+    if (restore->node.file.conf.witness) {
         return ctl_error("this node is a witness; run this on a node that has data");
     }
-    text_copy_cut(
-        node->upgrade.old_data, sizeof node->upgrade.old_data,
-        realpath(node->file.conf.postgresql.data_dir, real) != NULL
-            ? real
-            : node->file.conf.postgresql.data_dir);
-    finish_init(&change->finish, node->file.conf.raft.data_dir, "restore");
-    return !recalls || change_recall(change) == CTL_OK ? find_node(change) : CTL_FAILED;
+    dirs_resolve(conf->data_dir, restore->data);
+    if (recalls && change_recall(restore) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    /* After a power cut the data directory may be away, and then the set that went out tells. */
+    sets_name(restore->data, file_exists(restore->data) ? "" : restore->facts.out, present);
+    restore->major = server_read_version(present);
+    if (restore->major == 0) {
+        return ctl_error(
+            "\"%s/PG_VERSION\" cannot be read: run this with sudo, on a node that has data",
+            restore->data);
+    }
+    this_node_find_config(conf, restore->data, &restore->config);
+    sets_name(restore->data, RESTORE_NEW, restore->recovery.dir);
+    restore->recovery.programs = restore->programs;
+    restore->recovery.user = conf->superuser.username;
+    restore->recovery.live = restore->data;
+    restore->recovery.live_config = restore->config.file;
+    return this_node_find_programs(conf, restore->major, restore->programs)
+               ? CTL_OK
+               : ctl_error("the programs of PostgreSQL %u are missing", restore->major);
 }
 
 static enum status ask_cluster(struct restore *restore, const char *name, struct err *err)
 {
     struct node *cluster = NULL;
 
-    if (ctl_cluster(restore->node.ctl, name, &cluster, err) != STATUS_OK) {
+    if (ctl_cluster(restore->ctl, name, &cluster, err) != STATUS_OK) {
         return err->status;
     }
     if (member_find(cluster, restore->node.file.conf.name) == NULL) {
@@ -169,12 +109,11 @@ static enum status ask_cluster(struct restore *restore, const char *name, struct
 /* A daemon that has just started knows no members yet. */
 static int find_cluster(struct restore *restore, const char *name)
 {
-    const uint64_t end_ms = clock_boot_ms() + MEMBERS_MS;
+    struct await await = await_begin(restore->ctl, MEMBERS_MS, POLL_MS);
     struct err err;
 
     while (ask_cluster(restore, name, &err) != STATUS_OK) {
-        if (err.status != STATUS_NOT_FOUND || clock_boot_ms() >= end_ms ||
-            !prompt_pause(POLL_SECONDS)) {
+        if (err.status != STATUS_NOT_FOUND || !await_more(&await)) {
             return ctl_fail(&err);
         }
     }
@@ -184,14 +123,14 @@ static int find_cluster(struct restore *restore, const char *name)
 /* If no daemon answers, the data directory has a copy of the cluster's configuration. */
 static const struct node *find_config(const struct restore *restore)
 {
-    struct ctl *ctl = restore->node.ctl;
-    char path[UPGRADE_FILE_SIZE];
+    struct ctl *ctl = restore->ctl;
+    char path[LINKS_FILE_SIZE];
     struct node *config = NULL;
     char *text = NULL;
     size_t length = 0;
     struct err none;
 
-    (void)snprintf(path, sizeof path, "%s/patroni.dynamic.json", restore->node.upgrade.old_data);
+    (void)snprintf(path, sizeof path, "%s/patroni.dynamic.json", restore->data);
     if ((restore->cluster == NULL || ctl_get(ctl, "/config", &config, NULL, &none) != STATUS_OK) &&
         (file_read_alloc(path, CONF_FILE_BYTES, &text, &length, &none) != STATUS_OK ||
          tree_json_parse(&ctl->tree, text, length, &config, &none) != STATUS_OK)) {
@@ -203,59 +142,32 @@ static const struct node *find_config(const struct restore *restore)
 
 static int find_stanza(const struct request *request, struct restore *restore)
 {
-    static struct conf_dynamic dynamic;
-    struct problems problems;
+    struct conf_backup *backup = &restore->recovery.backup;
 
-    problems_init(&problems);
-    conf_dynamic_read(&dynamic, &restore->node.ctl->tree, find_config(restore), &problems);
-    restore->backup = dynamic.backup;
+    this_node_apply(&restore->node, find_config(restore));
+    *backup = restore->node.dynamic.backup;
     if (request->stanza != NULL && backup_why_no_stanza(request->stanza) != NULL) {
         return ctl_error("--stanza: %s", backup_why_no_stanza(request->stanza));
     }
-    restore->backup.stanza = request->stanza != NULL ? request->stanza : restore->backup.stanza;
-    return restore->backup.stanza != NULL || request->undo
+    backup->stanza = request->stanza != NULL ? request->stanza : backup->stanza;
+    return backup->stanza != NULL || request->undo
                ? CTL_OK
                : ctl_error("the cluster's configuration has no " BACKUP_SECTION ".stanza. If you "
                            "have set up pgBackRest yourself, name its stanza with --stanza");
 }
 
-static const char *leader_name(const struct restore *restore)
-{
-    return member_field(member_find_leader(restore->cluster), "name");
-}
-
-static int check_cluster(const struct restore *restore)
-{
-    const struct node *leader = member_find_leader(restore->cluster);
-
-    if (leader == NULL) {
-        return ctl_no_leader(restore->cluster, "whose data could be replaced");
-    }
-    if (text_equal(member_field(leader, "role"), "standby_leader")) {
-        return ctl_error("a standby cluster has the data of the cluster that it follows: restore "
-                         "that one, or use --into");
-    }
-    return member_flag(restore->cluster, "pause")
-               ? ctl_error("the cluster is paused, and this command would end the pause. Run "
-                           "`" CTL_NAME " resume` first")
-               : CTL_OK;
-}
-
-/* --- A copy --- */
+/* --- A copy, or the whole cluster --- */
 
 static int make_copy(const struct request *request, struct restore *restore)
 {
-    char *dir = restore->node.upgrade.new_data;
+    char *dir = restore->recovery.dir;
     struct err err;
 
-    if (request->into[0] != '/' || strlen(request->into) + 64 > UPGRADE_PATH_SIZE) {
+    if (request->into[0] != '/' || strlen(request->into) + 64 > DIRS_PATH_SIZE) {
         return ctl_error("--into: give a whole path of a new directory, not \"%s\"", request->into);
     }
-    text_copy_cut(dir, UPGRADE_PATH_SIZE, request->into);
-    while (strlen(dir) > 1 && text_ends_with(dir, "/")) {
-        dir[strlen(dir) - 1] = '\0';
-    }
-    restore->is_copy = true;
+    dirs_copy_path(dir, request->into);
+    restore->recovery.use = RECOVERY_COPY;
     if (ask_cluster(restore, request->cluster, &err) != STATUS_OK) {
         if (request->cluster != NULL &&
             !text_equal(request->cluster, restore->node.file.conf.scope)) {
@@ -263,12 +175,12 @@ static int make_copy(const struct request *request, struct restore *restore)
         }
         (void)printf("The copy is made without the cluster: %s\n", err.text);
     }
-    if (copy_find_port(&restore->port, request->port != NULL, &err) != STATUS_OK) {
+    if (recovery_find_port(&restore->recovery.port, request->port != NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     if (find_stanza(request, restore) != CTL_OK ||
         serving_as_owner(restore, plan_restore) != CTL_OK ||
-        (!request->only_check && serving_as_owner(restore, copy_restore) != CTL_OK)) {
+        (!request->only_check && serving_as_owner(restore, coming_recover) != CTL_OK)) {
         return CTL_FAILED;
     }
     if (!request->only_check) {
@@ -277,73 +189,41 @@ static int make_copy(const struct request *request, struct restore *restore)
             "    sudo -u postgres psql -h '%s' -p %" PRIu32 "\n"
             "When you are done, stop it, and remove its directory:\n"
             "    sudo -u postgres %s/pg_ctl -D '%s' stop\n",
-            restore->port, dir, restore->port, restore->node.upgrade.old_programs, dir);
+            restore->recovery.port, dir, restore->recovery.port, restore->programs, dir);
     }
     return CTL_OK;
 }
 
-/* --- The whole cluster --- */
-
-static int go_back(const struct request *request, struct change *change)
+static int go_back(const struct request *request, struct restore *restore)
 {
-    struct restore *restore = &change->restore;
+    const struct node *leader = member_find_leader(restore->cluster);
+    const char *name = member_field(leader, "name");
+    struct err err;
 
-    if (check_cluster(restore) != CTL_OK || find_stanza(request, restore) != CTL_OK) {
+    if (cluster_check_free(find_config(restore), NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (leader == NULL) {
+        return ctl_no_leader(restore->cluster, "whose data could be replaced");
+    }
+    if (text_equal(member_field(leader, "role"), "standby_leader")) {
+        return ctl_error("a standby cluster has the data of the cluster that it follows: restore "
+                         "that one, or use --into");
+    }
+    if (member_flag(restore->cluster, "pause")) {
+        return ctl_error("the cluster is paused, and this command would end the pause. Run "
+                         "`" CTL_NAME " resume` first");
+    }
+    if (find_stanza(request, restore) != CTL_OK) {
         return CTL_FAILED;
     }
-    if (!text_equal(leader_name(restore), restore->node.file.conf.name)) {
-        return ctl_error(
-            "run this on the node of \"%s\", which has the primary", leader_name(restore));
+    if (!request->undo && !text_equal(name, restore->node.file.conf.name)) {
+        return ctl_error("run this on the node of \"%s\", which has the primary", name);
     }
-    if (serving_as_owner(restore, plan_restore) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    change_tell_away(change);
-    if (request->only_check) {
-        return CTL_OK;
-    }
-    change->what = request->to;
-    return request->force || prompt_confirm("Take the whole cluster back to that time?")
-               ? change_begin(change)
-               : CTL_FAILED;
-}
-
-static int take_over(struct restore *restore)
-{
-    char name[] = "switchover";
-    char force[] = "--force";
-    char candidate[CONF_NAME_MAX + 16];
-    char *words[] = {name, force, candidate, NULL};
-
-    (void)snprintf(candidate, sizeof candidate, "--candidate=%s", restore->node.file.conf.name);
-    return cmd_switchover(restore->node.ctl, 3, words) == CTL_OK &&
-                   find_cluster(restore, NULL) == CTL_OK
-               ? serving_as_owner(restore, plan_undo_timeline)
-               : CTL_FAILED;
-}
-
-static int undo(const struct request *request, struct change *change)
-{
-    struct restore *restore = &change->restore;
-    const bool leads = text_equal(leader_name(restore), restore->node.file.conf.name);
-
-    zone_now(0, &restore->to);
-    if (check_cluster(restore) != CTL_OK || find_stanza(request, restore) != CTL_OK ||
-        serving_as_owner(restore, plan_undo) != CTL_OK) {
-        return CTL_FAILED;
-    }
-    change_tell_away(change);
-    if (!leads) {
-        (void)printf("First a switchover makes this node the primary\n");
-    }
-    if (request->only_check) {
-        return CTL_OK;
-    }
-    change->what = CHANGE_UNDO;
-    return (request->force || prompt_confirm("Undo the restore?")) &&
-                   (leads || take_over(restore) == CTL_OK)
-               ? change_begin(change)
-               : CTL_FAILED;
+    restore->what = request->undo ? RESTORE_UNDO : request->to;
+    restore->force = request->force;
+    return request->only_check ? operation_check(&restore->operation)
+                               : change_settle(restore, operation_begin(&restore->operation));
 }
 
 /* --- The end of the data that were kept --- */
@@ -351,7 +231,7 @@ static int undo(const struct request *request, struct change *change)
 static enum status each_kept(const struct restore *restore, bool removes, struct err *err)
 {
     static const char *const kinds[] = {RESTORE_BEFORE, RESTORE_UNDONE};
-    const char *data = restore->node.upgrade.old_data;
+    const char *data = restore->data;
     enum status status = STATUS_OK;
     bool has_some = sets_exists(data, RESTORE_NEW);
 
@@ -365,12 +245,12 @@ static enum status each_kept(const struct restore *restore, bool removes, struct
                (status = sets_find(data, kinds[i], timeline, &timeline, err)) == STATUS_OK &&
                timeline != 0) {
             char end[RESTORE_END_SIZE];
-            char dir[UPGRADE_PATH_SIZE];
+            char dir[DIRS_PATH_SIZE];
 
             has_some = true;
             (void)snprintf(end, sizeof end, "%s%" PRIu32, kinds[i], timeline);
             sets_name(data, end, dir);
-            if (upgrade_may_run(dir)) {
+            if (server_may_run(dir)) {
                 status = ERR(err, REFUSED, "a PostgreSQL runs in \"%s\": stop it first", dir);
             } else if (removes) {
                 status = sets_remove(data, end, err);
@@ -391,7 +271,7 @@ static enum status list_kept(struct restore *restore, struct err *err)
 
 static enum status remove_kept(struct restore *restore, struct err *err)
 {
-    return each_kept(restore, true, err) == STATUS_OK ? copy_discard(restore, err) : err->status;
+    return each_kept(restore, true, err) == STATUS_OK ? coming_discard(restore, err) : err->status;
 }
 
 static int stay(const struct request *request, struct restore *restore)
@@ -413,64 +293,68 @@ static int stay(const struct request *request, struct restore *restore)
 /* --- A second run --- */
 
 /* A run that broke off beside the cluster has changed nothing, so the next one asks anew. */
-static int look_for_earlier_run(const struct request *request, struct change *change)
+static int look_for_earlier_run(const struct request *request, struct restore *restore)
 {
-    const bool runs = finish_is_running(&change->finish);
-    const char *what = request->undo ? CHANGE_UNDO : request->done ? "--done" : request->to;
-    const bool was_undo = change->what != NULL && text_equal(change->what, CHANGE_UNDO);
+    const char *what = request->undo ? RESTORE_UNDO : request->done ? "--done" : request->to;
+    const bool was_undo = text_equal(restore->what, RESTORE_UNDO);
 
-    if (change->what == NULL) {
+    if (restore->stage == RESTORE_BESIDE && !restore->operation.had_worker &&
+        (was_undo || !request->undo)) {
         return BEGIN_ANEW;
     }
-    if (change->step == CHANGE_BESIDE && !runs && (was_undo || !request->undo)) {
-        return BEGIN_ANEW;
+    if (!request->only_check && text_equal(restore->what, what)) {
+        return change_go_on(restore);
     }
-    if (!request->only_check && text_equal(change->what, what)) {
-        return change_go_on(change);
+    if (restore->stage == RESTORE_SERVED && !member_flag(restore->cluster, "pause")) {
+        return BEGIN_ANEW; /* That run only waits for the replicas. */
     }
-    if (change->step == CHANGE_SERVED && !member_flag(change->restore.cluster, "pause")) {
-        return BEGIN_ANEW; /* It only waits for the replicas. */
-    }
-    if (!request->only_check && request->undo && change->step != CHANGE_SERVED) {
-        return change_call_off(change);
+    if (!request->only_check && request->undo && restore->stage != RESTORE_SERVED) {
+        return change_call_off(restore);
     }
     return ctl_error(
         "an earlier run has not ended. First run on this node: sudo " CTL_NAME " restore %s%s%s",
-        was_undo ? "" : "--to '", change->what, was_undo ? "" : "'");
+        was_undo ? "" : "--to '", restore->what, was_undo ? "" : "'");
 }
 
 static int run(struct ctl *ctl, const struct request *request)
 {
-    static struct change change;
-    struct restore *restore = &change.restore;
+    static struct restore restore;
+    struct recovery *recovery = &restore.recovery;
+    const bool is_whole = request->into == NULL;
     struct err err;
-    int status;
 
-    restore->port = FIRST_PORT;
-    if (read_node(ctl, &change, request->into == NULL) != CTL_OK) {
+    restore.ctl = ctl;
+    recovery->port = FIRST_PORT;
+    if (read_node(&restore, is_whole) != CTL_OK ||
+        (is_whole && find_cluster(&restore, request->cluster) != CTL_OK)) {
         return CTL_FAILED;
     }
-    if (request->into == NULL) {
-        status = find_cluster(restore, request->cluster) == CTL_OK
-                     ? look_for_earlier_run(request, &change)
-                     : CTL_FAILED;
+    if (restore.operation.is_recalled) {
+        const int status = look_for_earlier_run(request, &restore);
+
         if (status != BEGIN_ANEW) {
             return status;
         }
-        if (!request->only_check && finish_forget(&change.finish, &err) != STATUS_OK) {
-            return ctl_fail(&err);
+        if (!request->only_check && operation_forget(&restore.operation) != CTL_OK) {
+            return CTL_FAILED;
         }
+        restore.stage = RESTORE_BESIDE;
+        restore.facts = (struct restore_facts){.is_clean = false};
+        recovery->plan = (struct recovery_plan){.line = 0};
     }
-    restore->facts = (struct restore_facts){.line = 0};
     if (request->to == NULL) {
-        return request->undo ? undo(request, &change) : stay(request, restore);
+        zone_now(0, &recovery->target.when);
+        return request->undo ? go_back(request, &restore) : stay(request, &restore);
     }
-    if (read_time(request, restore) != CTL_OK ||
-        read_number("--port", request->port, UINT16_MAX, &restore->port) != CTL_OK ||
-        read_number("--timeline", request->timeline, UINT32_MAX, &restore->facts.line) != CTL_OK) {
+    if (recovery_read_target(request->to, request->force && is_whole, &recovery->target, &err) !=
+        STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (read_number("--port", request->port, UINT16_MAX, &recovery->port) != CTL_OK ||
+        read_number("--timeline", request->timeline, UINT32_MAX, &recovery->plan.line) != CTL_OK) {
         return CTL_FAILED;
     }
-    return request->into != NULL ? make_copy(request, restore) : go_back(request, &change);
+    return is_whole ? go_back(request, &restore) : make_copy(request, &restore);
 }
 
 int cmd_restore(struct ctl *ctl, int argc, char **argv)

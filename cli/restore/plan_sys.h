@@ -7,7 +7,7 @@
 
 #include "cli/restore/restore.h"
 
-/* For --to. `facts.line` is 0, or the timeline that the user has named. */
+/* For --to. The plan's `line` is 0, or the timeline that the user has named. */
 MUST_CHECK enum status plan_restore(struct restore *restore, struct err *err);
 
 /* For --undo. After a switchover, the second function brings the plan up to date. */

@@ -4,20 +4,26 @@
 #ifndef PGBATON_CLI_RESTORE_RESTORE_H
 #define PGBATON_CLI_RESTORE_RESTORE_H
 
-#include "base/when.h"
-#include "cli/upgrade/upgrade_node.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/operation_sys.h"
+#include "cli/kit/recovery/recovery_sys.h"
 #include "findings/collect/restore_sys.h"
 
 #define RESTORE_END_SIZE   32
 #define RESTORE_ROLES_SIZE 8192
+#define RESTORE_UNDO       "--undo"
+
+/* The journal has these numbers. */
+enum restore_stage {
+    RESTORE_BESIDE, /* The cluster serves as before. */
+    RESTORE_HELD,   /* It may be paused, its primary stopped, and the directories renamed. */
+    RESTORE_BACK,   /* That is being taken back. `facts.in` and `facts.out` have changed places. */
+    RESTORE_SERVED, /* The other data have served, and the replicas have to follow. */
+};
 
 /* What a step has found out as the owner of the data. It has no pointers, because it comes from
  * another process. */
 struct restore_facts {
-    char label[40];                 /* Of the backup. */
-    uint32_t line;                  /* The timeline that the recovery follows. */
-    uint32_t timeline;              /* The one on which the cluster writes. */
-    uint32_t highest;               /* That one, or a higher one that the archive has. */
     uint64_t left_wall_ms;          /* When the cluster has left its timeline. */
     uint64_t checkpoint_lsn;        /* The last one of the data that have come in. */
     bool is_clean;                  /* Their WAL ends with that checkpoint. */
@@ -27,16 +33,21 @@ struct restore_facts {
 };
 
 struct restore {
-    /* Its `upgrade` has the same version on both sides. `old_data` is the data directory without
-     * links in its path, and `new_data` is the directory of the server beside it. */
-    struct upgrade_node node;
+    struct ctl *ctl;
+    struct operation operation;
+    const char *what; /* The target as it was typed, or RESTORE_UNDO. */
+    bool force;
+    struct this_node node;
+    struct this_node_config config;
+    char data[DIRS_PATH_SIZE]; /* The node's data directory, without links in its path. */
+    char programs[THIS_NODE_PATH_SIZE];
+    uint32_t major;
     const struct node *cluster; /* NULL: no daemon answers. */
-    struct conf_backup backup;
-    struct when to; /* With a date and a zone. */
-    uint64_t to_wall_ms;
-    bool is_copy;  /* --into */
-    uint32_t port; /* Of the server beside the cluster. */
+    struct recovery recovery;   /* Its `dir` is the copy, or the set that comes in. */
     struct restore_facts facts;
+    enum restore_stage stage;
+    bool had_losses; /* The cluster had reported some before, which nobody has acknowledged. */
+    uint64_t epoch;  /* In which the restore has ended its pause; 0: somebody else has ended it. */
 };
 
 #endif

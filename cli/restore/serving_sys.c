@@ -1,166 +1,107 @@
 #include "cli/restore/serving_sys.h"
 
-#include <errno.h>
-#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
-#include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/kit/await.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
-#include "cli/prompt_sys.h"
-#include "cli/upgrade/server_sys.h"
+#include "cli/restore/sets_sys.h"
 #include "pgctl/sql/session.h"
 
-#define OUTPUT_SIZE   16384
-#define HISTORY_BYTES ((size_t)16 << 20)
-#define POLL_SECONDS  0.1
-#define ARCHIVE_MS    20000 /* For each segment. */
-
-/* --- As the owner --- */
+#define POLL_MS    100
+#define ARCHIVE_MS 20000 /* For each segment. */
 
 struct work {
     struct restore *restore;
     serving_step *step;
-    FILE *facts;
+    struct {
+        struct restore_facts facts;
+        struct recovery_plan plan;
+    } result;
 };
 
-static int work(void *argument)
+static int run_step(void *argument)
 {
-    const struct work *work = argument;
-    struct restore *restore = work->restore;
-    const struct node *variables = tree_get(restore->node.file.root, "postgresql.environment");
+    struct work *work = argument;
     struct err err;
+    const enum status status = work->step(work->restore, &err);
 
-    if (upgrade_set_environment(variables, &err) != STATUS_OK ||
-        work->step(restore, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    return pwrite(fileno(work->facts), &restore->facts, sizeof restore->facts, 0) ==
-                   (ssize_t)sizeof restore->facts
-               ? CTL_OK
-               : ctl_error("could not write a temporary file: %s", strerror(errno));
-}
-
-/* The data directory is away for a moment, or for longer after a power cut. */
-static void find_owned(const struct restore *restore, char path[UPGRADE_FILE_SIZE])
-{
-    const char *data = restore->node.upgrade.old_data;
-
-    (void)snprintf(
-        path, UPGRADE_FILE_SIZE, "%s%s", data, file_exists(data) ? "" : restore->facts.out);
+    work->result.facts = work->restore->facts;
+    work->result.plan = work->restore->recovery.plan;
+    return status == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
 int serving_as_owner(struct restore *restore, serving_step *step)
 {
-    /* It is in memory, so that a full disk does not stop the way back. */
-    struct work task = {
-        .restore = restore,
-        .step = step,
-        .facts = fdopen(memfd_create("facts", MFD_CLOEXEC), "w+")};
     struct restore_facts *facts = &restore->facts;
-    char owned[UPGRADE_FILE_SIZE];
+    struct recovery_plan *plan = &restore->recovery.plan;
+    struct work work = {.restore = restore, .step = step};
+    char owned[DIRS_PATH_SIZE];
+    const struct run run = {
+        .work = run_step,
+        .argument = &work,
+        .user = owned,
+        .dir = "/",
+        .environment = tree_get(restore->node.file.root, "postgresql.environment"),
+        .result = &work.result,
+        .result_size = sizeof work.result,
+        .outlives_signals = true};
+    struct err err;
     int status;
 
-    if (task.facts == NULL) {
-        return ctl_error("could not make a temporary file: %s", strerror(errno));
+    /* The data directory is away for a moment, or for longer after a power cut. */
+    sets_name(restore->data, file_exists(restore->data) ? "" : facts->out, owned);
+    if (restore->recovery.use == RECOVERY_BESIDE && facts->in[0] != '\0') {
+        sets_name(
+            restore->data, restore->stage == RESTORE_BACK ? facts->out : facts->in,
+            restore->recovery.dir);
     }
-    find_owned(restore, owned);
-    status =
-        file_exists(owned) ? run_as_owner(owned, work, &task) : ctl_error("\"%s\" is gone", owned);
-    if (status == -1 || (status == CTL_OK && fread(facts, sizeof *facts, 1, task.facts) != 1)) {
-        status = ctl_error("the process that did this step was killed");
+    status = run_process(&run, &err);
+    if (status == CTL_OK) {
+        *facts = work.result.facts;
+        *plan = work.result.plan;
+        plan->label[sizeof plan->label - 1] = facts->roles[sizeof facts->roles - 1] = '\0';
+        facts->in[sizeof facts->in - 1] = facts->out[sizeof facts->out - 1] = '\0';
     }
-    facts->label[sizeof facts->label - 1] = facts->roles[sizeof facts->roles - 1] = '\0';
-    facts->in[sizeof facts->in - 1] = facts->out[sizeof facts->out - 1] = '\0';
-    (void)fclose(task.facts); /* Was only read here. */
-    return status;
-}
-
-/* --- Files --- */
-
-enum status serving_read_control(
-    const struct restore *restore, const char *dir, struct controldata *control, struct err *err)
-{
-    char program[UPGRADE_FILE_SIZE];
-    char output[OUTPUT_SIZE];
-
-    (void)snprintf(
-        program, sizeof program, "%s/pg_controldata", restore->node.upgrade.old_programs);
-    return run_program((const char *const[]){program, dir, NULL}, output, sizeof output) == 0
-               ? controldata_parse(output, control, err)
-               : ERR(err, IO, "%s cannot read \"%s\": %s", program, dir, output);
-}
-
-void serving_history_path(const char *dir, uint32_t timeline, char path[UPGRADE_FILE_SIZE])
-{
-    (void)snprintf(path, UPGRADE_FILE_SIZE, "%s/pg_wal/%08" PRIX32 ".history", dir, timeline);
-}
-
-enum status serving_read_history(const char *dir, uint32_t timeline, char **text, struct err *err)
-{
-    char path[UPGRADE_FILE_SIZE];
-
-    if (timeline == 1) {
-        *text = calloc(1, 1);
-        ASSERT(*text != NULL);
-        return STATUS_OK;
-    }
-    serving_history_path(dir, timeline, path);
-    return file_read_alloc(path, HISTORY_BYTES, text, NULL, err);
+    return status < 0 ? ctl_fail(&err) : status;
 }
 
 /* An archive_command that hangs holds up a fast stop for ever. */
 enum status serving_stop(const struct restore *restore, const char *dir, struct err *err)
 {
-    static const char *const modes[] = {"--mode=fast", "--mode=immediate"};
-    const bool serves = text_equal(dir, restore->node.upgrade.old_data);
-    char program[UPGRADE_FILE_SIZE];
-    char output[OUTPUT_SIZE] = "";
-
-    (void)snprintf(program, sizeof program, "%s/pg_ctl", restore->node.upgrade.old_programs);
-    for (size_t i = 0; i < ARRAY_SIZE(modes) && upgrade_may_run(dir); i++) {
-        const char *const words[] = {
-            program, "stop", modes[i], serves ? "--timeout=60" : "--timeout=3600", "-D", dir, NULL};
-
-        if (run_program(words, output, sizeof output) == 0) {
-            return STATUS_OK;
-        }
-    }
-    return upgrade_may_run(dir)
-               ? ERR(err, IO, "the PostgreSQL of \"%s\" does not stop: %s", dir, output)
-               : STATUS_OK;
+    return server_stop(
+        restore->programs, dir, text_equal(dir, restore->data) ? 60 : 3600, true, err);
 }
-
-/* --- The primary --- */
 
 /* Always call query_close() afterwards. */
 static enum status ask(
     const struct restore *restore, const char *sql, struct query **query, struct err *err)
 {
-    const struct upgrade *upgrade = &restore->node.upgrade;
     const struct node *leader =
         restore->cluster == NULL ? NULL : member_find_leader(restore->cluster);
-    struct server server = {.upgrade = upgrade, .major = upgrade->from};
+    struct server_login login = {
+        .user = &restore->node.postgresql.superuser,
+        .database = "template1",
+        .major = restore->major};
+    struct postmaster own;
+    bool is_here;
 
     *query = NULL;
     if (leader == NULL) {
         return ERR(err, NOT_FOUND, "the cluster has no primary");
     }
     /* pgBackRest logs in through the socket as well. */
-    if (text_equal(member_field(leader, "name"), restore->node.file.conf.name)) {
-        return server_find(upgrade, false, &server, err) == STATUS_OK
-                   ? server_ask(&server, "template1", sql, query, err)
-                   : err->status;
+    is_here = text_equal(member_field(leader, "name"), restore->node.file.conf.name);
+    if (is_here && server_find_socket(restore->data, &own, err) != STATUS_OK) {
+        return err->status;
     }
-    text_copy_cut(server.socket_dir, sizeof server.socket_dir, member_field(leader, "host"));
-    text_copy_cut(server.port, sizeof server.port, member_field(leader, "port"));
-    return server_ask(&server, "template1", sql, query, err);
+    login.host = is_here ? own.socket_dir : member_field(leader, "host");
+    login.port = is_here ? own.port : member_field(leader, "port");
+    return server_query(&login, sql, query, err);
 }
 
 enum status serving_ask_timeline(const struct restore *restore, uint32_t *timeline, struct err *err)
@@ -205,7 +146,7 @@ enum status serving_tell_slots(const struct restore *restore, struct err *err)
 /* The archiver takes the oldest file first, and removes the mark of each. */
 static enum status await_archive(struct query *query, struct err *err)
 {
-    uint64_t end_ms = 0;
+    struct await await = await_begin(NULL, ARCHIVE_MS, POLL_MS);
     uint64_t waiting = UINT64_MAX;
     char sql[256];
 
@@ -220,13 +161,16 @@ static enum status await_archive(struct query *query, struct err *err)
         if (count == 0) {
             return STATUS_OK;
         }
-        end_ms = count < waiting ? clock_boot_ms() + ARCHIVE_MS : end_ms;
-        waiting = count;
-        if (clock_boot_ms() >= end_ms) {
-            return ERR(err, TIMEOUT, "its archiver makes no progress; PostgreSQL's log says why");
+        if (count < waiting) {
+            await_extend(&await);
         }
-        if (!prompt_pause(POLL_SECONDS)) {
-            exit(CTL_FAILED); /* Ctrl-C, and nothing was made yet. */
+        waiting = count;
+        await_tell(&await, "The archive still lacks %s files of WAL", query_value(query, 0, 0));
+        if (!await_more(&await)) {
+            if (await.is_interrupted) {
+                exit(CTL_FAILED); /* Nothing was made yet. */
+            }
+            return ERR(err, TIMEOUT, "its archiver makes no progress; PostgreSQL's log says why");
         }
     }
     return err->status;
@@ -293,7 +237,8 @@ enum status serving_leave(struct restore *restore, struct err *err)
     struct query *query;
     struct err ignored;
 
-    if (serving_ask_timeline(restore, &timeline, err) != STATUS_OK || timeline != facts->timeline) {
+    if (serving_ask_timeline(restore, &timeline, err) != STATUS_OK ||
+        timeline != restore->recovery.plan.timeline) {
         return ERR(
             err, REFUSED,
             "the primary has stopped or changed meanwhile. Look at `" CTL_NAME

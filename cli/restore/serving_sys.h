@@ -1,30 +1,20 @@
 /*
- * cli/restore/serving_sys.h - speaks with the primary of the cluster, and reads the files of this
- * node. All functions but the first run as the owner of the data directory.
+ * cli/restore/serving_sys.h - speaks with the primary of the cluster.
+ *
+ * All functions but the first run as the owner of the data directory.
  */
 #ifndef PGBATON_CLI_RESTORE_SERVING_SYS_H
 #define PGBATON_CLI_RESTORE_SERVING_SYS_H
 
 #include "cli/restore/restore.h"
-#include "pgctl/format/controldata.h"
 
 /*
  * Runs a step in a process of its own, as the owner of the data directory and with the variables of
- * the server. What it changes in `restore->facts` is seen here. Prints what fails, and returns an
- * exit status.
+ * the server. What it changes in the facts and the plan is seen here. Prints what fails, and
+ * returns an exit status.
  */
 typedef enum status serving_step(struct restore *restore, struct err *err);
 int serving_as_owner(struct restore *restore, serving_step *step);
-
-MUST_CHECK enum status serving_read_control(
-    const struct restore *restore, const char *dir, struct controldata *control, struct err *err);
-
-/* The history of a timeline in the WAL directory of `dir`. */
-void serving_history_path(const char *dir, uint32_t timeline, char path[UPGRADE_FILE_SIZE]);
-
-/* Reads it into a heap block, which has "" for timeline 1. */
-MUST_CHECK enum status serving_read_history(
-    const char *dir, uint32_t timeline, char **text, struct err *err);
 
 /* The timeline on which the primary writes. */
 MUST_CHECK enum status serving_ask_timeline(
@@ -42,7 +32,7 @@ void serving_archive(const struct restore *restore);
 /* Fills `facts.roles`. */
 MUST_CHECK enum status serving_ask_roles(struct restore *restore, struct err *err);
 
-/* The last look at the primary. REFUSED if it has another timeline than `facts.timeline`. Sets
+/* The last look at the primary. REFUSED if it has another timeline than the plan. Sets
  * `facts.left_wall_ms`, and brings the WAL up to then into the archive. */
 MUST_CHECK enum status serving_leave(struct restore *restore, struct err *err);
 

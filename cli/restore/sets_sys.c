@@ -5,111 +5,26 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/file_sys.h"
 #include "base/text.h"
-#include "cli/upgrade/dirs_sys.h"
 
 #define OTHER_WAY                                                                              \
     "Without that, --into still works, and so does \"Begin again at a point in time\" in the " \
     "page on backups"
 
-/* --- Names and links --- */
-
-void sets_name(const char *data, const char *end, char dir[UPGRADE_PATH_SIZE])
+void sets_name(const char *data, const char *end, char dir[DIRS_PATH_SIZE])
 {
-    (void)snprintf(dir, UPGRADE_PATH_SIZE, "%s%s", data, end);
+    (void)snprintf(dir, DIRS_PATH_SIZE, "%s%s", data, end);
 }
 
 bool sets_exists(const char *data, const char *end)
 {
-    char dir[UPGRADE_PATH_SIZE];
+    char dir[DIRS_PATH_SIZE];
 
     sets_name(data, end, dir);
     return file_exists(dir);
-}
-
-static void find_parent(const char *path, char parent[UPGRADE_PATH_SIZE])
-{
-    const char *slash = strrchr(path, '/');
-
-    (void)snprintf(
-        parent, UPGRADE_PATH_SIZE, "%.*s", slash == NULL || slash == path ? 1 : (int)(slash - path),
-        slash == NULL ? "." : path);
-}
-
-struct walk {
-    sets_visitor *visit;
-    void *context;
-};
-
-static enum status visit_link(const char *path, const char *oid, void *context, struct err *err)
-{
-    const struct walk *walk = context;
-    struct sets_link link = {.oid = oid};
-    ssize_t length = readlink(path, link.target, sizeof link.target - 1);
-
-    if (length == -1) {
-        return errno == EINVAL || errno == ENOENT
-                   ? STATUS_OK
-                   : ERR(err, IO, "could not read the link \"%s\": %s", path, strerror(errno));
-    }
-    if (oid != NULL && oid[strspn(oid, "0123456789")] != '\0') {
-        /* A crash has left it while a link was replaced, or this walk has just used the name. */
-        return STATUS_OK;
-    }
-    while (length > 1 && link.target[length - 1] == '/') {
-        link.target[--length] = '\0';
-    }
-    text_copy_cut(link.path, sizeof link.path, path);
-    return walk->visit(&link, walk->context, err);
-}
-
-enum status sets_each_link(const char *dir, sets_visitor *visit, void *context, struct err *err)
-{
-    struct walk walk = {.visit = visit, .context = context};
-    char path[UPGRADE_FILE_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/pg_wal", dir);
-    if (visit_link(path, NULL, &walk, err) != STATUS_OK) {
-        return err->status;
-    }
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", dir);
-    return dirs_each(path, visit_link, &walk, err);
-}
-
-/* --- Volumes --- */
-
-static void find_existing(const char *path, char existing[UPGRADE_PATH_SIZE])
-{
-    if (file_exists(path)) {
-        text_copy_cut(existing, UPGRADE_PATH_SIZE, path);
-    } else {
-        find_parent(path, existing);
-    }
-}
-
-uint64_t sets_free_bytes(const char *path)
-{
-    char existing[UPGRADE_PATH_SIZE];
-    struct statvfs volume;
-
-    find_existing(path, existing);
-    return statvfs(existing, &volume) == 0 ? (uint64_t)volume.f_bavail * volume.f_frsize
-                                           : UINT64_MAX;
-}
-
-bool sets_share_volume(const char *one, const char *other)
-{
-    char existing[2][UPGRADE_PATH_SIZE];
-    struct stat info[2];
-
-    find_existing(one, existing[0]);
-    find_existing(other, existing[1]);
-    return stat(existing[0], &info[0]) == 0 && stat(existing[1], &info[1]) == 0 &&
-           info[0].st_dev == info[1].st_dev;
 }
 
 /* --- Whether it can be renamed --- */
@@ -118,8 +33,8 @@ bool sets_share_volume(const char *one, const char *other)
  * before it looks for the file, so a file that does not exist tells. */
 static bool is_mount_point(const char *dir, const char *parent)
 {
-    char inside[UPGRADE_FILE_SIZE];
-    char beside[UPGRADE_FILE_SIZE];
+    char inside[LINKS_FILE_SIZE];
+    char beside[LINKS_FILE_SIZE];
 
     (void)snprintf(inside, sizeof inside, "%s/pgbaton.no-such-file", dir);
     (void)snprintf(beside, sizeof beside, "%s/pgbaton.no-such-file", parent);
@@ -128,10 +43,10 @@ static bool is_mount_point(const char *dir, const char *parent)
 
 static enum status check_dir(const char *dir, struct err *err)
 {
-    char parent[UPGRADE_PATH_SIZE];
+    char parent[DIRS_PATH_SIZE];
 
-    find_parent(dir, parent);
-    if (strlen(dir) + 64 > UPGRADE_PATH_SIZE) {
+    dirs_find_parent(dir, parent);
+    if (strlen(dir) + 64 > DIRS_PATH_SIZE) {
         return ERR(err, INVALID, "the path \"%s\" is too long. " OTHER_WAY, dir);
     }
     if (is_mount_point(dir, parent)) {
@@ -157,7 +72,7 @@ static enum status count_versions(const char *path, const char *name, void *coun
     return STATUS_OK;
 }
 
-static enum status check_link(const struct sets_link *link, void *data, struct err *err)
+static enum status check_link(const struct link *link, void *data, struct err *err)
 {
     struct stat info;
     uint32_t versions = 0;
@@ -183,8 +98,8 @@ static enum status check_link(const struct sets_link *link, void *data, struct e
 
 enum status sets_check(const char *data, struct err *err)
 {
-    char dir[UPGRADE_PATH_SIZE];
-    char wal[UPGRADE_FILE_SIZE];
+    char dir[DIRS_PATH_SIZE];
+    char wal[LINKS_FILE_SIZE];
     struct stat info;
 
     text_copy_cut(dir, sizeof dir, data);
@@ -196,8 +111,7 @@ enum status sets_check(const char *data, struct err *err)
             "elsewhere, and link to a subdirectory of it. " OTHER_WAY,
             wal);
     }
-    return check_dir(data, err) == STATUS_OK ? sets_each_link(data, check_link, dir, err)
-                                             : err->status;
+    return check_dir(data, err) == STATUS_OK ? links_each(data, check_link, dir, err) : err->status;
 }
 
 /* --- Renames --- */
@@ -209,10 +123,10 @@ struct ends {
 
 /* If the target is missing, an earlier try has renamed it. A tablespace that the recovery has
  * created has its plain name already. */
-static enum status move_link(const struct sets_link *link, void *context, struct err *err)
+static enum status move_link(const struct link *link, void *context, struct err *err)
 {
     const struct ends *ends = context;
-    char target[UPGRADE_FILE_SIZE];
+    char target[LINKS_FILE_SIZE];
 
     if (ends->to[0] == '\0' ? !text_ends_with(link->target, ends->from)
                             : text_ends_with(link->target, ends->to)) {
@@ -228,7 +142,7 @@ static enum status move_link(const struct sets_link *link, void *context, struct
 
 enum status sets_take_out(const char *data, const char *out, struct err *err)
 {
-    char going[UPGRADE_PATH_SIZE];
+    char going[DIRS_PATH_SIZE];
 
     sets_name(data, out, going);
     if (!file_exists(going)) {
@@ -243,19 +157,19 @@ enum status sets_move_links(const char *data, const char *in, const char *out, s
 {
     struct ends outwards = {.from = "", .to = out};
     struct ends inwards = {.from = in, .to = ""};
-    char dir[UPGRADE_PATH_SIZE];
+    char dir[DIRS_PATH_SIZE];
 
     sets_name(data, out, dir);
-    if (sets_each_link(dir, move_link, &outwards, err) != STATUS_OK) {
+    if (links_each(dir, move_link, &outwards, err) != STATUS_OK) {
         return err->status;
     }
     sets_name(data, in, dir);
-    return sets_each_link(dir, move_link, &inwards, err);
+    return links_each(dir, move_link, &inwards, err);
 }
 
 enum status sets_bring_in(const char *data, const char *in, struct err *err)
 {
-    char coming[UPGRADE_PATH_SIZE];
+    char coming[DIRS_PATH_SIZE];
 
     sets_name(data, in, coming);
     return file_rename(coming, data, err);
@@ -263,34 +177,16 @@ enum status sets_bring_in(const char *data, const char *in, struct err *err)
 
 /* --- The sets that are not in use --- */
 
-static enum status remove_target(const struct sets_link *link, void *context, struct err *err)
-{
-    const struct ends *ends = context;
-
-    return text_ends_with(link->target, ends->from) ? file_remove_tree(link->target, err)
-                                                    : STATUS_OK;
-}
-
-/* Without its version nobody takes the rest for a database. */
 enum status sets_remove(const char *data, const char *end, struct err *err)
 {
-    struct ends ends = {.from = end, .to = ""};
-    char dir[UPGRADE_PATH_SIZE];
-    char version[UPGRADE_FILE_SIZE];
-    enum status status;
+    char dir[DIRS_PATH_SIZE];
 
     sets_name(data, end, dir);
-    if (!file_exists(dir)) {
-        return STATUS_OK;
-    }
-    (void)snprintf(version, sizeof version, "%s/PG_VERSION", dir);
-    status = file_remove(version, err);
-    status = status != STATUS_OK ? status : sets_each_link(dir, remove_target, &ends, err);
-    return status != STATUS_OK ? status : file_remove_tree(dir, err);
+    return links_empty(dir, end, err) == STATUS_OK ? file_remove_tree(dir, err) : err->status;
 }
 
 struct search {
-    char start[UPGRADE_PATH_SIZE];
+    char start[DIRS_PATH_SIZE];
     uint32_t below;
     uint32_t found;
 };
@@ -314,10 +210,10 @@ enum status sets_find(
     const char *data, const char *kind, uint32_t below, uint32_t *timeline, struct err *err)
 {
     struct search search = {.below = below};
-    char parent[UPGRADE_PATH_SIZE];
+    char parent[DIRS_PATH_SIZE];
     enum status status;
 
-    find_parent(data, parent);
+    dirs_find_parent(data, parent);
     sets_name(strrchr(data, '/') + 1, kind, search.start);
     status = dirs_each(parent, note_set, &search, err);
     *timeline = search.found;

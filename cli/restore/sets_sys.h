@@ -8,22 +8,10 @@
 #ifndef PGBATON_CLI_RESTORE_SETS_SYS_H
 #define PGBATON_CLI_RESTORE_SETS_SYS_H
 
-#include "base/status.h"
-#include "cli/upgrade/upgrade.h"
-
-struct sets_link {
-    char path[UPGRADE_FILE_SIZE];
-    char target[UPGRADE_PATH_SIZE]; /* Without a slash at its end. */
-    const char *oid;                /* Of a tablespace; NULL: it is pg_wal. */
-};
-
-/* Calls `visit` for each of these links in a data directory. */
-typedef enum status sets_visitor(const struct sets_link *link, void *context, struct err *err);
-MUST_CHECK enum status sets_each_link(
-    const char *dir, sets_visitor *visit, void *context, struct err *err);
+#include "cli/kit/recovery/links_sys.h"
 
 /* The data directory of the set with this end. */
-void sets_name(const char *data, const char *end, char dir[UPGRADE_PATH_SIZE]);
+void sets_name(const char *data, const char *end, char dir[DIRS_PATH_SIZE]);
 bool sets_exists(const char *data, const char *end);
 
 /* INVALID, with the remedy, if the set in use cannot be renamed. */
@@ -46,9 +34,5 @@ MUST_CHECK enum status sets_remove(const char *data, const char *end, struct err
 /* The highest timeline below `below` that follows `kind` in the name of a set; 0: none. */
 MUST_CHECK enum status sets_find(
     const char *data, const char *kind, uint32_t below, uint32_t *timeline, struct err *err);
-
-/* Of the volume that has `path`, or that would have it. UINT64_MAX if it cannot be told. */
-uint64_t sets_free_bytes(const char *path);
-bool sets_share_volume(const char *one, const char *other);
 
 #endif

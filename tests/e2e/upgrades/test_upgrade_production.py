@@ -233,6 +233,10 @@ def test_an_undo_that_the_release_left_unfinished_is_finished(cluster, place):
         cluster.old("restore", *cluster.to_row_2)
     else:
         cluster.break_off("after the renames", *cluster.to_row_2)
+        # The release's undo refuses while its daemon tells the marker of the other files.
+        cluster.lab.wait_for(
+            lambda: not cluster.lab.state(cluster.node.name)["postgresql"].get("marker_epoch"),
+            "a daemon that has read the restored data")
     cluster.break_off(place, "--undo", "--force")
     cluster.replace_daemons()
     cluster.restore("--undo", "--force")

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "base/attr.h"
-#include "cli/restore/line.h"
+#include "cli/kit/recovery/line.h"
 
 #define SECOND UINT64_C(1000)
 

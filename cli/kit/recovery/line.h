@@ -1,12 +1,12 @@
 /*
- * cli/restore/line.h - which timeline and which backup lead to a point in time. Pure.
+ * cli/kit/recovery/line.h - which timeline and which backup lead to a point in time. Pure.
  *
  * A restore abandons a line of timelines, and its times stay reachable in the archive. PostgreSQL's
  * history of a timeline names only its ancestors. So each restore adds a comment that says when the
  * cluster left which timeline, and hands on those of earlier restores.
  */
-#ifndef PGBATON_CLI_RESTORE_LINE_H
-#define PGBATON_CLI_RESTORE_LINE_H
+#ifndef PGBATON_CLI_KIT_RECOVERY_LINE_H
+#define PGBATON_CLI_KIT_RECOVERY_LINE_H
 
 #include "base/text.h"
 #include "pgctl/format/backups.h"
@@ -24,6 +24,9 @@ void line_add_kept(struct text *history, uint32_t timeline, const char *node);
 
 /* The timeline that the last restore has kept, of those that are not undone; 0: there is none. */
 uint32_t line_last_kept(const char *history, char *node, size_t size);
+
+/* That of the archive's last segment, if it is higher than `present`. */
+uint32_t line_highest(const struct backups *backups, uint32_t present);
 
 struct line {
     uint64_t system_id;

@@ -1,9 +1,11 @@
-#include "cli/restore/line.h"
+#include "cli/kit/recovery/line.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "pgctl/format/wal.h"
 
 #define LEFT      BACKUPS_RESTORED
 #define LEFT_AT   " at "
@@ -79,6 +81,13 @@ uint32_t line_last_kept(const char *history, char *node, size_t size)
         node[strcspn(node, "\n")] = '\0';
     }
     return timeline;
+}
+
+uint32_t line_highest(const struct backups *backups, uint32_t present)
+{
+    uint32_t last = 0;
+
+    return wal_segment_timeline(backups->archive_max, &last) && last > present ? last : present;
 }
 
 static bool is_on_line(const struct line *line, const struct backups_item *backup)

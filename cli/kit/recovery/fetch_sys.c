@@ -1,0 +1,218 @@
+#include "cli/kit/recovery/fetch_sys.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/kit/await.h"
+#include "cli/kit/recovery/links_sys.h"
+#include "cli/kit/run_sys.h"
+#include "cli/member.h"
+#include "conf/backup.h"
+#include "conf/tree_json.h"
+#include "findings/collect/restore_sys.h"
+#include "pgctl/format/backups_yaml.h"
+
+#define COMMAND_SIZE (BACKUP_COMMAND_SIZE + (size_t)FETCH_TABLESPACES_MAX * 2 * DIRS_PATH_SIZE)
+#define MB           UINT64_C(1000000)
+
+/* One call of pgBackRest. */
+struct call {
+    const struct recovery *recovery;
+    struct await progress;
+    struct text command;
+    struct text output;
+};
+
+/* With exec the program ends together with this process. */
+static struct call begin_call(const struct recovery *recovery, const char *data)
+{
+    static char command[COMMAND_SIZE];
+    static char output[BACKUPS_JSON_MAX];
+    struct call call = {.recovery = recovery, .progress = await_begin(NULL, AWAIT_FOR_EVER, 0)};
+
+    text_init(&call.output, output, sizeof output);
+    text_init(&call.command, command, sizeof command);
+    text_add(&call.command, "exec ");
+    backup_add_command(&call.command, &recovery->backup, data);
+    return call;
+}
+
+static void tell_progress(void *argument)
+{
+    struct call *call = argument;
+
+    if (await_is_late(&call->progress)) {
+        (void)printf(
+            "%" PRIu64 " of %" PRIu64 " MB are restored\n",
+            links_used_bytes(call->recovery->dir) / MB, call->recovery->plan.bytes / MB);
+    }
+}
+
+static enum status run_call(struct call *call, bool is_long, struct err *err)
+{
+    const struct run run = {
+        .argv = (const char *const[]){"/bin/sh", "-c", call->command.data, NULL},
+        .argument = call,
+        .limit_ms = is_long ? 0 : RUN_SHORT_MS,
+        .output = &call->output,
+        .tick = is_long ? tell_progress : NULL
+    };
+
+    if (text_overflowed(&call->command)) {
+        return ERR(err, INVALID, "the paths are too long for a command of pgBackRest");
+    }
+    if (run_process(&run, err) != 0) {
+        (void)fputs(call->output.data, stderr);
+        return ERR(err, IO, "pgBackRest has failed or was interrupted");
+    }
+    return STATUS_OK;
+}
+
+/* The replay of CREATE TABLESPACE takes its path from the WAL, and nothing can change that. */
+static enum status match_tablespace(const struct link *link, void *context, struct err *err)
+{
+    struct fetch_tablespaces *tablespaces = context;
+
+    for (uint32_t i = 0; i < tablespaces->count && link->oid != NULL; i++) {
+        if (text_equal(tablespaces->items[i].oid, link->oid)) {
+            text_copy_cut(tablespaces->items[i].place, DIRS_PATH_SIZE, link->target);
+            return STATUS_OK;
+        }
+    }
+    return link->oid == NULL
+               ? STATUS_OK
+               : ERR(err, REFUSED,
+                     "the tablespace in \"%s\" is newer than the backup, so a recovery on this "
+                     "machine could overwrite its present files. Choose a time after a later "
+                     "backup, run pgBackRest on another machine, or see \"Begin again at a point "
+                     "in time\" in the page on backups",
+                     link->target);
+}
+
+static enum status read_tablespaces(
+    const struct node *info, struct fetch_tablespaces *tablespaces, struct err *err)
+{
+    const struct node *backups = info->first == NULL ? NULL : tree_child(info->first, "backup");
+    const struct node *list = backups == NULL ? NULL : tree_child(backups->first, "tablespace");
+
+    if (list == NULL) {
+        return ERR(
+            err, INVALID,
+            "pgBackRest does not list the tablespaces of the backup: install a newer one");
+    }
+    for (const struct node *at = list->first; at != NULL; at = at->next) {
+        struct fetch_tablespace *item = &tablespaces->items[tablespaces->count];
+
+        if (tablespaces->count++ == FETCH_TABLESPACES_MAX) {
+            return ERR(
+                err, INVALID, "a restore takes at most %d tablespaces", FETCH_TABLESPACES_MAX);
+        }
+        text_copy_cut(item->oid, sizeof item->oid, member_field(at, "oid"));
+        text_copy_cut(item->place, sizeof item->place, member_field(at, "destination"));
+    }
+    return STATUS_OK;
+}
+
+enum status fetch_find_tablespaces(
+    const struct recovery *recovery, struct fetch_tablespaces *tablespaces, struct err *err)
+{
+    static char memory[BACKUPS_JSON_MAX];
+    struct call call = begin_call(recovery, NULL);
+    struct node *info = NULL;
+    struct tree tree;
+    enum status status;
+
+    tablespaces->count = 0;
+    tree_init(&tree, memory, sizeof memory);
+    backup_add_option(&call.command, "set", recovery->plan.label);
+    text_add(&call.command, " --log-level-console=off --log-level-stderr=error --output=json info");
+    status = run_call(&call, false, err);
+    if (status == STATUS_OK) {
+        status = tree_json_parse(&tree, call.output.data, call.output.length, &info, err);
+    }
+    status = status != STATUS_OK ? status : read_tablespaces(info, tablespaces, err);
+    return status != STATUS_OK ? status
+                               : links_each(recovery->live, match_tablespace, tablespaces, err);
+}
+
+/* The WAL gets a directory on the volume that the node has for it. */
+static enum status link_wal(const struct link *link, void *context, struct err *err)
+{
+    const struct recovery *recovery = context;
+    char dir[DIRS_PATH_SIZE + sizeof RESTORE_NEW];
+    char states[LINKS_FILE_SIZE];
+    enum status status;
+
+    if (link->oid != NULL) {
+        return STATUS_OK;
+    }
+    (void)snprintf(dir, sizeof dir, "%s" RESTORE_NEW, link->target);
+    (void)snprintf(states, sizeof states, "%s/archive_status", dir);
+    status = file_remove_tree(recovery_path(recovery, "pg_wal"), err);
+    status = status != STATUS_OK
+                 ? status
+                 : file_replace_by_link(recovery_path(recovery, "pg_wal"), dir, err);
+    status = status != STATUS_OK ? status : dirs_make(dir, link->target, err);
+    return status != STATUS_OK ? status : dirs_make(states, link->target, err);
+}
+
+static enum status move_up(const char *path, const char *name, void *context, struct err *err)
+{
+    return file_rename(path, recovery_path(context, name), err);
+}
+
+/* pgBackRest's own file may have options for a restore in place. Without them it writes only into
+ * empty directories, and only into those that are named here. */
+enum status fetch_backup(struct recovery *recovery, struct err *err)
+{
+    static const char options[] =
+        " --no-delta --no-link-all --reset-link-map --reset-tablespace-map-all --reset-db-include"
+        " --reset-db-exclude --reset-recovery-option --target-timeline=current" BACKUP_QUIET
+        " restore";
+    static struct fetch_tablespaces tablespaces;
+    const bool is_copy = recovery->use == RECOVERY_COPY;
+    char data[LINKS_FILE_SIZE];
+    struct call call;
+
+    if (fetch_find_tablespaces(recovery, &tablespaces, err) != STATUS_OK) {
+        return err->status;
+    }
+    /* A copy has its tablespaces in its data directory, which pgBackRest would refuse. */
+    text_copy_cut(
+        data, sizeof data,
+        is_copy ? recovery_path(recovery, PRODUCT_NAME ".fetched") : recovery->dir);
+    call = begin_call(recovery, data);
+    backup_add_option(&call.command, "set", recovery->plan.label);
+    /* A restore empties the spool, which the primary may use. */
+    backup_add_option(&call.command, "spool-path", recovery_path(recovery, "no-spool"));
+    for (uint32_t i = 0; i < tablespaces.count; i++) {
+        const struct fetch_tablespace *item = &tablespaces.items[i];
+        char pair[LINKS_FILE_SIZE];
+
+        if (is_copy) {
+            (void)snprintf(
+                pair, sizeof pair, "%s=%s/tablespace-%s", item->oid, recovery->dir, item->oid);
+        } else {
+            (void)snprintf(pair, sizeof pair, "%s=%s" RESTORE_NEW, item->oid, item->place);
+        }
+        backup_add_option(&call.command, "tablespace-map", pair);
+    }
+    text_add(&call.command, options);
+    (void)printf("Restoring the backup into \"%s\"\n", recovery->dir);
+    if (run_call(&call, true, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (!is_copy) {
+        return links_each(recovery->live, link_wal, recovery, err);
+    }
+    if (dirs_each(data, move_up, recovery, err) != STATUS_OK) {
+        return err->status;
+    }
+    return rmdir(data) == 0 ? STATUS_OK
+                            : ERR(err, IO, "could not remove \"%s\": %s", data, strerror(errno));
+}

@@ -1,0 +1,328 @@
+#include "cli/kit/recovery/recovery_sys.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/kit/await.h"
+#include "cli/kit/recovery/fetch_sys.h"
+#include "cli/kit/recovery/timelines_sys.h"
+#include "cli/kit/run_sys.h"
+#include "conf/backup.h"
+#include "findings/collect/restore_sys.h"
+#include "pgctl/format/settings.h"
+#include "pgctl/record.h"
+
+#define OUTPUT_SIZE  65536
+#define POLL_MS      100
+#define STOP_SECONDS 3600
+#define LAST_BYTES   ((uint64_t)64 << 20) /* Of a volume stay free for the primary. */
+#define PORT_TRIES   100
+#define LOG_NAME     "restore.log"
+
+/* What PostgreSQL logs, with lc_messages = C. */
+#define LOG_TOO_SHORT   "recovery ended before configured recovery target was reached"
+#define LOG_LAST_COMMIT "last completed transaction was at log time "
+
+/* --- The configuration --- */
+
+const char *recovery_path(const struct recovery *recovery, const char *name)
+{
+    static char path[LINKS_FILE_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", recovery->dir, name);
+    return path;
+}
+
+static enum status put(
+    const struct recovery *recovery, const char *name, const char *text, struct err *err)
+{
+    return file_replace(recovery_path(recovery, name), text, strlen(text), 0600, err);
+}
+
+static enum status remove_all(
+    const struct recovery *recovery, const char *const names[], size_t count, struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+        status = file_remove(recovery_path(recovery, names[i]), err);
+    }
+    return status;
+}
+
+/* A parameter that this version lacks keeps its default, and so does each one if the node has a
+ * mistake in its files. Then the recovery says what it misses. */
+static void add_inherited(const struct recovery *recovery, struct text *conf)
+{
+    static const char *const names[] = {
+        "shared_preload_libraries",
+        "dynamic_library_path",
+        "extension_control_path",
+        "dynamic_shared_memory_type",
+        "max_connections",
+        "max_locks_per_transaction",
+        "max_prepared_transactions",
+        "max_replication_slots",
+        "max_active_replication_origins",
+        "track_commit_timestamp",
+        "wal_level",
+        "wal_log_hints",
+        "timezone",
+    };
+    char program[LINKS_FILE_SIZE];
+    char value[4096];
+
+    (void)snprintf(program, sizeof program, "%s/postgres", recovery->programs);
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        const char *const words[] = {
+            "/bin/sh",
+            "-c",
+            "exec \"$0\" -C \"$1\" -D \"$2\" --config_file=\"$3\" 2>/dev/null",
+            program,
+            names[i],
+            recovery->live,
+            recovery->live_config,
+            NULL};
+
+        if (run_program(words, value, sizeof value) == 0 &&
+            !text_equal(value, "minimal\n")) { /* SETTINGS_CLOSED_LINE */
+            value[strcspn(value, "\n")] = '\0';
+            settings_add(conf, names[i], value);
+        }
+    }
+}
+
+static void add_target(const struct recovery *recovery, struct text *conf)
+{
+    char bytes[BACKUP_COMMAND_SIZE];
+    struct text value;
+
+    if (recovery->plan.label[0] == '\0') {
+        text_add(conf, "restore_command = 'false'\nrecovery_target_timeline = 'current'\n");
+        return;
+    }
+    backup_print_wal_command(
+        &recovery->backup, NULL,
+        "--pg1-path=\"$PWD\" --no-archive-async" BACKUP_QUIET " " BACKUP_GET, bytes);
+    settings_add(conf, "restore_command", bytes);
+    text_init(&value, bytes, sizeof bytes);
+    when_format(&recovery->target.when, &value);
+    settings_add(conf, "recovery_target_time", bytes);
+    text_addf(conf, "recovery_target_timeline = '%" PRIu32 "'\n", recovery->plan.line);
+    text_add(conf, "recovery_target_action = 'promote'\n");
+}
+
+/* The files say it all, so that a later start by hand is as harmless as the first one. */
+static enum status configure(const struct recovery *recovery, struct err *err)
+{
+    static const char fixed[] =
+        "# Written by `" CTL_NAME " restore`.\n"
+        "max_worker_processes = 0   # So no subscription and no job of an extension runs.\n"
+        "max_logical_replication_workers = 0\n"
+        "max_wal_senders = 0\n"
+        "hot_standby = off\n"
+        "autovacuum = off\n"
+        "huge_pages = off\n"
+        "max_wal_size = 256MB\n"
+        "unix_socket_directories = '.'\n"
+        "unix_socket_permissions = 0700   # pg_hba.conf trusts this socket.\n"
+        "lc_messages = 'C'\n"
+        "log_min_error_statement = panic\n";
+    static const char hba[] = "local all all trust\nhost all all 127.0.0.1/32 md5\n";
+    static const char *const foreign[] = {
+        "standby.signal", RECORD_FILE_NAME, PRODUCT_NAME ".history", LOG_NAME};
+    static char bytes[OUTPUT_SIZE];
+    struct text conf;
+    enum status status = remove_all(recovery, foreign, ARRAY_SIZE(foreign), err);
+
+    text_init(&conf, bytes, sizeof bytes);
+    text_addf(&conf, "%sport = %" PRIu32 "\n", fixed, recovery->port);
+    /* With an empty command the files of the new timeline wait for the archiver of the cluster. */
+    text_add(
+        &conf, recovery->use == RECOVERY_COPY
+                   ? "listen_addresses = '127.0.0.1'\narchive_mode = off\n"
+                   : "listen_addresses = ''\narchive_mode = on\n");
+    add_inherited(recovery, &conf);
+    add_target(recovery, &conf);
+    status = status != STATUS_OK ? status : put(recovery, "postgresql.auto.conf", "", err);
+    status = status != STATUS_OK ? status : put(recovery, "postgresql.conf", bytes, err);
+    status = status != STATUS_OK ? status : put(recovery, "pg_hba.conf", hba, err);
+    status = status != STATUS_OK ? status : put(recovery, "pg_ident.conf", "", err);
+    return status != STATUS_OK ? status : put(recovery, "recovery.signal", "", err);
+}
+
+enum status recovery_find_port(uint32_t *port, bool only_this, struct err *err)
+{
+    for (uint32_t at = *port; at < *port + (only_this ? 1 : PORT_TRIES); at++) {
+        const struct sockaddr_in address = {
+            .sin_family = AF_INET,
+            .sin_port = htons((uint16_t)at),
+            .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+        const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        const int on = 1;
+        const bool is_free = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                             bind(fd, (const struct sockaddr *)&address, sizeof address) == 0;
+
+        (void)close(fd); /* Nothing was sent. */
+        if (is_free) {
+            *port = at;
+            return STATUS_OK;
+        }
+    }
+    return ERR(err, NOT_FOUND, "port %" PRIu32 " is not free: give another with --port", *port);
+}
+
+/* --- The replay --- */
+
+static const char *read_log(const struct recovery *recovery, const char *lines)
+{
+    static char output[OUTPUT_SIZE];
+    const char *const words[] = {"tail", "-n", lines, recovery_path(recovery, LOG_NAME), NULL};
+
+    (void)run_program(words, output, sizeof output); /* If it fails, its output says why. */
+    return output;
+}
+
+/* "" if the recovery has replayed no commit. */
+static void find_last_commit(const struct recovery *recovery, char time[WHEN_SIZE])
+{
+    const char *at = strstr(read_log(recovery, "200"), LOG_LAST_COMMIT);
+
+    at = at == NULL ? "" : at + strlen(LOG_LAST_COMMIT);
+    (void)snprintf(time, WHEN_SIZE, "%.*s", (int)strcspn(at, "\n"), at);
+}
+
+static enum status explain_end(const struct recovery *recovery, struct err *err)
+{
+    char time[WHEN_SIZE];
+
+    (void)fputs(read_log(recovery, "8"), stderr);
+    if (strstr(read_log(recovery, "200"), LOG_TOO_SHORT) == NULL) {
+        return ERR(err, IO, "the recovery has failed; the end of its log is above");
+    }
+    find_last_commit(recovery, time);
+    return ERR(
+        err, NOT_FOUND,
+        "the archive does not reach that time. It has %s%s, and the WAL behind that is missing or "
+        "cannot be read. Choose an earlier time, or repair the archive",
+        time[0] == '\0' ? "no commit after the backup" : "commits up to ", time);
+}
+
+static enum status await_promotion(const struct recovery *recovery, struct err *err)
+{
+    struct await await = await_begin(NULL, AWAIT_FOR_EVER, POLL_MS);
+    struct postmaster postmaster;
+
+    while (server_read_pid(recovery->dir, &postmaster, err) != STATUS_OK || !postmaster.is_ready) {
+        if (!server_may_run(recovery->dir)) {
+            return explain_end(recovery, err);
+        }
+        if (recovery->plan.label[0] != '\0' &&
+            (links_free_bytes(recovery->dir) < LAST_BYTES ||
+             links_free_bytes(recovery_path(recovery, "pg_wal")) < LAST_BYTES)) {
+            return ERR(err, FULL, "the recovery was ended, because its disk is nearly full");
+        }
+        if (await_is_late(&await)) {
+            (void)fputs(read_log(recovery, "1"), stdout);
+        }
+        if (!await_more(&await)) {
+            return ERR(err, REFUSED, "the recovery was interrupted");
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status recovery_replay(const struct recovery *recovery, struct err *err)
+{
+    if (timelines_lend(recovery, err) != STATUS_OK || configure(recovery, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (server_start(recovery->programs, recovery->dir, LOG_NAME, err) != STATUS_OK) {
+        return file_exists(recovery_path(recovery, LOG_NAME)) ? explain_end(recovery, err)
+                                                              : err->status;
+    }
+    return await_promotion(recovery, err);
+}
+
+enum status recovery_ask(
+    const struct recovery *recovery, const char *database, const char *sql, struct query **query,
+    struct err *err)
+{
+    char port[16];
+    const struct server_login login = {
+        .host = "/proc/self/cwd", /* The path of a socket must be short. */
+        .port = port,
+        .user = &(struct conf_user){.username = recovery->user},
+        .database = database,
+        .major = server_read_version(recovery->dir)};
+
+    *query = NULL;
+    (void)snprintf(port, sizeof port, "%" PRIu32, recovery->port);
+    return chdir(recovery->dir) == 0
+               ? server_query(&login, sql, query, err)
+               : ERR(err, IO, "could not enter \"%s\": %s", recovery->dir, strerror(errno));
+}
+
+enum status recovery_end(const struct recovery *recovery, struct err *err)
+{
+    static const char *const own[] = {
+        "postgresql.conf", "postgresql.auto.conf", "pg_hba.conf", "pg_ident.conf", LOG_NAME};
+    enum status status = server_stop(recovery->programs, recovery->dir, STOP_SECONDS, true, err);
+
+    status = status != STATUS_OK ? status : timelines_take_back(recovery, err);
+    return status != STATUS_OK ? status : remove_all(recovery, own, ARRAY_SIZE(own), err);
+}
+
+/* --- The whole work --- */
+
+enum status recovery_discard(const struct recovery *recovery, struct err *err)
+{
+    return server_stop(recovery->programs, recovery->dir, STOP_SECONDS, true, err) == STATUS_OK
+               ? links_empty(recovery->dir, RESTORE_NEW, err)
+               : err->status;
+}
+
+static enum status make(struct recovery *recovery, struct err *err)
+{
+    const char *dir = recovery->dir;
+    char time[WHEN_SIZE];
+    enum status status = dirs_make(dir, recovery->live, err);
+
+    if (status == STATUS_OK && recovery->use == RECOVERY_COPY && chmod(dir, 0700) != 0) {
+        status = ERR(err, IO, "could not set the mode of \"%s\": %s", dir, strerror(errno));
+    }
+    if (status != STATUS_OK || fetch_backup(recovery, err) != STATUS_OK) {
+        return err->status;
+    }
+    (void)printf("Replaying WAL from the archive\n");
+    if (recovery_replay(recovery, err) != STATUS_OK) {
+        return err->status;
+    }
+    find_last_commit(recovery, time);
+    (void)printf(
+        "The last commit of the restored data is %s%s\n",
+        time[0] == '\0' ? "in the backup" : "that of ", time);
+    return STATUS_OK;
+}
+
+enum status recovery_run(struct recovery *recovery, struct err *err)
+{
+    const bool was_there = file_exists(recovery->dir);
+    const enum status status = make(recovery, err);
+    struct err why;
+
+    if (status != STATUS_OK &&
+        (recovery_discard(recovery, &why) != STATUS_OK ||
+         (!was_there && file_remove_tree(recovery->dir, &why) != STATUS_OK))) {
+        (void)ctl_fail(&why);
+    }
+    return status;
+}
