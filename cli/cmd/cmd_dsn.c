@@ -1,3 +1,6 @@
+#include <string.h>
+
+#include "base/url.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/select.h"
@@ -32,16 +35,63 @@ static void add_all(const struct node *cluster, const char *field, struct text *
     text_add(out, " ");
 }
 
-static int show_dsn_of_all(struct ctl *ctl, const struct node *cluster, const struct node *leader)
+struct wanted {
+    const char *driver;
+    const char *authority; /* The client's file; NULL: the client does not verify. */
+    bool all;
+};
+
+static void add_keywords(
+    const struct wanted *wanted, const struct node *cluster, const struct node *member,
+    struct text *out)
 {
-    add_all(cluster, "host", &ctl->text);
-    add_all(cluster, "port", &ctl->text);
-    text_addf(
-        &ctl->text,
-        "target_session_attrs=%s connect_timeout=2 keepalives_idle=1 keepalives_interval=1 "
-        "keepalives_count=2\n",
-        member_has_role(leader, "standby-leader") ? "any" : "read-write");
-    return ctl_print(ctl);
+    if (wanted->all) {
+        add_all(cluster, "host", out);
+        add_all(cluster, "port", out);
+        text_addf(
+            out,
+            "target_session_attrs=%s connect_timeout=2 keepalives_idle=1 keepalives_interval=1 "
+            "keepalives_count=2",
+            member_has_role(member, "standby-leader") ? "any" : "read-write");
+    } else {
+        text_addf(
+            out, "host=%s port=%s", member_field(member, "host"), member_field(member, "port"));
+    }
+    if (wanted->authority != NULL) {
+        text_add(out, " sslmode=verify-full sslrootcert=");
+        for (const char *at = wanted->authority; *at != '\0'; at++) {
+            text_addf(out, "%s%c", strchr(" \t'\\", *at) != NULL ? "\\" : "", *at);
+        }
+    }
+}
+
+static void add_url(
+    const struct wanted *wanted, const struct node *cluster, const struct node *member,
+    struct text *out)
+{
+    const char *before =
+        text_equal(wanted->driver, "jdbc") ? "jdbc:postgresql://" : "postgresql://";
+
+    for (const struct node *at = tree_child(cluster, "members")->first; at != NULL; at = at->next) {
+        const char *host = member_field(at, "host");
+
+        if (host[0] != '\0' && (wanted->all || at == member)) {
+            text_addf(
+                out, strchr(host, ':') != NULL ? "%s[%s]:%s" : "%s%s:%s", before, host,
+                member_field(at, "port"));
+            before = ",";
+        }
+    }
+    text_add(out, "/postgres");
+    if (wanted->all) {
+        text_addf(
+            out, "?targetServerType=%s&connectTimeout=2&tcpKeepAlive=true",
+            member_has_role(member, "standby-leader") ? "any" : "primary");
+    }
+    if (wanted->authority != NULL) {
+        text_addf(out, "%csslmode=verify-full&sslrootcert=", wanted->all ? '&' : '?');
+        url_add_escaped(out, wanted->authority);
+    }
 }
 
 int cmd_dsn(struct ctl *ctl, int argc, char **argv)
@@ -49,26 +99,36 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
     static const char usage[] = "dsn [OPTION]... [CLUSTER]";
     const char *role = NULL;
     const char *name = NULL;
-    bool all = false;
+    struct wanted wanted = {.driver = "libpq"};
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "role", 'r', &role, "leader|replica|any",
             "a member with this role; the default is the leader"),
         OPTION_VALUE("member", 'm', &name, "MEMBER", "this member"),
-        OPTION_FLAG("all", 0, &all, "all members, with keepalives: for an application with libpq"),
+        OPTION_FLAG("all", 0, &wanted.all, "all members, with keepalives: for an application"),
+        OPTION_VALUE("driver", 0, &wanted.driver, "libpq|jdbc|node", "a string for this driver"),
+        OPTION_VALUE(
+            "sslrootcert", 0, &wanted.authority, "FILE",
+            "verify the cluster, with the client's copy of `tls authority`"),
     };
     struct node *cluster = NULL;
     const struct node *member;
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count > 1 || !select_role(role)) {
+    if (!call.ok || call.count > 1 || !select_role(role) ||
+        !(text_equal(wanted.driver, "libpq") || text_equal(wanted.driver, "jdbc") ||
+          text_equal(wanted.driver, "node"))) {
         return ctl_call_usage(&call, usage);
     }
     if (role != NULL && name != NULL) {
         return ctl_error("a role and a member exclude each other");
     }
-    if (all && (role != NULL || name != NULL)) {
+    if (wanted.all && text_equal(wanted.driver, "node")) {
+        return ctl_error("node-postgres takes only one host; leave out --all, and put the floating "
+                         "address or HAProxy into the string");
+    }
+    if (wanted.all && (role != NULL || name != NULL)) {
         return ctl_error(
             "--all names every member; leave out --%s", role != NULL ? "role" : "member");
     }
@@ -88,11 +148,8 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
     if (member_field(member, "host")[0] == '\0') {
         return ctl_error("member \"%s\" runs no PostgreSQL", member_field(member, "name"));
     }
-    if (all) {
-        return show_dsn_of_all(ctl, cluster, member);
-    }
-    text_addf(
-        &ctl->text, "host=%s port=%s\n", member_field(member, "host"),
-        member_field(member, "port"));
+    (text_equal(wanted.driver, "libpq") ? add_keywords
+                                        : add_url)(&wanted, cluster, member, &ctl->text);
+    text_add(&ctl->text, "\n");
     return ctl_print(ctl);
 }
