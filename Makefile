@@ -80,7 +80,8 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
-	mutants picture portable quick rpm soak switchovers vm e2e-containers check-all check-rest deps-check life site
+	mutants picture portable quick rpm soak switchovers vm e2e-containers check-all check-rest deps-check life site \
+	e2e-pgbackrest
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -245,6 +246,12 @@ e2e-backup: deps
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 1200 $(PYTHON) -m pytest -q tests/e2e/backup/pgbackrest.py tests/e2e/backup/recipes.py
+
+# Backups, restores and S3 with the newest pgBackRest that Debian has.
+e2e-pgbackrest: deps
+	@$(MAKE) --no-print-directory all
+	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" PGBATON_BUILD=$(abspath $(OUT)) \
+		$(PYTHON) -m pytest -q -ra -n $(CORES) --dist loadfile tests/e2e/backup
 
 # The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
 e2e-install: deps deb rpm

@@ -54,6 +54,7 @@ nav:
           - docs/logs.md
       - Back up and repair:
           - docs/backup.md
+          - docs/backup-s3.md
           - Restore: docs/restore.md
           - docs/troubleshooting.md
           - docs/failover.md

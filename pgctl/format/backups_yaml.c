@@ -205,9 +205,12 @@ static enum status read_stanza(const struct node *stanza, struct backups *backup
         return read_backups(stanza, backups, err);
     default:
         why = why[0] != '\0' ? why : text_at(stanza, "status.message");
-        /* The first line of a file that cannot be read names the cause only in the second one. */
-        why =
-            strstr(why, ":\n") == why + strcspn(why, "\n") - 1 ? why + strcspn(why, "\n") + 1 : why;
+        /* A line that ends with a colon has its cause in the next one. After an error of HTTP only
+         * the request follows. */
+        while (strstr(why, ":\n") == why + strcspn(why, "\n") - 1 &&
+               !text_starts_with(why + strcspn(why, "\n"), "\n***")) {
+            why += strcspn(why, "\n") + 1;
+        }
         return ERR(err, IO, "%.*s", (int)text_line_length(why), why);
     }
 }
