@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/attr.h"
@@ -32,23 +31,9 @@ static void store_path(const char *dir, size_t file, char path[PATH_SIZE])
     (void)snprintf(path, PATH_SIZE, "%s/%s", dir, store_files[file]);
 }
 
-/* With the owner and the rights that the file has. */
-static enum status write_settings(const char *path, const char *text, struct err *err)
-{
-    struct stat info;
-    enum status status;
-
-    if (stat(path, &info) != 0) {
-        return ERR(err, IO, "could not read \"%s\": %s", path, strerror(errno));
-    }
-    status = file_replace(path, text, strlen(text), info.st_mode & 0777, err);
-    /* Only root can give a file away, and then nobody else can have changed the directory. */
-    return status != STATUS_OK || geteuid() != 0 || lchown(path, info.st_uid, info.st_gid) == 0
-               ? status
-               : ERR(err, IO, "could not give \"%s\" to its owner: %s", path, strerror(errno));
-}
-
-enum status swap(const char *settings, const char *text, const char *store_dir, struct err *err)
+enum status swap(
+    const char *settings, const struct settings_file *edited, const char *store_dir,
+    struct err *err)
 {
     char path[PATH_SIZE];
     char old[OLD_SIZE];
@@ -59,7 +44,7 @@ enum status swap(const char *settings, const char *text, const char *store_dir, 
     if (link(settings, old) != 0) {
         return ERR(err, IO, "could not keep \"%s\" as \"%s\": %s", settings, old, strerror(errno));
     }
-    status = write_settings(settings, text, err);
+    status = settings_file_write(settings, edited, err);
     for (size_t i = 0; i < ARRAY_SIZE(store_files) && status == STATUS_OK; i++) {
         store_path(store_dir, i, path);
         old_path(path, old);
@@ -96,11 +81,12 @@ enum status swap_back(const char *settings, const char *store_dir, struct err *e
 }
 
 enum status swap_forget(
-    const char *settings, const char *text, const char *store_dir, struct err *err)
+    const char *settings, const struct settings_file *edited, const char *store_dir,
+    struct err *err)
 {
     char path[PATH_SIZE];
     char old[OLD_SIZE];
-    enum status status = write_settings(settings, text, err);
+    enum status status = settings_file_write(settings, edited, err);
 
     for (size_t i = 0; i < ARRAY_SIZE(store_files) && status == STATUS_OK; i++) {
         store_path(store_dir, i, path);

@@ -11,13 +11,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/status.h"
+#include "cli/kit/settings_file_sys.h"
 
 #define SWAP_END ".before-upgrade"
 
-/* `text` are the new settings. If this fails, nothing has changed. */
+/* `edited` are the new settings. If this fails, nothing has changed. */
 MUST_CHECK enum status swap(
-    const char *settings, const char *text, const char *store_dir, struct err *err);
+    const char *settings, const struct settings_file *edited, const char *store_dir,
+    struct err *err);
 
 /* True if the old files are there. */
 bool swap_is_done(const char *settings);
@@ -25,9 +26,10 @@ bool swap_is_done(const char *settings);
 /* Puts the old files back. It can be repeated. */
 MUST_CHECK enum status swap_back(const char *settings, const char *store_dir, struct err *err);
 
-/* Removes the old files. `text` are the settings from now on. */
+/* Removes the old files. `edited` are the settings from now on. */
 MUST_CHECK enum status swap_forget(
-    const char *settings, const char *text, const char *store_dir, struct err *err);
+    const char *settings, const struct settings_file *edited, const char *store_dir,
+    struct err *err);
 
 /* Removes the store of a node that leaves its cluster for good. */
 MUST_CHECK enum status swap_empty(const char *store_dir, struct err *err);

@@ -13,7 +13,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "cli/upgrade/dirs_sys.h"
-#include "cli/upgrade/server_sys.h"
+#include "cli/upgrade/survey_sys.h"
 #include "pgctl/format/owned.h"
 
 #define DEFAULT 'd' /* A parameter that nobody has set. */
@@ -73,11 +73,11 @@ static enum status note(const struct upgrade *upgrade, bool is_new, FILE *out, s
 {
     struct query *query = NULL;
     struct server server;
-    enum status status = server_find(upgrade, is_new, &server, err);
+    enum status status = survey_find(upgrade, is_new, &server, err);
 
     server.shows_settings = true;
     status =
-        status != STATUS_OK ? status : server_ask(&server, "template1", facts_sql, &query, err);
+        status != STATUS_OK ? status : survey_ask(&server, "template1", facts_sql, &query, err);
     (void)fputc('\n', out);
     for (uint32_t i = 0; status == STATUS_OK && i < query_row_count(query); i++) {
         const char *value = query_value(query, i, 2);

@@ -54,6 +54,18 @@ static enum status run_controldata(
                : ERR(err, IO, "%s %s failed: %s", program, data, output);
 }
 
+static enum status run_tar(const char *const argv[], struct err *err)
+{
+    char output[1024];
+    struct text text;
+
+    text_init(&text, output, sizeof output);
+    if (run_process(&(struct run){.argv = argv, .output = &text}, err) == 0) {
+        return STATUS_OK;
+    }
+    return text.length == 0 ? err->status : ERR(err, IO, "tar failed: %s", output);
+}
+
 static enum status keep_controldata(
     const char *programs, const char *data, const struct upgrade *upgrade, const char *name,
     struct err *err)
@@ -283,7 +295,6 @@ enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
     char links[PATH_SIZE];
     char names[PATH_SIZE];
     char archive[PATH_SIZE];
-    char output[1024];
     enum status status;
 
     rest_path(upgrade->new_data, LINKS, links);
@@ -291,13 +302,12 @@ enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
     rest_path(upgrade->new_data, ARCHIVE, archive);
     status = keep_controldata(upgrade->new_programs, upgrade->new_data, upgrade, NEW_CONTROL, err);
     status = status != STATUS_OK ? status : write_lists(upgrade, links, names, err);
-    if (status == STATUS_OK &&
-        run_program(
+    if (status == STATUS_OK) {
+        status = run_tar(
             (const char *const[]){
                 "tar", "--create", "--file", archive, "--directory", upgrade->new_data,
                 "--no-recursion", "--dereference", "--null", "--files-from", names, NULL},
-            output, sizeof output) != 0) {
-        status = ERR(err, IO, "tar failed: %s", output);
+            err);
     }
     status = status != STATUS_OK ? status : sync_file(links, err);
     return status != STATUS_OK ? status : sync_file(archive, err);
@@ -516,18 +526,17 @@ static enum status fill(struct query *query, const struct upgrade *upgrade, stru
     const char *new_data = upgrade->new_data;
     char archive[PATH_SIZE];
     char links[PATH_SIZE];
-    char output[1024];
     struct err ignored;
     enum status status = fetch(query, ARCHIVE, new_data, archive, err);
 
     status = status != STATUS_OK ? status : fetch(query, LINKS, new_data, links, err);
     status = status != STATUS_OK ? status : make_dirs(upgrade, err);
-    if (status == STATUS_OK && run_program(
-                                   (const char *const[]){
-                                       "tar", "--extract", "--keep-directory-symlink", "--file",
-                                       archive, "--directory", new_data, NULL},
-                                   output, sizeof output) != 0) {
-        status = ERR(err, IO, "tar failed: %s", output);
+    if (status == STATUS_OK) {
+        status = run_tar(
+            (const char *const[]){
+                "tar", "--extract", "--keep-directory-symlink", "--file", archive, "--directory",
+                new_data, NULL},
+            err);
     }
     if (status != STATUS_OK) {
         return status;
@@ -543,7 +552,7 @@ static enum status fill(struct query *query, const struct upgrade *upgrade, stru
 }
 
 enum status reuse_take(
-    const struct query_target *primary, const struct upgrade *upgrade, struct err *err)
+    const struct server_login *primary, const struct upgrade *upgrade, struct err *err)
 {
     char dir[PATH_SIZE];
     struct query *query = NULL;
@@ -552,7 +561,7 @@ enum status reuse_take(
 
     rest_path(upgrade->new_data, "", dir);
     status = file_make_dirs(dir, 0700, err);
-    status = status != STATUS_OK ? status : query_open(primary, &query, err);
+    status = status != STATUS_OK ? status : server_query(primary, NULL, &query, err);
     status = status != STATUS_OK ? status : compare(query, upgrade, err);
     status = status != STATUS_OK ? status : fill(query, upgrade, err);
     query_close(query);

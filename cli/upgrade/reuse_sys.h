@@ -15,7 +15,6 @@
 #include <stdbool.h>
 
 #include "base/status.h"
-#include "cli/kit/query_pq.h"
 #include "cli/upgrade/upgrade_sys.h"
 #include "pgctl/position.h"
 
@@ -48,6 +47,6 @@ void reuse_command(const char *settings, const char *old_data, char *command, si
  * the status is another one than OK, `old_data` is as it was, and the tables have to be copied.
  */
 MUST_CHECK enum status reuse_take(
-    const struct query_target *primary, const struct upgrade *upgrade, struct err *err);
+    const struct server_login *primary, const struct upgrade *upgrade, struct err *err);
 
 #endif

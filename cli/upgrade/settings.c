@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/edit.h"
+#include "cli/kit/cluster.h"
 
 #define METHOD  UPGRADE_SETTINGS_METHOD
 #define METHODS "create_replica_methods"
@@ -22,6 +23,7 @@ static bool put_bootstrap(const struct upgrade_settings *settings, const struct 
         return !tree_full(settings->tree);
     }
     (void)tree_remove(copy, "pause");
+    (void)tree_remove(copy, CLUSTER_NOTE_KEY);
     edit_sort(copy);
     tree_put_path(settings->tree, settings->root, "bootstrap.dcs", copy);
     return moves_apply_to_tree(&settings->moves, settings->tree, copy);

@@ -7,68 +7,132 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
-#include "cli/check/here_sys.h"
+#include "cli/kit/await.h"
+#include "cli/kit/carry_sys.h"
+#include "cli/kit/cluster.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/kit/swap_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
-#include "cli/upgrade/carry_sys.h"
+#include "cli/told.h"
+#include "cli/upgrade/accept_sys.h"
 #include "cli/upgrade/compare_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/reuse_sys.h"
-#include "cli/upgrade/server_sys.h"
 #include "cli/upgrade/settings.h"
+#include "cli/upgrade/survey_sys.h"
 #include "conf/backup.h"
 #include "conf/history_file.h"
 #include "conf/method.h"
 #include "conf/tree_json.h"
-#include "conf/tree_yaml.h"
-#include "pgctl/sql/session.h"
 
-#define HEAD         "# Changed by `" CTL_NAME " upgrade`.\n"
-#define POLL_SECONDS 0.2
-#define NEW_BACKUP   "bootstrap.dcs." BACKUP_SECTION
+#define POLL_MS    200
+#define NEW_BACKUP "bootstrap.dcs." BACKUP_SECTION
 
-/* What a process of its own may return beside the exit statuses. */
-#define DONE_WITH_LESS 3
+/* --- As the owner --- */
+
+typedef enum status task(const struct upgrade_node *node, struct err *err);
+
+static uint8_t answer; /* A task may set it, and it comes back from that process. */
+
+struct work {
+    const struct upgrade_node *node;
+    task *run;
+};
+
+static int work(void *argument)
+{
+    const struct work *work = argument;
+    struct err err;
+    const enum status status = work->run(work->node, &err);
+
+    if (status != STATUS_OK) {
+        (void)ctl_fail(&err);
+    }
+    return (int)status;
+}
+
+/* Prints what fails. The programs complain of a working directory that they may not read, and their
+ * libraries may need the variables of the server. */
+static enum status run_task(
+    const struct upgrade_node *node, const char *owned, bool has_programs, task *run)
+{
+    const struct conf *conf = &node->self.file.conf;
+    const struct run process = {
+        .work = work,
+        .argument = &(struct work){node, run},
+        .user = file_exists(owned) ? owned : conf->raft.data_dir,
+        .dir = has_programs ? "/" : NULL,
+        .environment = has_programs ? tree_get(conf->root, "postgresql.environment") : NULL,
+        .result = &answer,
+        .result_size = sizeof answer,
+        .outlives_signals = true,
+    };
+    struct err err;
+    const int status = run_process(&process, &err);
+
+    if (status < 0) {
+        (void)ctl_fail(&err);
+    }
+    return status < 0 ? STATUS_IO : (enum status)status;
+}
+
+static int exit_status(enum status status)
+{
+    return status == STATUS_OK ? CTL_OK : CTL_FAILED;
+}
+
+/* A witness has no data. */
+static int as_owner(const struct upgrade_node *node, task *run)
+{
+    const struct upgrade *upgrade = &node->upgrade;
+    const char *data = file_exists(upgrade->old_data) ? upgrade->old_data : upgrade->new_data;
+
+    return node->witness ? CTL_OK : exit_status(run_task(node, data, true, run));
+}
+
+static int as_owner_of_store(const struct upgrade_node *node, task *run)
+{
+    return exit_status(run_task(node, node->self.file.conf.raft.data_dir, false, run));
+}
+
+/* Whoever owns the directory may replace the file. */
+static int as_owner_of_settings(const struct upgrade_node *node, task *run)
+{
+    char dir[DIRS_PATH_SIZE];
+
+    dirs_find_parent(node->settings, dir);
+    return exit_status(run_task(node, strchr(node->settings, '/') != NULL ? dir : ".", false, run));
+}
 
 /* --- The settings --- */
 
-static int load(const char *path, struct conf_file *file)
+enum status upgrade_node_read(struct ctl *ctl, struct upgrade_node *node, struct err *err)
 {
-    struct problems problems;
-
-    problems_init(&problems);
-    return conf_load(file, path, here_environment(), CONF_CHECK_CTL, &problems) == STATUS_OK
-               ? CTL_OK
-               : ctl_error("\"%s\" cannot be read; `" CTL_NAME " check` says why", path);
-}
-
-int upgrade_node_read(struct ctl *ctl, struct upgrade_node *node)
-{
-    char old[UPGRADE_PATH_SIZE];
+    static char old[UPGRADE_PATH_SIZE];
 
     *node = (struct upgrade_node){.ctl = ctl, .settings = ctl->settings.path};
     if (node->settings == NULL) {
-        return ctl_error("run this on a node of the cluster: this machine has no settings of one");
+        return ERR(
+            err, INVALID, "run this on a node of the cluster: this machine has no settings of one");
     }
     (void)snprintf(
         old, sizeof old, "%s%s", node->settings, swap_is_done(node->settings) ? SWAP_END : "");
-    if (load(old, &node->file) != CTL_OK) {
-        return CTL_FAILED;
+    if (this_node_load(old, &node->self, err) != STATUS_OK) {
+        return err->status;
     }
-    node->witness = node->file.conf.witness;
+    node->witness = node->self.file.conf.witness;
     if (!node->witness) {
         text_copy_cut(
             node->upgrade.old_data, sizeof node->upgrade.old_data,
-            node->file.conf.postgresql.data_dir);
+            node->self.file.conf.postgresql.data_dir);
     }
-    return CTL_OK;
+    return STATUS_OK;
 }
 
-int upgrade_node_ask(struct upgrade_node *node)
+int upgrade_node_ask(struct upgrade_node *node, const char *scope)
 {
     static char json[HISTORY_FILE_BYTES];
     struct node *config = NULL;
@@ -78,22 +142,37 @@ int upgrade_node_ask(struct upgrade_node *node)
     struct err err;
 
     text_init(&text, json, sizeof json);
-    if (ctl_get(node->ctl, "/config", &config, NULL, &err) != STATUS_OK ||
-        ctl_get(node->ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK ||
+    if (ctl_cluster(node->ctl, scope, &cluster, &err) != STATUS_OK ||
+        ctl_get(node->ctl, "/config", &config, NULL, &err) != STATUS_OK ||
         ctl_get(node->ctl, "/history", &history, NULL, &err) != STATUS_OK ||
         tree_json_print(history, 0, &text, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     node->config = config;
     node->history = json;
-    node->system_id = node_text(tree_child(cluster, "system_identifier"));
+    node->cluster = cluster;
     return CTL_OK;
+}
+
+int upgrade_node_check_free(const struct upgrade_node *node, const char *first)
+{
+    const struct cluster_note own = {.kind = "upgrade", .node = first};
+    struct err err;
+
+    if (cluster_check_free(node->config, &own, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    /* A restore has no pause while it fetches the backup. */
+    return told_anywhere(node->cluster, FINDING_RESTORE_UNFINISHED)
+               ? ctl_error("a restore has not finished; `" CTL_NAME
+                           " list` says how to go on or back")
+               : CTL_OK;
 }
 
 /* That of the node, or else that of the cluster. */
 static const struct node *find_setting(const struct upgrade_node *node, const char *path)
 {
-    const struct node *own = tree_get(node->file.root, path);
+    const struct node *own = tree_get(node->self.file.root, path);
 
     return own != NULL || node->config == NULL ? own : tree_get(node->config, path);
 }
@@ -102,77 +181,60 @@ int upgrade_node_find(
     const char *to, const char *bin_dir, const char *data_dir, struct upgrade_node *node)
 {
     const uint32_t version = (uint32_t)strtoul(to, NULL, 10);
-    struct conf_file now;
+    static struct this_node now;
     struct err err;
     bool is_named;
 
     if (node->witness) {
         return CTL_OK;
     }
-    if (load(node->settings, &now) != CTL_OK) {
-        return CTL_FAILED;
+    if (this_node_load(node->settings, &now, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
     /* The new settings name what the upgrade has made. After a power cut both may be the same. */
-    is_named = !text_equal(now.conf.postgresql.data_dir, node->file.conf.postgresql.data_dir);
+    is_named = !text_equal(now.postgresql.data_dir, node->self.file.conf.postgresql.data_dir);
     if ((is_named
              ? upgrade_find_again(
-                   &node->file.conf.postgresql, &now.conf.postgresql, version, &node->upgrade, &err)
+                   &node->self.file.conf.postgresql, &now.postgresql, version, &node->upgrade, &err)
              : upgrade_find(
-                   &node->file.conf.postgresql, version, bin_dir, data_dir, &node->upgrade,
+                   &node->self.file.conf.postgresql, version, bin_dir, data_dir, &node->upgrade,
                    &err)) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    node->upgrade.store = node->file.conf.raft.data_dir;
+    node->upgrade.store = node->self.file.conf.raft.data_dir;
     dirs_find(
-        &node->file.conf.postgresql, find_setting(node, "postgresql.basebackup"), &node->upgrade);
+        &node->self.file.conf.postgresql, find_setting(node, "postgresql.basebackup"),
+        &node->upgrade);
     node->upgrade.is_ours = is_named || reuse_has_begun(&node->upgrade);
     return CTL_OK;
 }
 
-static int parse(const struct upgrade_node *node, const char *path, struct node **root)
-{
-    char *data = NULL;
-    size_t length = 0;
-    struct err err;
-    enum status status = file_read_alloc(path, CONF_FILE_BYTES, &data, &length, &err);
-
-    if (status == STATUS_OK) {
-        status = tree_yaml_parse(&node->ctl->tree, data, length, path, root, &err);
-    }
-    free(data);
-    return status == STATUS_OK ? CTL_OK : ctl_fail(&err);
-}
-
 /* The settings in `path`, to be changed. */
 static int begin_settings(
-    const struct upgrade_node *node, const char *path, bool is_back,
-    struct upgrade_settings *settings)
+    struct upgrade_node *node, const char *path, bool is_back, struct upgrade_settings *settings)
 {
+    struct err err;
+
     *settings = (struct upgrade_settings){.tree = &node->ctl->tree};
+    if (settings_file_read(path, settings->tree, &node->edited, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    settings->root = node->edited.root;
     if (!node->witness) {
         settings->upgrade = &node->upgrade;
         dirs_moves(&node->upgrade, is_back, &settings->moves);
     }
-    return parse(node, path, &settings->root);
+    return CTL_OK;
 }
 
-static int print(struct upgrade_node *node, const struct node *root, bool fits)
+static int check_size(bool fits)
 {
-    static char settings[CONF_FILE_BYTES];
-    struct text text;
-    struct err err;
-
-    if (!fits) {
-        return ctl_error("the new settings are too large");
-    }
-    node->text = settings;
-    text_init(&text, settings, sizeof settings);
-    text_add(&text, HEAD);
-    return tree_yaml_print(root, &text, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+    return fits ? CTL_OK : ctl_error("the new settings are too large");
 }
 
 static int make_settings(struct upgrade_node *node, const struct node *config, bool reuses)
 {
+    const char *system_id = node_text(tree_child(node->cluster, "system_identifier"));
     char command[3 * UPGRADE_PATH_SIZE];
     struct upgrade_settings settings;
 
@@ -181,83 +243,66 @@ static int make_settings(struct upgrade_node *node, const struct node *config, b
     }
     reuse_command(node->settings, node->upgrade.old_data, command, sizeof command);
     if (!upgrade_settings_leave(&settings, config, reuses ? command : NULL)) {
-        return print(node, settings.root, false);
+        return check_size(false);
     }
     /* The new database has another identifier, and may take over only the stanza of this one. */
-    if (node->system_id != NULL && tree_get(settings.root, NEW_BACKUP ".stanza") != NULL) {
+    if (system_id != NULL && tree_get(settings.root, NEW_BACKUP ".stanza") != NULL) {
         tree_put_path(
             settings.tree, settings.root, NEW_BACKUP ".upgraded_from",
-            tree_string(settings.tree, node->system_id));
+            tree_string(settings.tree, system_id));
     }
-    return print(node, settings.root, !tree_full(settings.tree));
+    return check_size(!tree_full(settings.tree));
 }
 
 /* --- Before anything stops --- */
 
-struct work {
-    const struct upgrade_node *node;
-    int (*run)(void *argument);
-};
-
-static int work_with_variables(void *argument)
+static enum status work_remove(const struct upgrade_node *node, struct err *err)
 {
-    const struct work *work = argument;
-    struct upgrade upgrade = work->node->upgrade;
-    struct err err;
-
-    return upgrade_set_environment(
-               tree_get(work->node->file.root, "postgresql.environment"), &err) == STATUS_OK
-               ? work->run(&upgrade)
-               : ctl_fail(&err);
+    return dirs_remove_new(&node->upgrade, err) == STATUS_OK ? reuse_remove(&node->upgrade, err)
+                                                             : err->status;
 }
 
-/* `run` gets the `struct upgrade`. */
-static int as_owner(const struct upgrade_node *node, int (*run)(void *argument))
+/* pg_upgrade takes over only the database. The copies of the other files name the new directories.
+ */
+static enum status carry_files(const struct upgrade *upgrade, bool tells, struct err *err)
 {
-    struct work work = {.node = node, .run = run};
+    struct carry carry = {.from = upgrade->old_data, .to = upgrade->new_data};
+    enum status status;
 
-    return run_as_owner(node->upgrade.old_data, work_with_variables, &work);
+    dirs_moves(upgrade, false, &carry.moves);
+    status = carry_data(&carry, err);
+    if (status == STATUS_OK && upgrade->new_config[0] != '\0') {
+        carry.from = upgrade->old_config;
+        carry.to = upgrade->new_config;
+        carry.shared_with = dirs_config_is_shared(upgrade) ? upgrade->new_data : NULL;
+        status = carry_config(&carry, err);
+    }
+    return status != STATUS_OK ? status : accept_configuration(upgrade, tells, err);
 }
 
-static int work_remove(void *argument)
+static enum status work_check_dirs(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade *upgrade = argument;
-    struct err err;
+    return dirs_check(&node->upgrade, err);
+}
 
-    return dirs_remove_new(upgrade, &err) == STATUS_OK && reuse_remove(upgrade, &err) == STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+static enum status work_copy(const struct upgrade_node *node, struct err *err)
+{
+    return carry_files(&node->upgrade, true, err);
+}
+
+static enum status work_check_replica(const struct upgrade_node *node, struct err *err)
+{
+    return survey_check_replica(&node->upgrade, err);
+}
+
+static enum status work_try_settings(const struct upgrade_node *node, struct err *err)
+{
+    return settings_file_try(node->settings, &node->edited, err);
 }
 
 int upgrade_node_remove(const struct upgrade_node *node)
 {
     return as_owner(node, work_remove);
-}
-
-/* It makes the copies, as it will do later. */
-static int try_copies(struct upgrade *upgrade, bool is_replica)
-{
-    struct err err;
-    int status = CTL_OK;
-
-    if (dirs_check(upgrade, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    if (carry_files(upgrade, true, &err) != STATUS_OK ||
-        (is_replica && server_check_replica(upgrade, &err) != STATUS_OK)) {
-        status = ctl_fail(&err);
-    }
-    return work_remove(upgrade) == CTL_OK ? status : CTL_FAILED;
-}
-
-static int work_check_primary(void *argument)
-{
-    return try_copies(argument, false);
-}
-
-static int work_check_replica(void *argument)
-{
-    return try_copies(argument, true);
 }
 
 /* A variable would win over the new settings, and lead the new cluster to the old directories. */
@@ -282,7 +327,7 @@ static int check_variables(void)
 
 static void tell_methods(const struct upgrade_node *node)
 {
-    const struct node *methods = method_list(&node->file.conf.postgresql);
+    const struct node *methods = method_list(&node->self.file.conf.postgresql);
 
     methods = methods != NULL ? methods : find_setting(node, "postgresql.create_replica_methods");
     for (const struct node *at = methods == NULL ? NULL : methods->first; at != NULL;
@@ -292,7 +337,7 @@ static void tell_methods(const struct upgrade_node *node)
                 "The replica method %s could write into the old directories, so pg_basebackup "
                 "takes its place%s\n",
                 node_text(at),
-                upgrade_settings_clone_by_name(node->file.root) ? "" : " until --done");
+                upgrade_settings_clone_by_name(node->self.file.root) ? "" : " until --done");
         }
     }
 }
@@ -300,7 +345,8 @@ static void tell_methods(const struct upgrade_node *node)
 /* A pgBackRest that does not know the new version takes none of its WAL, which fills the disk. */
 static int check_backups(const struct upgrade_node *node)
 {
-    const struct repository repository = {.environment = node->file.conf.postgresql.environment};
+    const struct repository repository = {
+        .environment = node->self.file.conf.postgresql.environment};
     struct err err;
 
     return !node->upgrade.has_auto_backup ||
@@ -311,11 +357,13 @@ static int check_backups(const struct upgrade_node *node)
 
 int upgrade_node_check(struct upgrade_node *node, bool is_primary)
 {
+    bool fits;
+
     if (make_settings(node, node->config, false) != CTL_OK) {
         return CTL_FAILED;
     }
     if (node->witness) {
-        return CTL_OK;
+        return as_owner_of_settings(node, work_try_settings);
     }
     if (dirs_lies_in(node->settings, node->upgrade.old_data)) {
         return ctl_error(
@@ -325,9 +373,15 @@ int upgrade_node_check(struct upgrade_node *node, bool is_primary)
     }
     tell_methods(node);
     node->upgrade.has_auto_backup = tree_get(node->config, BACKUP_SECTION ".stanza") != NULL;
-    return check_variables() == CTL_OK && check_backups(node) == CTL_OK
-               ? as_owner(node, is_primary ? work_check_primary : work_check_replica)
-               : CTL_FAILED;
+    if (check_variables() != CTL_OK || check_backups(node) != CTL_OK ||
+        as_owner(node, work_check_dirs) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    /* This makes the copies as the upgrade will, and the new settings may name some of them. */
+    fits = as_owner(node, work_copy) == CTL_OK &&
+           as_owner_of_settings(node, work_try_settings) == CTL_OK &&
+           (is_primary || as_owner(node, work_check_replica) == CTL_OK);
+    return upgrade_node_remove(node) == CTL_OK && fits ? CTL_OK : CTL_FAILED;
 }
 
 /* --- On the node of the primary --- */
@@ -339,57 +393,47 @@ static void say_what_is_left(const struct upgrade *upgrade)
     (void)fputs(". Remove it before you try again.\n", stderr);
 }
 
-static int work_prepare(void *argument)
+static enum status work_prepare(const struct upgrade_node *node, struct err *err)
 {
-    struct err err;
-
-    if (upgrade_prepare(argument, &err) == STATUS_OK) {
-        return CTL_OK;
-    }
-    (void)ctl_fail(&err);
-    if (err.status == STATUS_REFUSED) {
-        say_what_is_left(argument);
-    } else {
-        (void)work_remove(argument); /* It says whether it could. */
-    }
-    return CTL_FAILED;
+    return upgrade_prepare(&node->upgrade, err);
 }
 
-int upgrade_node_prepare(const struct upgrade_node *node)
+int upgrade_node_prepare(const struct upgrade_node *node, bool *has_logs)
 {
+    enum status status;
+
     (void)printf(
         "Asking pg_upgrade whether PostgreSQL %u can take over \"%s\"\n", node->upgrade.to,
         node->upgrade.old_data);
-    if (as_owner(node, work_prepare) != CTL_OK) {
-        return CTL_FAILED;
+    status = run_task(node, node->upgrade.old_data, true, work_prepare);
+    *has_logs = status == STATUS_REFUSED;
+    if (*has_logs) {
+        say_what_is_left(&node->upgrade);
+    } else if (status == STATUS_OK) {
+        (void)printf("It can\n");
     }
-    (void)printf("It can\n");
-    return CTL_OK;
+    return exit_status(status);
 }
 
-static int work_end_servers(void *argument)
+static enum status work_end_servers(const struct upgrade_node *node, struct err *err)
 {
-    struct err err;
-
-    return upgrade_end_servers(argument, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+    return upgrade_end_servers(&node->upgrade, err);
 }
 
 int upgrade_node_end_servers(const struct upgrade_node *node)
 {
-    return node->witness ? CTL_OK : as_owner(node, work_end_servers);
+    return as_owner(node, work_end_servers);
 }
 
-static int work_undo(void *argument)
+static enum status work_undo(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade *upgrade = argument;
-    struct err err;
+    const struct upgrade *upgrade = &node->upgrade;
 
-    if (upgrade_end_servers(upgrade, &err) != STATUS_OK ||
-        upgrade_undo(upgrade, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    if (upgrade_end_servers(upgrade, err) != STATUS_OK || upgrade_undo(upgrade, err) != STATUS_OK) {
+        return err->status;
     }
     (void)printf("\"%s\" is as it was\n", upgrade->old_data);
-    return CTL_OK;
+    return STATUS_OK;
 }
 
 bool upgrade_node_has_run(const struct upgrade_node *node)
@@ -403,91 +447,72 @@ static bool is_in_use(const struct upgrade *upgrade)
 }
 
 /* What an earlier upgrade has left may have rows that no other directory has. */
-static int work_undo_all(void *argument)
+static enum status work_undo_all(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade *upgrade = argument;
-    const int status = work_undo(argument);
+    const enum status status = work_undo(node, err);
 
-    return status == CTL_OK && upgrade->is_ours && !is_in_use(upgrade) ? work_remove(argument)
-                                                                       : status;
+    return status == STATUS_OK && node->upgrade.is_ours && !is_in_use(&node->upgrade)
+               ? work_remove(node, err)
+               : status;
 }
 
-int upgrade_node_undo(const struct upgrade_node *node)
+int upgrade_node_undo(const struct upgrade_node *node, bool removes)
 {
-    return as_owner(node, work_undo_all);
+    return as_owner(node, removes ? work_undo_all : work_undo);
 }
 
-static int work_run(void *argument)
+/* REFUSED only if pg_upgrade has failed. The answer is whether the replicas can keep their tables.
+ */
+static enum status work_run(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade *upgrade = argument;
+    const struct upgrade *upgrade = &node->upgrade;
     struct upgrade_facts facts;
     enum status reuse;
-    struct err err;
     struct err why;
 
-    if (upgrade_begin(upgrade, &facts, &err) != STATUS_OK ||
-        upgrade_stop(upgrade, &err) != STATUS_OK) {
-        (void)ctl_fail(&err);
-        (void)work_remove(argument); /* It says whether it could. */
-        return CTL_FAILED;
+    if (compare_note(upgrade, node->notes, err) != STATUS_OK ||
+        upgrade_begin(upgrade, &facts, err) != STATUS_OK ||
+        upgrade_stop(upgrade, err) != STATUS_OK) {
+        return STATUS_IO;
     }
     reuse = reuse_begin(upgrade, &why);
-    if (upgrade_run(upgrade, &facts, &err) != STATUS_OK) {
-        (void)ctl_fail(&err);
-        say_what_is_left(upgrade);
+    if (upgrade_run(upgrade, &facts, err) != STATUS_OK) {
+        return STATUS_REFUSED;
+    }
+    if (reuse != STATUS_OK || reuse_keep(upgrade, &why) != STATUS_OK) {
+        (void)printf("The replicas have to copy everything: %s\n", why.text);
+    } else {
+        answer = 1;
+    }
+    /* Only now, because the replicas must not get the keys of this node. */
+    return carry_files(upgrade, false, err) == STATUS_OK ? STATUS_OK : STATUS_IO;
+}
+
+int upgrade_node_run(struct upgrade_node *node, bool *can_reuse, bool *has_logs)
+{
+    enum status status;
+
+    node->notes = tmpfile();
+    if (node->notes == NULL) {
+        return ctl_error("could not make a temporary file: %s", strerror(errno));
+    }
+    status = run_task(node, node->upgrade.old_data, true, work_run);
+    *can_reuse = answer != 0;
+    *has_logs = status == STATUS_REFUSED;
+    if (*has_logs) {
+        say_what_is_left(&node->upgrade);
         (void)fprintf(
             stderr,
             "If its logs name an unrecognized parameter, the PostgreSQL %u here is older than the "
             "last update of %u: install its newest minor version.\n",
-            upgrade->to, upgrade->from);
-        (void)work_undo(argument); /* It says whether it could. */
-        return CTL_FAILED;
+            node->upgrade.to, node->upgrade.from);
     }
-    reuse = reuse == STATUS_OK ? reuse_keep(upgrade, &why) : reuse;
-    /* Only now, because the replicas must not get the keys of this node. */
-    if (carry_files(upgrade, false, &err) != STATUS_OK) {
-        (void)ctl_fail(&err);
-        if (work_undo(argument) == CTL_OK) {
-            (void)work_remove(argument);
-        }
-        return CTL_FAILED;
-    }
-    if (reuse != STATUS_OK) {
-        (void)printf("The replicas have to copy everything: %s\n", why.text);
-        return DONE_WITH_LESS;
-    }
-    return CTL_OK;
+    return exit_status(status);
 }
 
-static int work_note(void *argument)
+static enum status work_compare(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    struct err err;
-
-    return compare_note(&node->upgrade, node->notes, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
-}
-
-int upgrade_node_run(struct upgrade_node *node, bool *can_reuse)
-{
-    int status;
-
-    node->notes = tmpfile();
-    status = node->notes == NULL ? ctl_error("could not make a temporary file: %s", strerror(errno))
-                                 : run_as_owner(node->upgrade.old_data, work_note, node);
-    if (status != CTL_OK) {
-        (void)upgrade_node_remove(node); /* It says whether it could. */
-        return CTL_FAILED;
-    }
-    status = as_owner(node, work_run);
-    *can_reuse = status == CTL_OK;
-    return status == DONE_WITH_LESS ? CTL_OK : status;
-}
-
-static int work_compare(void *argument)
-{
-    const struct upgrade_node *node = argument;
     char script[UPGRADE_FILE_SIZE];
-    struct err err;
 
     (void)printf("It has its files in ");
     dirs_print_new(&node->upgrade, stdout);
@@ -496,37 +521,23 @@ static int work_compare(void *argument)
     if (file_exists(script)) {
         (void)printf("Extensions keep their versions. This script updates them: %s\n", script);
     }
-    if (compare_tell(&node->upgrade, node->notes, &err) != STATUS_OK) {
-        err_add_context(&err, "the upgrade is done, but its result cannot be compared");
-        return ctl_fail(&err);
+    if (compare_tell(&node->upgrade, node->notes, err) != STATUS_OK) {
+        err_add_context(err, "the upgrade is done, but its result cannot be compared");
+        return err->status;
     }
-    return CTL_OK;
+    return STATUS_OK;
 }
 
 int upgrade_node_compare(struct upgrade_node *node)
 {
-    return run_as_owner(node->upgrade.new_data, work_compare, node);
+    return as_owner(node, work_compare);
 }
 
 /* --- On each node --- */
 
-/* Whoever owns the directory may replace the file. */
-static int as_owner_of_settings(struct upgrade_node *node, int (*work)(void *argument))
+static enum status work_stop(const struct upgrade_node *node, struct err *err)
 {
-    char dir[UPGRADE_PATH_SIZE] = ".";
-    const char *slash = strrchr(node->settings, '/');
-
-    if (slash != NULL) {
-        (void)snprintf(dir, sizeof dir, "%.*s", (int)(slash - node->settings + 1), node->settings);
-    }
-    return run_as_owner(dir, work, node);
-}
-
-static int work_stop(void *argument)
-{
-    struct err err;
-
-    return upgrade_stop(argument, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+    return upgrade_stop(&node->upgrade, err);
 }
 
 /*
@@ -535,19 +546,20 @@ static int work_stop(void *argument)
  */
 static int stop_daemon(const struct upgrade_node *node)
 {
-    const char *store = node->file.conf.raft.data_dir;
+    const char *store = node->self.file.conf.raft.data_dir;
     struct err err;
+    struct await await = await_begin(NULL, AWAIT_FOR_EVER, POLL_MS);
     const enum status status = place_stop(PRODUCT_NAME, &err);
 
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return ctl_fail(&err);
     }
-    if (status == STATUS_NOT_FOUND && here_runs(store)) {
+    if (status == STATUS_NOT_FOUND && this_node_runs(store)) {
         (void)printf("%s. Stop the daemon of this node yourself\n", err.text);
         (void)fflush(stdout);
     }
-    while (here_runs(store)) {
-        if (!prompt_pause(POLL_SECONDS)) {
+    while (this_node_runs(store)) {
+        if (!await_more(&await)) {
             return CTL_FAILED;
         }
     }
@@ -559,7 +571,7 @@ int upgrade_node_start(const struct upgrade_node *node)
     struct err err;
     enum status status;
 
-    if (here_runs(node->file.conf.raft.data_dir)) {
+    if (this_node_runs(node->self.file.conf.raft.data_dir)) {
         return CTL_OK;
     }
     status = place_start(&err);
@@ -574,58 +586,34 @@ int upgrade_node_start(const struct upgrade_node *node)
     return status == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
-static int work_swap(void *argument)
+static enum status work_swap(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    struct err err;
-
-    return swap(node->settings, node->text, node->file.conf.raft.data_dir, &err) == STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+    return swap(node->settings, &node->edited, node->self.file.conf.raft.data_dir, err);
 }
 
 /* A clone is going to fill the new data directory of a replica. */
-static int work_stash(void *argument)
+static enum status work_stash(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade *upgrade = argument;
-    struct err err;
+    const struct upgrade *upgrade = &node->upgrade;
 
-    if (carry_files(upgrade, false, &err) == STATUS_OK &&
-        carry_to_stash(upgrade->new_data, upgrade->new_config, &err) == STATUS_OK &&
-        (upgrade->new_wal[0] == '\0' ||
-         dirs_make(upgrade->new_wal, upgrade->old_wal, &err) == STATUS_OK)) {
-        return CTL_OK;
+    if (carry_files(upgrade, false, err) != STATUS_OK ||
+        carry_to_stash(upgrade->new_data, upgrade->new_config, err) != STATUS_OK) {
+        return err->status;
     }
-    (void)ctl_fail(&err);
-    (void)work_remove(argument); /* It says whether it could. */
-    return CTL_FAILED;
+    return upgrade->new_wal[0] == '\0' ? STATUS_OK
+                                       : dirs_make(upgrade->new_wal, upgrade->old_wal, err);
 }
 
-static int work_note_new(void *argument)
+static enum status work_note_new(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    const char *store = node->file.conf.raft.data_dir;
-    struct err err;
-
-    return swap_put_wal(store, node->upgrade.new_wal, &err) == STATUS_OK &&
-                   swap_put_history(store, NULL, &err) == STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+    return swap_put_wal(node->self.file.conf.raft.data_dir, node->upgrade.new_wal, err) == STATUS_OK
+               ? swap_put_history(node->self.file.conf.raft.data_dir, NULL, err)
+               : err->status;
 }
 
-static int work_history(void *argument)
+static enum status work_history(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    struct err err;
-
-    return swap_put_history(node->file.conf.raft.data_dir, node->history, &err) == STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
-}
-
-static int as_owner_of_store(struct upgrade_node *node, int (*work)(void *argument))
-{
-    return run_as_owner(node->file.conf.raft.data_dir, work, node);
+    return swap_put_history(node->self.file.conf.raft.data_dir, node->history, err);
 }
 
 static int keep_history(struct upgrade_node *node)
@@ -635,12 +623,15 @@ static int keep_history(struct upgrade_node *node)
 
 int upgrade_node_leave(struct upgrade_node *node, const struct node *config, bool reuses)
 {
-    const bool is_replica = !node->witness && config == NULL;
-
-    if (make_settings(node, config, reuses) != CTL_OK ||
-        (!node->witness && as_owner(node, work_stop) != CTL_OK) || stop_daemon(node) != CTL_OK ||
-        (is_replica && as_owner(node, work_stash) != CTL_OK) ||
-        as_owner_of_store(node, work_note_new) != CTL_OK ||
+    if (make_settings(node, config, reuses) != CTL_OK || as_owner(node, work_stop) != CTL_OK ||
+        stop_daemon(node) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (config == NULL && as_owner(node, work_stash) != CTL_OK) {
+        (void)upgrade_node_remove(node); /* It says whether it could. */
+        return CTL_FAILED;
+    }
+    if (as_owner_of_store(node, work_note_new) != CTL_OK ||
         as_owner_of_settings(node, work_swap) != CTL_OK) {
         return CTL_FAILED;
     }
@@ -652,55 +643,42 @@ bool upgrade_node_has_left(const char *settings)
     return settings != NULL && swap_is_done(settings);
 }
 
-int upgrade_node_reuse(struct ctl *ctl, const struct node *leader, const char *old_data)
+int upgrade_node_reuse(struct ctl *ctl, const char *old_data)
 {
-    /* Without a version it sets what all versions have: nobody else's code runs. */
-    const struct session session = {.is_superuser = true};
-    char options[SESSION_OPTIONS_SIZE];
-    struct upgrade_node before;
+    static struct upgrade_node before;
+    static struct this_node now;
     struct upgrade *upgrade = &before.upgrade;
-    struct conf_file file;
-    struct text text;
+    struct server_login login = {.user = &now.postgresql.superuser, .wants_primary = true};
+    const struct node *leader;
     struct err err;
 
-    text_init(&text, options, sizeof options);
-    session_add_options(&session, &text);
-    if (ctl->settings.path == NULL || load(ctl->settings.path, &file) != CTL_OK) {
-        return ctl_error("--reuse needs the settings file of this node; name it with -c");
+    if (upgrade_node_read(ctl, &before, &err) != STATUS_OK ||
+        this_node_load(ctl->settings.path, &now, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
-    if (upgrade_node_read(ctl, &before) != CTL_OK) {
+    if (upgrade_node_ask(&before, NULL) != CTL_OK) {
         return CTL_FAILED;
     }
-    upgrade_find_old(&before.file.conf.postgresql, upgrade);
-    text_copy_cut(upgrade->old_data, sizeof upgrade->old_data, old_data);
-    text_copy_cut(upgrade->new_data, sizeof upgrade->new_data, file.conf.postgresql.data_dir);
-    swap_read_wal(file.conf.raft.data_dir, upgrade->new_wal, sizeof upgrade->new_wal);
-    {
-        const struct conf_postgresql *postgresql = &file.conf.postgresql;
-        const struct query_target target = {
-            .hosts = member_field(leader, "host"),
-            .ports = member_field(leader, "port"),
-            .role = QUERY_WRITABLE,
-            .username = postgresql->superuser.username,
-            .password = postgresql->superuser.password,
-            .database = postgresql->database == NULL ? "postgres" : postgresql->database,
-            .options = options,
-        };
-
-        return reuse_take(&target, upgrade, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+    leader = member_find_leader(before.cluster);
+    if (leader == NULL) {
+        return ctl_no_leader(before.cluster, "whose data could be followed");
     }
+    this_node_apply(&now, before.config);
+    login.host = member_field(leader, "host");
+    login.port = member_field(leader, "port");
+    login.database = now.postgresql.database;
+    upgrade_find_old(&before.self.postgresql, upgrade);
+    text_copy_cut(upgrade->old_data, sizeof upgrade->old_data, old_data);
+    text_copy_cut(upgrade->new_data, sizeof upgrade->new_data, now.postgresql.data_dir);
+    swap_read_wal(now.file.conf.raft.data_dir, upgrade->new_wal, sizeof upgrade->new_wal);
+    return reuse_take(&login, upgrade, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
 /* --- Back, or on for ever --- */
 
-static int work_swap_back(void *argument)
+static enum status work_swap_back(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    struct err err;
-
-    return swap_back(node->settings, node->file.conf.raft.data_dir, &err) == STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+    return swap_back(node->settings, node->self.file.conf.raft.data_dir, err);
 }
 
 int upgrade_node_unleave(struct upgrade_node *node, bool is_replica)
@@ -715,7 +693,7 @@ int upgrade_node_unleave(struct upgrade_node *node, bool is_replica)
     if (swap_is_done(node->settings) && as_owner_of_settings(node, work_swap_back) != CTL_OK) {
         return CTL_FAILED;
     }
-    return is_replica && !node->witness ? upgrade_node_remove(node) : CTL_OK;
+    return is_replica ? upgrade_node_remove(node) : CTL_OK;
 }
 
 /* The new version has changed the files that both have. They are of no use to the old one. */
@@ -725,42 +703,34 @@ static bool is_spoilt(const struct upgrade *upgrade)
 }
 
 /* Data that the new version has used stay where they are, until somebody removes them. */
-static int work_old_data(void *argument)
+static enum status work_old_data(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade *upgrade = argument;
-    struct err err;
+    const struct upgrade *upgrade = &node->upgrade;
 
     if (!is_in_use(upgrade)) {
-        return work_undo_all(argument);
+        return work_undo_all(node, err);
     }
     (void)printf("The data of the new version stay in ");
     dirs_print_new(upgrade, stdout);
     (void)printf("\n");
-    return !is_spoilt(upgrade) ||
-                   (carry_to_stash(upgrade->old_data, upgrade->old_config, &err) == STATUS_OK &&
-                    dirs_empty_old(upgrade, &err) == STATUS_OK)
-               ? CTL_OK
-               : ctl_fail(&err);
+    if (!is_spoilt(upgrade)) {
+        return STATUS_OK;
+    }
+    return carry_to_stash(upgrade->old_data, upgrade->old_config, err) == STATUS_OK
+               ? dirs_empty_old(upgrade, err)
+               : err->status;
 }
 
 /* If the old data are gone, an earlier try has done it. */
-static int work_note_old(void *argument)
+static enum status work_note_old(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    struct err err;
-
-    return node->upgrade.from == 0 ||
-                   swap_put_wal(node->file.conf.raft.data_dir, node->upgrade.old_wal, &err) ==
-                       STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+    return node->upgrade.from == 0
+               ? STATUS_OK
+               : swap_put_wal(node->self.file.conf.raft.data_dir, node->upgrade.old_wal, err);
 }
 
 static int leave_new_version(struct upgrade_node *node)
 {
-    if (node->witness) {
-        return stop_daemon(node);
-    }
     return as_owner(node, work_stop) == CTL_OK && stop_daemon(node) == CTL_OK &&
                    as_owner_of_store(node, work_note_old) == CTL_OK
                ? as_owner(node, work_old_data)
@@ -780,10 +750,12 @@ bool upgrade_node_is_in_use(const struct upgrade_node *node)
 
 bool upgrade_node_clones(const struct upgrade_node *node)
 {
-    struct node *root = NULL;
+    struct settings_file file;
+    struct err err;
 
-    return !node->witness && parse(node, node->settings, &root) == CTL_OK &&
-           tree_get(root, "postgresql." UPGRADE_SETTINGS_METHOD) == NULL;
+    return !node->witness &&
+           settings_file_read(node->settings, &node->ctl->tree, &file, &err) == STATUS_OK &&
+           tree_get(file.root, "postgresql." UPGRADE_SETTINGS_METHOD) == NULL;
 }
 
 bool upgrade_node_is_whole(const struct upgrade_node *node)
@@ -791,16 +763,11 @@ bool upgrade_node_is_whole(const struct upgrade_node *node)
     return !node->witness && !is_spoilt(&node->upgrade);
 }
 
-static int work_return(void *argument)
+static enum status work_return(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    const char *store = node->file.conf.raft.data_dir;
-    struct err err;
-
-    return swap_empty(store, &err) == STATUS_OK &&
-                   swap_forget(node->settings, node->text, store, &err) == STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+    return swap_empty(node->self.file.conf.raft.data_dir, err) == STATUS_OK
+               ? swap_forget(node->settings, &node->edited, node->self.file.conf.raft.data_dir, err)
+               : err->status;
 }
 
 int upgrade_node_return(struct upgrade_node *node, const struct node *config)
@@ -810,19 +777,16 @@ int upgrade_node_return(struct upgrade_node *node, const struct node *config)
 
     (void)snprintf(old, sizeof old, "%s" SWAP_END, node->settings);
     if (begin_settings(node, old, true, &settings) != CTL_OK ||
-        print(node, settings.root, upgrade_settings_return(&settings, config)) != CTL_OK ||
+        check_size(upgrade_settings_return(&settings, config)) != CTL_OK ||
         leave_new_version(node) != CTL_OK || keep_history(node) != CTL_OK) {
         return CTL_FAILED;
     }
     return as_owner_of_settings(node, work_return);
 }
 
-static int work_empty(void *argument)
+static enum status work_empty(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    struct err err;
-
-    return swap_empty(node->file.conf.raft.data_dir, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+    return swap_empty(node->self.file.conf.raft.data_dir, err);
 }
 
 int upgrade_node_return_again(struct upgrade_node *node)
@@ -832,24 +796,15 @@ int upgrade_node_return_again(struct upgrade_node *node)
                : CTL_FAILED;
 }
 
-static int work_forget_data(void *argument)
+static enum status work_forget_data(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade *upgrade = argument;
-    struct err err;
-
-    return dirs_remove_old(upgrade, &err) == STATUS_OK && reuse_remove(upgrade, &err) == STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+    return dirs_remove_old(&node->upgrade, err) == STATUS_OK ? reuse_remove(&node->upgrade, err)
+                                                             : err->status;
 }
 
-static int work_forget_settings(void *argument)
+static enum status work_forget_settings(const struct upgrade_node *node, struct err *err)
 {
-    const struct upgrade_node *node = argument;
-    struct err err;
-
-    return swap_forget(node->settings, node->text, node->file.conf.raft.data_dir, &err) == STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+    return swap_forget(node->settings, &node->edited, node->self.file.conf.raft.data_dir, err);
 }
 
 static int clean_settings(struct upgrade_node *node)
@@ -857,7 +812,7 @@ static int clean_settings(struct upgrade_node *node)
     struct upgrade_settings settings;
 
     return begin_settings(node, node->settings, false, &settings) == CTL_OK
-               ? print(node, settings.root, upgrade_settings_stay(&settings, node->file.root))
+               ? check_size(upgrade_settings_stay(&settings, node->self.file.root))
                : CTL_FAILED;
 }
 
@@ -880,12 +835,9 @@ int upgrade_node_forget(struct upgrade_node *node, bool force)
             return CTL_FAILED;
         }
     }
-    if (clean_settings(node) != CTL_OK ||
-        (!node->witness &&
-         run_as_owner(node->upgrade.new_data, work_forget_data, &node->upgrade) != CTL_OK)) {
-        return CTL_FAILED;
-    }
-    if (as_owner_of_settings(node, work_forget_settings) != CTL_OK) {
+    if (clean_settings(node) != CTL_OK || as_owner_of_settings(node, work_try_settings) != CTL_OK ||
+        as_owner(node, work_forget_data) != CTL_OK ||
+        as_owner_of_settings(node, work_forget_settings) != CTL_OK) {
         return CTL_FAILED;
     }
     (void)printf(

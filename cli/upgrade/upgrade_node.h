@@ -8,53 +8,60 @@
 #include <stdio.h>
 
 #include "cli/ctl.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/settings_file_sys.h"
 #include "cli/upgrade/upgrade_sys.h"
-#include "conf/load_sys.h"
 
 struct upgrade_node {
     struct ctl *ctl;
     const char *settings;  /* The path of the file. */
-    struct conf_file file; /* Those before the upgrade. */
+    struct this_node self; /* Those before the upgrade. */
     bool witness;          /* It has no data, so `upgrade` is not set. */
     struct upgrade upgrade;
-    char *text;                /* The new settings. */
-    const struct node *config; /* Of the cluster, when the command began; NULL: it is not known. */
-    const char *history;       /* Its answer to GET /history, or NULL. */
-    const char *system_id;     /* Of its database, or NULL. */
-    FILE *notes;               /* The facts of the old primary; see compare_sys.h. */
+    struct settings_file edited; /* The next settings. */
+    const struct node *cluster;  /* The answers to GET /cluster, /config and /history, or NULL. */
+    const struct node *config;
+    const char *history;
+    FILE *notes; /* The facts of the old primary; see compare_sys.h. */
 };
 
 /* Reads the settings, which is enough for upgrade_node_has_run(). The second function then finds
  * the programs and directories of both versions. `bin_dir` and `data_dir` are NULL or an option of
  * the user. */
-int upgrade_node_read(struct ctl *ctl, struct upgrade_node *node);
+MUST_CHECK enum status upgrade_node_read(
+    struct ctl *ctl, struct upgrade_node *node, struct err *err);
 int upgrade_node_find(
     const char *to, const char *bin_dir, const char *data_dir, struct upgrade_node *node);
 
 /* Asks the cluster for what the next one takes over. Before an upgrade, call it between the two
  * functions above. */
-int upgrade_node_ask(struct upgrade_node *node);
+int upgrade_node_ask(struct upgrade_node *node, const char *scope);
+
+/* Refuses if those answers show another operation than an upgrade that `first` leads; NULL: any
+ * node. */
+int upgrade_node_check_free(const struct upgrade_node *node, const char *first);
 
 /* On each node: whether its settings and files can come along, and whether there is a place for the
  * new version. It leaves nothing behind. */
 int upgrade_node_check(struct upgrade_node *node, bool is_primary);
 
 /* On the node of the primary: whether pg_upgrade can take over the data. Makes the new directories,
- * which the second function removes. */
-int upgrade_node_prepare(const struct upgrade_node *node);
+ * which the second function removes. `has_logs`: pg_upgrade has failed, and left its logs there. */
+int upgrade_node_prepare(const struct upgrade_node *node, bool *has_logs);
 int upgrade_node_remove(const struct upgrade_node *node);
 
-/* On the node of the primary: PostgreSQL stops, and the new directory gets its data. If this fails,
- * the old one is as it was. `can_reuse`: the replicas can keep their tables. */
-int upgrade_node_run(struct upgrade_node *node, bool *can_reuse);
+/* On the node of the primary: PostgreSQL stops, and the new directory gets its data.
+ * `can_reuse`: the replicas can keep their tables. */
+int upgrade_node_run(struct upgrade_node *node, bool *can_reuse, bool *has_logs);
 
 /* On that node, when the new version serves: prints how it differs from the old one. */
 int upgrade_node_compare(struct upgrade_node *node);
 
 /* True if pg_upgrade has taken over the data, or has stopped in the middle. The second function
- * makes the old directory what it was. */
+ * makes the old directory what it was. With `removes` the new ones go, if they are ours and unused.
+ */
 bool upgrade_node_has_run(const struct upgrade_node *node);
-int upgrade_node_undo(const struct upgrade_node *node);
+int upgrade_node_undo(const struct upgrade_node *node, bool removes);
 
 /* Stops what pg_upgrade has left running with the old data. */
 int upgrade_node_end_servers(const struct upgrade_node *node);
@@ -93,8 +100,8 @@ int upgrade_node_return(struct upgrade_node *node, const struct node *config);
 /* The same for a node that has its old settings again, because the command was interrupted. */
 int upgrade_node_return_again(struct upgrade_node *node);
 
-/* The daemon of a replica runs this, to fill its new directory. `leader` is the member. */
-int upgrade_node_reuse(struct ctl *ctl, const struct node *leader, const char *old_data);
+/* The daemon of a replica runs this, to fill its new directory. */
+int upgrade_node_reuse(struct ctl *ctl, const char *old_data);
 
 /* Removes the data and settings of before. */
 int upgrade_node_forget(struct upgrade_node *node, bool force);

@@ -5,54 +5,44 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/attr.h"
 #include "base/file_sys.h"
 #include "base/text.h"
+#include "cli/kit/await.h"
+#include "cli/kit/node_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/upgrade/dirs_sys.h"
-#include "cli/upgrade/server_sys.h"
-#include "conf/environment_sys.h"
+#include "cli/upgrade/survey_sys.h"
 #include "pgctl/format/settings.h"
-#include "pgctl/os/proc_sys.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
 
 #define OUTPUT_SIZE   65536
 #define OPTION_SIZE   (UPGRADE_PATH_SIZE + 32)
 #define TIMELINE_STEP 1000
-#define RUN_WORDS_MAX 15    /* As many as run_program() takes. */
-#define STOP_TRIES    36000 /* An hour, because a stop has a checkpoint. */
+#define WORDS_MAX     16
+#define STOP_SECONDS  3600 /* A stop has a checkpoint. */
+#define POLL_MS       100
 
 /* --- Programs --- */
 
+/* `argv` begins with a program in `dir`, which takes as long as the data need. */
 static enum status run(
-    const char *dir, const char *const arguments[], char output[OUTPUT_SIZE], struct err *err)
+    const char *dir, const char *argv[], char output[OUTPUT_SIZE], struct err *err)
 {
-    const char *words[RUN_WORDS_MAX + 1] = {NULL};
-    char program[OPTION_SIZE];
+    static char program[OPTION_SIZE];
+    struct text text;
 
-    (void)snprintf(program, sizeof program, "%s/%s", dir, arguments[0]);
-    words[0] = program;
-    for (size_t i = 1; arguments[i] != NULL && i < ARRAY_SIZE(words) - 1; i++) {
-        words[i] = arguments[i];
-    }
-    if (run_program(words, output, OUTPUT_SIZE) != 0) {
+    (void)snprintf(program, sizeof program, "%s/%s", dir, argv[0]);
+    argv[0] = program;
+    text_init(&text, output, OUTPUT_SIZE);
+    if (run_process(&(struct run){.argv = argv, .output = &text}, err) != 0) {
         (void)fputs(output, stderr);
-        return ERR(err, REFUSED, "%s failed", program);
+        return err->status = STATUS_REFUSED;
     }
     return STATUS_OK;
-}
-
-enum status upgrade_set_environment(const struct node *variables, struct err *err)
-{
-    if (environment_set(variables, err) != STATUS_OK) {
-        return err->status;
-    }
-    /* The programs complain of a directory that they may not read, such as that of root. */
-    return chdir("/") == 0 ? STATUS_OK : ERR(err, IO, "could not enter \"/\": %s", strerror(errno));
 }
 
 static enum status check_programs(const struct upgrade *upgrade, struct err *err)
@@ -68,8 +58,8 @@ static enum status check_programs(const struct upgrade *upgrade, struct err *err
             "--bin-dir",
             upgrade->new_programs, upgrade->to);
     }
-    status = run(
-        upgrade->new_programs, (const char *const[]){"postgres", "--version", NULL}, output, err);
+    status =
+        run(upgrade->new_programs, (const char *[]){"postgres", "--version", NULL}, output, err);
     (void)snprintf(version, sizeof version, "(PostgreSQL) %u", upgrade->to);
     if (status == STATUS_OK && strstr(output, version) == NULL) {
         return ERR(
@@ -79,32 +69,14 @@ static enum status check_programs(const struct upgrade *upgrade, struct err *err
     return status;
 }
 
-uint32_t upgrade_read_version(const char *data)
-{
-    char path[OPTION_SIZE];
-    char version[32];
-    struct err err;
-
-    (void)snprintf(path, sizeof path, "%s/PG_VERSION", data);
-    return file_read(path, version, sizeof version, NULL, &err) == STATUS_OK
-               ? (uint32_t)strtoul(version, NULL, 10)
-               : 0;
-}
-
 void upgrade_find_old(const struct conf_postgresql *conf, struct upgrade *upgrade)
 {
     *upgrade = (struct upgrade){
-        .from = upgrade_read_version(conf->data_dir),
+        .from = server_read_version(conf->data_dir),
         .user = conf->superuser.username,
         .password = conf->superuser.password};
     text_copy_cut(upgrade->old_data, sizeof upgrade->old_data, conf->data_dir);
-    if (conf->bin_dir != NULL) {
-        text_copy_cut(upgrade->old_programs, sizeof upgrade->old_programs, conf->bin_dir);
-    } else if (!programs_find(
-                   "postgres", "", "", upgrade->from, upgrade->old_programs,
-                   sizeof upgrade->old_programs)) {
-        upgrade->old_programs[0] = '\0';
-    }
+    (void)this_node_find_programs(conf, upgrade->from, upgrade->old_programs);
 }
 
 enum status upgrade_find_again(
@@ -168,7 +140,7 @@ static enum status ask_facts(
         "current_setting('restore_command') <> '',"
         " left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_authid WHERE oid = 10";
     struct query *query = NULL;
-    const enum status status = server_ask(server, "template1", sql, &query, err);
+    const enum status status = survey_ask(server, "template1", sql, &query, err);
 
     if (status == STATUS_OK) {
         const uint32_t timeline = (uint32_t)strtoul(query_value(query, 0, 2), NULL, 16);
@@ -216,7 +188,7 @@ static enum status run_pg_upgrade(
         config, upgrade->old_data, upgrade->new_data);
     status =
         run(upgrade->new_programs,
-            (const char *const[]){
+            (const char *[]){
                 "pg_upgrade", options[0], options[1], options[2], options[3], options[4], server,
                 "--link", last_option, NULL},
             output, err);
@@ -244,11 +216,11 @@ static enum status run_initdb(
     const struct upgrade *upgrade = server->upgrade;
     char output[OUTPUT_SIZE];
     char options[ARRAY_SIZE(names) + 3][OPTION_SIZE];
-    const char *words[RUN_WORDS_MAX + 1] = {"initdb", "--no-sync", "--auth=trust"};
+    const char *words[WORDS_MAX] = {"initdb", "--no-sync", "--auth=trust"};
     size_t count = 3;
     uint32_t at = 0;
     struct query *query = NULL;
-    enum status status = server_ask(server, "template1", sql, &query, err);
+    enum status status = survey_ask(server, "template1", sql, &query, err);
 
     for (; status == STATUS_OK && at < ARRAY_SIZE(names); at++) {
         (void)snprintf(options[at], OPTION_SIZE, "%s=%s", names[at], query_value(query, 0, at));
@@ -289,7 +261,7 @@ static enum status put_parameters(const struct server *server, struct err *err)
     struct query *query = NULL;
     struct moves moves;
     struct text text;
-    const enum status status = server_ask(server, "template1", sql, &query, err);
+    const enum status status = survey_ask(server, "template1", sql, &query, err);
 
     text_init(&text, lines, sizeof lines);
     for (uint32_t i = 0; status == STATUS_OK && i < query_row_count(query); i++) {
@@ -337,7 +309,7 @@ static enum status write_pid_file(const struct server *server, const char *shado
     }
     text_init(&text, changed, sizeof changed);
     for (int number = 1; (line = strsep(&at, "\n")) != NULL; number++) {
-        text_addf(&text, "%s\n", number == 5 ? server->socket_dir : line);
+        text_addf(&text, "%s\n", number == 5 ? server->postmaster.socket_dir : line);
     }
     return file_replace(path, changed, text.length, 0600, err);
 }
@@ -352,7 +324,7 @@ static enum status run_check(
     struct err why;
     enum status status;
 
-    if (!server->has_relative_socket) {
+    if (!server->postmaster.has_relative_socket) {
         return run_pg_upgrade(upgrade, facts, upgrade->old_data, "--check", err);
     }
     (void)snprintf(shadow, sizeof shadow, "%s/shadow", upgrade->new_data);
@@ -370,9 +342,9 @@ enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
 {
     struct upgrade_facts facts;
     struct server server;
-    enum status status = server_find(upgrade, false, &server, err);
+    enum status status = survey_find(upgrade, false, &server, err);
 
-    status = status != STATUS_OK ? status : server_check(&server, err);
+    status = status != STATUS_OK ? status : survey_check(&server, err);
     status = status != STATUS_OK ? status : ask_facts(&server, &facts, err);
     status = status != STATUS_OK ? status : dirs_make(upgrade->new_data, upgrade->old_data, err);
     status = status != STATUS_OK ? status : enter_parent(upgrade, err);
@@ -388,51 +360,20 @@ enum status upgrade_begin(
     const struct upgrade *upgrade, struct upgrade_facts *facts, struct err *err)
 {
     struct server server;
-    enum status status = server_find(upgrade, false, &server, err);
+    enum status status = survey_find(upgrade, false, &server, err);
 
     status = status != STATUS_OK ? status : ask_facts(&server, facts, err);
-    return status != STATUS_OK ? status : server_smooth(&server, err);
-}
-
-/* After a power cut the file names no process, or another one, which pg_ctl would stop. */
-bool upgrade_may_run(const char *dir)
-{
-    char path[OPTION_SIZE];
-    char text[4096];
-    struct stat data;
-    struct stat cwd;
-    struct err err;
-    pid_t pid;
-
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", dir);
-    if (file_read(path, text, sizeof text, NULL, &err) != STATUS_OK) {
-        return file_exists(path);
-    }
-    pid = (pid_t)labs(strtol(text, NULL, 10));
-    return pid != 0 && kill(pid, 0) == 0 &&
-           (!proc_stat_link(pid, "cwd", &cwd) || stat(dir, &data) != 0 ||
-            (cwd.st_dev == data.st_dev && cwd.st_ino == data.st_ino));
-}
-
-static enum status stop(const char *programs, const char *dir, struct err *err)
-{
-    char output[OUTPUT_SIZE];
-    char data[OPTION_SIZE];
-
-    (void)snprintf(data, sizeof data, "--pgdata=%s", dir);
-    return !upgrade_may_run(dir)
-               ? STATUS_OK
-               : run(programs,
-                     (const char *const[]){
-                         "pg_ctl", "stop", "--mode=fast", "--timeout=3600", "--silent", data, NULL},
-                     output, err);
+    return status != STATUS_OK ? status : survey_smooth(&server, err);
 }
 
 enum status upgrade_stop(const struct upgrade *upgrade, struct err *err)
 {
-    const enum status status = stop(upgrade->old_programs, upgrade->old_data, err);
+    const enum status status =
+        server_stop(upgrade->old_programs, upgrade->old_data, STOP_SECONDS, false, err);
 
-    return status == STATUS_OK ? stop(upgrade->new_programs, upgrade->new_data, err) : status;
+    return status == STATUS_OK
+               ? server_stop(upgrade->new_programs, upgrade->new_data, STOP_SECONDS, false, err)
+               : status;
 }
 
 /* The server of this directory, if pg_upgrade has started it, which it does with the option -b. */
@@ -444,13 +385,9 @@ static pid_t find_left_server(const char *data)
     bool has_option = false;
     bool has_data = false;
     struct err err;
-    pid_t pid;
+    struct postmaster postmaster;
+    const pid_t pid = server_read_pid(data, &postmaster, &err) == STATUS_OK ? postmaster.pid : 0;
 
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", data);
-    if (file_read(path, text, sizeof text, NULL, &err) != STATUS_OK) {
-        return 0;
-    }
-    pid = (pid_t)strtol(text, NULL, 10);
     (void)snprintf(path, sizeof path, "/proc/%ld/cmdline", (long)pid);
     if (pid <= 0 || file_read(path, text, sizeof text, &length, &err) != STATUS_OK) {
         return 0; /* It was there before a power cut. */
@@ -465,7 +402,7 @@ static pid_t find_left_server(const char *data)
 enum status upgrade_end_servers(const struct upgrade *upgrade, struct err *err)
 {
     const char *const dirs[] = {upgrade->old_data, upgrade->new_data};
-    const struct timespec pause = {.tv_nsec = 100000000};
+    struct await await = await_begin(NULL, (uint64_t)STOP_SECONDS * 1000, POLL_MS);
 
     for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
         const pid_t pid = find_left_server(dirs[i]);
@@ -473,11 +410,10 @@ enum status upgrade_end_servers(const struct upgrade *upgrade, struct err *err)
         if (pid != 0 && kill(pid, SIGINT) != 0 && errno != ESRCH) {
             return ERR(err, IO, "could not stop the server with pid %ld", (long)pid);
         }
-        for (int tries = 0; pid != 0 && find_left_server(dirs[i]) == pid; tries++) {
-            if (tries == STOP_TRIES) {
+        while (pid != 0 && find_left_server(dirs[i]) == pid) {
+            if (!await_more(&await) && !await.is_interrupted) {
                 return ERR(err, TIMEOUT, "the server with pid %ld does not stop", (long)pid);
             }
-            (void)nanosleep(&pause, NULL);
         }
     }
     return STATUS_OK;
@@ -502,15 +438,15 @@ static enum status set_timeline(const struct upgrade *upgrade, uint32_t timeline
 
     (void)snprintf(segment, sizeof segment, "%08X0000000000000001", timeline);
     (void)snprintf(path, sizeof path, "%s/pg_wal/%08X.history", upgrade->new_data, timeline);
-    status = run(
-        upgrade->new_programs,
-        (const char *const[]){"pg_resetwal", "-l", segment, upgrade->new_data, NULL}, output, err);
+    status =
+        run(upgrade->new_programs,
+            (const char *[]){"pg_resetwal", "-l", segment, upgrade->new_data, NULL}, output, err);
     status =
         status != STATUS_OK ? status : file_replace(path, history, sizeof history - 1, 0600, err);
     return status != STATUS_OK
                ? status
                : run("/bin",
-                     (const char *const[]){
+                     (const char *[]){
                          "sh", "-c", start, upgrade->new_programs, upgrade->new_data, NULL},
                      output, err);
 }
@@ -573,7 +509,7 @@ bool upgrade_is_in_use(const struct upgrade *upgrade)
     char path[OPTION_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/pgbaton.record", upgrade->new_data);
-    return upgrade_read_version(upgrade->new_data) == upgrade->to && file_exists(path);
+    return server_read_version(upgrade->new_data) == upgrade->to && file_exists(path);
 }
 
 /* pg_upgrade renames the control file before it links the others. */

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "base/status.h"
+#include "cli/kit/server_sys.h"
 #include "cli/upgrade/upgrade.h"
 #include "conf/conf.h"
 
@@ -34,13 +35,6 @@ MUST_CHECK enum status upgrade_find_again(
     const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
     struct upgrade *upgrade, struct err *err);
 
-/* Gives this process the variables of the server, which its libraries may need. `variables` is a
- * map or NULL. */
-MUST_CHECK enum status upgrade_set_environment(const struct node *variables, struct err *err);
-
-/* The major version of a data directory; 0 if there is none. */
-uint32_t upgrade_read_version(const char *data);
-
 /* Makes the new directory, which must not exist, and asks pg_upgrade whether it can take over the
  * data. PostgreSQL runs meanwhile. REFUSED: a program has failed, and left its logs there. */
 MUST_CHECK enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err);
@@ -54,9 +48,6 @@ struct upgrade_facts {
 /* Asks the old server, and makes its databases ready for pg_upgrade. */
 MUST_CHECK enum status upgrade_begin(
     const struct upgrade *upgrade, struct upgrade_facts *facts, struct err *err);
-
-/* False if no PostgreSQL runs in this data directory. */
-bool upgrade_may_run(const char *dir);
 
 /* Stops the PostgreSQL that has the old or the new data, if one runs. */
 MUST_CHECK enum status upgrade_stop(const struct upgrade *upgrade, struct err *err);

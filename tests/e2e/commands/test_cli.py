@@ -738,6 +738,7 @@ def test_a_failover_in_a_pause_does_not_trust_that_the_primary_runs(cluster):
     cluster.answer_all("POST /failover", 200, "Successfully failed over")
     assert "more WAL" not in well(cluster.ctl("failover", "--candidate", "n3", "--force"))
     cluster.view["pause"] = True
+    cluster.answer_all("GET /config", 200, {"pause": True})
     said = well(cluster.ctl("failover", "--candidate", "n3", "--force"))
     assert '"n2" has more WAL than "n3"' in said and "if the primary still runs" in said
 

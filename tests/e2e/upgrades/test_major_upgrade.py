@@ -37,19 +37,20 @@ def new_programs():
 class Command:
     """`pgbatonctl upgrade` as root on a node without systemd: it tells when to stop the daemon."""
 
-    def __init__(self, lab, name, *options, code=None, errors=subprocess.STDOUT):
+    def __init__(self, lab, name, *options, code=None, errors=subprocess.STDOUT, variables=None,
+                 ctl=BUILD / "pgbatonctl"):
         self.lab, self.name, self.options, self.code, self.said = lab, name, options, code, ""
         folder = lab.dir / "bin"
         folder.mkdir(exist_ok=True)
         if not (folder / "systemctl").exists():  # The command of another node may be running it.
             (folder / "systemctl").write_text("#!/bin/sh\nexit 127\n")
             (folder / "systemctl").chmod(0o755)
-        env = clean_environment()
+        env = clean_environment() | (variables or {})
         env["PATH"] = f"{folder}:{env['PATH']}"
         self.process = lab.net.popen(
             name,
             ["env", "--default-signal=INT",  # The tests may run in the background.
-             BUILD / "pgbatonctl", "-c", lab.nodes[name].settings_file, "upgrade", "--to", NEWEST,
+             ctl, "-c", lab.nodes[name].settings_file, "upgrade", "--to", NEWEST,
              "--force", *options],
             env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True,
         )

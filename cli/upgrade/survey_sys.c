@@ -1,85 +1,37 @@
-#include "cli/upgrade/server_sys.h"
+#include "cli/upgrade/survey_sys.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "base/file_sys.h"
-#include "base/name.h"
 #include "cli/upgrade/accept_sys.h"
-#include "pgctl/sql/session.h"
 #include "pgctl/version.h"
 
-/* Line 4 of the file has the port, and line 5 the directory of the socket. */
-enum status server_find(
+enum status survey_find(
     const struct upgrade *upgrade, bool is_new, struct server *server, struct err *err)
 {
-    const char *data = is_new ? upgrade->new_data : upgrade->old_data;
-    char path[UPGRADE_FILE_SIZE];
-    char text[4096];
-    char *lines[5];
-    char *at = text;
-
     *server = (struct server){.upgrade = upgrade, .major = is_new ? upgrade->to : upgrade->from};
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", data);
-    if (file_read(path, text, sizeof text, NULL, err) != STATUS_OK) {
-        return err->status;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
-        lines[i] = strsep(&at, "\n");
-        if (lines[i] == NULL) {
-            return ERR(
-                err, INVALID,
-                "\"%s\" does not say where PostgreSQL listens; if it is just starting, wait and "
-                "try again",
-                path);
-        }
-    }
-    if (lines[4][0] == '\0') {
-        return ERR(
-            err, INVALID,
-            "this command connects through the Unix socket, and PostgreSQL has none: set "
-            "unix_socket_directories, and restart it");
-    }
-    text_copy_cut(server->port, sizeof server->port, lines[3]);
-    server->has_relative_socket = strchr("/@", lines[4][0]) == NULL;
-    (void)snprintf(
-        server->socket_dir, sizeof server->socket_dir, "%s%s%.500s",
-        server->has_relative_socket ? data : "", server->has_relative_socket ? "/" : "", lines[4]);
-    return STATUS_OK;
+    return server_find_socket(
+        is_new ? upgrade->new_data : upgrade->old_data, &server->postmaster, err);
 }
 
-enum status server_ask(
+enum status survey_ask(
     const struct server *server, const char *database, const char *sql, struct query **query,
     struct err *err)
 {
-    const struct session session = {.server_major = server->major, .is_superuser = true};
-    char options[SESSION_OPTIONS_SIZE];
-    const struct query_target target = {
-        .hosts = server->socket_dir,
-        .ports = server->port,
-        .username = server->upgrade->user,
-        .password = server->upgrade->password,
+    const struct conf_user user = {
+        .username = server->upgrade->user, .password = server->upgrade->password};
+    const struct server_login login = {
+        .host = server->postmaster.socket_dir,
+        .port = server->postmaster.port,
+        .user = &user,
         .database = database,
-        .options = server->shows_settings ? "-c search_path= -c role=none" : options,
+        .major = server->major,
+        .shows_settings = server->shows_settings,
     };
-    struct text text;
 
-    text_init(&text, options, sizeof options);
-    session_add_options(&session, &text);
-    if (query_open(&target, query, err) == STATUS_OK) {
-        return query_run(*query, sql, err);
-    }
-    if (strstr(err->text, "pg_hba.conf") != NULL || strstr(err->text, "uthentication") != NULL ||
-        err->status == STATUS_REFUSED) {
-        err_add_context(
-            err,
-            "this command connects through the Unix socket; begin postgresql.pg_hba with \"local "
-            "all %s %s\", by `" CTL_NAME " edit-config`",
-            target.username, target.password == NULL ? "peer" : "md5");
-    }
-    return err->status;
+    return server_query(&login, sql, query, err);
 }
 
 /* A question whose first row, if there is one, is a finding. The message has its value in it. */
@@ -132,7 +84,7 @@ static const struct finding findings[] = {
 static enum status tell(const struct server *server, const struct finding *finding, struct err *err)
 {
     struct query *query = NULL;
-    enum status status = server_ask(server, "template1", finding->sql, &query, err);
+    enum status status = survey_ask(server, "template1", finding->sql, &query, err);
 
     if (status == STATUS_OK && query_row_count(query) > 0) {
         char value[4096];
@@ -167,7 +119,7 @@ static enum status tell_own_archive(const struct server *server, struct err *err
     return tell(server, &own, err);
 }
 
-enum status server_check(const struct server *server, struct err *err)
+enum status survey_check(const struct server *server, struct err *err)
 {
     enum status status = STATUS_OK;
 
@@ -185,7 +137,7 @@ static enum status ask_each(
 {
     struct query *databases = NULL;
     /* A name is bytes to the server, whatever the encoding of a session is. */
-    enum status status = server_ask(
+    enum status status = survey_ask(
         server, "template1",
         "SET client_encoding = SQL_ASCII; SELECT datname FROM pg_database WHERE datallowconn",
         &databases, err);
@@ -193,7 +145,7 @@ static enum status ask_each(
     for (uint32_t i = 0; status == STATUS_OK && i < query_row_count(databases); i++) {
         struct query *query = NULL;
 
-        status = server_ask(server, query_value(databases, i, 0), sql, &query, err);
+        status = survey_ask(server, query_value(databases, i, 0), sql, &query, err);
         status = status != STATUS_OK || take == NULL ? status : take(server, query, err);
         query_close(query);
     }
@@ -213,7 +165,7 @@ static enum status take_libraries(
     return status;
 }
 
-enum status server_check_replica(const struct upgrade *upgrade, struct err *err)
+enum status survey_check_replica(const struct upgrade *upgrade, struct err *err)
 {
     static const char libraries[] =
         "SELECT concat(string_agg(DISTINCT probin, ',')) FROM pg_proc WHERE oid >= 16384 AND"
@@ -222,8 +174,8 @@ enum status server_check_replica(const struct upgrade *upgrade, struct err *err)
     struct statvfs volume;
     struct server server;
 
-    if (server_find(upgrade, false, &server, err) != STATUS_OK ||
-        server_ask(
+    if (survey_find(upgrade, false, &server, err) != STATUS_OK ||
+        survey_ask(
             &server, "template1", "SELECT pg_tablespace_size('pg_default') / 1048576", &query,
             err) != STATUS_OK) {
         query_close(query);
@@ -250,7 +202,7 @@ enum status server_check_replica(const struct upgrade *upgrade, struct err *err)
  * right on the old one. It leaves out the rights that count as those of a new database. So they
  * stay in force for the way back. In the new version everybody may call the function.
  */
-enum status server_smooth(const struct server *server, struct err *err)
+enum status survey_smooth(const struct server *server, struct err *err)
 {
     static const char sql[] =
         "INSERT INTO pg_init_privs SELECT oid, tableoid, 0, 'i', proacl FROM pg_proc"

@@ -1,0 +1,113 @@
+"""What `upgrade` has from the kit: old journals, the operator's pause, and the cluster's TLS."""
+
+import json
+import os
+import signal
+import socket
+import struct
+import threading
+
+import pytest
+import yaml
+
+from driver_upgrade import OLD, UpgradeOnThePrimary
+from lab import PATIENCE, POSTGRES_PROGRAMS
+from release import Release
+from test_cli import make_cluster, make_upgraded, refused  # noqa: F401
+from test_major_upgrade import Command, finish, succeed
+
+SSL_REQUEST = struct.pack("!II", 8, 80877103)
+ASK_FOR_THE_PASSWORD = b"R" + struct.pack("!II", 8, 3)
+
+
+def break_off_the_release(driver, line, step):
+    """Kills the workers of release 0.4.0 when the first one has printed this line."""
+    ctl = Release("dccefd6d").programs() / "pgbatonctl"
+    driver.prepare()
+    lab, others = driver.lab, driver.lab.replicas()
+    first = Command(lab, driver.first, "--to", driver.new, "--bin-dir", POSTGRES_PROGRAMS, ctl=ctl)
+    commands = [first, *first.call(others, ctl=ctl)]
+    assert first.read_until(f"({line})"), first.said
+    for command in commands:
+        os.killpg(command.worker(), signal.SIGKILL)
+    assert [status for status, _ in finish(commands)] == [1, 1, 1]
+    journal = json.loads((lab.nodes[driver.first].raft / "upgrade.json").read_text())
+    assert journal["step"] == step and "version" not in journal
+    return commands
+
+
+@pytest.mark.long
+def test_the_journal_of_release_0_4_is_undone_or_finished():
+    with UpgradeOnThePrimary() as driver:
+        driver.names = ("n1", "n2", "n3")
+        status, said = break_off_the_release(driver, "running pg_upgrade", "0")[0].again().finish()
+        assert status == 1 and "goes on with the old version" in said, said
+        driver.assert_whole(OLD)
+
+        commands = break_off_the_release(driver, "Stop the daemon", "1")
+        succeed([command.again() for command in commands])
+        driver.assert_whole(driver.new)
+        # One replica has logged in with TLS, and kept its tables.
+        [[path]] = driver.lab.sql(driver.first, "SELECT pg_relation_filepath('kept')")
+        links = [(driver.new_data(name) / path).stat().st_nlink for name in driver.names]
+        assert sorted(links) == [1, 2, 2]
+
+
+@pytest.mark.long
+def test_a_failed_upgrade_leaves_the_pause_of_the_operator():
+    with UpgradeOnThePrimary() as driver:
+        driver.prepare()
+        lab = driver.lab
+        lab.ctl("pause", "--wait")
+        lab.net.cut_port(driver.first, driver.other, 5432)
+        lab.sql(driver.first, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        driver.start(driver.other)
+        status, said = driver.command(driver.first).finish()
+        assert status == 1 and "no way back" in said and "stays paused" in said, said
+        driver.assert_others_end(1)
+        lab.net.heal()
+        lab.ctl("resume")  # This fails without a pause, and with a note.
+        driver.assert_whole(OLD)
+
+
+def serve_without_tls(server, heard):
+    connection, _ = server.accept()
+    with connection:
+        connection.settimeout(PATIENCE)
+        for answer in (b"N", ASK_FOR_THE_PASSWORD, b""):
+            heard.append(connection.recv(8192))
+            if not heard[-1]:
+                return
+            connection.sendall(answer)
+
+
+def test_a_server_without_tls_never_gets_the_password(cluster, tmp_path):
+    make_upgraded(tmp_path, cluster.settings)
+    settings = yaml.safe_load(cluster.settings.read_text())
+    settings["tls"] = {"authority_secret": cluster.ctl("tls", "new-secret").stdout.strip()}
+    settings["postgresql"]["authentication"] = {
+        "superuser": {"username": "postgres", "password": "of-the-superuser"}}
+    cluster.settings.write_text(yaml.safe_dump(settings))
+    cluster.answer_all("GET /config", 200, {})
+    cluster.answer_all("GET /history", 200, [])
+    heard = []
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        cluster.view["members"][0].update(host="127.0.0.1", port=server.getsockname()[1])
+        thread = threading.Thread(target=serve_without_tls, args=(server, heard), daemon=True)
+        thread.start()
+        done = cluster.ctl("-d", cluster["n1"].url, "upgrade", "--reuse", str(tmp_path / "15/data"))
+        refused(done, "server does not support SSL")
+        thread.join(PATIENCE)
+    assert heard == [SSL_REQUEST, b""]
+
+
+@pytest.mark.parametrize("journal, words", [
+    ({"version": "2", "at": "leave"}, "a newer release has written"),
+    ({"version": "1", "at": "nowhere"}, "names no step"),
+    ({"step": "7"}, "names no step"),
+    ({"version": "1", "at": "leave"}, "is damaged, so go back"),
+])
+def test_a_journal_that_cannot_be_followed_is_refused(cluster, tmp_path, journal, words):
+    make_upgraded(tmp_path, cluster.settings)
+    (tmp_path / "raft/upgrade.json").write_text(json.dumps(journal))
+    refused(cluster.ctl("upgrade", "--to", "18"), words)
