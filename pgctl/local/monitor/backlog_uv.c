@@ -541,6 +541,11 @@ void backlog_watch(struct local *local)
     struct backlog *backlog = local->backlog;
     const struct pg_facts *facts = &local->facts;
 
+    if (!facts->writable && local->following) {
+        backlog->is_foreign = local->upstream.unproven;
+    } else if (local->action.kind == PG_ACTION_PROMOTE && local->action.leaves_site) {
+        backlog->is_foreign = true;
+    }
     if (backlog->is_running || local->control.segment_bytes == 0) {
         return;
     }
@@ -593,6 +598,10 @@ static void await_done(struct local *local)
 
 void backlog_await(struct local *local, local_step *next)
 {
+    if (local->backlog->is_foreign) {
+        next(local); /* The other site has that WAL already. */
+        return;
+    }
     local->backlog->next = next;
     local->step_ms = clock_boot_ms();
     await_done(local);

@@ -31,7 +31,8 @@ struct backlog {
     uint32_t misses;                 /* How often in a row restore_command got no refused file. */
     uint32_t done_timeline;          /* Nothing is left of the timelines before it; 0: not known. */
     char gap[WAL_SEGMENT_NAME_SIZE]; /* The newest file that was not there any more; "": none. */
-    local_step *next;                /* See backlog_await(). */
+    bool is_foreign;  /* The backlog and its gap are from the time as a standby cluster. */
+    local_step *next; /* See backlog_await(). */
 };
 
 /* Keeps facts.unarchived, and has a primary archive the backlog. It is called with each answer to
