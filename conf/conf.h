@@ -375,6 +375,7 @@ struct conf_dynamic {
     int64_t master_start_timeout_ms;
     int64_t master_stop_timeout_ms;
     int64_t prewarm_timeout_ms;
+    bool hand_over_archiving;
     int64_t port_probe_interval_ms; /* 0: it is off. */
     bool keep_primary_after_crash;
     bool end_blocking_sessions;

@@ -554,6 +554,9 @@
       "Before a switchover the candidate reads what the primary has cached, for at most this "     \
       "long. Clients are served meanwhile. 0 turns it off. Unless you set it, the warming takes "  \
       "at most 8 s for POST /switchover, and 3 s when the daemon is stopped.")                     \
+    X("hand_over_archiving", "", BOOL, hand_over_archiving, "", "false", NULL, RELOAD,             \
+      "A switchover, restart or reboot does not wait for your own archive_command, and the next "  \
+      "primary archives the last WAL. The command of auto_backup needs no such key.")              \
     X("accept_findings", "", WORDS, accept_findings, "", NULL, "[fsync_off@n3]", RELOAD,           \
       "These findings are meant, so they count as notes. Each entry is a code, and may go on "     \
       "with @MEMBER, with :SUBJECT, or with both.")                                                \

@@ -338,6 +338,9 @@ ROW(ARCHIVE_PROGRAM_MISSING, ARCHIVE, WARNING, 0,
 ROW(ARCHIVE_FAILS, ARCHIVE, WARNING, 0,
     "WAL is not archived and fills the disk: archive_command fails, and PostgreSQL's log says why",
     "")
+ROW(ARCHIVE_MODE_LEFT, ARCHIVE, WARNING, 0,
+    "backups are off, but PostgreSQL keeps WAL for their archive until room is short",
+    "run restart --pending, or turn backups on again")
 ROW(OLD_WAL_WAITS, ARCHIVE, WARNING, 0,
     "WAL from when it was the primary is not archived yet, and waits for the next primary: as soon "
     "as this node follows one, that primary archives it, or a gap is reported here", "")

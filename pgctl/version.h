@@ -66,6 +66,12 @@ static inline bool pg_says_that_it_is_standby(uint32_t major)
     return major >= 14;
 }
 
+/* 15: with archive_mode a stop ends the WAL segment, even if archive_command is empty. */
+static inline bool pg_switches_without_command(uint32_t major)
+{
+    return major >= 15;
+}
+
 /* 16: the option require_auth of the client library that the server brings. */
 static inline bool pg_has_require_auth(uint32_t major)
 {

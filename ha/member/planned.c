@@ -2,6 +2,8 @@
  * A planned stop of the primary, for a switchover, a restart, or because its daemon leaves: whether
  * one is wanted, and what is prepared for it while clients still write.
  */
+#include <string.h>
+
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -102,6 +104,15 @@ static uint64_t find_held_rate(const struct ha *ha, uint64_t node)
     return status->replay_rate != 0 ? status->replay_rate : REPLAY_ASSUMED_RATE;
 }
 
+/* Each version that can warm a cache also archives a backlog. */
+static bool can_archive(const struct ha *ha, const struct cluster_member *member)
+{
+    const struct ha_status *status = ha_known_status(ha, member->id);
+
+    return member->level >= CLUSTER_LEVEL_WARM && status != NULL &&
+           strstr(status->pending_restart_reason, "archive_mode") == NULL;
+}
+
 static void begin(struct ha *ha, const char *why)
 {
     const struct cluster_member *next = find_successor(ha);
@@ -118,6 +129,7 @@ static void begin(struct ha *ha, const char *why)
     if (next != NULL && !is_urgent) {
         action.successor.node = next->id;
         action.successor.can_warm = next->level >= CLUSTER_LEVEL_WARM;
+        action.successor.can_archive = can_archive(ha, next);
         action.successor.held_rate = find_held_rate(ha, next->id);
         text_copy_cut(action.successor.name, sizeof action.successor.name, next->name);
     }

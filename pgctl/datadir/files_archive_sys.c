@@ -173,6 +173,28 @@ enum status files_look_at_wal(
     return status;
 }
 
+enum status files_mark_waiting(const struct files *files, const char *name, struct err *err)
+{
+    char done[FILES_PATH_SIZE];
+    char ready[FILES_PATH_SIZE];
+    enum files_wal_file found = FILES_WAL_THERE;
+    enum status status = state_path(files, name, DONE, done, err);
+
+    if (status == STATUS_OK) {
+        status = state_path(files, name, READY, ready, err);
+    }
+    files_act_begin(files);
+    if (status == STATUS_OK && rename(done, ready) != 0) {
+        status = errno == ENOENT ? file_replace(ready, "", 0, files_mode_at(ready), err)
+                                 : files_sys_err(err, "rename", done);
+    }
+    files_act_end(files);
+    if (status == STATUS_OK) {
+        status = files_look_at_wal(files, name, &found, err);
+    }
+    return found == FILES_WAL_REMOVED ? ERR(err, NOT_FOUND, "%s has been removed", name) : status;
+}
+
 #define OTHER_CONTENTS "the file in the archive has other contents"
 
 static bool have_same_bytes(FILE *a, FILE *b)

@@ -41,6 +41,10 @@ MUST_CHECK enum status files_compare_restored(
 MUST_CHECK enum status files_give_up_archiving(
     const struct files *files, uint32_t timeline, struct err *err);
 
+/* Makes this segment wait for PostgreSQL's archiver. STATUS_NOT_FOUND if it has been removed. */
+MUST_CHECK enum status files_mark_waiting(
+    const struct files *files, const char *name, struct err *err);
+
 /* Tells PostgreSQL that the archive has this file. */
 MUST_CHECK enum status files_mark_archived(
     const struct files *files, const char *name, struct err *err);

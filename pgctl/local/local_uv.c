@@ -11,6 +11,7 @@
 #include "pgctl/datadir/files_layout_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/format/trial.h"
+#include "pgctl/local/action/archiver_uv.h"
 #include "pgctl/local/action/bootstrap_uv.h"
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/follow_uv.h"
@@ -417,6 +418,7 @@ void local_close(struct local *local)
     step_cancel(local);
     callbacks_close(local);
     backlog_close(local);
+    archiver_close(local);
     if (local->measure->run != NULL) {
         run_kill(local->measure->run);
     }

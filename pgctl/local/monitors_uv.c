@@ -3,6 +3,7 @@
 
 #include "base/clock_sys.h"
 #include "base/time.h"
+#include "pgctl/local/action/archiver_uv.h"
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/core/wake_uv.h"
@@ -102,6 +103,7 @@ static const struct monitor table[] = {
     {.moment = MONITOR_EACH_TICK, .run = missing_watch_start},
     {.moment = MONITOR_EACH_TICK, .run = probe_tick, .forget = probe_forget},
     {.moment = MONITOR_EACH_TICK, .run = archive_tick},
+    {.moment = MONITOR_EACH_TICK, .run = archiver_tick, .forget = archiver_forget},
     {.moment = MONITOR_EACH_TICK, .run = crash_tick, .every_ms = CRASH_EVERY_MS},
     {.moment = MONITOR_EACH_TICK, .run = watch_look_again, .waits = BUSY},
     {.moment = MONITOR_EACH_TICK, .run = replay_end_logins},

@@ -22,9 +22,11 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/sql/session.h"
 #include "pgctl/standby_name.h"
+#include "pgctl/version.h"
 
 #define MOMENT_MS     250  /* Replay that is not further behind does not hold up a promotion. */
 #define STANDSTILL_MS 3000 /* For this long the successor has come no nearer. */
@@ -99,7 +101,9 @@ static bool read_places(
         places->slowest_lsn = u64_min(places->slowest_lsn, lsn);
         if (standby_name_is_of(sql_cell(result, row, 0), local->action.successor.name)) {
             places->flushed_lsn = lsn;
-            places->archives = text_equal(sql_cell(result, row, 4), "t");
+            places->archives = text_equal(sql_cell(result, row, 4), "t") &&
+                               (!local->conf_files->pauses_archiver ||
+                                pg_switches_without_command(local->data_version));
             places->is_decoded = text_equal(sql_cell(result, row, 5), "t");
             has_successor = pg_lsn_parse(sql_cell(result, row, 1), &places->own_lsn) &&
                             pg_lsn_parse(sql_cell(result, row, 3), &places->replayed_lsn);

@@ -14,8 +14,10 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/action/catch_up_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/monitor/backlog_uv.h"
 
 #define FEW_SEGMENTS 2 /* So many may wait under load although the archiver keeps up. */
 #define POLL_MS      200
@@ -25,6 +27,7 @@
 struct drain {
     local_step *next;
     uint64_t action_id; /* This action waits for the archiver; 0: none does. */
+    uint64_t begun_ms;
     uint64_t least;     /* The fewest segments that have waited, ... */
     uint64_t fallen_ms; /* ... and since when. */
 };
@@ -81,7 +84,12 @@ static void on_answer(struct local *local, const struct sql_result *result)
         drain->least = waiting;
         drain->fallen_ms = clock_boot_ms();
     }
-    if (waiting <= FEW_SEGMENTS) {
+    if (backlog_holds_stop(local) && !text_equal(sql_cell(result, 0, 1), "t") &&
+        catch_up_time_left(local) > 0 &&
+        time_since(clock_boot_ms(), drain->begun_ms) < STALLED_MS) {
+        drain->least = UINT64_MAX; /* The archiver may get more files. */
+        step_poll(local, POLL_MS, ask);
+    } else if (waiting <= FEW_SEGMENTS) {
         go_on(local);
     } else if (
         text_equal(sql_cell(result, 0, 1), "t") ||
@@ -107,7 +115,7 @@ static void ask(struct local *local)
 
 void drain_begin(struct local *local, local_step *next)
 {
-    *local->drain = (struct drain){.next = next, .least = UINT64_MAX};
+    *local->drain = (struct drain){.next = next, .begun_ms = clock_boot_ms(), .least = UINT64_MAX};
     ask(local);
 }
 

@@ -30,6 +30,7 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
@@ -336,23 +337,13 @@ static bool is_new_primary(const struct local *local)
            time_since(clock_boot_ms(), local->logical->promoted_ms) < ARCHIVE_MS;
 }
 
-/* A site that follows the archive finds the new timeline only behind the skipped ones. By itself
- * the archiver would look for their files once a minute. */
-static void wake_archiver(const struct local *local)
-{
-    const pid_t archiver = children_find(local, "archiver", NULL);
-
-    if (archiver != 0) {
-        (void)proc_signal(archiver, SIGUSR1); /* It may have ended. */
-    }
-}
-
 static void after_archive(struct local *local, struct job *job)
 {
     struct archive_args *args = job_args(job, sizeof *args);
 
     if (args->has_skipped && local->facts.writable) {
-        wake_archiver(local);
+        /* A site that follows the archive finds the new timeline only behind the skipped ones. */
+        archive_wake(local);
     }
     if (job->status != STATUS_OK) {
         log_warning("the archive may lack the history of a timeline: %s", job->err.text);

@@ -25,6 +25,7 @@
 #include "base/time.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_trial_sys.h"
+#include "pgctl/local/action/archiver_uv.h"
 #include "pgctl/local/action/catch_up_uv.h"
 #include "pgctl/local/action/drain_uv.h"
 #include "pgctl/local/action/remote_uv.h"
@@ -398,6 +399,7 @@ static void wait_for_status(struct local *local)
 
 static void go_on(struct local *local)
 {
+    step_tell_preparing(local, "%s", "");
     if (local->action.kind != PG_ACTION_PREPARE_STOP) {
         begin_stop(local);
     } else if (local->facts.run == PG_RUN_UP) {
@@ -417,18 +419,23 @@ static void after_script(struct local *local, const struct run_result *result)
         run_explain(result, why, sizeof why);
         log_warning("before_stop failed: %s", why);
     }
-    go_on(local);
+    archiver_pause(local, go_on, go_on); /* The script may have needed the archive. */
+}
+
+static void fill_again(struct local *local)
+{
+    catch_up_segment(local, go_on);
 }
 
 static void run_script(struct local *local)
 {
     struct run_spec spec;
 
-    step_tell_preparing(local, "%s", "");
     if (local->pg.before_stop == NULL || local->pg.before_stop[0] == '\0') {
-        go_on(local);
+        archiver_pause(local, go_on, fill_again);
         return;
     }
+    step_tell_preparing(local, "%s", "");
     log_info("before_stop runs, and PostgreSQL is stopped when it has ended");
     local_script_spec(local, &spec);
     run_spec_shell(&spec, local->pg.before_stop);

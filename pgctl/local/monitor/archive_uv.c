@@ -13,12 +13,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "conf/backup.h"
 #include "pgctl/datadir/files_archive_sys.h"
+#include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/quote.h"
@@ -52,6 +55,7 @@ struct archive {
     struct told restore;                  /* The restore_command that runs, and since when. */
     char *command;                        /* The one that archive_last_wal() runs. */
     char archived[WAL_SEGMENT_NAME_SIZE]; /* It runs for this file. */
+    char released[WAL_SEGMENT_NAME_SIZE]; /* See work_release(); "": nothing was released. */
 };
 LOCAL_STATE(archive);
 
@@ -59,8 +63,12 @@ LOCAL_STATE(archive);
  * One row if this server archives: whether it fails, and the command. The archiver counts most
  * failures. If the shell does not find a program it ends, and nothing is counted, but WAL waits.
  *
- * With archive_mode=on a standby archives nothing. There is a row, with a true at its end, only if
- * WAL waits from when it was the primary. That is for its successor, see backlog_uv.c.
+ * With archive_mode=on a standby archives nothing. There is a row, with a true in its third cell,
+ * only if WAL waits from when it was the primary. That is for its successor, see backlog_uv.c.
+ *
+ * The last cell is NULL unless archive_mode is left over from auto_backup, and no file sets a
+ * command. PostgreSQL remembers the line that has set the mode. The cell counts the files that
+ * wait.
  */
 static const char query[] =
     "SELECT coalesce(last_failed_time OPERATOR(pg_catalog.>) archived, false)"
@@ -69,7 +77,14 @@ static const char query[] =
     " minute_ago AND name OPERATOR(pg_catalog.~) '[.]ready$'),"
     " pg_catalog.current_setting('archive_command'),"
     " pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.=) 'on'"
-    " AND pg_catalog.pg_is_in_recovery()"
+    " AND pg_catalog.pg_is_in_recovery(),"
+    " CASE WHEN pg_catalog.current_setting('archive_command') OPERATOR(pg_catalog.=) '' THEN"
+    " (SELECT (SELECT pg_catalog.count(*) FROM pg_catalog.pg_ls_archive_statusdir() AS file"
+    " WHERE file.name OPERATOR(pg_catalog.~) '[.]ready$') FROM pg_catalog.pg_show_all_settings()"
+    " WHERE name OPERATOR(pg_catalog.~) '^archive_(mode|command|library)$'"
+    " AND source OPERATOR(pg_catalog.<>) 'default' HAVING pg_catalog.bool_and(pending_restart"
+    " AND sourcefile OPERATOR(pg_catalog.=) pg_catalog.current_setting('config_file')"
+    " AND sourceline OPERATOR(pg_catalog.<) " CONF_FIRST_USER_LINE ")) END"
     " FROM pg_catalog.pg_stat_get_archiver(), LATERAL (SELECT"
     " coalesce(last_archived_time, '-infinity') AS archived, pg_catalog.now()"
     " OPERATOR(pg_catalog.-) '1 minute'::pg_catalog.interval AS minute_ago) AS times"
@@ -104,6 +119,33 @@ static void after_give_up(struct local *local, struct job *job)
     }
 }
 
+/* A wrong value in the section also turns backups off, but nobody has asked for that. */
+static bool are_backups_off(const struct local *local)
+{
+    return local->facts.writable && local->dynamic.backup.stanza == NULL &&
+           tree_get(local->dynamic.root, BACKUP_SECTION ".stanza") == NULL;
+}
+
+/* People may be moving the archive, so WAL waits until it takes more room than is left. */
+static enum status work_release(struct job *job, struct err *err)
+{
+    const uint64_t *bytes = job_args(job, sizeof *bytes);
+
+    return files_wal_lacks_room(&job->files, *bytes) ? work_give_up(job, err) : STATUS_REFUSED;
+}
+
+static void after_release(struct local *local, struct job *job)
+{
+    const struct pg_position end = local->facts.position;
+
+    if (job->status == STATUS_OK) {
+        act_log("settings", "backups are off and room is short, so WAL is given up unarchived");
+        wal_segment_print(end.timeline, end.lsn, archive_shape(local), local->archive->released);
+    } else if (job->status != STATUS_REFUSED) {
+        log_warning("%s", job->err.text);
+    }
+}
+
 static void on_archiver(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -122,7 +164,18 @@ static void on_archiver(void *owner, const struct sql_result *result)
         job_submit(job_new(local, work_give_up, after_give_up));
     } else if (was_primary) {
         findings_add(&found, FINDING_OLD_WAL_UNARCHIVED);
+    } else if (result->row_count > 0 && sql_cell(result, 0, 3) != NULL && are_backups_off(local)) {
+        const uint64_t bytes =
+            strtoull(sql_cell(result, 0, 3), NULL, 10) * local->control.segment_bytes;
+
+        findings_add(&found, FINDING_ARCHIVE_MODE_LEFT);
+        job_submit(JOB_NEW(local, work_release, after_release, bytes));
     } else if (result->row_count > 0) {
+        if (local->archive->released[0] != '\0') {
+            memcpy(local->backlog->gap, local->archive->released, sizeof local->backlog->gap);
+            local->backlog->is_foreign = false;
+            local->archive->released[0] = '\0';
+        }
         find_failure(
             text_equal(sql_cell(result, 0, 0), "t") && !backup_is_beginning(local),
             sql_cell(result, 0, 1), &found);
@@ -528,6 +581,15 @@ void archive_forget(struct local *local)
 void archive_look_soon(struct local *local)
 {
     local->archive->looked_ms = 0;
+}
+
+void archive_wake(const struct local *local)
+{
+    const pid_t archiver = children_find(local, "archiver", NULL);
+
+    if (archiver != 0) {
+        (void)proc_signal(archiver, SIGUSR1); /* It may have ended. */
+    }
 }
 
 void archive_free(struct local *local)

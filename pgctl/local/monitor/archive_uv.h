@@ -16,6 +16,9 @@ void archive_forbid_prefetch(struct run_spec *spec);
 /* For one that runs archive_command for a file which does not wait for PostgreSQL's archiver. */
 void archive_forbid_async(struct run_spec *spec);
 
+/* By itself the archiver would look only once a minute for files that the daemon has given it. */
+void archive_wake(const struct local *local);
+
 void archive_watch(struct local *local);
 /* The next status brings another look. */
 void archive_look_soon(struct local *local);

@@ -5,6 +5,9 @@
  *
  * The primary tells all nodes the oldest file that the archive may lack, and they note it on disk.
  * This note lags a little. So the archive may have the first files already, and refuse them.
+ *
+ * The command of auto_backup takes a file twice. So PostgreSQL's archiver gets a short backlog:
+ * no checkpoint removes those segments, the archive gets them in order, and each stop sends them.
  */
 #include "pgctl/local/monitor/backlog_uv.h"
 
@@ -38,6 +41,7 @@ LOCAL_STATE(backlog);
 #define COMMAND_MS 600000 /* One that is killed may leave half a file in the archive. */
 #define POLL_MS    100
 #define MISSES_MAX 3   /* Each one costs a segment, see try_archive(). */
+#define QUEUE_MAX  16  /* More segments would keep the newest commits out of the archive. */
 #define REFUSAL_TO 125 /* Higher exit codes come from the shell, or from a signal. */
 
 /* A standby has removed WAL that is this far behind it, unless wal_keep_size is unusually large. */
@@ -49,8 +53,8 @@ LOCAL_STATE(backlog);
 
 /*
  * One row if only the primary archives, and not by a library: the command, the oldest file that
- * waits, how many files are archived if the last attempt has succeeded, the newest backup, and a
- * partial segment that waits after a failure.
+ * waits, how many files are archived if the last attempt has succeeded, the newest backup, a
+ * partial segment that waits after a failure, and the file of a failure in the last moments.
  */
 static const char query[] =
     "WITH file AS (SELECT name COLLATE pg_catalog.\"C\" AS name"
@@ -61,7 +65,9 @@ static const char query[] =
     " THEN archived_count END,"
     " (SELECT pg_catalog.max(name) FROM file WHERE name OPERATOR(pg_catalog.~) '[.]backup[.]'),"
     " (SELECT last_failed_wal FROM file WHERE name OPERATOR(pg_catalog.~) '[.]partial[.]ready$'"
-    " AND pg_catalog.starts_with(name, last_failed_wal OPERATOR(pg_catalog.||) '.ready'))"
+    " AND pg_catalog.starts_with(name, last_failed_wal OPERATOR(pg_catalog.||) '.ready')),"
+    " CASE WHEN (pg_catalog.now() OPERATOR(pg_catalog.-) last_failed_time) OPERATOR(pg_catalog.<)"
+    " '5 seconds'::pg_catalog.interval THEN last_failed_wal ELSE '' END"
     " FROM pg_catalog.pg_stat_get_archiver(),"
     " pg_catalog.current_setting('archive_command') AS command"
     " WHERE pg_catalog.current_setting('archive_mode') OPERATOR(pg_catalog.=) 'on'"
@@ -74,6 +80,23 @@ static void find_next(struct local *local, job_work *work);
 static bool is_primary(const struct local *local)
 {
     return local->facts.writable && !local->closing;
+}
+
+static bool is_own_command(const struct local *local, const char *command)
+{
+    char own[BACKUP_COMMAND_SIZE];
+
+    if (local->dynamic.backup.stanza == NULL) {
+        return false;
+    }
+    backup_print_wal_command(&local->dynamic.backup, local->files.data_dir, BACKUP_PUSH, own);
+    return text_equal(command, own);
+}
+
+bool backlog_may_hand_over(const struct local *local, const char *command)
+{
+    return is_own_command(local, command) ||
+           (local->dynamic.hand_over_archiving && command[0] != '\0');
 }
 
 static void set_oldest(struct local *local, struct pg_position oldest)
@@ -91,6 +114,8 @@ struct read_args {
     struct files_timelines timelines;
     char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
     enum files_wal_file wal_file;
+    bool may_queue;
+    bool has_queued;
 };
 
 static enum status work_read(struct job *job, struct err *err)
@@ -112,7 +137,10 @@ static void after_read(struct local *local, struct job *job)
     if (backlog->data_dir_id != local->facts.record.data_dir_id &&
         job->record.data_dir_id == local->facts.record.data_dir_id) {
         backlog->written = args->record_at;
-        set_oldest(local, args->record_at);
+        /* After a clone there is no note, and a switchover may come before the next news. */
+        set_oldest(
+            local, backlog->has_successor && !local->facts.writable ? local->slots.unarchived
+                                                                    : args->record_at);
     }
 }
 
@@ -236,6 +264,10 @@ static enum status work_compare(struct job *job, struct err *err)
 
 static void after_compare(struct local *local, struct job *job)
 {
+    if (job->status == STATUS_OK && local->backlog->file_waits) {
+        local->backlog->is_running = false; /* The archiver fails for another reason. */
+        return;
+    }
     if (job->status == STATUS_OK) {
         log_info("the archive has %s already", local->backlog->name);
     } else {
@@ -255,7 +287,7 @@ static void on_restored(void *owner, const struct run_result *result)
     backlog->misses = run_succeeded(result) ? 0 : backlog->misses + 1;
     if (backlog->misses == 0) {
         submit_for_file(local, work_compare, after_compare);
-    } else if (backlog->misses < MISSES_MAX) {
+    } else if (backlog->misses < MISSES_MAX || backlog->file_waits) {
         backlog->refusal = BACKLOG_NO_REFUSAL;
     } else {
         note_gap(local, "archive_command refuses it, and restore_command does not bring it");
@@ -331,6 +363,26 @@ static void offer(struct local *local)
     run_command(local, backlog->needs_ready ? with_ready : backlog->command, NULL, &events);
 }
 
+static enum status queue_segments(struct job *job, struct err *err)
+{
+    struct read_args *args = job_args(job, sizeof *args);
+    const uint32_t bytes = args->shape.segment_bytes;
+    struct pg_position file = args->record_at;
+    char name[WAL_SEGMENT_NAME_SIZE];
+    enum status status = STATUS_OK;
+
+    if (!args->may_queue || file.lsn == 0 || args->wal_file == FILES_WAL_REMOVED ||
+        (history_begin(job->text) - file.lsn) / bytes > QUEUE_MAX) {
+        return STATUS_OK;
+    }
+    for (; status == STATUS_OK && history_next_file(job->text, bytes, &file); file.lsn += bytes) {
+        wal_file_print(file.timeline, file.lsn, args->shape, name);
+        status = file.lsn == 0 ? STATUS_OK : files_mark_waiting(&job->files, name, err);
+    }
+    args->has_queued = true;
+    return status;
+}
+
 static enum status work_find(struct job *job, struct err *err)
 {
     struct read_args *args = job_args(job, sizeof *args);
@@ -341,6 +393,7 @@ static enum status work_find(struct job *job, struct err *err)
         history_next_file(job->text, args->shape.segment_bytes, &args->record_at)) {
         wal_file_print(args->record_at.timeline, args->record_at.lsn, args->shape, args->segment);
         status = files_look_at_wal(&job->files, args->segment, &args->wal_file, err);
+        status = status == STATUS_OK ? queue_segments(job, err) : status;
     }
     return status;
 }
@@ -365,21 +418,33 @@ static void after_find(struct local *local, struct job *job)
     backlog->is_running = false;
     if (job->status != STATUS_OK) {
         log_debug("%s", job->err.text);
+        backlog->cannot_queue = backlog->cannot_queue || args->has_queued;
     }
     if (job->status != STATUS_OK || !is_primary(local)) {
         return;
     }
     backlog->file = args->record_at;
+    backlog->file_waits = args->wal_file == FILES_WAL_WAITS;
     memcpy(backlog->name, args->segment, sizeof backlog->name);
     if (args->segment[0] == '\0') {
         backlog->done_timeline = args->timelines.own;
         set_oldest(local, backlog->own_oldest);
+    } else if (args->has_queued) {
+        backlog->is_queued = true;
+        archive_wake(local);
+    } else if (backlog->file_waits) {
+        /* A file that the archive has with other contents would stop the archiver for good. */
+        if (text_equal(backlog->name, backlog->failed) && is_own_command(local, backlog->command)) {
+            check_refused(local, "PostgreSQL's archiver fails");
+        }
+    } else if (backlog->is_queued && backlog->file.lsn != 0) {
+        log_info("archived %s for an earlier primary", backlog->name);
+        pass_file(local);
     } else if (args->wal_file == FILES_WAL_REMOVED) {
         /* The replicas remove WAL whether it is archived or not. */
         note_gap(local, "this node has removed it");
         pass_file(local);
-    } else if (args->wal_file == FILES_WAL_THERE && backlog->command[0] != '\0') {
-        /* Otherwise PostgreSQL is at it, or somebody has paused the archiving. */
+    } else if (backlog->command[0] != '\0') { /* Otherwise the archiving is paused. */
         offer(local);
     }
 }
@@ -391,6 +456,8 @@ static void find_next(struct local *local, job_work *work)
 
     args->timelines.own = local->facts.position.timeline;
     args->shape = archive_shape(local);
+    args->may_queue = !local->backlog->is_queued && !local->backlog->cannot_queue &&
+                      !local->backlog->is_foreign && is_own_command(local, local->backlog->command);
     submit(local, job);
 }
 
@@ -466,6 +533,7 @@ static void take_row(struct local *local, const struct sql_result *result)
     free(backlog->command);
     backlog->command = strdup(sql_cell(result, 0, 0));
     ASSERT(backlog->command != NULL);
+    text_copy_cut(backlog->failed, sizeof backlog->failed, sql_cell(result, 0, 5));
     if (waiting != NULL &&
         !wal_file_parse(waiting, archive_shape(local), &oldest->timeline, &oldest->lsn)) {
         *oldest = local->facts.unarchived;
@@ -554,7 +622,7 @@ void backlog_watch(struct local *local)
         backlog->done_timeline = 0;
         backlog->refusal = BACKLOG_NO_REFUSAL;
         backlog->misses = 0;
-        backlog->is_unused = false;
+        backlog->is_unused = backlog->is_queued = backlog->cannot_queue = false;
     }
     if (local->following && local->upstream.unproven && facts->unarchived.timeline != 0 &&
         !awaits_fail_back(local)) {
@@ -573,6 +641,16 @@ void backlog_watch(struct local *local)
                                  (backlog->is_unused ? UNUSED_MS : EVERY_MS)) {
         ask_archiver(local);
     }
+}
+
+bool backlog_holds_stop(const struct local *local)
+{
+    const struct backlog *backlog = local->backlog;
+    const uint32_t oldest = local->facts.unarchived.timeline;
+
+    return (local->dynamic.backup.stanza != NULL || local->dynamic.hand_over_archiving) &&
+           oldest != 0 && oldest < local->facts.position.timeline && !backlog->is_queued &&
+           !backlog->is_foreign;
 }
 
 static void await_done(struct local *local)

@@ -31,6 +31,10 @@ struct backlog {
     uint32_t misses;                 /* How often in a row restore_command got no refused file. */
     uint32_t done_timeline;          /* Nothing is left of the timelines before it; 0: not known. */
     char gap[WAL_SEGMENT_NAME_SIZE]; /* The newest file that was not there any more; "": none. */
+    bool is_queued;                  /* PostgreSQL's archiver has got all segments that are left. */
+    bool cannot_queue;               /* An attempt at that has failed. */
+    bool file_waits;                 /* `file` waits for that archiver, ... */
+    char failed[WAL_SEGMENT_NAME_SIZE]; /* ... which has just failed with this one. */
     bool is_foreign;  /* The backlog and its gap are from the time as a standby cluster. */
     local_step *next; /* See backlog_await(). */
 };
@@ -42,6 +46,11 @@ void backlog_watch(struct local *local);
 void backlog_take(struct local *local, struct pg_position oldest);
 /* The action of a primary goes on with `next` when the backlog is archived, or it fails. */
 void backlog_await(struct local *local, local_step *next);
+
+/* True if a planned stop may leave the last calls of this archive_command to the next primary. */
+bool backlog_may_hand_over(const struct local *local, const char *command);
+/* True while such a stop may have left WAL that PostgreSQL's own stop would not archive. */
+bool backlog_holds_stop(const struct local *local);
 
 void backlog_close(struct local *local);
 

@@ -880,7 +880,7 @@ static void add_defaults(const struct local *local, struct text *out)
         settings_add(out, "recovery_init_sync_method", "syncfs");
     }
     if (local->dynamic.backup.stanza != NULL) {
-        add_archive(local, out);
+        add_archive(local, out); /* See CONF_FIRST_USER_LINE. */
     }
 }
 
@@ -905,6 +905,9 @@ static void add_conf(const struct local *local, const struct pgparams *pgparams,
     add_upstream(local, restores, out);
     add_sync(local, pgparams, out);
     add_standby_slots(local, pgparams_find(pgparams, STANDBY_SLOTS_PARAMETER), out);
+    if (local->conf_files->pauses_archiver) {
+        settings_add(out, "archive_command", "");
+    }
     if (local->awaits.holds_writes) {
         settings_add(out, "default_transaction_read_only", "on");
     }

@@ -13,6 +13,10 @@
 /* The name of the library that keeps clients out. They see it in their error. */
 #define KEEP_OUT_LIBRARY "pgbaton lets no clients in while this standby catches up"
 
+/* In the generated postgresql.conf, the archive_mode of auto_backup stands before this line, and no
+ * parameter of the settings does. */
+#define CONF_FIRST_USER_LINE "6"
+
 /* What goes into the files beside the settings, and what was written last. */
 struct conf_files {
     const struct node *dynamic_parameters;
@@ -26,6 +30,7 @@ struct conf_files {
     uint64_t written_ms;
     char conninfo[LOCAL_CONNINFO_SIZE]; /* ... with this primary_conninfo. */
     bool needs_reload;                  /* edits_reload() was called since edits_uv.c last asked. */
+    bool pauses_archiver;               /* archive_command is empty; see archiver_uv.c. */
     uint32_t slot_lines_crc;            /* See local_lacks_slot_lines(). */
     char *end_command; /* A recovery_end_command of PostgreSQL's own files; NULL: none is known. */
     char given_standby_slots[PG_SYNC_SIZE]; /* The user's list, as far as it fits. */

@@ -601,7 +601,7 @@ class Lab:
 
     def wait_until_archived(self):
         """Until no whole segment waits for the archive. Before that, a crashed primary stays."""
-        waiting = "SELECT FROM pg_ls_archive_statusdir() WHERE name ~ '[.]ready$'"
+        waiting = "SELECT name FROM pg_ls_archive_statusdir() WHERE name ~ '[.]ready$'"
         if self.repository:
             self.wait_for(self.repository.backups, "the first backup")
             self.wait_for(lambda: not self.sql(None, waiting), "the archiver")

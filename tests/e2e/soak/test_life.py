@@ -3,10 +3,12 @@
 After each step the cluster is whole, each node has each acknowledged row, and a restore to a random
 moment that `list` promises has exactly the rows of that moment. SEED chooses the order, the nodes
 and the moments. Each of the LAPS has every step once. STEPS names the steps of a lap, in order.
+With ARCHIVE=slow the archive needs three seconds for each segment.
 
 To add a command, write a function with @step.
 """
 
+import contextlib
 import datetime
 import functools
 import os
@@ -20,6 +22,7 @@ import pytest
 import disturbances
 import ledger
 import shipped
+import slow_archive
 from lab import POSTGRES_PROGRAMS, merge, own_by_postgres
 from pgbackrest import back_up
 from quick_start import QuickStartLab, finish
@@ -282,7 +285,12 @@ def named_steps():
 
 @pytest.fixture(name="life")
 def new_life():
-    with QuickStartLab(outsiders=[FAR]) as lab:
+    archive = os.environ.get("ARCHIVE") or "quick"
+    assert archive in ("quick", "slow"), "ARCHIVE is quick or slow"
+    with QuickStartLab(outsiders=[FAR]) as lab, contextlib.ExitStack() as undo:
+        if archive == "slow":
+            slow_archive.install(lab.programs)
+            undo.enter_context(slow_archive.slow(lab.programs))
         print(f"\nSEED={SEED}; the lab is in {lab.dir}")
         yield Life(lab)
 
