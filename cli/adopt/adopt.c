@@ -4,7 +4,7 @@
 
 #include "base/name.h"
 #include "base/text.h"
-#include "cli/kit/meet/plan.h"
+#include "cli/kit/plan/plan.h"
 #include "cli/member.h"
 #include "cli/nodes.h"
 

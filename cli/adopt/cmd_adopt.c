@@ -10,23 +10,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock_sys.h"
 #include "base/file_sys.h"
-#include "base/name.h"
 #include "cli/adopt/adopt.h"
 #include "cli/adopt/inherit.h"
 #include "cli/adopt/take_over.h"
 #include "cli/adopt/trial_sys.h"
-#include "cli/check/here_postgres_sys.h"
-#include "cli/check/here_sys.h"
 #include "cli/cmd.h"
+#include "cli/kit/await.h"
 #include "cli/kit/meet/invite.h"
-#include "cli/kit/meet/neighbours.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/plan/neighbours.h"
+#include "cli/kit/plan/settle.h"
 #include "cli/member.h"
-#include "cli/options_sys.h"
 #include "cli/prompt_sys.h"
 #include "conf/history_file.h"
-#include "conf/load_sys.h"
 #include "conf/tree_json.h"
 #include "conf/tree_yaml.h"
 
@@ -36,7 +33,7 @@
 #define ADOPT_HEAD "# These settings were those of Patroni.\n"
 
 #define WITNESS_MS   30000
-#define POLL_SECONDS 0.2
+#define POLL_MS      200
 #define SHORT_TTL_MS 2000
 
 struct adoption {
@@ -46,30 +43,22 @@ struct adoption {
     bool takes_over;
     bool force;
     struct place_user user;
-    struct patroni patroni;
-    struct node *old; /* Patroni's settings, with its variables. */
+    struct meeting meeting;
+    struct take_over over; /* Also what Patroni has told. */
+    struct node *old;      /* Patroni's settings, with its variables. */
     struct node *made;
-    struct node *cluster; /* As Patroni tells it. */
-    struct node *config;
+    struct node *shared; /* What the first machine gives to the others. */
+    const char *typed_witness;
     struct plan_node witness; /* Without a name there is none. */
-    struct finish finish;
-    char code[64]; /* "": it was not asked for yet. */
 };
-
-static const char *own_name(const struct adoption *job)
-{
-    const char *name = node_text(tree_get(job->old, "name"));
-
-    return name == NULL ? "" : name;
-}
 
 /* --- What Patroni has --- */
 
 static enum status read_old(struct adoption *job, struct err *err)
 {
-    const struct patroni *patroni = &job->patroni;
+    const struct patroni *patroni = &job->over.patroni;
     struct tree *tree = &job->ctl->tree;
-    enum status status = patroni_find(job->file, &job->user, &job->patroni, err);
+    enum status status = patroni_find(job->file, &job->user, &job->over.patroni, err);
 
     if (status == STATUS_OK) {
         status = conf_gather(
@@ -88,9 +77,10 @@ static enum status read_old(struct adoption *job, struct err *err)
             "variables, give them to this command.\n",
             patroni->file);
     } else {
-        inherit_variables(tree, job->old, patroni->variables, here_environment());
+        inherit_variables(tree, job->old, patroni->variables, this_node_environment());
     }
     inherit_directory(tree, job->old, patroni->dir);
+    job->over.name = member_field(job->old, "name");
     return STATUS_OK;
 }
 
@@ -115,21 +105,20 @@ static enum status take_login(struct ctl *ctl, const struct node *root, struct e
     return status;
 }
 
-static enum status ask_patroni(struct adoption *job, struct err *err)
+static int ask_patroni(void *argument)
 {
-    struct ctl *ctl = job->ctl;
-    enum status status = take_login(ctl, job->old, err);
+    struct adoption *job = argument;
+    struct err err;
 
-    if (status == STATUS_OK) {
-        status = ctl_get(ctl, "/cluster", &job->cluster, NULL, err);
+    if (read_old(job, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
-    if (status == STATUS_OK) {
-        status = ctl_get(ctl, "/config", &job->config, NULL, err);
+    if (take_login(job->ctl, job->old, &err) != STATUS_OK ||
+        ctl_get(job->ctl, "/cluster", &job->over.cluster, NULL, &err) != STATUS_OK ||
+        ctl_get(job->ctl, "/config", &job->over.config, NULL, &err) != STATUS_OK) {
+        return ctl_error("Patroni has to run on this machine: %s", err.text);
     }
-    if (status != STATUS_OK) {
-        err_add_context(err, "Patroni has to run on this machine");
-    }
-    return status;
+    return CTL_OK;
 }
 
 /* --- The settings of this machine --- */
@@ -147,12 +136,12 @@ static enum status try_settings(struct adoption *job, struct err *err)
         .conf = &conf,
         .postgresql = &postgresql,
         .standby = &dynamic.standby_cluster,
-        .cluster = job->cluster,
+        .cluster = job->over.cluster,
         .user = &job->user,
     };
 
     problems_init(&problems);
-    conf_read(&conf, tree, job->made, job->patroni.file, CONF_CHECK_STRICT, &problems);
+    conf_read(&conf, tree, job->made, job->over.patroni.file, CONF_CHECK_STRICT, &problems);
     for (uint32_t i = 0; i < problems.count; i++) {
         if (problems.items[i].is_error) {
             (void)printf("Problem: %s.\n", problems.items[i].text);
@@ -167,7 +156,7 @@ static enum status try_settings(struct adoption *job, struct err *err)
     conf_postgresql_read(&postgresql, tree, &conf, dynamic.postgresql, &problems);
     trial.frees_raft_port = old_raft != NULL && strtoul(nodes_port(old_raft, "0"), NULL, 10) ==
                                                     conf.raft.self_addr.port;
-    if (here_was_member(conf.raft.data_dir)) {
+    if (this_node_was_member(conf.raft.data_dir)) {
         return ERR(
             err, REFUSED,
             "this machine has been a node before, and would go on with what it knew then. First "
@@ -178,13 +167,13 @@ static enum status try_settings(struct adoption *job, struct err *err)
             err, REFUSED,
             "nothing was changed. Correct this and run the command again, or add --force");
     }
-    return job->takes_over ? patroni_check_service(&job->patroni, err) : STATUS_OK;
+    return job->takes_over ? patroni_check_service(&job->over.patroni, err) : STATUS_OK;
 }
 
 /* No daemon has used the file of an earlier try. The user may have changed it, so it is kept. */
 static enum status put_earlier_aside(const struct ctl *ctl, const char *text, struct err *err)
 {
-    const char *path = invite_path(ctl);
+    const char *path = settle_path(ctl);
     char aside[PLACE_PATH_SIZE];
     char *found = NULL;
     enum status status =
@@ -227,21 +216,21 @@ static enum status write_new(struct adoption *job, const struct node *shared, st
     status = job->made == NULL ? ERR(err, FULL, "out of memory")
                                : adopt_settings(&ctl->tree, job->made, shared, err);
     if (status == STATUS_OK) {
-        inherit_directory(&ctl->tree, job->made, job->patroni.dir); /* For the shared part. */
+        inherit_directory(&ctl->tree, job->made, job->over.patroni.dir); /* For the shared part. */
         status = try_settings(job, err);
     }
-    text_add(&ctl->text, ADOPT_HEAD INVITE_HEAD);
+    text_add(&ctl->text, ADOPT_HEAD SETTLE_HEAD);
     if (status == STATUS_OK) {
         status = tree_yaml_print(job->made, &ctl->text, err);
     }
-    if (status == STATUS_OK) {
-        status = finish_forget(&job->finish, err); /* An earlier try may still wait. */
+    if (status == STATUS_OK && operation_forget(&job->over.operation) != CTL_OK) {
+        status = ERR(err, REFUSED, "an earlier try still waits on this machine");
     }
     if (status == STATUS_OK) {
         status = put_earlier_aside(ctl, ctl->text.data, err);
     }
     if (status == STATUS_OK) {
-        status = invite_settle(ctl, job->made, ctl->text.data, INVITE_BESIDE, err);
+        status = settle_write(ctl, job->made, ctl->text.data, SETTLE_BESIDE, err);
     }
     text_init(&ctl->text, ctl->text.data, ctl->text.size);
     if (status == STATUS_OK) {
@@ -253,7 +242,9 @@ static enum status write_new(struct adoption *job, const struct node *shared, st
 /* PostgreSQL's own program reads the parameters. The daemon leaves out what it refuses. */
 static void say_refused(struct conf_file *file)
 {
-    struct here here = {.was_member = false};
+    struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX];
+    struct this_node_programs programs;
+    uint32_t count;
     struct conf_postgresql postgresql;
     struct problems problems;
 
@@ -261,41 +252,41 @@ static void say_refused(struct conf_file *file)
     conf_postgresql_read(
         &postgresql, &file->tree, &file->conf,
         tree_get(file->conf.root, "bootstrap.dcs.postgresql"), &problems);
-    here_look_at_programs(&postgresql, &here);
-    if (here.complaint_count > 0) {
+    this_node_look_at_programs(&postgresql, 0, &programs);
+    count = programs.missing[0] != '\0'
+                ? 0
+                : this_node_try_parameters(programs.postgres, &postgresql, complaints);
+    if (count > 0) {
         (void)printf("PostgreSQL refuses this, so " PRODUCT_NAME " leaves it out:\n");
     }
-    for (uint32_t i = 0; i < here.complaint_count; i++) {
-        (void)printf("  %s\n", here.complaints[i].text);
+    for (uint32_t i = 0; i < count; i++) {
+        (void)printf("  %s\n", complaints[i].text);
     }
 }
 
 /* Whatever is no error and differs all the same. */
-static void say_differences(const struct ctl *ctl)
+static int say_differences(void *argument)
 {
+    const struct adoption *job = argument;
+    const struct ctl *ctl = job->ctl;
+    const struct node *variables = tree_get(job->made, "postgresql.environment");
     const char *const no_variables[] = {NULL};
     struct problems problems;
     struct conf_file file;
 
     problems_init(&problems);
-    if (conf_load(&file, invite_path(ctl), no_variables, CONF_CHECK_STRICT, &problems) ==
+    if (conf_load(&file, settle_path(ctl), no_variables, CONF_CHECK_STRICT, &problems) ==
         STATUS_OK) {
         say_refused(&file);
         conf_unload(&file);
     }
-    (void)printf("This machine has its settings, in %s.\n", invite_path(ctl));
+    (void)printf("This machine has its settings, in %s.\n", settle_path(ctl));
     if (problems.count > 0) {
         (void)printf("They differ from Patroni's in this:\n");
     }
     for (uint32_t i = 0; i < problems.count; i++) {
         (void)printf("  %s\n", problems.items[i].text);
     }
-}
-
-static void say_variables(const struct adoption *job)
-{
-    const struct node *variables = tree_get(job->made, "postgresql.environment");
-
     if (variables != NULL) {
         (void)printf("These variables of Patroni are in postgresql.environment:");
         for (const struct node *at = variables->first; at != NULL; at = at->next) {
@@ -303,21 +294,7 @@ static void say_variables(const struct adoption *job)
         }
         (void)printf("\n");
     }
-}
-
-static int take_over(const struct adoption *job, bool is_first)
-{
-    struct take_over step = {
-        .ctl = job->ctl,
-        .patroni = &job->patroni,
-        .name = own_name(job),
-        .cluster = job->cluster,
-        .config = job->config,
-        .finish = &job->finish,
-        .is_first = is_first,
-    };
-
-    return take_over_begin(&step, job->code);
+    return CTL_OK;
 }
 
 /* --- On the machine of the leader --- */
@@ -327,8 +304,8 @@ static void say_cluster_differences(const struct adoption *job)
 {
     const char *ttl = node_text(tree_get(job->made, "bootstrap.dcs.ttl"));
     const uint32_t voters =
-        tree_child(job->cluster, "members")->count + (job->witness.name[0] != '\0');
-    const struct node *mode = tree_get(job->config, "synchronous_mode");
+        tree_child(job->over.cluster, "members")->count + (job->witness.name[0] != '\0');
+    const struct node *mode = tree_get(job->over.config, "synchronous_mode");
     bool is_synchronous = mode != NULL;
     int64_t ttl_ms = 0;
 
@@ -350,147 +327,19 @@ static void say_cluster_differences(const struct adoption *job)
             voters / 2 + 1, voters);
     }
     if (tree_get(job->made, "postgresql.use_pg_rewind") == NULL &&
-        tree_get(job->config, "postgresql.use_pg_rewind") == NULL) {
+        tree_get(job->over.config, "postgresql.use_pg_rewind") == NULL) {
         (void)printf("A former primary will be rewound. To leave it as Patroni did, set "
                      "use_pg_rewind to false.\n");
     }
-    if (member_flag(job->config, "pause")) {
+    if (member_flag(job->over.config, "pause")) {
         (void)printf("Patroni's pause does not come along. For a new one, run: " CTL_NAME
                      " pause\n");
     }
 }
 
-static void say_how_to_go_on(const struct adoption *job)
-{
-    (void)printf(
-        "Each node has its settings. Now let " PRODUCT_NAME
-        " take over. PostgreSQL keeps running:\n\n"
-        "    patronictl pause --wait                  on one machine\n"
-        "    sudo systemctl disable --now %-11s on each machine\n"
-        "    sudo systemctl enable --now " PRODUCT_NAME "      on each machine, first on %s\n"
-        "    " CTL_NAME " list\n",
-        job->patroni.service, own_name(job));
-}
-
-struct invitation {
-    struct handout handout; /* It comes first, so that its callback finds the rest. */
-    const struct adoption *job;
-};
-
-static void say_what_to_do(const struct handout *handout)
-{
-    const struct adoption *job = ((const struct invitation *)(const void *)handout)->job;
-
-    (void)printf(
-        "Run this on each other machine%s:\n\n    sudo %s adopt %s--from %s%s%s\n\n",
-        job->file == NULL ? "" : ", with the path of its own file", CTL_NAME,
-        job->force ? "--force " : "", handout->address, job->file == NULL ? "" : " ",
-        job->file == NULL ? "" : job->file);
-    if (job->witness.name[0] != '\0') {
-        (void)printf(
-            "On the witness %s, install " PRODUCT_NAME " and run:\n\n    sudo %s join %s\n\n",
-            job->witness.name, CTL_NAME, handout->address);
-    }
-    (void)printf(
-        "It asks for this code: %s\n"
-        "Keep the code secret: it opens the password of the nodes. Ctrl-C ends it.\n",
-        handout->code);
-    (void)fflush(stdout);
-}
-
-/* All members but this one, and the witness. */
-static enum status find_others(
-    const struct adoption *job, const char *text, struct handout *handout, struct err *err)
-{
-    static char numbers[PLAN_NODES_MAX][PLAN_ADDRESS_SIZE];
-    struct handout_item *item = handout->items;
-
-    for (const struct node *member = tree_child(job->cluster, "members")->first; member != NULL;
-         member = member->next) {
-        const char *name = member_field(member, "name");
-        char *number = numbers[item - handout->items];
-        char host[NODES_URL_SIZE];
-
-        if (!nodes_host(member_field(member, "api_url"), host, sizeof host) ||
-            !place_find_address(host, number, PLAN_ADDRESS_SIZE)) {
-            return ERR(
-                err, NOT_FOUND,
-                "this machine finds no IP address for %s, whose REST API is at \"%s\"; check its "
-                "restapi.connect_address, and the name server or /etc/hosts here",
-                name, member_field(member, "api_url"));
-        }
-        if (!text_equal(name, own_name(job))) {
-            *item++ = (struct handout_item){.name = name, .address = number, .text = text};
-        }
-    }
-    handout->item_count = (uint32_t)(item - handout->items);
-    if (job->witness.name[0] == '\0') {
-        return STATUS_OK;
-    }
-    handout->item_count++;
-    *item = (struct handout_item){.name = job->witness.name, .address = job->witness.address};
-    return invite_write_other(job->ctl, job->made, &job->witness, &item->text, err);
-}
-
-static enum status hand_out(const struct adoption *job, const struct node *shared, struct err *err)
-{
-    struct handout_item items[PLAN_NODES_MAX];
-    char own[NODES_URL_SIZE];
-    char number[PLAN_ADDRESS_SIZE];
-    char code[HANDOUT_CODE_SIZE];
-    struct invitation invitation = {
-        .handout.code = code,
-        .handout.address = number,
-        .handout.port = HANDOUT_PORT,
-        .handout.items = items,
-        .handout.timeout_ms = INVITE_MS,
-        .handout.ready = say_what_to_do,
-        .handout.told = invite_tell,
-        .job = job,
-    };
-    enum status status = tree_yaml_print(shared, &job->ctl->text, err);
-
-    if (status == STATUS_OK) {
-        status = find_others(job, job->ctl->text.data, &invitation.handout, err);
-    }
-    if (status != STATUS_OK || invitation.handout.item_count == 0) {
-        return status;
-    }
-    if (!invite_find_own_address(job->made, number, sizeof number) &&
-        (!nodes_host(node_text(tree_get(job->old, "restapi.connect_address")), own, sizeof own) ||
-         !place_find_address(own, number, sizeof number))) {
-        return ERR(err, INVALID, "%s: restapi.connect_address is no address", job->patroni.file);
-    }
-    handout_make_code(code);
-    status = handout_give(&invitation.handout, err);
-    return status == STATUS_TIMEOUT
-               ? ERR(err, TIMEOUT,
-                     "not every machine has come. Run the command again for a new code")
-               : status;
-}
-
-/* Without it the cluster would begin with two votes, and need both. */
-static enum status await_witness(const struct adoption *job, struct err *err)
-{
-    const uint64_t end_ms = clock_boot_ms() + WITNESS_MS;
-    const uint16_t port = (uint16_t)strtoul(job->raft_port, NULL, 10);
-
-    while (job->witness.name[0] != '\0' &&
-           place_knock(job->witness.address, port, WITNESS_MS) != 0) {
-        if (clock_boot_ms() >= end_ms || !prompt_pause(POLL_SECONDS)) {
-            return ERR(
-                err, TIMEOUT,
-                "the daemon of the witness %s does not answer at port %u, so nothing was stopped. "
-                "Look at its log, and begin again",
-                job->witness.name, (unsigned)port);
-        }
-    }
-    return STATUS_OK;
-}
-
 static enum status take_witness(struct adoption *job, const char *typed, struct err *err)
 {
-    const struct node *members = tree_child(job->cluster, "members");
+    const struct node *members = tree_child(job->over.cluster, "members");
     enum status status = invite_read_node(typed, &job->witness, err);
 
     job->witness.witness = true;
@@ -522,7 +371,7 @@ static enum status choose_witness(struct adoption *job, const char *typed, struc
     if (typed != NULL) {
         return text_equal(typed, "none") ? STATUS_OK : take_witness(job, typed, err);
     }
-    if (tree_child(job->cluster, "members")->count != 2) {
+    if (tree_child(job->over.cluster, "members")->count != 2) {
         return STATUS_OK;
     }
     (void)printf("This cluster has two nodes. Without Patroni's store both would have to run: the "
@@ -542,60 +391,113 @@ static enum status choose_witness(struct adoption *job, const char *typed, struc
         "nothing was changed. Add --witness NAME=ADDRESS, or --witness none to take that risk");
 }
 
-static enum status check_first(struct adoption *job, const char *witness, struct err *err)
+static int check_cluster(void *argument)
 {
-    const struct node *leader = member_find_leader(job->cluster);
-    enum status status;
-
-    if (leader == NULL || !text_equal(member_field(leader, "name"), own_name(job))) {
-        return ERR(
-            err, REFUSED, "begin on the machine of the primary, which is %s",
-            leader == NULL ? "missing now" : member_field(leader, "name"));
-    }
-    if (adopt_check_schedules(job->cluster, err) != STATUS_OK) {
-        if (job->takes_over) {
-            return err->status;
-        }
-        (void)printf("Warning: %s.\n", err->text); /* The user chooses when Patroni stops. */
-    }
-    status = adopt_check_cluster(job->cluster, err);
-    return status == STATUS_OK ? choose_witness(job, witness, err) : status;
-}
-
-static int begin(struct adoption *job, const char *witness)
-{
-    struct ctl *ctl = job->ctl;
-    struct adopt_source source = {
-        .cluster = job->cluster, .config = job->config, .raft_port = job->raft_port};
-    struct node *shared;
+    struct adoption *job = argument;
+    const struct node *leader = member_find_leader(job->over.cluster);
     struct err err;
 
-    if (check_first(job, witness, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    if (leader == NULL || !text_equal(member_field(leader, "name"), job->over.name)) {
+        return ctl_error(
+            "begin on the machine of the primary, which is %s",
+            leader == NULL ? "missing now" : member_field(leader, "name"));
     }
-    source.password = invite_password(ctl, "raft.password");
-    source.witness = job->witness.name[0] == '\0' ? NULL : plan_host(&job->witness);
-    shared = source.password == NULL ? NULL : adopt_shared(&ctl->tree, &source);
-    if (shared == NULL) {
+    if (adopt_check_schedules(job->over.cluster, &err) != STATUS_OK) {
+        if (job->takes_over) {
+            return ctl_fail(&err);
+        }
+        (void)printf("Warning: %s.\n", err.text); /* The user chooses when Patroni stops. */
+    }
+    return adopt_check_cluster(job->over.cluster, &err) == STATUS_OK &&
+                   choose_witness(job, job->typed_witness, &err) == STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+static int make_settings(void *argument)
+{
+    struct adoption *job = argument;
+    const struct adopt_source source = {
+        .cluster = job->over.cluster,
+        .config = job->over.config,
+        .password = settle_password(job->ctl, "raft.password"),
+        .raft_port = job->raft_port,
+        .witness = job->witness.name[0] == '\0' ? NULL : plan_host(&job->witness),
+    };
+    struct err err;
+
+    job->shared = source.password == NULL ? NULL : adopt_shared(&job->ctl->tree, &source);
+    if (job->shared == NULL) {
         return ctl_error("out of memory");
     }
-    if (write_new(job, shared, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
     if (job->takes_over) {
-        ctl_put_true(ctl, shared, TAKE_OVER);
+        ctl_put_true(job->ctl, job->shared, TAKE_OVER);
     }
-    say_differences(ctl);
-    say_variables(job);
+    return write_new(job, job->shared, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+}
+
+static int hand_out(void *argument)
+{
+    struct adoption *job = argument;
+    struct meeting *meeting = &job->meeting;
+    char command[2 * PLACE_PATH_SIZE];
+    char lines[PLACE_PATH_SIZE];
+    char own[PLAN_ADDRESS_SIZE];
+    const struct meeting_call call = {
+        .command = command,
+        .remark = lines,
+        .secret = "the password of the nodes",
+        .arrived = "has its settings",
+    };
+    const char *settings = NULL;
+    struct text remark;
+    struct err err;
+
     say_cluster_differences(job);
-    if (hand_out(job, shared, &err) != STATUS_OK ||
-        (job->takes_over && await_witness(job, &err) != STATUS_OK)) {
+    if (tree_yaml_print(job->shared, &job->ctl->text, &err) != STATUS_OK ||
+        meeting_add_members(meeting, job->over.cluster, job->over.name, &err) != STATUS_OK ||
+        (job->witness.witness &&
+         invite_write_other(job->ctl, job->made, &job->witness, &settings, &err) != STATUS_OK)) {
         return ctl_fail(&err);
     }
-    if (job->takes_over) {
-        return take_over(job, true);
+    meeting_tell_all(meeting, job->ctl->text.data);
+    if (invite_find_own_address(job->made, own, sizeof own)) {
+        text_copy_cut(meeting->address, sizeof meeting->address, own);
     }
-    say_how_to_go_on(job);
+    text_print(
+        command, sizeof command, "adopt %s%s%s--from", job->force ? "--force " : "",
+        job->file == NULL ? "" : job->file, job->file == NULL ? "" : " ");
+    text_init(&remark, lines, sizeof lines);
+    text_add(&remark, job->file == NULL ? "" : "Give each machine the path of its own file.\n");
+    if (settings != NULL) {
+        meeting_add(meeting, job->witness.name, job->witness.address, settings);
+        text_addf(
+            &remark,
+            "On the witness %s, install " PRODUCT_NAME
+            " and run this instead:\n\n    sudo " CTL_NAME " join %s%s\n\n",
+            job->witness.name, meeting->address,
+            meeting->code_file == NULL ? "" : " --code-file FILE");
+    }
+    return meeting_open(meeting, &call, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+}
+
+/* Without the witness the cluster would begin with two votes, and need both. */
+static int await_witness(void *argument)
+{
+    const struct adoption *job = argument;
+    const uint16_t port = (uint16_t)strtoul(job->raft_port, NULL, 10);
+    struct await await = await_begin(NULL, WITNESS_MS, POLL_MS);
+
+    while (job->takes_over && job->witness.witness &&
+           place_knock(job->witness.address, port, WITNESS_MS) != 0) {
+        await_tell(&await, "Waiting for the daemon of %s.", job->witness.name);
+        if (!await_more(&await)) {
+            return ctl_error(
+                "the daemon of the witness %s does not answer at port %u, so nothing was stopped. "
+                "Look at its log, and begin again",
+                job->witness.name, (unsigned)port);
+        }
+    }
     return CTL_OK;
 }
 
@@ -618,68 +520,128 @@ static enum status keep(void *owner, char *text, struct err *err)
     return status;
 }
 
-static int follow(struct adoption *job, const char *from)
+static int fetch_settings(void *argument)
 {
+    struct adoption *job = argument;
     struct err err;
 
-    if (job->code[0] == '\0' && !prompt_secret("Code", job->code, sizeof job->code)) {
-        return CTL_FAILED;
-    }
-    if (handout_fetch(from, HANDOUT_PORT, job->code, keep, job, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    say_differences(job->ctl);
-    say_variables(job);
-    return job->takes_over ? take_over(job, false) : CTL_OK;
+    return meeting_come(&job->meeting, keep, job, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
+
+/* --- On all machines --- */
+
+static int take_over(void *argument)
+{
+    struct adoption *job = argument;
+
+    job->over.is_first = job->meeting.from == NULL;
+    text_copy_cut(job->over.code, sizeof job->over.code, job->meeting.code);
+    if (job->over.is_first && !job->takes_over) {
+        (void)printf(
+            "Each node has its settings. Now let " PRODUCT_NAME
+            " take over. PostgreSQL keeps running:\n\n"
+            "    patronictl pause --wait                  on one machine\n"
+            "    sudo systemctl disable --now %-11s on each machine\n"
+            "    sudo systemctl enable --now " PRODUCT_NAME "      on each machine, first on %s\n"
+            "    " CTL_NAME " list\n",
+            job->over.patroni.service, job->over.name);
+    }
+    return job->takes_over ? operation_begin(&job->over.operation) : CTL_OK;
+}
+
+static const struct operation_step first_steps[] = {
+    {"patroni",     ask_patroni,     NULL, OPERATION_ASK, 0},
+    {"cluster",     check_cluster,   NULL, OPERATION_ASK, 0},
+    {"settings",    make_settings,   NULL, OPERATION_ASK, 0},
+    {"differences", say_differences, NULL, OPERATION_ASK, 0},
+    {"invite",      hand_out,        NULL, OPERATION_ASK, 0},
+    {"witness",     await_witness,   NULL, OPERATION_ASK, 0},
+    {"take-over",   take_over,       NULL, OPERATION_ASK, 0},
+    {NULL,          NULL,            NULL, OPERATION_ASK, 0},
+};
+
+static const struct operation_step other_steps[] = {
+    {"patroni",     ask_patroni,     NULL, OPERATION_ASK, 0},
+    {"settings",    fetch_settings,  NULL, OPERATION_ASK, 0},
+    {"differences", say_differences, NULL, OPERATION_ASK, 0},
+    {"take-over",   take_over,       NULL, OPERATION_ASK, 0},
+    {NULL,          NULL,            NULL, OPERATION_ASK, 0},
+};
+
+static const struct operation_step *steps(const void *job)
+{
+    return ((const struct adoption *)job)->meeting.from == NULL ? first_steps : other_steps;
+}
+
+static const struct operation_kind kind = {.name = "adopt", .steps = steps};
 
 /* --- A second run --- */
 
 #define BEGIN_ANEW (-1) /* Beside the exit statuses. */
 
-static int go_on(struct adoption *job, const char *from)
+/* A first machine that has begun anew has another code, or waits for this one again. */
+static int wait_on(struct adoption *job)
+{
+    struct await await = await_begin(job->ctl, MEETING_MS, POLL_MS);
+    char letters[sizeof job->over.code];
+    struct err err;
+
+    if (meeting_ask_code(&job->meeting, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    text_copy_cut(letters, sizeof letters, job->meeting.code);
+    if (!text_equal_nocase(letters, job->over.code)) {
+        return BEGIN_ANEW;
+    }
+    while (job->meeting.code_file != NULL && !take_over_has_begun(&job->over) &&
+           await_more(&await)) {
+        const enum status status = meeting_visit(&job->meeting, NULL, NULL, &err);
+
+        if (status == STATUS_OK) {
+            return BEGIN_ANEW;
+        }
+        if (status == STATUS_REFUSED) {
+            break; /* The meeting at which this machine got its settings still goes on. */
+        }
+        await_tell(&await, "Waiting for the command at %s.", job->meeting.from);
+    }
+    job->over.operation.had_worker = false; /* One that has ended meanwhile may be repeated. */
+    return operation_go_on(&job->over.operation);
+}
+
+static int go_on(struct adoption *job)
 {
     struct ctl *ctl = job->ctl;
-    struct take_over step = {.ctl = ctl, .finish = &job->finish};
-    struct node *note = NULL;
+    struct operation *earlier = &job->over.operation;
     struct node *root = NULL;
     struct err err;
 
-    if (finish_read(&job->finish, &ctl->tree, &note, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    if (note == NULL && file_exists(job->finish.log) && here_runs(ADOPT_STORE_DIR)) {
+    if (!earlier->is_recalled && file_exists(earlier->log) && this_node_runs(ADOPT_STORE_DIR)) {
         (void)printf(
             PRODUCT_NAME " has taken over on this machine already. The output of that is in %s\n",
-            job->finish.log);
+            earlier->log);
         return CTL_OK;
     }
-    if (note == NULL || !file_exists(invite_path(ctl))) {
+    if (!earlier->is_recalled || !file_exists(settle_path(ctl))) {
         return BEGIN_ANEW;
     }
-    if (invite_read_own(ctl, &root, &err) != STATUS_OK ||
+    if (settle_read_own(ctl, &root, &err) != STATUS_OK ||
         take_login(ctl, root, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    switch (take_over_recall(&step, note, &job->user, &job->patroni)) {
+    switch (take_over_recall(&job->over, &job->user)) {
     case TAKE_OVER_NONE:
         return BEGIN_ANEW;
-    case TAKE_OVER_WAITING: /* The first machine may have begun anew, with another code. */
-        if (from == NULL) {
-            return BEGIN_ANEW;
-        }
-        if (!prompt_secret("Code", job->code, sizeof job->code)) {
-            return CTL_FAILED;
-        }
-        return take_over_has_code(note, job->code) ? take_over_go_on(&step) : BEGIN_ANEW;
+    case TAKE_OVER_WAITING:
+        return job->meeting.from == NULL ? BEGIN_ANEW : wait_on(job);
     case TAKE_OVER_BEGUN:
         break;
     }
-    if (job->patroni.pid != 0 && here_was_member(ADOPT_STORE_DIR)) {
+    if (job->over.patroni.pid != 0 && this_node_was_member(ADOPT_STORE_DIR)) {
         return BEGIN_ANEW; /* The cluster has moved back to Patroni since. */
     }
-    return job->takes_over || from != NULL
-               ? take_over_go_on(&step)
+    return job->takes_over || job->meeting.from != NULL
+               ? operation_go_on(earlier)
                : ctl_error("a take-over has begun on this machine. To go on, add --take-over");
 }
 
@@ -687,22 +649,23 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "adopt [OPTION]... [FILE]";
     static struct adoption job;
-    const char *from = NULL;
-    const char *witness = NULL;
     const char *raft_port = NULL;
     const struct options_spec specs[] = {
         OPTION_VALUE(
-            "from", 0, &from, "ADDRESS", "the machine on which this command has shown a code"),
+            "from", 0, &job.meeting.from, "ADDRESS",
+            "the machine on which this command has shown a code"),
         OPTION_FLAG(
             "take-over", 0, &job.takes_over,
             "stop Patroni and start " PRODUCT_NAME " when each machine has its settings"),
         OPTION_VALUE(
-            "witness", 0, &witness, "NAME=ADDRESS",
+            "witness", 0, &job.typed_witness, "NAME=ADDRESS",
             "a further machine that only votes. Two nodes need one, or the word none"),
         OPTION_VALUE(
             "raft-port", 0, &raft_port, "PORT", "where the nodes agree; default " NODES_RAFT_PORT),
+        MEETING_OPTION(&job.meeting),
         OPTION_FLAG("force", 0, &job.force, "go on although a login or another trial fails"),
     };
+    struct operation operation;
     int64_t port = 1;
     struct err err;
     int status;
@@ -711,7 +674,7 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
     if (!call.ok || call.count > 1) {
         return ctl_call_usage(&call, usage);
     }
-    if (from != NULL && (witness != NULL || raft_port != NULL)) {
+    if (job.meeting.from != NULL && (job.typed_witness != NULL || raft_port != NULL)) {
         return ctl_error("give --witness and --raft-port on the first machine, without --from");
     }
     if (raft_port != NULL &&
@@ -719,16 +682,16 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
         return ctl_error(
             "--raft-port %s: give a number from 1 to 65535, but not %d", raft_port, HANDOUT_PORT);
     }
-    job.ctl = ctl;
+    job.ctl = job.over.ctl = ctl;
     job.file = call.words[0];
     job.raft_port = raft_port == NULL ? NODES_RAFT_PORT : raft_port;
-    finish_init(&job.finish, ADOPT_STORE_DIR, "adopt");
-    status = place_find_user(&job.user, &err) == STATUS_OK ? go_on(&job, from) : ctl_fail(&err);
-    if (status != BEGIN_ANEW) {
-        return status;
-    }
-    if (read_old(&job, &err) != STATUS_OK || ask_patroni(&job, &err) != STATUS_OK) {
+    operation_init(&operation, &kind, ctl, NULL, &job);
+    operation_init(&job.over.operation, &take_over_kind, ctl, ADOPT_STORE_DIR, &job.over);
+    if (place_find_user(&job.user, &err) != STATUS_OK ||
+        meeting_read_code(&job.meeting, &err) != STATUS_OK ||
+        operation_recall(&job.over.operation, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return from == NULL ? begin(&job, witness) : follow(&job, from);
+    status = go_on(&job);
+    return status == BEGIN_ANEW ? operation_begin(&operation) : status;
 }

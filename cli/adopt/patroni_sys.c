@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/text.h"
-#include "cli/check/here_sys.h"
+#include "cli/kit/node_sys.h"
 #include "cli/kit/run_sys.h"
 
 #define PROC_BYTES ((size_t)4 << 20) /* The kernel allows no larger environment by default. */
@@ -178,7 +178,7 @@ enum status patroni_find(
     enum status status;
     uint32_t count;
 
-    *patroni = (struct patroni){.variables = here_environment(), .service = "patroni"};
+    *patroni = (struct patroni){.variables = this_node_environment(), .service = "patroni"};
     count = find_process(file, user, patroni);
     if (file == NULL && count != 1) {
         return ERR(

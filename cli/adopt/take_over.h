@@ -5,7 +5,7 @@
  * its settings, and each of the others waits for it. In a pause no Patroni touches PostgreSQL, so
  * it does not matter which one ends first. If the first Patroni cannot be stopped, the pause ends.
  *
- * A worker does this (finish_sys.h). Each step looks at who answers, so a second run can repeat all
+ * A worker does this. Each step looks at who answers, so a second run can repeat all
  * of them.
  */
 #ifndef PGBATON_CLI_TAKE_OVER_H
@@ -13,18 +13,24 @@
 
 #include "cli/adopt/patroni_sys.h"
 #include "cli/ctl.h"
-#include "cli/kit/finish_sys.h"
+#include "cli/kit/operation_sys.h"
 
 struct take_over {
     struct ctl *ctl; /* It speaks with Patroni. */
-    const struct patroni *patroni;
-    const char *name; /* Of this member. */
-    const struct node
-        *cluster; /* GET /cluster and GET /config, as the settings were made from them. */
-    const struct node *config;
-    const struct finish *finish;
-    bool is_first; /* This is the machine of the leader. */
+    struct operation operation;
+    struct patroni patroni;
+    const char *name;     /* Of this member. */
+    struct node *cluster; /* GET /cluster and GET /config, as the settings were made from them. */
+    struct node *config;
+    bool is_first;       /* This is the machine of the leader. */
+    char code[5];        /* The first letters tell two codes apart, and open nothing. */
+    bool has_patroni;    /* Patroni answered on the first machine when this run began. */
+    const char *started; /* When PostgreSQL was started, as Patroni told. */
+    uint64_t stopped_ms;
 };
+
+/* The job of this operation is a struct take_over. */
+extern const struct operation_kind take_over_kind;
 
 enum take_over_stage {
     TAKE_OVER_NONE,    /* Patroni manages the cluster. */
@@ -32,19 +38,10 @@ enum take_over_stage {
     TAKE_OVER_BEGUN,
 };
 
-/* Notes what a second run needs, and does the work. Returns an exit status. */
-int take_over_begin(struct take_over *step, const char *code);
+/* After operation_recall(): finds Patroni again, and how far the earlier run has come. */
+enum take_over_stage take_over_recall(struct take_over *step, const struct place_user *user);
 
-/* Fills in the rest of `step` from the note of an earlier run, and finds how far that has come.
- * `step` has its `ctl` and its `finish`, and borrows `patroni`. */
-enum take_over_stage take_over_recall(
-    struct take_over *step, const struct node *note, const struct place_user *user,
-    struct patroni *patroni);
-
-/* Whether the earlier run has got its settings with this code. */
-bool take_over_has_code(const struct node *note, const char *code);
-
-/* Does the rest of the work, or shows the worker that does it. Returns an exit status. */
-int take_over_go_on(struct take_over *step);
+/* True if the daemon answers on the machine of the leader. */
+bool take_over_has_begun(const struct take_over *step);
 
 #endif

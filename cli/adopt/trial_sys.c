@@ -8,16 +8,16 @@
 #include <sys/stat.h>
 
 #include "base/file_sys.h"
-#include "cli/check/here_postgres_sys.h"
-#include "cli/kit/meet/invite.h"
+#include "cli/kit/plan/settle.h"
 #include "cli/kit/run_sys.h"
+#include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "conf/environment_sys.h"
 #include "conf/hba.h"
 
 #define KNOCK_MS     2000
 #define SCRIPT_BYTES ((size_t)256 << 10)
-#define PID_LINES    6 /* Of postmaster.pid: the fifth has the socket, and the sixth the address. */
+#define LOGIN_MS     3000 /* As long as the daemon waits. */
 
 struct trying {
     const struct adopt_trial *trial;
@@ -35,15 +35,6 @@ PRINTF(3, 4) static void tell(struct trying *run, bool is_fatal, const char *for
     (void)vprintf(format, args);
     va_end(args);
     (void)fputs(".\n", stdout);
-}
-
-static bool read_in_data_dir(const struct trying *run, const char *name, char *text, size_t size)
-{
-    char path[PLACE_PATH_SIZE];
-    struct err missing;
-
-    (void)snprintf(path, sizeof path, "%s/%s", run->trial->postgresql->data_dir, name);
-    return file_read(path, text, size, NULL, &missing) == STATUS_OK;
 }
 
 /* --- Ports --- */
@@ -71,7 +62,7 @@ static void try_ports(struct trying *run)
                 (unsigned)partner->port, partner->host, strerror(error));
         }
     }
-    if (!run->trial->frees_raft_port && invite_is_port_used(&raft->bind_addr)) {
+    if (!run->trial->frees_raft_port && settle_is_port_used(&raft->bind_addr)) {
         tell(
             run, true, "port %u of this machine is in use. Begin again with another --raft-port",
             (unsigned)raft->bind_addr.port);
@@ -80,49 +71,50 @@ static void try_ports(struct trying *run)
 
 /* --- Logins --- */
 
-/* With a NULL `user` it is that of replication. */
 static enum sql_failure log_in(
     const struct trying *run, const char *host, const char *port, const struct conf_user *user,
-    struct here_login *login)
+    struct err *why)
 {
-    static struct conf conf;
-    const struct here_server server = {.host = host, .port = port, .major = run->major};
+    const struct conf_postgresql *postgresql = run->trial->postgresql;
+    const struct server_login login = {
+        .host = host,
+        .port = port,
+        .user = user,
+        .database = postgresql->database,
+        .major = run->major,
+        .is_plain_user = !text_equal(user->username, postgresql->superuser.username),
+        .replicates = user == &postgresql->replication,
+    };
 
-    conf.postgresql = *run->trial->postgresql;
-    if (user != NULL) {
-        conf.postgresql.rewind_user = *user;
-    }
-    *login = (struct here_login){.replicates = user == NULL};
-    here_try_login(&conf, &server, login);
-    return login->failure;
+    return server_try_login(&login, LOGIN_MS, why);
 }
 
 /* As the daemon does it: through the socket, or else through the address. */
 static void try_own_server(struct trying *run)
 {
     const struct conf_user *user = &run->trial->postgresql->superuser;
-    const char *lines[PID_LINES] = {NULL};
-    char text[4 * PLACE_PATH_SIZE];
-    struct here_login login = {.why = "it listens on no socket and no address"};
-    char *rest = text;
+    struct err why = {.text = "it listens on no socket and no address"};
+    enum sql_failure failure = SQL_FAILURE_REFUSED;
+    struct postmaster own;
 
-    if (!read_in_data_dir(run, "postmaster.pid", text, sizeof text)) {
+    if (server_read_pid(run->trial->postgresql->data_dir, &own, &why) != STATUS_OK) {
         return; /* It is stopped, and stays so or is started, as under Patroni. */
     }
-    for (size_t i = 0; i < PID_LINES; i++) {
-        lines[i] = rest == NULL ? "" : strsep(&rest, "\n");
+    if (own.socket_dir[0] == '/' && !own.has_relative_socket) {
+        failure = log_in(run, own.socket_dir, own.port, user, &why);
     }
-    if ((lines[4][0] == '/' && log_in(run, lines[4], lines[3], user, &login) == SQL_FAILURE_NONE) ||
-        (lines[5][0] != '\0' && log_in(
-                                    run, value_is_wildcard(lines[5]) ? "localhost" : lines[5],
-                                    lines[3], user, &login) == SQL_FAILURE_NONE)) {
+    if (failure != SQL_FAILURE_NONE && own.address[0] != '\0') {
+        failure = log_in(
+            run, value_is_wildcard(own.address) ? "localhost" : own.address, own.port, user, &why);
+    }
+    if (failure == SQL_FAILURE_NONE) {
         return;
     }
     tell(
-        run, login.failure != SQL_FAILURE_STARTING,
+        run, failure != SQL_FAILURE_STARTING,
         "\"%s\" cannot log in at PostgreSQL of this machine: %s. Check "
         "postgresql.authentication.superuser, pg_hba, and where PostgreSQL listens",
-        user->username, login.why);
+        user->username, why.text);
 }
 
 static const char *fate_without_rewind(const struct conf_postgresql *postgresql)
@@ -140,22 +132,22 @@ static void try_server(
     const struct conf_postgresql *postgresql = run->trial->postgresql;
     const bool same_lines =
         postgresql->pg_hba_primary == NULL && postgresql->pg_hba_replica == NULL;
-    struct here_login login;
-    const enum sql_failure failure = log_in(run, host, port, NULL, &login);
+    struct err why;
+    const enum sql_failure failure = log_in(run, host, port, &postgresql->replication, &why);
 
     if (failure != SQL_FAILURE_NONE) {
         tell(
             run, is_source || (failure == SQL_FAILURE_AUTH && same_lines),
             "this node could not follow %s: %s. Look at pg_hba there, and at "
             "postgresql.authentication.replication here",
-            name, login.why);
+            name, why.text);
     } else if (
         postgresql->use_pg_rewind &&
-        log_in(run, host, port, &postgresql->rewind_user, &login) != SQL_FAILURE_NONE) {
+        log_in(run, host, port, &postgresql->rewind_user, &why) != SQL_FAILURE_NONE) {
         tell(
             run, false,
             "pg_rewind cannot log in at %s, so after a failover a former primary here %s: %s", name,
-            fate_without_rewind(postgresql), login.why);
+            fate_without_rewind(postgresql), why.text);
     }
 }
 
@@ -264,12 +256,12 @@ static int try_as_user(void *argument)
 bool trial_passes(const struct adopt_trial *trial)
 {
     const char *data_dir = trial->postgresql->data_dir;
-    struct trying run = {.trial = trial};
-    char version[32];
+    struct trying run = {.trial = trial, .major = server_read_version(data_dir)};
     struct stat info;
+    struct err err;
+    int status;
 
-    if (!read_in_data_dir(&run, "PG_VERSION", version, sizeof version) ||
-        stat(data_dir, &info) != 0) {
+    if (run.major == 0 || stat(data_dir, &info) != 0) {
         tell(
             &run, false,
             "%s has no data, so ports and logins were not tested on this machine. If this node "
@@ -283,7 +275,11 @@ bool trial_passes(const struct adopt_trial *trial)
             data_dir);
         return false;
     }
-    run.major = (uint32_t)strtoul(version, NULL, 10);
     try_ports(&run);
-    return run_as_owner(data_dir, try_as_user, &run) == CTL_OK;
+    status =
+        run_process(&(struct run){.work = try_as_user, .argument = &run, .user = data_dir}, &err);
+    if (status < 0) {
+        tell(&run, true, "%s", err.text);
+    }
+    return status == CTL_OK;
 }

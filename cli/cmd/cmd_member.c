@@ -8,8 +8,8 @@
 #include "base/url.h"
 #include "cli/cmd.h"
 #include "cli/kit/meet/invite.h"
-#include "cli/kit/meet/neighbours.h"
 #include "cli/kit/place_sys.h"
+#include "cli/kit/plan/neighbours.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/table.h"
@@ -188,7 +188,7 @@ static const struct node *find_peers(struct ctl *ctl)
 /* The clone of the new node needs its lines in pg_hba, so they come first. */
 static int admit(
     struct ctl *ctl, const struct node *cluster, struct plan_node *node,
-    const struct plan_node *old, const struct invite_how *how)
+    const struct plan_node *old, struct meeting *meeting)
 {
     struct err err;
 
@@ -198,12 +198,11 @@ static int admit(
          neighbours_change_proxy(ctl, cluster, node, false, &err) != STATUS_OK)) {
         (void)printf("Warning: %s. Do that by hand.\n", err.text);
     }
-    return invite_as(ctl, node, 1, how);
+    return invite(ctl, meeting, node, 1, false);
 }
 
 static int add_member(
-    struct ctl *ctl, const char *text, bool is_witness, bool reads_only,
-    const struct invite_how *how)
+    struct ctl *ctl, const char *text, bool is_witness, bool reads_only, struct meeting *meeting)
 {
     const struct node *cluster = find_members(ctl);
     struct plan_node node;
@@ -233,7 +232,7 @@ static int add_member(
         invite_check(ctl, &node, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return admit(ctl, cluster, &node, NULL, how);
+    return admit(ctl, cluster, &node, NULL, meeting);
 }
 
 /* "n2", or "n2=10.0.0.9" if the new machine has another address. */
@@ -256,8 +255,7 @@ static enum status read_replacement(
     return status == STATUS_OK ? invite_find_address(node, err) : status;
 }
 
-static int replace_member(
-    struct ctl *ctl, const char *text, bool force, const struct invite_how *how)
+static int replace_member(struct ctl *ctl, const char *text, bool force, struct meeting *meeting)
 {
     struct plan_node old;
     char name[CONF_NAME_MAX];
@@ -295,7 +293,7 @@ static int replace_member(
         ((!force && !is_confirmed(member)) || remove_member(ctl, member) != CTL_OK)) {
         return CTL_FAILED;
     }
-    return admit(ctl, cluster, &node, &old, how);
+    return admit(ctl, cluster, &node, &old, meeting);
 }
 
 static int dismiss(struct ctl *ctl, const struct node *cluster, const struct node *member)
@@ -318,34 +316,31 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
     bool force = false;
     bool is_witness = false;
     bool reads_only = false;
-    const char *code_file = NULL;
-    struct invite_how how = {.code = NULL};
+    struct meeting meeting = {.count = 0};
     const struct options_spec specs[] = {
         OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
         OPTION_FLAG("witness", 0, &is_witness, "the new node votes and runs no PostgreSQL"),
         OPTION_FLAG(
             "read-replica", 0, &reads_only,
             "the new node serves reads, has no vote, and does not become the primary"),
-        OPTION_VALUE(
-            "code-file", 0, &code_file, "FILE",
-            "the code for join is in this file, and is not shown"),
+        MEETING_OPTION(&meeting),
     };
     struct node *cluster = NULL;
     const struct node *member;
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (call.ok && invite_read_code(ctl, code_file, &how.code, &err) != STATUS_OK) {
+    if (call.ok && meeting_read_code(&meeting, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     if (call.count == 1 && text_equal(call.words[0], "list")) {
         return list_votes(ctl);
     }
     if (call.count == 2 && text_equal(call.words[0], "add")) {
-        return add_member(ctl, call.words[1], is_witness, reads_only, &how);
+        return add_member(ctl, call.words[1], is_witness, reads_only, &meeting);
     }
     if (call.count == 2 && text_equal(call.words[0], "replace")) {
-        return replace_member(ctl, call.words[1], force, &how);
+        return replace_member(ctl, call.words[1], force, &meeting);
     }
     if (call.count != 2 || !text_equal(call.words[0], "remove")) {
         return ctl_call_usage(&call, usage);

@@ -298,6 +298,25 @@ enum status place_make_dirs(const char *path, const struct place_user *user, str
     return status;
 }
 
+enum status place_check_private(const char *path, struct err *err)
+{
+    struct stat info;
+
+    if (lstat(path, &info) != 0 || !S_ISREG(info.st_mode)) {
+        return ERR(
+            err, INVALID,
+            "\"%s\" is no regular file to which this command could add the section tls; name one "
+            "with -c, or set the keys yourself, as docs/security.md shows",
+            path);
+    }
+    return (info.st_mode & S_IROTH) == 0
+               ? STATUS_OK
+               : ERR(err, REFUSED,
+                     "every user of this machine can read \"%s\", which would get the key of the "
+                     "authority; use chmod o-rwx, and run this command again",
+                     path);
+}
+
 /* A file without a name that others know: nobody reads it before it is complete. */
 static enum status write_hidden(
     const char *path, const char *text, const struct place_user *user, struct err *err)

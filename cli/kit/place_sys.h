@@ -68,6 +68,9 @@ MUST_CHECK enum status place_take_if_empty(
 MUST_CHECK enum status place_make_dirs(
     const char *path, const struct place_user *user, struct err *err);
 
+/* Fails unless the settings are a regular file that can keep the key of an authority secret. */
+MUST_CHECK enum status place_check_private(const char *path, struct err *err);
+
 /*
  * Writes a new file that only the user can read. A file with these bytes may be there already. If
  * it has others, it stays as it is, and the status is REFUSED. `check` looks at the file before it

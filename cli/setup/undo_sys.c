@@ -1,22 +1,20 @@
 #include "cli/setup/undo_sys.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 
 #include "base/file_sys.h"
-#include "cli/check/here_sys.h"
-#include "cli/kit/meet/invite.h"
-#include "cli/kit/meet/proxies.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/plan/proxies.h"
+#include "cli/kit/plan/settle.h"
+#include "cli/kit/server_sys.h"
 #include "cli/kit/swap_sys.h"
 #include "cli/kit/watchdog_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/setup/passwords_sys.h"
-#include "conf/load_sys.h"
 
 #define PATHS_MAX   8
 #define SUFFIX_SIZE 32
@@ -36,20 +34,6 @@ static bool has_file(const char *dir, const char *name)
 
     (void)snprintf(path, sizeof path, "%s/%s", dir, name);
     return file_exists(path);
-}
-
-static bool postgres_runs(const char *data_dir)
-{
-    char path[PLACE_PATH_SIZE];
-    char text[4 * PLACE_PATH_SIZE];
-    struct err missing;
-    long pid;
-
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", data_dir);
-    pid = file_read(path, text, sizeof text, NULL, &missing) == STATUS_OK
-              ? labs(strtol(text, NULL, 10))
-              : 0;
-    return pid > 0 && (kill((pid_t)pid, 0) == 0 || errno == EPERM);
 }
 
 static void add_path(struct undo *undo, const char *path)
@@ -78,21 +62,21 @@ static void find_paths(const struct ctl *ctl, const struct node *root, struct un
      * Patroni's, or the user's. */
     if (data_dir != NULL && data_dir[0] == '/' && !place_is_empty(data_dir) &&
         (has_file(data_dir, PRODUCT_NAME ".record") || has_file(undo->store_dir, "partial")) &&
-        (here_runs(undo->store_dir) || !postgres_runs(data_dir))) {
+        (this_node_runs(undo->store_dir) || !server_may_run(data_dir))) {
         undo->data_dir = data_dir;
         add_path(undo, data_dir);
     }
-    if (undo->store_dir[0] == '/' && here_was_member(undo->store_dir)) {
+    if (undo->store_dir[0] == '/' && this_node_was_member(undo->store_dir)) {
         add_path(undo, undo->store_dir);
     }
     for (size_t i = 0; i < ARRAY_SIZE(beside); i++) {
-        invite_path_beside(ctl, beside[i], path);
+        settle_path_beside(ctl, beside[i], path);
         add_path(undo, path);
     }
     undo->first_settings = undo->count;
-    (void)snprintf(path, sizeof path, "%s" SWAP_END, invite_path(ctl));
+    (void)snprintf(path, sizeof path, "%s" SWAP_END, settle_path(ctl));
     add_path(undo, path);
-    add_path(undo, invite_path(ctl));
+    add_path(undo, settle_path(ctl));
 }
 
 static bool is_confirmed(const struct undo *undo, bool force)
@@ -170,14 +154,14 @@ static enum status stop(const struct undo *undo, struct err *err)
 {
     const enum status status = place_stop(PRODUCT_NAME, err);
 
-    if (here_runs(undo->store_dir)) {
+    if (this_node_runs(undo->store_dir)) {
         return status == STATUS_REFUSED
                    ? status
                    : ERR(err, REFUSED,
                          "a daemon runs here that systemd has not started; stop it first");
     }
     /* In a pause the daemon leaves it running. */
-    return undo->data_dir != NULL && postgres_runs(undo->data_dir)
+    return undo->data_dir != NULL && server_may_run(undo->data_dir)
                ? ERR(err, REFUSED,
                      "PostgreSQL still runs in \"%s\"; stop it with pg_ctl, and run this again",
                      undo->data_dir)
@@ -194,8 +178,8 @@ int undo_setup(struct ctl *ctl, bool force)
     struct err err;
     enum status status = place_find_user(&user, &err);
 
-    if (status == STATUS_OK && file_exists(invite_path(ctl))) {
-        status = invite_read_own(ctl, &root, &err);
+    if (status == STATUS_OK && file_exists(settle_path(ctl))) {
+        status = settle_read_own(ctl, &root, &err);
     }
     if (status != STATUS_OK) {
         return ctl_fail(&err);

@@ -3,39 +3,40 @@
  *
  * A node may verify the others only when all of them have their certificates. So `tls enable` takes
  * two steps on each node: it adds the section with `verify: false`, and it removes that line when
- * it has seen the certificates of all members. The settings file tells how far it has come.
+ * it has seen the certificates of all members. Its journal says that the line is not the user's.
  */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/authority_gnutls.h"
-#include "base/clock_sys.h"
-#include "base/time.h"
-#include "cli/check/here_postgres_sys.h"
-#include "cli/check/here_sys.h"
+#include "base/file_sys.h"
 #include "cli/cmd.h"
-#include "cli/kit/meet/invite.h"
-#include "cli/kit/meet/meet.h"
-#include "cli/kit/meet/proxies.h"
-#include "cli/kit/meet/tls.h"
-#include "cli/kit/tls_file_sys.h"
+#include "cli/kit/await.h"
+#include "cli/kit/cluster.h"
+#include "cli/kit/meet/meeting.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/operation_sys.h"
+#include "cli/kit/plan/proxies.h"
+#include "cli/kit/plan/settle.h"
+#include "cli/kit/plan/tls.h"
+#include "cli/kit/server_sys.h"
+#include "cli/kit/settings_file_sys.h"
 #include "cli/member.h"
-#include "cli/prompt_sys.h"
-#include "conf/load_sys.h"
 #include "conf/tls.h"
 #include "conf/tree_yaml.h"
 
-#define POLL_SECONDS  0.5
+#define POLL_MS       500
+#define LOGIN_MS      3000
 #define FIRST_VERSION "0.4.0" /* That knows the section tls. */
-#define TELL_MS       10000
-#define UNVERIFIED    "  verify: false # " CTL_NAME " tls enable removes this line.\n"
 #define AGAIN         "Then run this command again"
+
+/* Release 0.4.0 has no journal, and knows its line by this comment. */
+#define OLD_LINE "  verify: false # " CTL_NAME " tls enable removes this line.\n"
 
 struct enabling {
     struct ctl *ctl;
-    const char *from; /* NULL: this node gives the authority to the others. */
-    const char *code; /* NULL: there is no --code-file. */
+    struct operation operation;
+    struct meeting meeting; /* Without `from` this node gives the authority to the others. */
     struct options_list names;
     bool force;
     struct conf_file file; /* The settings of this node, as they are now. */
@@ -50,7 +51,8 @@ static int print_authority(struct ctl *ctl)
     struct node *root = NULL;
     struct err err;
 
-    if (conf_gather(&ctl->tree, ctl->settings.path, here_environment(), &root, &err) != STATUS_OK) {
+    if (conf_gather(&ctl->tree, ctl->settings.path, this_node_environment(), &root, &err) !=
+        STATUS_OK) {
         return ctl_fail(&err);
     }
     if (node_text(tree_get(root, keys[0])) == NULL) {
@@ -108,34 +110,33 @@ static enum status try_https(const struct node *member, const char *authority_fi
 }
 
 /* As a replica logs in there. `sslmode` NULL: as the settings say. */
-static struct here_login try_login(
-    const struct enabling *enabling, const struct node *member, const char *sslmode,
-    const char *authority_file)
+static bool can_log_in(
+    const struct conf *conf, const struct node *member, const char *sslmode, struct err *err)
 {
-    const struct here_server server = {
-        .host = member_field(member, "host"), .port = member_field(member, "port")};
-    struct here_login login = {.replicates = true, .failure = SQL_FAILURE_REFUSED};
-    struct conf conf = enabling->file.conf;
+    struct conf_user user = conf->postgresql.replication;
+    const struct server_login login = {
+        .host = member_field(member, "host"),
+        .port = member_field(member, "port"),
+        .user = &user,
+        .is_plain_user = true,
+        .replicates = true,
+    };
 
     if (sslmode != NULL) {
-        conf.postgresql.replication.sslmode = sslmode;
-        conf.postgresql.replication.sslrootcert = authority_file;
+        user.sslmode = sslmode;
+        user.sslrootcert = text_equal(sslmode, "require") ? NULL : conf->tls.authority_file;
     }
-    if (!conf.witness && !member_is_witness(member)) {
-        here_try_login(&conf, &server, &login);
-    }
-    return login;
+    return !conf->witness && !member_is_witness(member) &&
+           server_try_login(&login, LOGIN_MS, err) == SQL_FAILURE_NONE;
 }
 
 /* OK if nothing that works now would fail when this node verifies the member. A PostgreSQL that is
  * down gets the certificate when its daemon starts it. */
-static enum status try_member(
-    const struct enabling *enabling, const struct node *member, struct err *err)
+static enum status try_member(const struct conf *conf, const struct node *member, struct err *err)
 {
-    const char *authority_file = enabling->file.conf.tls.authority_file;
-    struct here_login verified;
+    struct err why;
 
-    if (try_https(member, authority_file, err) != STATUS_OK) {
+    if (try_https(member, conf->tls.authority_file, err) != STATUS_OK) {
         return try_https(member, NULL, err) == STATUS_OK
                    ? ERR(err, REFUSED,
                          "it has a certificate of another authority; there, remove the section tls "
@@ -143,38 +144,10 @@ static enum status try_member(
                    : ERR(err, IO,
                          "it does not answer by HTTPS yet; run `" CTL_NAME " tls enable` there");
     }
-    verified = try_login(enabling, member, "verify-full", authority_file);
-    return verified.failure == SQL_FAILURE_NONE ||
-                   try_login(enabling, member, NULL, NULL).failure != SQL_FAILURE_NONE
+    return can_log_in(conf, member, "verify-full", &why) || !can_log_in(conf, member, NULL, err)
                ? STATUS_OK
                : ERR(err, REFUSED, "its PostgreSQL takes no replica that verifies it: %s",
-                     verified.why);
-}
-
-static enum status wait_for_members(const struct enabling *enabling, struct err *err)
-{
-    const uint64_t begun_ms = clock_boot_ms();
-
-    for (const struct node *at = first_member(enabling); at != NULL; at = at->next) {
-        struct err told = {.text = ""};
-
-        while (try_member(enabling, at, err) != STATUS_OK) {
-            const uint64_t waited_ms = time_since(clock_boot_ms(), begun_ms);
-
-            if (waited_ms >= TELL_MS && !text_equal(told.text, err->text)) {
-                told = *err;
-                (void)printf("Waiting for %s: %s.\n", member_field(at, "name"), err->text);
-                (void)fflush(stdout);
-            }
-            if (waited_ms >= INVITE_MS || !prompt_pause(POLL_SECONDS)) {
-                err_add_context(
-                    err, "this node verifies nobody until you run this again, because of %s",
-                    member_field(at, "name"));
-                return err->status;
-            }
-        }
-    }
-    return STATUS_OK;
+                     why.text);
 }
 
 /* --- What speaks against it --- */
@@ -193,30 +166,13 @@ static enum status check_settings(struct enabling *enabling, struct err *err)
             "the parameter %s is set in %s, so PostgreSQL would not get the new certificate. If "
             "you do not need it, remove it. " AGAIN,
             own != NULL ? own : shared,
-            own != NULL ? invite_path(enabling->ctl) : "the cluster's configuration (edit-config)");
+            own != NULL ? settle_path(enabling->ctl) : "the cluster's configuration (edit-config)");
     }
-    return status;
+    return status == STATUS_OK ? cluster_check_free(config, NULL, err) : status;
 }
 
-/* A daemon that ignores the section would be a primary that nobody can follow. */
-static enum status check_version(struct ctl *ctl, const struct node *member, struct err *err)
-{
-    const char *name = member_field(member, "name");
-    struct node *state = NULL;
-
-    if (ctl_get_from(ctl, member, "/state", &state, err) != STATUS_OK) {
-        err_add_context(err, "all members must run, and %s does not answer", name);
-        return err->status;
-    }
-    return strverscmp(member_field(state, "version"), FIRST_VERSION) >= 0
-               ? STATUS_OK
-               : ERR(err, REFUSED,
-                     "the daemon of %s is older than " FIRST_VERSION ", and could not renew a "
-                     "certificate. Upgrade it. " AGAIN,
-                     name);
-}
-
-/* Before there is a new authority. */
+/* Before there is a new authority. A daemon that ignores the section would be a primary that nobody
+ * can follow. */
 static enum status check_members(const struct enabling *enabling, struct err *err)
 {
     for (const struct node *at = first_member(enabling); at != NULL; at = at->next) {
@@ -231,11 +187,7 @@ static enum status check_members(const struct enabling *enabling, struct err *er
                 " tls enable` there, and here: sudo " CTL_NAME " tls enable --from %s",
                 name, host);
         }
-        if (check_version(enabling->ctl, at, err) != STATUS_OK) {
-            return err->status;
-        }
-        if (!enabling->force &&
-            try_login(enabling, at, "require", NULL).failure == SQL_FAILURE_NONE) {
+        if (!enabling->force && can_log_in(&enabling->file.conf, at, "require", err)) {
             return ERR(
                 err, REFUSED,
                 "the PostgreSQL of %s has a certificate already, and clients that verify it would "
@@ -244,286 +196,274 @@ static enum status check_members(const struct enabling *enabling, struct err *er
                 name);
         }
     }
-    return STATUS_OK;
+    return cluster_check_versions(
+        enabling->ctl, FIRST_VERSION, true,
+        "is older than " FIRST_VERSION ", and could not renew a certificate", err);
 }
 
 /* --- The settings of this node --- */
 
-/* Puts `added` in the place of `removed`, or at the end if that is NULL. So comments stay. */
-static enum status edit_settings(
-    struct enabling *enabling, const char *removed, const char *added, struct err *err)
+static enum status write_settings(
+    struct enabling *enabling, const struct settings_file *file, struct err *err)
 {
-    const char *path = invite_path(enabling->ctl);
-    struct text *text = &enabling->ctl->text;
-    const char *place;
-    struct tls_file file;
-    enum status status = tls_file_read(path, &file, err);
-    char *before = file.text;
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    place = removed == NULL ? strchr(before, '\0') : strstr(before, removed);
-    if (place == NULL) {
-        free(before);
-        return ERR(
-            err, REFUSED,
-            "all members have their certificates. Remove tls.verify from the settings of this "
-            "node, and reload");
-    }
-    text_add_bytes(text, before, (size_t)(place - before));
-    text_add(text, text->length == 0 || text_ends_with(text->data, "\n") ? "" : "\n");
-    text_addf(text, "%s%s", added, removed == NULL ? "" : place + strlen(removed));
-    status = tls_file_replace(path, &file, text->data, err);
-    if (status == STATUS_OK) {
-        conf_unload(&enabling->file);
-        status = tls_file_load(path, &enabling->file, err);
-    }
-    text_init(text, text->data, text->size);
-    free(before);
-    return status;
-}
-
-/* What else the reload finds wrong is told, and does not decide: the certificates do. */
-static enum status reload(const struct enabling *enabling, struct err *err)
-{
-    const struct ctl_request request = {
-        .method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS};
-    const struct node *own = member_find(enabling->cluster, enabling->file.conf.name);
-    struct client_answer answer;
-    enum status status = ctl_send_to(enabling->ctl, own, &request, &answer, err);
-
-    if (status == STATUS_OK && answer.code != 202) {
-        status =
-            ERR(err, REFUSED, "the daemon does not reload: %ld, %s", answer.code,
-                ctl_answer_text(&answer));
-    } else if (status == STATUS_OK && !text_equal(ctl_answer_text(&answer), "reload scheduled")) {
-        (void)printf("%s\n", ctl_answer_text(&answer));
-    }
-    client_answer_deinit(&answer);
-    if (status == STATUS_OK &&
-        try_https(own, enabling->file.conf.tls.authority_file, err) != STATUS_OK) {
-        err_add_context(
-            err, "the daemon of this node does not serve its certificate. If it is older than this "
-                 "command, run `" CTL_NAME " restart-daemon`. " AGAIN);
+    if (settings_file_write(settle_path(enabling->ctl), file, err) != STATUS_OK) {
+        err_add_context(err, "the settings cannot take the section tls, and stay as they are");
         return err->status;
     }
-    return status;
+    conf_unload(&enabling->file);
+    return settings_file_load(settle_path(enabling->ctl), &enabling->file, err);
 }
 
-/* --- The way of the authority from one node to the others --- */
-
-static enum status print_section(
-    struct enabling *enabling, const struct node *section, const char **printed, struct err *err)
+static enum status add_section(
+    struct enabling *enabling, const struct node *section, struct err *err)
 {
-    struct ctl *ctl = enabling->ctl;
-    struct node *root = tree_map(&ctl->tree);
-    struct node *copy = tree_copy(&ctl->tree, section);
-    enum status status;
+    struct tree *tree = &enabling->ctl->tree;
+    struct settings_file file;
 
-    if (copy == NULL) {
-        return ERR(err, FULL, "out of memory");
+    if (settings_file_read(settle_path(enabling->ctl), tree, &file, err) != STATUS_OK ||
+        operation_save(&enabling->operation, err) != STATUS_OK) {
+        return err->status;
     }
-    (void)tree_remove(copy, "verify");
-    tree_put(&ctl->tree, root, "tls", copy);
-    status = tree_yaml_print(root, &ctl->text, err);
-    text_add(&ctl->text, UNVERIFIED);
-    *printed = tree_text(&ctl->tree, ctl->text.data);
-    text_init(&ctl->text, ctl->text.data, ctl->text.size);
-    return status == STATUS_OK && *printed == NULL ? ERR(err, FULL, "out of memory") : status;
-}
+    for (const struct node *at = section->first; at != NULL; at = at->next) {
+        char path[TREE_PATH_MAX];
 
-static enum status make_authority(struct enabling *enabling, struct err *err)
-{
-    struct node *section = NULL;
-    const char *text = NULL;
-    enum status status =
-        tls_make_section(&enabling->ctl->tree, &enabling->names, "--name", &section, err);
-
-    if (status == STATUS_OK) {
-        status = check_members(enabling, err);
+        text_print(path, sizeof path, "tls.%s", at->key);
+        tree_put_path(tree, file.root, path, tree_copy(tree, at));
     }
-    if (status == STATUS_OK) {
-        status = print_section(enabling, section, &text, err);
-    }
-    return status == STATUS_OK ? edit_settings(enabling, NULL, text, err) : status;
+    tree_put_path(tree, file.root, "tls.verify", tree_scalar(tree, NODE_BOOL, "false"));
+    return write_settings(enabling, &file, err);
 }
 
 /* `setup`, `member add` and `upgrade` hand out other things at the same port. */
 static enum status keep(void *owner, char *text, struct err *err)
 {
-    return text_starts_with(text, "tls:\n")
-               ? edit_settings(owner, NULL, text, err)
-               : ERR(err, REFUSED, "another command than `tls enable` waits on that machine");
+    struct enabling *enabling = owner;
+    struct node *root = NULL;
+
+    if (!text_starts_with(text, "tls:\n")) {
+        return ERR(err, REFUSED, "another command than `tls enable` waits on that machine");
+    }
+    return tree_yaml_parse(&enabling->ctl->tree, text, strlen(text), NULL, &root, err) == STATUS_OK
+               ? add_section(enabling, root->first, err)
+               : err->status;
 }
 
-static enum status fetch_authority(struct enabling *enabling, struct err *err)
+/* --- The steps --- */
+
+static int look_around(void *argument)
 {
-    char typed[HANDOUT_CODE_MAX + 1];
-
-    if (enabling->code != NULL) {
-        return invite_fetch_patiently(enabling->from, enabling->code, keep, enabling, err);
-    }
-    return prompt_secret("Code", typed, sizeof typed)
-               ? handout_fetch(enabling->from, HANDOUT_PORT, typed, keep, enabling, err)
-               : ERR(err, REFUSED, "no code was given");
-}
-
-static void say_what_to_do(const struct handout *handout)
-{
-    const struct enabling *enabling = handout->owner;
-
-    (void)printf("Run this on");
-    for (uint32_t i = 0; i < handout->item_count; i++) {
-        (void)printf("%s %s", i == 0 ? "" : ",", handout->items[i].name);
-    }
-    (void)printf(
-        " within %u minutes, and leave each command running:\n\n    sudo " CTL_NAME
-        " tls enable --from %s",
-        (unsigned)INVITE_MINUTES, handout->address);
-    if (enabling->code != NULL) {
-        (void)printf(" --code-file FILE\n\n");
-    } else {
-        (void)printf(
-            "\n\nIt asks for this code: %s\nKeep the code secret: it opens the key of the "
-            "authority.\n",
-            handout->code);
-    }
-    (void)fflush(stdout);
-}
-
-/* A node that has the authority does not come. Its daemon may have been down when we began. */
-static void look_for_certificates(struct handout *handout)
-{
-    const struct enabling *enabling = handout->owner;
-
-    for (uint32_t i = 0; i < handout->item_count; i++) {
-        struct handout_item *item = &handout->items[i];
-        struct err missing;
-
-        item->is_taken =
-            item->is_taken || try_https(
-                                  member_find(enabling->cluster, item->name),
-                                  enabling->file.conf.tls.authority_file, &missing) == STATUS_OK;
-    }
-}
-
-static enum status give_authority(struct enabling *enabling, struct err *err)
-{
+    struct enabling *enabling = argument;
     const struct conf *conf = &enabling->file.conf;
-    struct meet meet;
-    struct handout handout = {
-        .code = enabling->code != NULL ? enabling->code : meet.code,
-        .address = meet.address,
-        .port = HANDOUT_PORT,
-        .items = meet.items,
-        .timeout_ms = INVITE_MS,
-        .ready = say_what_to_do,
-        .told = invite_tell,
-        .look = look_for_certificates,
-        .owner = enabling,
-    };
-    const char *text = NULL;
-    enum status status = meet_prepare(enabling->cluster, conf->name, &meet, err);
+    struct err err;
 
-    if (status == STATUS_OK) {
-        status = print_section(enabling, tree_get(conf->root, "tls"), &text, err);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    handout.item_count = meet.count;
-    look_for_certificates(&handout);
-    handout.item_count = 0;
-    for (uint32_t i = 0; i < meet.count; i++) {
-        if (!meet.items[i].is_taken) {
-            meet.items[handout.item_count] = meet.items[i];
-            meet.items[handout.item_count++].text = text;
-        }
-    }
-    status = handout.item_count == 0 ? STATUS_OK : handout_give(&handout, err);
-    return status != STATUS_TIMEOUT
-               ? status
-               : ERR(err, TIMEOUT,
-                     "not all nodes have come, and the code has expired; run this again");
-}
-
-/* --- The command --- */
-
-static enum status look_around(struct enabling *enabling, struct err *err)
-{
-    enum status status = tls_file_check(invite_path(enabling->ctl), err);
-
-    if (status == STATUS_OK) {
-        status = tls_file_load(invite_path(enabling->ctl), &enabling->file, err);
-    }
-    if (status == STATUS_OK && enabling->file.conf.restapi.certfile != NULL) {
-        return ERR(
-            err, REFUSED,
+    if (conf->restapi.certfile != NULL) {
+        return ctl_error(
             "restapi.certfile gives this node a certificate of your own, which this command does "
             "not replace; see docs/security.md for how to go on with it");
     }
-    if (status == STATUS_OK) {
-        status = ctl_cluster(enabling->ctl, NULL, &enabling->cluster, err);
+    if (ctl_cluster(enabling->ctl, NULL, &enabling->cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
-    if (status == STATUS_OK && member_find(enabling->cluster, enabling->file.conf.name) == NULL) {
-        return ERR(
-            err, REFUSED, "%s is not a member of the cluster yet; wait until `list` shows it",
-            enabling->file.conf.name);
+    if (member_find(enabling->cluster, conf->name) == NULL) {
+        return ctl_error(
+            "%s is not a member of the cluster yet; wait until `list` shows it", conf->name);
     }
-    return status == STATUS_OK ? check_settings(enabling, err) : status;
+    return check_settings(enabling, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
-static enum status enable(struct enabling *enabling, struct err *err)
+static int get_authority(void *argument)
 {
-    const struct conf_tls *tls = &enabling->file.conf.tls;
-    enum status status = look_around(enabling, err);
+    struct enabling *enabling = argument;
+    struct node *section = NULL;
+    struct err err;
 
-    if (status == STATUS_OK && tls->authority_secret == NULL) {
-        status = (enabling->from == NULL ? make_authority : fetch_authority)(enabling, err);
-    } else if (status == STATUS_OK && enabling->names.count > 0) {
-        (void)printf("This node has the authority already, so --name has no effect. To change the "
-                     "names, edit tls.names on each node, and reload.\n");
+    if (enabling->file.conf.tls.authority_secret != NULL) {
+        if (enabling->names.count > 0) {
+            (void)printf("This node has the authority already, so --name has no effect. To change "
+                         "the names, edit tls.names on each node, and reload.\n");
+        }
+        return CTL_OK;
     }
-    if (status == STATUS_OK) {
-        status = reload(enabling, err);
+    if (enabling->meeting.from != NULL) {
+        return meeting_come(&enabling->meeting, keep, enabling, &err) == STATUS_OK ? CTL_OK
+                                                                                   : ctl_fail(&err);
     }
-    if (status == STATUS_OK && enabling->from == NULL) {
-        status = give_authority(enabling, err);
+    if (tls_make_section(&enabling->ctl->tree, &enabling->names, "--name", &section, &err) !=
+            STATUS_OK ||
+        check_members(enabling, &err) != STATUS_OK ||
+        add_section(enabling, section, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
-    if (status == STATUS_OK) {
-        status = wait_for_members(enabling, err);
+    return CTL_OK;
+}
+
+/* What else the reload finds wrong is told, and does not decide: the certificates do. */
+static int reload(void *argument)
+{
+    const struct enabling *enabling = argument;
+    const struct ctl_request request = {
+        .method = "POST", .path = "/reload", .timeout_ms = CTL_ACTION_MS};
+    const struct node *own = member_find(enabling->cluster, enabling->file.conf.name);
+    struct client_answer answer;
+    struct err err;
+    int status = CTL_OK;
+
+    if (ctl_send_to(enabling->ctl, own, &request, &answer, &err) != STATUS_OK) {
+        status = ctl_fail(&err);
+    } else if (answer.code != 202) {
+        status =
+            ctl_error("the daemon does not reload: %ld, %s", answer.code, ctl_answer_text(&answer));
+    } else if (!text_equal(ctl_answer_text(&answer), "reload scheduled")) {
+        (void)printf("%s\n", ctl_answer_text(&answer));
     }
-    if (status == STATUS_OK && !tls->verify) {
-        status = edit_settings(enabling, UNVERIFIED, "", err);
-        status = status == STATUS_OK ? reload(enabling, err) : status;
+    client_answer_deinit(&answer);
+    if (status == CTL_OK &&
+        try_https(own, enabling->file.conf.tls.authority_file, &err) != STATUS_OK) {
+        return ctl_error(
+            "the daemon of this node does not serve its certificate: %s. If it is older than this "
+            "command, run `" CTL_NAME " restart-daemon`. " AGAIN,
+            err.text);
     }
     return status;
 }
 
-static int run_enable(struct enabling *enabling, const char *code_file)
+/* A node that has the authority does not come. Its daemon may have been down when we began. */
+static const char *excuse_certified(void *owner, const char *name)
 {
+    const struct enabling *enabling = owner;
+    const char *authority_file = enabling->file.conf.tls.authority_file;
+    struct err missing;
+
+    return try_https(member_find(enabling->cluster, name), authority_file, &missing) == STATUS_OK
+               ? "has the authority already"
+               : NULL;
+}
+
+static int give_authority(void *argument)
+{
+    struct enabling *enabling = argument;
+    struct ctl *ctl = enabling->ctl;
+    struct meeting *meeting = &enabling->meeting;
+    const struct conf *conf = &enabling->file.conf;
+    const struct meeting_call call = {
+        .command = "tls enable --from",
+        .remark = "Leave each command running.\n",
+        .secret = "the key of the authority",
+        .arrived = "has its settings",
+        .excuse = excuse_certified,
+        .owner = enabling,
+    };
+    struct node *root = tree_map(&ctl->tree);
+    struct node *section = tree_copy(&ctl->tree, tree_get(conf->root, "tls"));
+    struct err err;
+
+    if (meeting->from != NULL || section == NULL) {
+        return section == NULL ? ctl_error("out of memory") : CTL_OK;
+    }
+    (void)tree_remove(section, "verify");
+    tree_put(&ctl->tree, root, "tls", section);
+    if (tree_yaml_print(root, &ctl->text, &err) != STATUS_OK ||
+        meeting_add_members(meeting, enabling->cluster, conf->name, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    text_add(&ctl->text, OLD_LINE);
+    meeting_tell_all(meeting, ctl->text.data);
+    return meeting_open(meeting, &call, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+}
+
+static int await_members(void *argument)
+{
+    const struct enabling *enabling = argument;
+    struct await await = await_begin(NULL, MEETING_MS, POLL_MS);
+    struct err err;
+
+    for (const struct node *at = first_member(enabling); at != NULL; at = at->next) {
+        while (try_member(&enabling->file.conf, at, &err) != STATUS_OK) {
+            await_tell(&await, "Waiting for %s: %s.", member_field(at, "name"), err.text);
+            if (!await_more(&await)) {
+                return ctl_error(
+                    "this node verifies nobody until you run this again, because of %s: %s",
+                    member_field(at, "name"), err.text);
+            }
+        }
+    }
+    return CTL_OK;
+}
+
+static int verify(void *argument)
+{
+    struct enabling *enabling = argument;
+    struct settings_file file;
+    struct err err;
+
+    if (enabling->file.conf.tls.verify) {
+        return CTL_OK;
+    }
+    if (settings_file_read(settle_path(enabling->ctl), &enabling->ctl->tree, &file, &err) !=
+        STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (tree_get(file.root, "tls.verify") == NULL ||
+        (!file_exists(enabling->operation.journal) && strstr(file.text, OLD_LINE) == NULL)) {
+        return ctl_error("all members have their certificates. Remove tls.verify from the settings "
+                         "of this node, and reload");
+    }
+    (void)tree_remove(tree_child_mutable(file.root, "tls"), "verify");
+    return write_settings(enabling, &file, &err) == STATUS_OK ? reload(enabling) : ctl_fail(&err);
+}
+
+static int finish(void *argument)
+{
+    const struct enabling *enabling = argument;
     const struct conf *conf = &enabling->file.conf;
     struct text *text = &enabling->ctl->text;
+
+    text_init(text, text->data, text->size);
+    text_addf(
+        text,
+        "%s has its certificate, and verifies those of all members. Clients may still connect\n"
+        "without TLS. `" CTL_NAME " tls authority` prints what they need to verify it.\n",
+        conf->name);
+    if (conf->pgbouncer.hosts != NULL) {
+        text_add(text, "PgBouncer needs these lines in its section [pgbouncer], and a reload:\n");
+        proxies_add_pgbouncer_tls(conf->raft.data_dir, "allow", text);
+    }
+    return operation_forget(&enabling->operation) == CTL_OK ? ctl_print(enabling->ctl) : CTL_FAILED;
+}
+
+static const struct operation_step table[] = {
+    {"look",      look_around,    NULL, OPERATION_CHECK, 0},
+    {"authority", get_authority,  NULL, OPERATION_ASK,   0},
+    {"reload",    reload,         NULL, OPERATION_ASK,   0},
+    {"give",      give_authority, NULL, OPERATION_ASK,   0},
+    {"await",     await_members,  NULL, OPERATION_ASK,   0},
+    {"verify",    verify,         NULL, OPERATION_ASK,   0},
+    {"finish",    finish,         NULL, OPERATION_ASK,   0},
+    {NULL,        NULL,           NULL, OPERATION_ASK,   0},
+};
+
+static const struct operation_step *steps(const void *job)
+{
+    (void)job;
+    return table;
+}
+
+static const struct operation_kind kind = {.name = "tls", .steps = steps};
+
+static int enable(struct enabling *enabling)
+{
+    const char *path = settle_path(enabling->ctl);
     struct err err;
     int status;
 
-    if (invite_read_code(enabling->ctl, code_file, &enabling->code, &err) != STATUS_OK ||
-        enable(enabling, &err) != STATUS_OK) {
-        status = ctl_fail(&err);
-    } else {
-        text_addf(
-            text,
-            "%s has its certificate, and verifies those of all members. Clients may still connect\n"
-            "without TLS. `" CTL_NAME " tls authority` prints what they need to verify it.\n",
-            conf->name);
-        if (conf->pgbouncer.hosts != NULL) {
-            text_add(
-                text, "PgBouncer needs these lines in its section [pgbouncer], and a reload:\n");
-            proxies_add_pgbouncer_tls(conf->raft.data_dir, "allow", text);
-        }
-        status = ctl_print(enabling->ctl);
+    if (meeting_read_code(&enabling->meeting, &err) != STATUS_OK ||
+        place_check_private(path, &err) != STATUS_OK ||
+        settings_file_load(path, &enabling->file, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
+    operation_init(
+        &enabling->operation, &kind, enabling->ctl, enabling->file.conf.raft.data_dir, enabling);
+    status = operation_begin(&enabling->operation);
     conf_unload(&enabling->file);
     return status;
 }
@@ -531,17 +471,14 @@ static int run_enable(struct enabling *enabling, const char *code_file)
 int cmd_tls(struct ctl *ctl, int argc, char **argv)
 {
     struct enabling enabling = {.ctl = ctl};
-    const char *code_file = NULL;
     const struct options_spec specs[] = {
         OPTION_VALUE(
-            "from", 0, &enabling.from, "ADDRESS",
+            "from", 0, &enabling.meeting.from, "ADDRESS",
             "enable: fetch the authority from the node on which the command waits"),
         OPTION_LIST(
             "name", 0, &enabling.names, "HOST",
             "enable, on the first node: clients also connect to this name or address"),
-        OPTION_VALUE(
-            "code-file", 0, &code_file, "FILE",
-            "enable: the code is in this file, and is not shown"),
+        MEETING_OPTION(&enabling.meeting),
         OPTION_FLAG(
             "force", 0, &enabling.force,
             "enable, on the first node: go on even if postgresql.conf names a certificate"),
@@ -549,8 +486,9 @@ int cmd_tls(struct ctl *ctl, int argc, char **argv)
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     const char *word = call.ok && call.count == 1 ? call.words[0] : "";
 
-    if (text_equal(word, "enable") && (enabling.from == NULL || enabling.names.count == 0)) {
-        return run_enable(&enabling, code_file);
+    if (text_equal(word, "enable") &&
+        (enabling.meeting.from == NULL || enabling.names.count == 0)) {
+        return enable(&enabling);
     }
     if (text_equal(word, "authority") && argc == 2) {
         return print_authority(ctl);

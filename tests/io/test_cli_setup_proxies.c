@@ -1,4 +1,4 @@
-#include "cli/kit/meet/proxies.h"
+#include "cli/kit/plan/proxies.h"
 
 #include <string.h>
 

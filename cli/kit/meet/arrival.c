@@ -2,26 +2,22 @@
 
 #include <stdio.h>
 
-#include "base/clock_sys.h"
-#include "base/time.h"
-#include "cli/kit/meet/invite.h"
+#include "cli/kit/await.h"
+#include "cli/kit/plan/settle.h"
 #include "cli/member.h"
 #include "cli/output/progress_sys.h"
-#include "cli/prompt_sys.h"
 
-#define POLL_SECONDS 0.5
-#define STILL_MS     120000 /* If nothing changes for this long, somebody has to look. */
-#define LINE_SIZE    512
+#define POLL_MS   500
+#define STILL_MS  120000 /* If nothing changes for this long, somebody has to look. */
+#define LINE_SIZE 512
 
 /* What the node is doing, as it tells. True if it has arrived. */
 static bool look(struct ctl *ctl, char line[LINE_SIZE])
 {
     static const char *const fields[] = {"progress", "problem", "state"};
-    const struct tree before = ctl->tree;
     struct node *cluster = NULL;
     const struct node *member = NULL;
     struct err err;
-    bool has_arrived;
 
     if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) == STATUS_OK) {
         member = member_find(cluster, ctl->settings.own_name);
@@ -34,32 +30,31 @@ static bool look(struct ctl *ctl, char line[LINE_SIZE])
             : member == NULL ? "it is not a member yet"
                              : member_field(member, fields[i]));
     }
-    has_arrived = text_equal(member_field(member, "state"), "streaming");
-    ctl->tree = before;
-    return has_arrived;
+    return text_equal(member_field(member, "state"), "streaming");
 }
 
 int arrival_watch(struct ctl *ctl)
 {
     struct progress progress = {.is_drawn = false};
-    uint64_t changed_ms = clock_boot_ms();
+    struct await await;
     char shown[LINE_SIZE] = "";
     char line[LINE_SIZE];
     struct err err;
 
-    if (ctl_configure(ctl, invite_path(ctl), NULL, false, &err) != STATUS_OK) {
+    if (ctl_configure(ctl, settle_path(ctl), NULL, false, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     (void)printf("It copies the data now. After Ctrl-C the copy goes on, and `" CTL_NAME
                  " list` shows it.\n");
     (void)fflush(stdout);
+    await = await_begin(ctl, STILL_MS, POLL_MS);
     while (!look(ctl, line)) {
         if (!text_equal(line, shown)) {
             text_copy_cut(shown, sizeof shown, line);
-            changed_ms = clock_boot_ms();
+            await_extend(&await);
         }
         progress_show_line(&progress, ctl->settings.own_name, line);
-        if (time_since(clock_boot_ms(), changed_ms) >= STILL_MS || !prompt_pause(POLL_SECONDS)) {
+        if (!await_more(&await)) {
             progress_clear(&progress);
             (void)printf(
                 "%s does not stream yet: %s\nThis command waits no longer. To see how it goes on, "

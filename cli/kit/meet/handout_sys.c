@@ -616,11 +616,9 @@ enum status handout_fetch(
     }
     if (status != STATUS_OK) {
         err_add_context(err, "%s, port %u", address, (unsigned)port);
-    } else {
+    } else if (keep != NULL) {
         status = keep(owner, text, err);
-    }
-    if (status == STATUS_OK) {
-        status = channel_write(&channel, DONE, err);
+        status = status == STATUS_OK ? channel_write(&channel, DONE, err) : status;
     }
     channel_close(&channel);
     tls_keys_destroy(keys);

@@ -71,7 +71,7 @@ MUST_CHECK enum status handout_give(struct handout *handout, struct err *err);
 typedef enum status handout_keep(void *owner, char *text, struct err *err);
 
 /* Fetches the settings of this machine. REFUSED if the code is wrong, or with the reason that the
- * other side gives. */
+ * other side gives. Without `keep` this only finds out whether the other side waits for us. */
 MUST_CHECK enum status handout_fetch(
     const char *address, uint16_t port, const char *code, handout_keep *keep, void *owner,
     struct err *err);

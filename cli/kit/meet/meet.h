@@ -9,8 +9,10 @@
 #define PGBATON_CLI_MEET_H
 
 #include "cli/ctl.h"
-#include "cli/kit/meet/handout_sys.h"
-#include "cli/kit/meet/plan.h"
+#include "cli/kit/meet/meeting.h"
+#include "cli/kit/plan/plan.h"
+
+#define INVITE_MS MEETING_MS
 
 struct meet {
     const char *command; /* What to run on the other nodes, before the address. */

@@ -3,13 +3,14 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "base/clock_sys.h"
 #include "base/name.h"
+#include "cli/kit/await.h"
 #include "cli/kit/place_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
 
 #define NAMES_SIZE 400
+#define POLL_MS    500
 
 enum status meeting_read_code(struct meeting *meeting, struct err *err)
 {
@@ -226,7 +227,7 @@ static enum status note_answer(void *owner, char *text, struct err *err)
 
 enum status meeting_come(struct meeting *meeting, handout_keep *keep, void *owner, struct err *err)
 {
-    const uint64_t end_ms = clock_boot_ms() + MEETING_MS;
+    struct await await = await_begin(NULL, MEETING_MS, POLL_MS);
     struct guest guest = {.keep = keep, .owner = owner};
 
     if (meeting_ask_code(meeting, err) != STATUS_OK) {
@@ -236,7 +237,7 @@ enum status meeting_come(struct meeting *meeting, handout_keep *keep, void *owne
         const enum status status = meeting_visit(meeting, note_answer, &guest, err);
 
         if ((status != STATUS_IO && status != STATUS_TIMEOUT) || guest.has_answer ||
-            meeting->code_file == NULL || clock_boot_ms() >= end_ms || !prompt_pause(0.5)) {
+            meeting->code_file == NULL || !await_more(&await)) {
             return status;
         }
         if (is_first) {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/kit/meet/invite.h"
 #include "cli/kit/place_sys.h"
+#include "cli/kit/plan/settle.h"
 #include "cli/kit/repository/marks.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
@@ -90,7 +90,7 @@ enum status welcome_keep_volume(
     const struct ctl *ctl, const struct conf_backup *backup, struct err *err)
 {
     const char *path = ctl->settings.path;
-    const bool is_of_unit = path == NULL || text_equal(path, INVITE_DEFAULT_PATH);
+    const bool is_of_unit = path == NULL || text_equal(path, SETTLE_DEFAULT_PATH);
 
     return is_of_unit && backup->directory != NULL ? place_keep_volumes(err) : STATUS_OK;
 }

@@ -348,16 +348,12 @@ class TestAClusterThatServes:
 
     def test_a_file_that_cannot_take_the_secret_stays_as_it_is(self, cluster):
         file = cluster.first.root / SETTINGS
-        before = file.read_text()
         self.refuse(cluster, f"{ENABLE} --name db:5432", "without a port")
         file.with_name("link.yaml").symlink_to(file.name)
         self.refuse(cluster, "pgbatonctl -c /etc/pgbaton/link.yaml tls enable", "no regular file")
         file.chmod(0o644)
         self.refuse(cluster, ENABLE, "chmod o-rwx")
         file.chmod(0o600)
-        file.write_text(yaml.safe_dump(cluster.first.settings(), default_flow_style=True))
-        self.refuse(cluster, ENABLE, "cannot take the section tls")
-        file.write_text(before)
 
     def test_certificates_of_the_user_are_not_replaced(self, cluster):
         node = cluster.machines["n2"]
@@ -383,6 +379,8 @@ class TestAClusterThatServes:
         before = file.read_text() + "# A comment without a line feed"
         file.write_text(before)
         file.chmod(0o640)
+        last = cluster.machines["n3"]
+        (last.root / SETTINGS).write_text(yaml.safe_dump(last.settings(), default_flow_style=True))
         cluster.start_haproxy()
         cluster.wait_for_write("localhost", port=5000, sslmode="disable")
         session = cluster.connect("localhost", port=5000, sslmode="disable")

@@ -109,6 +109,29 @@ def test_a_second_run_changes_nothing_even_after_an_edit(machines):
     assert files(machines) == before
 
 
+def test_no_command_begins_during_an_operation(machines):
+    def refused(process, reason):
+        said, _ = process.communicate(timeout=PATIENCE)
+        assert process.returncode == 1 and reason in said, said
+
+    first = machines["n1"]
+    before = files(machines)
+    note = "pgbaton_operation={kind: restore, node: n1, back: restore --undo}"
+    finish(first.popen("pgbatonctl", "edit-config", "--force", "-s", "pause=true", "-s", note))
+    for name in NAMES:
+        wait_for(lambda at=machines[name]: "mode: paused" in at.log(), "pause")
+    for process in (begin(first), begin(machines["n2"]), first.popen("pgbatonctl", "tls", "enable"),
+                    first.popen("pgbatonctl", "tune", "--force")):
+        refused(process, "restore --undo")
+    finish(first.popen("pgbatonctl", "resume", "--force"))
+
+    journal = first.root / "var/lib/pgbaton/upgrade.json"
+    journal.write_text("{}")
+    refused(begin(first), "an upgrade is unfinished here")
+    journal.unlink()
+    assert files(machines) == before
+
+
 def test_a_run_on_stopped_nodes_ends_when_they_are_back(machines):
     for name in NAMES:
         machines[name].cut_power()

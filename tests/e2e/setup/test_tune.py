@@ -137,6 +137,7 @@ class Hardware:
         shutil.copy(machine.root / SETTINGS, root / "settings.yaml")
         for path in (RULE, DRIVER):
             (machine.root / path).unlink(missing_ok=True)
+        (root / "dev/null").touch()
         self.device = root / "dev/watchdog"
 
     def tune(self):

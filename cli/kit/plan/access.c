@@ -1,4 +1,4 @@
-#include "cli/kit/meet/access.h"
+#include "cli/kit/plan/access.h"
 
 #include <string.h>
 

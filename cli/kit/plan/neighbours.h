@@ -1,5 +1,5 @@
 /*
- * cli/kit/meet/neighbours.h - brings up to date what names the members by their addresses: pg_hba,
+ * cli/kit/plan/neighbours.h - brings up to date what names the members by their addresses: pg_hba,
  * and the file for HAProxy beside the settings. Each function prints what it has done, and what is
  * left for the user to do.
  */
@@ -7,7 +7,7 @@
 #define PGBATON_CLI_NEIGHBOURS_H
 
 #include "cli/ctl.h"
-#include "cli/kit/meet/plan.h"
+#include "cli/kit/plan/plan.h"
 
 /* The host and the address of a member of GET /cluster. They are "" as far as nobody knows them. */
 void neighbours_read_member(const struct node *member, struct plan_node *node);

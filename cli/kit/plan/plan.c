@@ -1,4 +1,4 @@
-#include "cli/kit/meet/plan.h"
+#include "cli/kit/plan/plan.h"
 
 #include <stdlib.h>
 #include <string.h>

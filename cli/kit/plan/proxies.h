@@ -1,11 +1,11 @@
 /*
- * cli/kit/meet/proxies.h - writes the files of the programs between the clients and the cluster.
+ * cli/kit/plan/proxies.h - writes the files of the programs between the clients and the cluster.
  */
 #ifndef PGBATON_CLI_PROXIES_H
 #define PGBATON_CLI_PROXIES_H
 
 #include "base/text.h"
-#include "cli/kit/meet/plan.h"
+#include "cli/kit/plan/plan.h"
 
 /* Their names, beside the settings. */
 #define PROXIES_HAPROXY_FILE    "haproxy.cfg"

@@ -1,5 +1,5 @@
 /*
- * cli/kit/meet/plan.h - the settings of the nodes of a new cluster.
+ * cli/kit/plan/plan.h - the settings of the nodes of a new cluster.
  *
  * There is one plan for the first node. The settings of each other node are those of the node that
  * gives them, with another name and other addresses. So what somebody has changed in his file since

@@ -1,18 +1,18 @@
-#include "cli/kit/meet/neighbours.h"
+#include "cli/kit/plan/neighbours.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/file_sys.h"
-#include "cli/kit/meet/access.h"
+#include "cli/kit/cluster.h"
 #include "cli/kit/meet/invite.h"
-#include "cli/kit/meet/proxies.h"
+#include "cli/kit/plan/access.h"
+#include "cli/kit/plan/proxies.h"
+#include "cli/kit/plan/settle.h"
 #include "cli/member.h"
 #include "conf/hba.h"
 #include "conf/load_sys.h"
-
-#define TRIES 3 /* Somebody else may change the configuration in the same moment. */
 
 static void read_host(const char *host, struct plan_node *node)
 {
@@ -55,43 +55,21 @@ static void print_new_lines(const struct node *before, const struct node *change
     }
 }
 
-/* TIMEOUT if no node has answered, or if the configuration has changed meanwhile. `before` is its
- * section postgresql. */
-static enum status change_shared(
-    struct ctl *ctl, const struct access_change *change, const struct node **before,
-    struct err *err)
-{
-    char etag[CLIENT_ETAG_SIZE] = "";
-    struct node *body = tree_map(&ctl->tree);
-    const struct ctl_request request = {
-        .method = "PATCH",
-        .path = "/config",
-        .body = body,
-        .if_match = etag,
-        .timeout_ms = CTL_ACTION_MS,
-    };
-    struct client_answer answer;
-    struct node *config = NULL;
+struct shared {
+    const struct access_change *change;
+    const struct node *before; /* The section postgresql of the cluster's configuration. */
     struct node *changed;
-    enum status status = ctl_get(ctl, "/config", &config, etag, err);
+};
 
-    *before = tree_child(config, "postgresql");
-    changed = status == STATUS_OK ? access_change(&ctl->tree, *before, change) : NULL;
-    if (changed == NULL) {
-        return status;
-    }
-    tree_put(&ctl->tree, body, "postgresql", changed);
-    status = ctl_send(ctl, &request, &answer, err);
-    if (status == STATUS_OK && answer.code == 200) {
-        (void)printf("pg_hba of the cluster now has these lines for %s:\n", change->node->name);
-        print_new_lines(*before, changed);
-    } else if (status == STATUS_OK) {
-        status = err_set(
-            err, answer.code == 412 ? STATUS_TIMEOUT : STATUS_REFUSED, "%ld, %s", answer.code,
-            ctl_answer_text(&answer));
-    }
-    client_answer_deinit(&answer);
-    return status;
+static enum status change_shared(
+    struct ctl *ctl, const struct node *config, struct node *patch, void *context, struct err *err)
+{
+    struct shared *shared = context;
+
+    shared->before = tree_child(config, "postgresql");
+    shared->changed = access_change(&ctl->tree, shared->before, shared->change);
+    tree_put(&ctl->tree, patch, "postgresql", shared->changed);
+    return tree_full(&ctl->tree) ? ERR(err, FULL, "out of memory") : STATUS_OK;
 }
 
 /* No settings have the lines, so each node keeps a pg_hba.conf of its own. */
@@ -130,9 +108,8 @@ enum status neighbours_let_in(
         .superuser = superuser == NULL ? "postgres" : superuser,
         .rewind_user = node_text(tree_get(own, "authentication.rewind.username")),
     };
-    const struct node *shared = NULL;
+    struct shared shared = {.change = &change};
     struct conf_address address;
-    enum status status = STATUS_TIMEOUT;
 
     if (node->witness) {
         return STATUS_OK;
@@ -140,24 +117,25 @@ enum status neighbours_let_in(
     if (connect != NULL && value_address(connect, 1, &address)) {
         read_host(address.host, &model);
     }
-    for (int tries = 0; status == STATUS_TIMEOUT && tries < TRIES; tries++) {
-        status = change_shared(ctl, &change, &shared, err);
-    }
-    if (status != STATUS_OK) {
+    if (cluster_edit(ctl, change_shared, &shared, err) != STATUS_OK) {
         err_add_context(
             err,
             "could not add pg_hba lines for %s to the configuration of the cluster through the "
             "REST API",
             node->name);
-        return status;
+        return err->status;
+    }
+    if (shared.changed != NULL) {
+        (void)printf("pg_hba of the cluster now has these lines for %s:\n", node->name);
+        print_new_lines(shared.before, shared.changed);
     }
     node->access = access_change(&ctl->tree, own, &change);
     if (node->access != NULL) {
         (void)printf(
             "%s has a pg_hba of its own. On each other node, put these lines there, and reload:\n",
-            invite_path(ctl));
+            settle_path(ctl));
         print_new_lines(own, node->access);
-    } else if (tree_child(own, "pg_hba") == NULL && tree_child(shared, "pg_hba") == NULL) {
+    } else if (tree_child(own, "pg_hba") == NULL && tree_child(shared.before, "pg_hba") == NULL) {
         look_at_file(own, node);
     }
     return STATUS_OK;
@@ -216,7 +194,7 @@ enum status neighbours_change_proxy(
     struct text text;
     enum status status = STATUS_OK;
 
-    invite_path_beside(ctl, PROXIES_HAPROXY_FILE, path);
+    settle_path_beside(ctl, PROXIES_HAPROXY_FILE, path);
     text_init(&text, made, sizeof made);
     if (file_exists(path)) {
         status = file_read_alloc(path, CONF_FILE_BYTES, &found, NULL, err);

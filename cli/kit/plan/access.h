@@ -1,10 +1,10 @@
 /*
- * cli/kit/meet/access.h - the lines of pg_hba for a node that comes, or has another address. Pure.
+ * cli/kit/plan/access.h - the lines of pg_hba for a node that comes, or has another address. Pure.
  */
 #ifndef PGBATON_CLI_ACCESS_H
 #define PGBATON_CLI_ACCESS_H
 
-#include "cli/kit/meet/plan.h"
+#include "cli/kit/plan/plan.h"
 
 struct access_change {
     const struct plan_node *node;

@@ -1,0 +1,331 @@
+#include "cli/setup/choice.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/kit/meet/invite.h"
+#include "cli/kit/plan/settle.h"
+#include "cli/kit/plan/tls.h"
+#include "cli/prompt_sys.h"
+#include "conf/value.h"
+#include "pgctl/os/programs_sys.h"
+#include "pgctl/version.h"
+
+#define ANSWER_SIZE 1024
+#define MAJOR_FIRST 13
+#define MAJOR_LAST  99
+
+/* --- Which nodes --- */
+
+static enum status add_node(struct plan *plan, const char *text, struct err *err)
+{
+    struct plan_node *node = &plan->nodes[plan->node_count];
+    enum status status;
+
+    if (plan->node_count == PLAN_NODES_MAX) {
+        return ERR(err, INVALID, "a cluster has at most %d nodes", PLAN_NODES_MAX);
+    }
+    status = invite_read_node(text, node, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        if (text_equal(plan->nodes[i].name, node->name) ||
+            text_equal(plan->nodes[i].address, node->address)) {
+            return ERR(
+                err, INVALID, "%s=%s and %s=%s: each node needs a name and an address of its own",
+                plan->nodes[i].name, plan->nodes[i].address, node->name, node->address);
+        }
+    }
+    plan->node_count++;
+    return STATUS_OK;
+}
+
+static enum status mark_witnesses(
+    struct plan *plan, const struct options_list *names, struct err *err)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        bool found = false;
+
+        for (uint32_t j = 0; j < plan->node_count; j++) {
+            if (text_equal(plan->nodes[j].name, names->values[i])) {
+                plan->nodes[j].witness = true;
+                found = true;
+            }
+        }
+        if (!found) {
+            return ERR(err, INVALID, "--witness %s: no node has this name", names->values[i]);
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status find_self(struct plan *plan, struct err *err)
+{
+    char own[PLAN_ADDRESS_SIZE];
+    uint32_t database_count = 0;
+
+    for (plan->self = 0; plan->self < plan->node_count; plan->self++) {
+        if (place_is_here(plan->nodes[plan->self].address)) {
+            break;
+        }
+    }
+    if (plan->self == plan->node_count) {
+        place_own_address(own, sizeof own);
+        return ERR(
+            err, INVALID, "no node has an address of this machine, %s%s",
+            own[0] == '\0' ? "and none was found here; check its network with `ip address`"
+                           : "such as ",
+            own);
+    }
+    if (plan->nodes[plan->self].witness) {
+        return ERR(err, INVALID, "this machine is the witness; begin on one that has a PostgreSQL");
+    }
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        database_count += !plan->nodes[i].witness;
+    }
+    if (plan->node_count > 2 && database_count < 2) {
+        return ERR(
+            err, INVALID, "only %s has a PostgreSQL, so nothing replaces it; name fewer witnesses",
+            plan->nodes[plan->self].name);
+    }
+    if (plan->node_count == 2) {
+        return ERR(
+            err, INVALID,
+            "two nodes cannot replace each other: if one is lost, the other has no majority. Add a "
+            "third one. If it is small, make it a witness, which runs no PostgreSQL: --witness n3");
+    }
+    return STATUS_OK;
+}
+
+static enum status check_nodes(const struct choice *choice, struct plan *plan, struct err *err)
+{
+    enum status status = mark_witnesses(plan, &choice->witnesses, err);
+
+    if (status == STATUS_OK) {
+        status = plan_check_sites(plan, err);
+    }
+    return status == STATUS_OK ? find_self(plan, err) : status;
+}
+
+/* --- The rest of the plan --- */
+
+/* The newest version, or the one that is asked for. */
+static enum status find_postgresql(
+    const struct choice *choice, char *dir, size_t size, uint32_t *major, struct err *err)
+{
+    const uint32_t wanted = choice->major == NULL ? 0 : (uint32_t)strtoul(choice->major, NULL, 10);
+
+    for (*major = MAJOR_LAST; *major >= MAJOR_FIRST; (*major)--) {
+        if ((choice->major == NULL || *major == wanted) &&
+            programs_find("postgres", "", "", *major, dir, size)) {
+            return STATUS_OK;
+        }
+    }
+    return choice->major == NULL
+               ? ERR(err, NOT_FOUND, "this machine has no PostgreSQL; install it first")
+               : ERR(err, NOT_FOUND, "this machine has no PostgreSQL %s; install it first",
+                     choice->major);
+}
+
+static enum status choose_places(
+    struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
+{
+    char bin_dir[PLACE_PATH_SIZE];
+    char data_dir[2 * PLACE_PATH_SIZE];
+    char databases_file[2 * PLACE_PATH_SIZE];
+    struct place_user user;
+    uint32_t major = 0;
+    enum status status = place_find_user(&user, err);
+
+    if (status == STATUS_OK) {
+        status = find_postgresql(choice, bin_dir, sizeof bin_dir, &major, err);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    (void)snprintf(
+        data_dir, sizeof data_dir, "%s/%u/%s", user.home, (unsigned)major, choice->scope);
+    (void)snprintf(databases_file, sizeof databases_file, "%s/databases.ini", user.home);
+    plan->databases_file = tree_text(&ctl->tree, databases_file);
+    plan->bin_dir = tree_text(&ctl->tree, bin_dir);
+    plan->has_failover_slots = pg_has_synced_slots(major);
+    plan->data_dir = choice->data_dir != NULL ? choice->data_dir : tree_text(&ctl->tree, data_dir);
+    return STATUS_OK;
+}
+
+/* The first and the last address of a network of IPv4 stand for all of it. */
+static bool is_of_one_machine(const char *address, uint32_t bits)
+{
+    const uint32_t hosts = bits >= 31 ? 0 : UINT32_MAX >> bits;
+    uint32_t number = 0;
+
+    for (const char *at = address; at != NULL; at = strchr(at + 1, '.')) {
+        number = number << 8 | (uint32_t)strtoul(at + (*at == '.'), NULL, 10);
+    }
+    return strchr(address, ':') != NULL || hosts == 0 ||
+           ((number & hosts) != 0 && (number & hosts) != hosts);
+}
+
+/* An address that moves belongs to no machine. */
+static enum status check_vip(
+    const struct choice *choice, const struct plan *plan, const char *option, const char *value,
+    struct err *err)
+{
+    char address[PLAN_ADDRESS_SIZE];
+    uint32_t bits = 0;
+
+    if (value == NULL) {
+        return STATUS_OK;
+    }
+    if (!value_network(value, address, sizeof address, &bits)) {
+        return ERR(
+            err, INVALID,
+            "%s %s: give an address and the length of its network, such as 10.0.0.100/24", option,
+            value);
+    }
+    if (!is_of_one_machine(address, bits)) {
+        return ERR(
+            err, INVALID, "%s %s: this is the address of a whole network; give that of one machine",
+            option, value);
+    }
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        if (text_equal(plan->nodes[i].address, address)) {
+            return ERR(
+                err, INVALID, "%s %s: %s has this address; give one that no machine has", option,
+                value, plan->nodes[i].name);
+        }
+    }
+    if (choice->earlier == NULL && place_is_elsewhere(address)) {
+        return ERR(
+            err, INVALID, "%s %s: a machine answers at this address; give one that no machine has",
+            option, value);
+    }
+    return STATUS_OK;
+}
+
+static bool is_mode(const char *typed)
+{
+    return text_equal(typed, "quorum") || text_equal(typed, "async");
+}
+
+static enum status choose_mode(const struct choice *choice, struct plan *plan, struct err *err)
+{
+    plan->is_synchronous =
+        choice->mode == NULL ? plan->node_count >= 3 : text_equal(choice->mode, "quorum");
+    return choice->mode == NULL || is_mode(choice->mode)
+               ? STATUS_OK
+               : ERR(err, INVALID, "--mode %s: give quorum or async", choice->mode);
+}
+
+static enum status choose_tls(
+    struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
+{
+    const char *proxy_vip = choice->proxy_vip;
+    struct options_list names = choice->tls_names;
+    struct node *made = NULL;
+
+    if (choice->earlier != NULL) {
+        plan->tls = tree_get(choice->earlier, "tls");
+        return plan->tls != NULL
+                   ? STATUS_OK
+                   : ERR(err, REFUSED,
+                         "\"%s\" exists already and has no section tls. To turn on TLS while the "
+                         "cluster serves, run: sudo " CTL_NAME " tls enable",
+                         settle_path(ctl));
+    }
+    if (proxy_vip != NULL && names.count < ARRAY_SIZE(names.values)) {
+        names.values[names.count++] = tree_text_n(&ctl->tree, proxy_vip, strcspn(proxy_vip, "/"));
+    }
+    if (tls_make_section(&ctl->tree, &names, "--tls-name", &made, err) != STATUS_OK) {
+        return err->status;
+    }
+    ctl_put_text(ctl, made, "plain_http", "health");
+    plan->tls = made;
+    return STATUS_OK;
+}
+
+/* --- Questions, if the command line says nothing --- */
+
+static enum status read_nodes(
+    char *answer, const struct choice *choice, struct plan *plan, struct err *err)
+{
+    char *rest = answer;
+    enum status status = STATUS_OK;
+
+    plan->node_count = 0;
+    for (char *word = strtok_r(answer, " ,", &rest); word != NULL && status == STATUS_OK;
+         word = strtok_r(NULL, " ,", &rest)) {
+        status = add_node(plan, word, err);
+    }
+    return status == STATUS_OK ? check_nodes(choice, plan, err) : status;
+}
+
+static bool ask_nodes(const struct choice *choice, struct plan *plan)
+{
+    char proposal[PLAN_ADDRESS_SIZE + 4] = "n1=";
+    char answer[ANSWER_SIZE];
+    struct err err;
+
+    place_own_address(proposal + 3, sizeof proposal - 3);
+    (void)printf(
+        "Give the nodes as NAME=ADDRESS, with spaces between them. This machine is one of them.\n"
+        "If they are in several data centres or zones, give NAME=ADDRESS@SITE.\n");
+    while (prompt_text("Nodes", proposal, answer, sizeof answer)) {
+        if (read_nodes(answer, choice, plan, &err) == STATUS_OK) {
+            return true;
+        }
+        (void)ctl_fail(&err);
+    }
+    return false;
+}
+
+static bool ask_mode(struct ctl *ctl, struct choice *choice)
+{
+    char answer[32];
+
+    (void)printf("With quorum a commit waits until a replica has it, and a failover loses none.\n"
+                 "With async it does not wait, and a failover may lose the last ones.\n");
+    do {
+        if (!prompt_text("quorum or async", "quorum", answer, sizeof answer)) {
+            return false;
+        }
+    } while (!is_mode(answer));
+    choice->mode = tree_text(&ctl->tree, answer);
+    return true;
+}
+
+bool choice_ask(struct ctl *ctl, struct choice *choice, struct plan *plan)
+{
+    return ask_nodes(choice, plan) &&
+           (choice->mode != NULL || plan->node_count < 3 || ask_mode(ctl, choice));
+}
+
+/* --- The whole plan --- */
+
+enum status choice_plan(
+    struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
+{
+    plan->scope = choice->scope;
+    plan->vip = choice->vip;
+    plan->raft_password = settle_password(ctl, "raft.password");
+    plan->superuser_password = settle_password(ctl, "postgresql.authentication.superuser.password");
+    plan->replication_password =
+        settle_password(ctl, "postgresql.authentication.replication.password");
+    for (char **word = choice->nodes; *word != NULL; word++) {
+        if (add_node(plan, *word, err) != STATUS_OK) {
+            return err->status;
+        }
+    }
+    if (check_nodes(choice, plan, err) != STATUS_OK ||
+        plan_check_name(plan->scope, err) != STATUS_OK ||
+        choose_mode(choice, plan, err) != STATUS_OK ||
+        check_vip(choice, plan, "--vip", choice->vip, err) != STATUS_OK ||
+        check_vip(choice, plan, "--proxy-vip", choice->proxy_vip, err) != STATUS_OK ||
+        ((choice->has_tls || choice->tls_names.count > 0) &&
+         choose_tls(ctl, choice, plan, err) != STATUS_OK)) {
+        return err->status;
+    }
+    return choose_places(ctl, choice, plan, err);
+}

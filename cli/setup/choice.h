@@ -1,0 +1,33 @@
+/*
+ * cli/setup/choice.h - checks what the user has asked of `setup`, and makes the plan of it.
+ */
+#ifndef PGBATON_CLI_SETUP_CHOICE_H
+#define PGBATON_CLI_SETUP_CHOICE_H
+
+#include "cli/ctl.h"
+#include "cli/kit/plan/plan.h"
+
+struct choice {
+    const char *scope;
+    const char *mode;
+    const char *major;
+    const char *data_dir;
+    const char *backup;
+    const char *vip;
+    const char *proxy_vip;
+    bool has_tls;
+    struct options_list tls_names;
+    struct options_list witnesses;
+    bool tunes;
+    char **nodes;         /* As they were typed, with NULL at the end. */
+    struct node *earlier; /* The settings that an earlier run has written; NULL: none. */
+};
+
+/* Asks for the nodes and the mode, until the answers can be used. False if the user gives up. */
+MUST_CHECK bool choice_ask(struct ctl *ctl, struct choice *choice, struct plan *plan);
+
+/* Fills in the plan, and changes nothing on this machine. */
+MUST_CHECK enum status choice_plan(
+    struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err);
+
+#endif
