@@ -97,6 +97,9 @@ ROW(WAL_LOST, DATA, WARNING, STATE,
     "start the nodes that may have this WAL")
 ROW(DATA_FAULT, DATA, WARNING, STATE, "{why_the_data_are_broken}", "")
 ROW(CLONE_HELD_BACK, DATA, WARNING, 0, "{why_no_clone_begins}", "")
+ROW(CLONE_SOURCE_DAMAGED, DATA, WARNING, 0,
+    "its last clone failed, because \"{*node}\" has a damaged page in {file}",
+    "if that node is the primary, run " CTL("switchover") "; then rebuild it with " CTL("reinit"))
 ROW(WAL_FORKED, DATA, WARNING, 0,
     "it has WAL that no other node has, for example from a promotion by hand, so it cannot take "
     "over;",

@@ -205,7 +205,7 @@ static bool is_unproven(const struct ha *ha, const struct ha_status *status, boo
     const struct cluster *cluster = &ha->cluster;
 
     return (!ha->dynamic.standby_cluster || cluster->sync_count > 0) &&
-           (status->restored || status->was_reset || !has_everything);
+           (status->restored || status->was_reset || status->torn || !has_everything);
 }
 
 /* An operator who names a standby for a failover gives up the tablespaces that it lacks. */

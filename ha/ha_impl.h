@@ -176,6 +176,7 @@ struct ha_actions {
 /* What actions have brought; see postgres.c. */
 struct ha_done {
     uint64_t fetched_epoch;  /* It has fetched the tail of the WAL of this epoch, or tried to. */
+    uint64_t compared_epoch; /* In this epoch its WAL was compared with that of another node. */
     uint64_t made_system_id; /* Of our initdb, until it has become writable; 0: there is none. */
     uint64_t followed_epoch; /* This daemon has set the upstream for this epoch ... */
     struct pg_upstream followed;      /* ... and this is it. */
@@ -203,6 +204,7 @@ struct ha_standby {
     uint64_t replayed_start_id; /* This start of a standby has replayed its WAL ... */
     uint64_t replayed_end_lsn;  /* ... which ended here. */
     uint64_t forked_dir_id;     /* This data directory has WAL that the primary has dropped. */
+    uint64_t backup_epoch;      /* The marker of a base backup that somebody has put here. */
     uint64_t disowned_ms;       /* Since when the leader tells of no grant for its timeline. */
     uint64_t ahead_ms;          /* Since when its timeline is later than that of the primary. */
     uint64_t sought_epoch;      /* It was restarted in this epoch, to forget a timeline. */
@@ -278,6 +280,9 @@ struct ha_reinit {
     uint64_t since_ms; /* Since when. */
     bool forced;       /* It may cancel a running action. */
     bool from_leader;
+    uint64_t damaged_node;   /* The last clone has met a damaged page there; 0: it has not. */
+    uint64_t damaged_dir_id; /* The data directory of that node, ... */
+    char damaged_file[128];  /* ... and the file in it. */
 };
 
 /* What the Raft leader remembers; see leader/. */

@@ -50,6 +50,7 @@ static enum ha_member_state member_state(const struct ha *ha)
     case PG_ACTION_STOP:
     case PG_ACTION_REWIND:
     case PG_ACTION_FETCH:
+    case PG_ACTION_COMPARE:
     case PG_ACTION_RELOAD:
     case PG_ACTION_BOOTSTRAP_SQL:
     case PG_ACTION_FREE:

@@ -74,6 +74,8 @@ const char *pg_action_name(enum pg_action_kind kind)
         return "clone";
     case PG_ACTION_FETCH:
         return "fetch";
+    case PG_ACTION_COMPARE:
+        return "compare";
     case PG_ACTION_RELOAD:
         return "reload";
     case PG_ACTION_BOOTSTRAP_SQL:
@@ -97,6 +99,8 @@ const char *pg_result_name(enum pg_result result)
         return "refused";
     case PG_RESULT_CANCELLED:
         return "cancelled";
+    case PG_RESULT_DAMAGED:
+        return "damaged source";
     case PG_RESULT_DIVERGED:
         return "diverged";
     }

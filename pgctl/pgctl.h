@@ -457,6 +457,9 @@ enum pg_action_kind {
     /* The standby gets the WAL up to `end` from the daemon of `upstream`, whose server has died,
      * and replays it. It gives up as soon as nothing moves. */
     PG_ACTION_FETCH,
+    /* Compare our WAL before `end` with that of `upstream`, whose daemon sends it. If it is
+     * DIVERGED, the high-water mark is out of reach. REFUSED: there is nothing to compare. */
+    PG_ACTION_COMPARE,
     PG_ACTION_RELOAD,        /* Write the configuration files anew and reload. */
     PG_ACTION_BOOTSTRAP_SQL, /* After initdb, while it is writable: roles, users, post_bootstrap. */
     /* The cluster is paused: the primary of `epoch` is left to its users. They may stop it and
@@ -551,7 +554,7 @@ struct pg_action {
     bool restarts; /* PREPARE_STOP: the same server starts again. REFUSED: its files forbid that. */
     bool is_replaced;      /* TAKE_BACK: another node is the primary already. */
     bool basebackup_only;  /* CLONE: use no other method of the settings. */
-    bool is_reinit;        /* CLONE: an operator has asked for it, so the old files go at once. */
+    bool is_reinit;        /* CLONE: an operator has asked for it, so the old files may go first. */
     bool has_spare_copies; /* CLONE: the old files may go first if they cannot be kept. */
     enum pg_demotion demotion; /* FOLLOW the other site. */
     /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`
@@ -572,6 +575,7 @@ enum pg_result {
     PG_RESULT_FAILED,  /* `text` says why. The action may be tried again. */
     PG_RESULT_REFUSED, /* The guard, pre_promote or a wrong system identifier forbids it. */
     PG_RESULT_CANCELLED,
+    PG_RESULT_DAMAGED,  /* CLONE: the source has a damaged page. `text` is its file. */
     PG_RESULT_DIVERGED, /* FOLLOW: `position` is where the WAL of both parts. */
 };
 

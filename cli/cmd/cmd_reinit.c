@@ -11,6 +11,7 @@
 #include "cli/output/progress_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/select.h"
+#include "cli/told.h"
 #include "cli/waiting.h"
 #include "findings/older.h"
 
@@ -173,6 +174,24 @@ static enum rebuild watch_rebuild(
     return REBUILD_FAILED;
 }
 
+/* A member whose source is damaged streams again too, but with its old data. */
+static int check_source(struct ctl *ctl, const struct node *member)
+{
+    const char *name = member_field(member, "name");
+    struct node *cluster = NULL;
+    const struct node *now;
+    struct err err;
+
+    if (ctl_get_from(ctl, member, "/cluster", &cluster, &err) != STATUS_OK) {
+        return ctl_error("member %s does not tell whether it was rebuilt: %s", name, err.text);
+    }
+    now = member_find(cluster, name);
+    if (now != NULL && told_has(cluster, now, FINDING_CLONE_SOURCE_DAMAGED)) {
+        return ctl_error("member %s is not rebuilt: %s", name, member_field(now, "problem"));
+    }
+    return CTL_OK;
+}
+
 static int wait_for_replica(struct ctl *ctl, const struct node *member)
 {
     const char *name = member_field(member, "name");
@@ -180,6 +199,9 @@ static int wait_for_replica(struct ctl *ctl, const struct node *member)
     const enum rebuild end = watch_rebuild(ctl, member, &progress);
 
     progress_clear(&progress);
+    if (end != REBUILD_INTERRUPTED && check_source(ctl, member) != CTL_OK) {
+        return CTL_FAILED;
+    }
     switch (end) {
     case REBUILD_DONE:
         (void)printf("Reinitialize is completed on: %s\n", name);

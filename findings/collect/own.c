@@ -34,7 +34,12 @@ static void take_reported(
 static void collect_data(const struct ha *ha, struct findings *found)
 {
     const struct pg_facts *facts = &ha->facts;
+    const struct cluster_member *source =
+        ha->reinit.damaged_node == 0 ? NULL : cluster_find(&ha->cluster, ha->reinit.damaged_node);
 
+    if (source != NULL && source->data_dir_id == ha->reinit.damaged_dir_id && !ha->reinit.wanted) {
+        findings_add(found, FINDING_CLONE_SOURCE_DAMAGED, source->name, ha->reinit.damaged_file);
+    }
     if (facts->data == PG_DATA_BROKEN && facts->why_broken[0] != '\0') {
         findings_add(found, FINDING_DATA_FAULT, facts->why_broken);
     }

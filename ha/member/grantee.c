@@ -214,6 +214,10 @@ static void prepare(struct ha *ha)
         postgres_refuse_grant(ha, epoch, refusal);
         return;
     }
+    if ((facts->run == PG_RUN_STOPPED || facts->in_recovery) && !is_named(ha) &&
+        snapshot_holds_back(ha)) {
+        return;
+    }
     if (ha->grant.ready_at.lsn != 0 && facts->writable_start && facts->start_epoch == epoch &&
         postgres_needs_bootstrap(ha)) {
         action_start(

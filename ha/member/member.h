@@ -59,6 +59,16 @@ const char *datadir_explain(const struct ha *ha, uint32_t asked);
 /* True if the last that wrote WAL into these files was their own server. */
 bool datadir_wrote_last(const struct ha *ha);
 
+/* snapshot.c: whether the WAL that this node wrote last is what the others have got (rule 45). */
+/* A successor has got whole records up to here from these files; 0: none is known. */
+uint64_t snapshot_sent_lsn(const struct ha *ha);
+/* True if they have to be compared before they go on. Then this begins the action, if it can. */
+bool snapshot_holds_back(struct ha *ha);
+/* False if the comparison has failed, and is to be tried again. */
+bool snapshot_take_result(struct ha *ha, const struct pg_action_done *done);
+/* True if they may have rows that the cluster never had. */
+bool snapshot_forbids_reads(const struct ha *ha);
+
 /* unguarded.c: a writable server that no guard would end. */
 bool unguarded_runs(const struct ha *ha);
 /* True if this server is the last primary and has all that it wrote. Then it can be granted again

@@ -244,6 +244,7 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         ha->done.prepared_ms = ha->now_ms;
         return;
     case PG_ACTION_FETCH:
+    case PG_ACTION_COMPARE:
     case PG_ACTION_FREE:
     case PG_ACTION_TAKE_BACK:
     case PG_ACTION_CALL_OFF:
@@ -261,6 +262,7 @@ static void succeed(struct ha *ha, const struct pg_action_done *done)
         ha->done.was_stopped = true; /* It is for us to start it. */
         supply_note_copy(ha);
         ha->reinit.wanted = false;
+        ha->reinit.damaged_node = 0;
         damage_note_copy(ha);
         return;
     case PG_ACTION_INITDB:
@@ -310,6 +312,26 @@ static void note_strayed(struct ha *ha, const struct pg_action_done *done)
     text_copy_cut(ha->why_failed, sizeof ha->why_failed, done->text);
 }
 
+/* No clone from there succeeds, and the old files may be the only sound ones. So `reinit` ends, and
+ * they follow again. After a replica as the source the next try takes the primary. */
+static void note_damaged_source(struct ha *ha, const struct pg_action_done *done)
+{
+    const struct pg_upstream *source = &ha->action.upstream;
+    const struct cluster_member *member =
+        source->node == 0 ? NULL : cluster_find(&ha->cluster, source->node);
+    struct pg_action_done told = *done;
+
+    text_print(
+        told.text, sizeof told.text, "its source \"%s\" has a damaged page in %s", source->name,
+        done->text);
+    fail(ha, &told);
+    if (member != NULL && member->id == cluster_grantee(&ha->cluster)) {
+        ha->reinit =
+            (struct ha_reinit){.damaged_node = member->id, .damaged_dir_id = member->data_dir_id};
+        text_copy_cut(ha->reinit.damaged_file, sizeof ha->reinit.damaged_file, done->text);
+    }
+}
+
 /* The lease is being kept for a planned stop, and no other action may begin under its epoch: what
  * a fast stop could not end has to go all the same. If this fails as well the rounds end, and the
  * guard fences. */
@@ -343,10 +365,14 @@ void postgres_done(struct ha *ha, const struct pg_action_done *done)
         ha->done.fetched_epoch = ended.epoch; /* If it has failed, the leader goes on without it. */
     } else if (done->kind == PG_ACTION_PREPARE_STOP && ha->facts.in_recovery) {
         local_trial_done(ha, done);
-    } else if (done->result == PG_RESULT_OK) {
+    } else if (
+        done->kind == PG_ACTION_COMPARE ? snapshot_take_result(ha, done)
+                                        : done->result == PG_RESULT_OK) {
         succeed(ha, done);
     } else if (done->result == PG_RESULT_DIVERGED) {
         note_strayed(ha, done);
+    } else if (done->result == PG_RESULT_DAMAGED) {
+        note_damaged_source(ha, done);
     } else {
         fail(ha, done);
         switch (done->kind) {
@@ -375,6 +401,7 @@ void postgres_done(struct ha *ha, const struct pg_action_done *done)
         case PG_ACTION_CLONE:
         case PG_ACTION_REWIND:
         case PG_ACTION_FETCH:
+        case PG_ACTION_COMPARE:
         case PG_ACTION_RELOAD:
         case PG_ACTION_FREE:
         case PG_ACTION_TAKE_BACK:
@@ -459,8 +486,9 @@ bool postgres_has_had_more(const struct ha *ha, uint64_t end_lsn)
 {
     const struct pg_high_water *mark = &ha->facts.high_water;
 
-    return mark->data_dir_id == ha->facts.record.data_dir_id &&
-           end_lsn + WAL_HEADER_BYTES_MAX < mark->lsn;
+    return (mark->data_dir_id == ha->facts.record.data_dir_id &&
+            end_lsn + WAL_HEADER_BYTES_MAX < mark->lsn) ||
+           end_lsn + WAL_HEADER_BYTES_MAX < snapshot_sent_lsn(ha);
 }
 
 bool postgres_was_granted_here(const struct ha *ha, const struct cluster_grant *grant)
@@ -546,6 +574,9 @@ void postgres_facts(struct ha *ha, const struct pg_facts *facts)
     }
     rounds_look(ha, facts);
     ha->facts = *facts;
+    if (facts->is_backup) {
+        ha->standby.backup_epoch = facts->record.marker_epoch;
+    }
     ha->done.was_stopped = ha->done.was_stopped && facts->run != PG_RUN_UP;
     ha->was_primary = facts->data == PG_DATA_VALID && (facts->was_primary || ha->was_primary);
     if (first && ha->facts_known && facts->run == PG_RUN_UP) {

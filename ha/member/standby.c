@@ -204,6 +204,10 @@ static void stay_diverged(struct ha *ha, enum rejoin_plan plan)
         action_start(ha, (struct pg_action){.kind = PG_ACTION_CUT}, "a primary had lost WAL");
         return;
     }
+    /* Clients that ask no health check would read there. */
+    if (ha->facts.run == PG_RUN_UP && snapshot_forbids_reads(ha)) {
+        action_stop_server(ha, PG_STOP_FAST, "it may have rows that the cluster never had");
+    }
     ha->standby.diverged_epoch = ha->cluster.epoch;
     if (plan == REJOIN_PLAN_STAY) {
         explain_diverged(ha);
@@ -300,6 +304,9 @@ static void rejoin(struct ha *ha, enum rejoin_server server, const struct pg_ups
     if (server == REJOIN_SERVER_RUNNING && pg_has_told_end(facts)) {
         ha->standby.replayed_start_id = facts->start_id;
         ha->standby.replayed_end_lsn = input.end.now.lsn;
+    }
+    if (snapshot_holds_back(ha)) {
+        return;
     }
     input.flaws = datadir_judge(ha, REJOIN_FLAWS);
     carry_out(ha, rejoin_plan(&input), primary);

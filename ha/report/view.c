@@ -71,7 +71,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
                    ha->action.kind != PG_ACTION_STOP,
         .replica = fit && facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
                    !facts->keeps_clients_out && !unfit_refuses(ha, now_ms) &&
-                   ha->action.kind != PG_ACTION_PROMOTE,
+                   ha->action.kind != PG_ACTION_PROMOTE && !snapshot_forbids_reads(ha),
         .streaming = pg_is_streaming(facts),
         .sync_standby = is_waited_for && !sync_is_quorum(ha),
         .quorum_standby = is_waited_for && sync_is_quorum(ha),

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_tail_sys.h"
@@ -79,6 +80,44 @@ enum status files_read_piece(
     if (status == STATUS_OK) {
         files_act_begin(files);
         status = transfer(path, piece, wal, TRANSFER_READ, err);
+        files_act_end(files);
+    }
+    return status;
+}
+
+/* The segment with a fork has the name of the later timeline, and its WAL behind the fork. */
+static void follow_history(const char *history, uint32_t newest, struct files_piece *piece)
+{
+    struct pg_position fork;
+
+    for (const char *line = history; history_next_end(&line, &fork);) {
+        if (fork.timeline == piece->at.timeline) {
+            piece->size_bytes =
+                (uint32_t)u64_min(piece->size_bytes, fork.lsn - u64_min(fork.lsn, piece->at.lsn));
+            piece->at.timeline = wal_history_timeline(
+                history, piece->at.lsn | (piece->shape.segment_bytes - 1), newest);
+            return;
+        }
+    }
+}
+
+enum status files_peek_piece(
+    const struct files *files, struct files_piece piece, uint32_t newest, uint8_t *wal,
+    struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    char *history = NULL;
+    enum status status =
+        newest > piece.at.timeline ? files_read_history(files, newest, &history, err) : STATUS_OK;
+
+    if (status == STATUS_OK && history != NULL) {
+        follow_history(history, newest, &piece);
+    }
+    free(history);
+    status = status != STATUS_OK ? status : find_segment(files, &piece, path, err);
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = transfer(path, &piece, wal, TRANSFER_PEEK, err);
         files_act_end(files);
     }
     return status;

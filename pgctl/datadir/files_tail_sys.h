@@ -33,6 +33,12 @@ struct files_piece {
 MUST_CHECK enum status files_read_piece(
     const struct files *files, const struct files_piece *piece, uint8_t *wal, struct err *err);
 
+/* Reads it without a sync, on a node that may have gone on to the timeline `newest`. The part of
+ * `wal` behind the fork stays as it is. */
+MUST_CHECK enum status files_peek_piece(
+    const struct files *files, struct files_piece piece, uint32_t newest, uint8_t *wal,
+    struct err *err);
+
 /* Writes it and syncs it. A segment that is missing is made. A standby may run meanwhile. */
 MUST_CHECK enum status files_write_piece(
     const struct files *files, const struct files_piece *piece, uint8_t *wal, struct err *err);

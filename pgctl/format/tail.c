@@ -4,6 +4,8 @@
 #include "base/bytes.h"
 #include "base/number.h"
 
+#define SAMPLE_BIT (UINT32_C(1) << 31)
+
 uint32_t tail_piece_bytes(const struct tail_message *message, uint32_t segment_bytes)
 {
     uint64_t bytes;
@@ -17,7 +19,7 @@ uint32_t tail_piece_bytes(const struct tail_message *message, uint32_t segment_b
 void tail_put_header(const struct tail_message *message, uint8_t header[TAIL_HEADER_BYTES])
 {
     put_u32(&header[0], (uint32_t)message->kind);
-    put_u32(&header[4], message->end.timeline);
+    put_u32(&header[4], message->end.timeline | (message->is_sample ? SAMPLE_BIT : 0));
     put_u64(&header[8], message->system_identifier);
     put_u64(&header[16], message->end.lsn);
     put_u64(&header[24], message->from_lsn);
@@ -36,8 +38,9 @@ bool tail_parse(const uint8_t *bytes, size_t size, struct tail_message *message)
     }
     *message = (struct tail_message){
         .kind = (enum tail_kind)kind,
+        .is_sample = (get_u32(&bytes[4]) & SAMPLE_BIT) != 0,
         .system_identifier = get_u64(&bytes[8]),
-        .end = {.timeline = get_u32(&bytes[4]), .lsn = get_u64(&bytes[16])},
+        .end = {.timeline = get_u32(&bytes[4]) & ~SAMPLE_BIT, .lsn = get_u64(&bytes[16])},
         .from_lsn = get_u64(&bytes[24]),
         .size_bytes = (uint32_t)(size - TAIL_HEADER_BYTES),
         .wal = &bytes[TAIL_HEADER_BYTES],

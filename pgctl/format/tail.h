@@ -7,6 +7,9 @@
  *   0  kind          8  system identifier   24  where the piece begins
  *   4  timeline     16  where the WAL ends  32  ANSWER: the WAL; none if the question is refused
  *
+ * The highest bit of the timeline asks for a sample: any WAL of any node, for a comparison. An
+ * older daemon knows no such timeline, and refuses at once. It would not answer a new kind at all.
+ *
  * Integers are big-endian. The frame around a message has its checksum.
  */
 #ifndef PGBATON_PGCTL_TAIL_H
@@ -32,6 +35,7 @@ enum tail_kind {
 
 struct tail_message {
     enum tail_kind kind;
+    bool is_sample; /* Then `end` is that of the piece. */
     uint64_t system_identifier;
     struct pg_position end; /* As the primary's daemon has reported it. */
     uint64_t from_lsn;

@@ -14,6 +14,7 @@
 #include "pgctl/local/action/archiver_uv.h"
 #include "pgctl/local/action/bootstrap_uv.h"
 #include "pgctl/local/action/clone_uv.h"
+#include "pgctl/local/action/compare_uv.h"
 #include "pgctl/local/action/follow_uv.h"
 #include "pgctl/local/action/free_uv.h"
 #include "pgctl/local/action/initdb_uv.h"
@@ -188,6 +189,9 @@ static void dispatch(struct local *local)
         return;
     case PG_ACTION_FETCH:
         action_fetch(local);
+        return;
+    case PG_ACTION_COMPARE:
+        action_compare(local);
         return;
     case PG_ACTION_RELOAD:
         action_reload(local);

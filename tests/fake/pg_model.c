@@ -1206,6 +1206,32 @@ static uint64_t find_fork(const struct pg_model *model, const struct pg_model *f
                : model->wal.count;
 }
 
+/* Neither a stream nor pg_rewind would see this. */
+static bool differs_before_fork(const struct pg_model *model, const struct pg_model *from)
+{
+    return common_count(&model->wal, &from->wal) < u64_min(find_fork(model, from), from->wal.count);
+}
+
+static void step_compare(struct pg_model *model)
+{
+    const struct pg_model *from = model->ops->reach(model->owner, model->action.upstream.node);
+
+    if (from == NULL || !from->attached || from->data != PG_DATA_VALID) {
+        fail(model, "no answer has come");
+    } else if (
+        differs_before_fork(model, from) &&
+        pg_model_lsn(common_count(&model->wal, &from->wal)) < model->action.end.lsn) {
+        model->torn = true;
+        model->facts.high_water = model->high_water = (struct pg_high_water){
+            .data_dir_id = model->record.data_dir_id,
+            .marker_epoch = model->record.marker_epoch,
+            .lsn = PG_OUT_OF_REACH_LSN};
+        end_action(model, PG_RESULT_DIVERGED, model->action.end, "it has other WAL");
+    } else {
+        succeed(model);
+    }
+}
+
 static bool may_follow(struct pg_model *model)
 {
     const struct pg_model *from = model->ops->reach(model->owner, model->action.upstream.node);
@@ -1405,7 +1431,7 @@ static void copy_from(struct pg_model *model, const struct pg_model *from)
         u64_min(from->checkpoint, u64_min(from->replayed, from->wal.count));
     model->known_timeline = from->known_timeline;
     model->split = from->split;
-    model->torn = false;
+    model->torn = model->has_returned = false;
     model->tear = from->tear;
     model->standby_signal = model->was_recovery = true;
     model->clean = false;
@@ -1439,13 +1465,14 @@ static const struct pg_model *find_source(struct pg_model *model)
 /* False if the old files can neither be kept nor go. */
 static bool clear_way(struct pg_model *model)
 {
-    const bool is_wanted = model->data == PG_DATA_VALID && !model->action.is_reinit;
+    const bool is_wanted = model->data == PG_DATA_VALID;
 
     if (model->room_ms == 0 && prng_chance(&model->prng, model->weather->fail_copy)) {
         model->room_ms = model->now_ms + span(model, NO_ROOM_MS);
     }
     model->facts.why_not_kept[0] = '\0';
-    if (is_wanted && model->room_ms != 0 && !model->action.has_spare_copies) {
+    if (is_wanted && model->room_ms != 0 && !model->action.has_spare_copies &&
+        !model->action.is_reinit) {
         text_copy_cut(model->facts.why_not_kept, PG_TEXT_SIZE, "no room for both");
         return false;
     }
@@ -1510,7 +1537,7 @@ static void step_rewind(struct pg_model *model)
         /* pg_rewind would see nothing to do, so the daemon does not even begin the recovery. */
         end_action(model, PG_RESULT_REFUSED, (struct pg_position){0}, "files of one timeline");
     } else if (model->step == 0) {
-        if (model->torn) {
+        if (model->torn || (model->has_returned && differs_before_fork(model, from))) {
             model->ops->torn(model->owner);
         }
         recover_alone(model);
@@ -1641,6 +1668,9 @@ static void step_action(struct pg_model *model)
         return;
     case PG_ACTION_FETCH:
         step_fetch(model);
+        return;
+    case PG_ACTION_COMPARE:
+        step_compare(model);
         return;
     case PG_ACTION_RELOAD:
     case PG_ACTION_CALL_OFF:
@@ -2169,6 +2199,16 @@ void pg_model_lose_wal(struct pg_model *model, uint64_t count, uint64_t least_ls
     model->torn = !model->was_recovery && model->record.follow_epoch == 0 &&
                   model->high_water.data_dir_id == model->record.data_dir_id &&
                   pg_model_lsn(model->wal.count) < model->high_water.lsn;
+}
+
+void pg_model_return_to_snapshot(struct pg_model *model, uint64_t lsn, uint64_t count)
+{
+    model->high_water.lsn = u64_min(model->high_water.lsn, lsn);
+    pg_model_lose_wal(model, UINT64_MAX, lsn);
+    for (; count > 0; count--) {
+        (void)write_record(model, pg_model_timeline(model));
+    }
+    model->has_returned = true;
 }
 
 void pg_model_replay_test_copy(struct pg_model *model, uint32_t number, uint64_t count)

@@ -127,6 +127,7 @@ struct pg_model {
     /* Its timeline has other WAL than elsewhere: somebody made the standby writable, or it has
      * streamed from a twin of its timeline while its daemon was away. */
     bool split;
+    bool has_returned; /* To a snapshot. */
     bool conninfo;
     struct pg_upstream upstream; /* With `conninfo`. */
     bool keeps_old; /* A clone runs. If it does not succeed, this record and this much WAL are back.
@@ -290,6 +291,9 @@ void pg_model_kill_guard(struct pg_model *model, uint64_t now_ms);
 /* The WAL loses up to `count` records at its end, but none before `least_lsn`. No server may run.
  */
 void pg_model_lose_wal(struct pg_model *model, uint64_t count, uint64_t least_lsn);
+/* The WAL and the high-water mark go back to `lsn`, and then the server has written `count` other
+ * records. No server may run. */
+void pg_model_return_to_snapshot(struct pg_model *model, uint64_t lsn, uint64_t count);
 void pg_model_wipe(struct pg_model *model); /* Empties the data directory. No server may run. */
 /* Somebody removes pgbaton.record from the data directory, and the daemon makes a new one. */
 void pg_model_remove_record(struct pg_model *model);

@@ -283,6 +283,13 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
         facts->conninfo_set = true;
         record_follow(&facts->record, &action->upstream, facts->position);
         return PG_RESULT_OK;
+    case PG_ACTION_COMPARE:
+        pg->compare_count++;
+        if (pg->comparison == PG_RESULT_DIVERGED) {
+            facts->high_water = (struct pg_high_water){
+                .data_dir_id = facts->record.data_dir_id, .lsn = PG_OUT_OF_REACH_LSN};
+        }
+        return pg->comparison;
     case PG_ACTION_FETCH:
         if (!pg->fetches) {
             return PG_RESULT_FAILED;
@@ -315,6 +322,9 @@ static enum pg_result carry_out(struct lab *lab, struct lab_node *node)
         if (!(upstream == LAB_OUTSIDE ? !lab->outside.cut : reaches(lab, node->id, upstream)) ||
             server_at(lab, upstream)->pg.facts.data != PG_DATA_VALID) {
             return PG_RESULT_FAILED;
+        }
+        if (action->kind == PG_ACTION_CLONE && server_at(lab, upstream)->pg.has_damaged_page) {
+            return PG_RESULT_DAMAGED;
         }
         copy_from(lab, node, upstream);
         pg->has_strayed = false;

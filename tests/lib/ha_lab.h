@@ -71,10 +71,13 @@ struct lab_pg {
     bool gets_no_wal;          /* It finds no upstream, and nobody knows why ... */
     bool wal_removed; /* ... or because the upstream has removed what it lacks, until it is cloned.
                        */
-    bool brings_branch;    /* A clone of it gets WAL of a branch that was given up. */
-    bool is_damaged;       /* It ends as soon as it follows, until it is cloned. */
-    bool machine_at_fault; /* It ends too, and a clone does not help. */
-    bool fetches;          /* It gets the tail of the WAL from the daemon of a dead primary. */
+    bool brings_branch;        /* A clone of it gets WAL of a branch that was given up. */
+    bool is_damaged;           /* It ends as soon as it follows, until it is cloned. */
+    bool machine_at_fault;     /* It ends too, and a clone does not help. */
+    bool fetches;              /* It gets the tail of the WAL from the daemon of a dead primary. */
+    enum pg_result comparison; /* What COMPARE ends with, ... */
+    uint32_t compare_count;    /* ... and how often it has run. */
+    bool has_damaged_page;     /* No clone from it succeeds. */
     bool fails_to_promote;
     bool fails_to_cut;
     bool fails_to_initialise;

@@ -73,6 +73,7 @@ const char *fault_name(enum sim_fault fault)
         [SIM_FAULT_ORDERLY] = "orderly stops",
         [SIM_FAULT_SITE_OFF] = "a site loses its power",
         [SIM_FAULT_SITE_CUT] = "a site is cut off",
+        [SIM_FAULT_SNAPSHOT] = "the primary returns to a snapshot",
     };
 
     ASSERT(fault < SIM_FAULTS);
@@ -959,6 +960,9 @@ static void inject(struct world *world, enum sim_fault fault)
         return;
     case SIM_FAULT_SITE_CUT:
         sim_site_cut_off(node, 2 * span(world));
+        return;
+    case SIM_FAULT_SNAPSHOT:
+        sim_snapshot_begin(find_primary(world));
         return;
     case SIM_FAULTS:
         break;

@@ -179,4 +179,9 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
             prng_chance(&prng, 50) ? 31 : 1U << prng_between(&prng, 0, swarm->node_count - 1);
         swarm->slow_sync_us = ONE_OF(&prng, 100, 150, 250, 400) * 1000;
     }
+    /* What people start by hand follows without a comparison, and so does a standby cluster. */
+    if (prng_chance(&prng, 40) && !swarm->standbys && !swarm->service && !swarm->pauses &&
+        swarm->fault_weight[SIM_FAULT_PG_BY_HAND] == 0) {
+        swarm->fault_weight[SIM_FAULT_SNAPSHOT] = 15;
+    }
 }

@@ -441,6 +441,7 @@ void world_run_one(struct world *world, uint64_t end_us)
     check_world(world);
     for (uint32_t i = 0; i < world->node_count; i++) {
         coverage_observe(&world->nodes[i]);
+        sim_snapshot_watch(&world->nodes[i]);
     }
     if (world->aim.node != NULL) {
         sim_sync_strike(world);

@@ -94,6 +94,7 @@ enum sim_fault {
     SIM_FAULT_ORDERLY,     /* Any set of daemons is stopped in order, and stays down a while. */
     SIM_FAULT_SITE_OFF,    /* All nodes of a site lose their power. */
     SIM_FAULT_SITE_CUT,    /* They reach only each other. */
+    SIM_FAULT_SNAPSHOT,    /* The primary returns to one, and writes WAL of its own. */
     SIM_FAULTS,
 };
 
@@ -311,8 +312,11 @@ struct sim_node {
     uint64_t grant_us; /* Since when its disk has this grant. */
 
     struct pg_model pg;
-    uint64_t held_ms;       /* Since when its PgBouncer holds clients back; 0: it does not. */
-    uint64_t held_since_ms; /* As its daemon counts. */
+    uint64_t snapshot_lsn; /* It is to return to a snapshot behind this position; 0: it is not. */
+    uint64_t returned_dir_id; /* These files have returned to one, ... */
+    uint64_t returned_epoch;  /* ... and lack WAL on which this epoch began. */
+    uint64_t held_ms;         /* Since when its PgBouncer holds clients back; 0: it does not. */
+    uint64_t held_since_ms;   /* As its daemon counts. */
 
     /* What the checks remember of this node. */
     bool observed;
@@ -552,6 +556,10 @@ void sim_sync_see_names(struct sim_node *node, enum sim_step step);
 bool sim_sync_fits_settings(const struct sim_node *primary);
 /* Call this when the node says that it suspects the primary of this epoch. */
 void sim_sync_check_suspicion(struct sim_node *node, uint64_t epoch);
+
+/* snapshot.c. `primary` may be NULL. Call the second one between events. */
+void sim_snapshot_begin(struct sim_node *primary);
+void sim_snapshot_watch(struct sim_node *node);
 
 /* --- suspension.c --- */
 

@@ -175,9 +175,23 @@ static void test_a_replica_takes_no_reads_before_it_can_have_heard_the_primary(v
     assert_false(health.cut_off);
 }
 
+static void test_reinit_ends_if_the_primary_has_a_damaged_page(void **state)
+{
+    const struct lab_node *node = begin(3);
+
+    (void)state;
+    lab_node(lab, lab_primary(lab))->pg.has_damaged_page = true;
+    lab_local(lab, node->id, HA_LOCAL_REINIT, 1);
+    lab_run(lab, 5000);
+    assert_int_equal(node->ha->reinit.damaged_node, lab_primary(lab));
+    assert_int_equal(node->pg.clone_count, 0);
+    assert_true(lab_all_is_well(lab));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_reinit_ends_if_the_primary_has_a_damaged_page),
         cmocka_unit_test(test_without_room_a_replica_waits_for_two_other_copies),
         cmocka_unit_test(test_without_room_the_second_of_two_waits_for_an_operator),
         cmocka_unit_test(test_a_replica_that_an_operator_restarts_in_a_pause_is_not_cloned),

@@ -7,8 +7,8 @@
  *
  * No table is given up for a source that lacks its tablespace, and each copy is verified.
  *
- * Unless an operator has asked for the clone, the old files are kept until then, and come back if
- * it fails (files_old_sys.c). If they cannot be kept, they go only if they are of no use, or if the
+ * The old files are kept until then, and come back if it fails (files_old_sys.c). If they cannot be
+ * kept, they go only if they are of no use, if an operator has asked for the clone, or if the
  * cluster has copies to spare. The files of this node survive in any case (files_own_sys.c).
  *
  * If no server runs that could be copied, the action has no upstream. Then only methods that need
@@ -85,7 +85,8 @@ struct clone {
     bool has_to_restore;   /* It may have moved files, and has not succeeded. */
     enum restoring restoring;
     atomic_bool is_cancelled;
-    struct files_room had; /* Before the copy began. */
+    struct files_room had;  /* Before the copy began. */
+    char damaged_file[128]; /* The first one of the source with a wrong checksum; "": none. */
 
     /* Why the last one could not keep the old files; 0 bytes: room was not the cause. */
     struct files_room needed;
@@ -266,6 +267,7 @@ static void finish_clone(struct local *local)
 {
     struct job *job;
     struct finish_args *args;
+    const bool is_at_stake = local->clone->old == OLD_KEPT && !local->clone->is_reinit;
 
     local_cut_off(local);
     job = local_conf_job(local, after_finish);
@@ -276,11 +278,11 @@ static void finish_clone(struct local *local)
     args->is_foreign = local->action.upstream.remote;
     args->is_base_backup = !local->clone->is_custom;
     args->source_lacks = local->clone->source_lacks;
-    if (args->source_lacks == 0 && args->is_base_backup && local->clone->old != OLD_KEPT) {
+    if (args->source_lacks == 0 && args->is_base_backup && !is_at_stake) {
         args->source_lacks =
             UINT64_MAX; /* The source has not said it, and no files are at stake. */
     }
-    args->is_all_there_is = !has_source(local) && local->clone->old != OLD_KEPT;
+    args->is_all_there_is = !has_source(local) && !is_at_stake;
     if (local->next_method != 0) { /* It was made by a method that may bring a backup. */
         job->mount_id = 0;         /* It may have mounted a snapshot. */
         args->record_at =
@@ -403,8 +405,18 @@ static void wipe_again(struct local *local);
 
 static void try_next_method(struct local *local, const char *why)
 {
-    local->attempt++;
-    if (method_at(local, local->attempt) == NULL) {
+    const char *damaged = local->clone->damaged_file;
+    const char *method = method_at(local, ++local->attempt);
+
+    while (damaged[0] != '\0' && method != NULL && text_equal(method, "basebackup")) {
+        method = method_at(local, ++local->attempt); /* It would meet the same page. */
+    }
+    if (method == NULL && damaged[0] != '\0') {
+        log_warning("clone failed: %s", why);
+        local_finish(local, PG_RESULT_DAMAGED, (struct pg_position){0}, "%s", damaged);
+        return;
+    }
+    if (method == NULL) {
         local_fail(local, "clone failed: %s", why);
         return;
     }
@@ -437,7 +449,11 @@ static void note_full_disk(struct local *local)
 
     clone->needed = clone->had;
     clone->needed.bytes += clone->had.bytes / 4 + MEGABYTE;
-    refuse_for_room(local);
+    if (clone->is_reinit) {
+        wipe_again(local); /* This time the old files go. */
+    } else {
+        refuse_for_room(local);
+    }
 }
 
 static bool has_filled_disk(const struct local *local, const struct run_result *result)
@@ -571,6 +587,25 @@ static void add_places(const struct local *local, struct run_spec *spec)
     }
 }
 
+/* The warning of the source may be in another language. The last word of pg_basebackup is not. */
+static void on_basebackup_line(struct local *local, const char *line)
+{
+    static const char warning[] = "checksum verification failed in file \"";
+    const char *file = strstr(line, warning);
+    struct clone *clone = local->clone;
+
+    if (clone->damaged_file[0] == '\0' && file != NULL) {
+        file += sizeof warning - 1;
+        text_copy_cut(
+            clone->damaged_file, sizeof clone->damaged_file,
+            text_starts_with(file, "./") ? &file[2] : file);
+        clone->damaged_file[strcspn(clone->damaged_file, "\"")] = '\0';
+    } else if (clone->damaged_file[0] == '\0' && strstr(line, "checksum error occurred") != NULL) {
+        text_copy_cut(clone->damaged_file, sizeof clone->damaged_file, "a file that its log names");
+    }
+    step_tell(local, line);
+}
+
 static void run_basebackup(struct local *local)
 {
     const struct conf_user *user = &local->pg.replication;
@@ -593,7 +628,7 @@ static void run_basebackup(struct local *local)
     run_spec_arg(&spec, "--no-password");
     action_leave_sync(&spec);
     action_add_options(local->pg.basebackup, is_forbidden, ACTION_OPTIONS_PROGRAM, &spec);
-    step_run_line(local, &spec, step_tell, after_method);
+    step_run_line(local, &spec, on_basebackup_line, after_method);
 }
 
 static bool is_own_key(const char *key)
@@ -711,7 +746,7 @@ static enum status try_to_keep(struct job *job, struct clone *clone, struct err 
     clone->needed = clone->had;
     clone->needed.bytes = status == STATUS_FULL ? clone->had.bytes : 0;
     if (status == STATUS_OK && has_database(&args->look)) {
-        status = files_stash_own(&job->files, job->text, true, err);
+        status = files_stash_own(&job->files, job->text, !clone->is_reinit, err);
     }
     return status == STATUS_OK ? files_keep_old(&job->files, args->plan, clone->is_custom, err)
                                : status;
@@ -730,18 +765,42 @@ static enum status give_up_old(struct job *job, struct clone *clone, struct err 
     return status == STATUS_OK ? files_drop_old(&job->files, err) : status;
 }
 
+/* An operator has given the old files up, so nothing that is wrong with them stops the clone. A
+ * method with `keep_data` was chosen to save time, and would need a whole copy of them first. */
+static enum status clear_way_for_reinit(struct job *job, struct clone *clone, struct err *err)
+{
+    struct prepare_args *args = job_args(job, sizeof *args);
+    enum status status;
+
+    files_look_at(&job->files, &args->look);
+    if (args->look.data != PG_DATA_VALID || args->keeps_data) {
+        return give_up_old(job, clone, err);
+    }
+    status = files_check_wipe(&job->files, args->plan, err);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (try_to_keep(job, clone, err) == STATUS_OK) {
+        log_info("the old files are kept until the clone is whole");
+        clone->old = OLD_KEPT;
+        return STATUS_OK;
+    }
+    log_warning("the old files go before the clone, because %s", err->text);
+    return give_up_old(job, clone, err);
+}
+
 /* Before the first method. `is_refused` becomes true if it must not run. */
 static enum status clear_way(struct job *job, struct clone *clone, struct err *err)
 {
     struct prepare_args *args = job_args(job, sizeof *args);
     const struct files_look *look = &args->look;
-    enum status status = clone->is_reinit ? STATUS_OK : files_put_back_old(&job->files, false, err);
+    enum status status = files_put_back_old(&job->files, false, err);
 
     files_look_at(&job->files, &args->look);
     if (status != STATUS_OK) {
         return status;
     }
-    if (clone->is_reinit || !is_worth_keeping(&job->files, look)) {
+    if (!is_worth_keeping(&job->files, look)) {
         return give_up_old(job, clone, err);
     }
     status = look->data == PG_DATA_EMPTY ? files_make_dir(&job->files, err) : STATUS_OK;
@@ -775,9 +834,17 @@ static enum status work_prepare(struct job *job, struct err *err)
         status = files_drop_work(&job->files, err); /* A daemon that died may have left it. */
     }
     if (status == STATUS_OK && clone->old == OLD_IN_PLACE) {
-        status = clear_way(job, clone, err);
+        status =
+            clone->is_reinit ? clear_way_for_reinit(job, clone, err) : clear_way(job, clone, err);
     } else if (status == STATUS_OK && clone->old == OLD_KEPT && clone->is_custom) {
         args->is_refused = files_old_is_inside(&job->files);
+    }
+    if (status == STATUS_OK && clone->is_reinit && clone->old == OLD_KEPT &&
+        (args->is_refused || clone->needed.bytes != 0)) {
+        log_warning("the old files go after all, because the clone cannot be made beside them");
+        args->is_refused = false;
+        clone->old = OLD_GONE;
+        status = files_drop_old(&job->files, err);
     }
     if (status != STATUS_OK || args->is_refused) {
         return status;
@@ -820,7 +887,8 @@ static void after_prepare(struct local *local, struct job *job)
 {
     struct prepare_args *args = job_args(job, sizeof *args);
 
-    if (job->status == STATUS_FULL && local->clone->old == OLD_KEPT) {
+    if (job->status == STATUS_FULL && local->clone->old == OLD_KEPT &&
+        local->clone->needed.bytes == 0) {
         note_full_disk(local);
     } else if (job->status != STATUS_OK) {
         local_fail(local, "%s", job->err.text);
@@ -1112,6 +1180,7 @@ static void begin(struct local *local)
     local->clone->is_remote = local->action.upstream.remote;
     local->clone->has_run_method = false;
     local->clone->source_lacks = 0;
+    local->clone->damaged_file[0] = '\0';
     atomic_store(&local->clone->is_cancelled, false);
     local->facts.why_not_kept[0] = '\0';
     action_plan(local, local->pg.basebackup);

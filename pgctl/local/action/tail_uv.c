@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/format/tail.h"
+#include "pgctl/local/action/compare_uv.h"
 #include "pgctl/local/action/warm_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
@@ -268,7 +269,13 @@ void action_fetch(struct local *local)
     *local->tail = (struct tail){.next_lsn = 0};
     local_raise_priority(local);
     watch_eagerly(local);
-    await_replay(local);
+    /* Rule 45: replay would take the tail of another history, if its records begin where ours do.
+     */
+    compare_before(
+        local,
+        (struct pg_position){
+            .timeline = local->action.end.timeline, .lsn = local->facts.position.lsn},
+        await_replay);
 }
 
 void local_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uint32_t size)
@@ -281,6 +288,8 @@ void local_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uin
     }
     if (!tail_parse(bytes, size, &message)) {
         log_debug("a message about WAL is not understood");
+    } else if (message.is_sample) {
+        compare_receive(local, peer, &message);
     } else if (message.kind == TAIL_QUESTION) {
         answer(local, peer, message);
     } else if (is_awaited(local, peer, &message)) {

@@ -479,6 +479,7 @@ enum pgparams_role local_role(const struct local *local)
     case PG_ACTION_CALL_OFF:
     case PG_ACTION_STOP:
     case PG_ACTION_FETCH:
+    case PG_ACTION_COMPARE:
     case PG_ACTION_RELOAD:
     case PG_ACTION_BOOTSTRAP_SQL:
     case PG_ACTION_FREE:
