@@ -2,6 +2,7 @@
 # Fails if a file includes what its folder or its suffix does not allow; includes.txt has the rules.
 # Headers of adapters are for adapters; daemon/ and cli/ and the guard, which join things, may
 # include them too, and so may each main.c. A folder's line may name a single one of them.
+# A command of cli/ lies in a file of its name, and no other command calls it.
 set -eu
 cd "$(dirname "$0")/../.."
 rules=tests/lint/includes.txt
@@ -40,9 +41,20 @@ find base raft peer pgctl findings ha node api conf cli daemon -name "*.[ch]" 2>
                 bad()
             }
         }
+        file ~ /^cli\// && match($0, /(^|[^a-z_])cmd_[a-z_]+[(]/) {
+            command = substr($0, RSTART, RLENGTH - 1)
+            sub(/^[^c]/, "", command)
+            if ($0 !~ /^int cmd_/ || file !~ "/" command "[.]c$") {
+                printf "%s:%d: %s belongs in %s.c, and only main.c calls it\n", file, FNR, command, command
+                found = 1
+            }
+        }
         function parent(name) { sub(/[\/][^\/]*$/, "", name); return name }
         function is_allowed(name) {
             if ((folder, name) in own || (folder, parent(name)) in own) {
+                return 1
+            }
+            if ((folder, ".") in own && parent(name) == parent(file)) {
                 return 1
             }
             while (name ~ /\//) {
