@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
@@ -46,11 +47,11 @@ static bool lacks_majority(const struct job *job)
 }
 
 /* The old store has the pause and its note. The node that brings the majority back can remove the
- * note, so no other one waits. Only a journal has told the members. */
+ * note, so no other one waits. Without a log this node has taken no part. */
 static bool drop_note(const struct job *job)
 {
     struct await await =
-        await_begin(job->ctl, job->node.cluster == NULL ? 0 : NOTE_MS, JOB_POLL_MS);
+        await_begin(job->ctl, file_exists(job->operation.log) ? NOTE_MS : 0, JOB_POLL_MS);
     struct err err;
 
     while (cluster_release(job->ctl, &(struct cluster_note){.kind = "upgrade"}, false, &err) !=
