@@ -397,26 +397,6 @@ out:
     return status;
 }
 
-int ctl_patch_config(struct ctl *ctl, const struct node *patch)
-{
-    const struct ctl_request request = {
-        .method = "PATCH", .path = "/config", .body = patch, .timeout_ms = CTL_ACTION_MS};
-    struct client_answer answer;
-    struct err err;
-    int status = CTL_OK;
-
-    if (tree_full(&ctl->tree)) {
-        return ctl_error("out of memory");
-    }
-    if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
-        status = ctl_fail(&err);
-    } else if (answer.code != 200) {
-        status = ctl_error("%ld, %s", answer.code, ctl_answer_text(&answer));
-    }
-    client_answer_deinit(&answer);
-    return status;
-}
-
 /* "/members/n2/restart" for "/restart". */
 static bool member_path(const struct node *member, const char *path, char *out, size_t size)
 {

@@ -113,9 +113,6 @@ MUST_CHECK enum status ctl_send_to(
     struct ctl *ctl, const struct node *member, const struct ctl_request *request,
     struct client_answer *answer, struct err *err);
 
-/* Sends PATCH /config. Returns CTL_OK, or prints why it has failed. */
-MUST_CHECK int ctl_patch_config(struct ctl *ctl, const struct node *patch);
-
 /* The body, without the line feed that some nodes add. This changes the answer. */
 const char *ctl_answer_text(struct client_answer *answer);
 

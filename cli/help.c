@@ -217,7 +217,8 @@ static const struct help {
      "Until `resume`, no replica takes over if the primary is lost, and a primary that is cut off "
      "is not fenced."},
     {"resume",
-     "Ends the maintenance mode that `pause` has begun, so that pgbaton manages PostgreSQL again.",
+     "Ends the maintenance mode that `pause` has begun, so that pgbaton manages PostgreSQL again. "
+"While a restore or an upgrade holds the pause, it refuses without --force.",
      {"resume --wait"},
      "It starts a PostgreSQL that you have stopped, and restarts a replica that you have started. "
      "What was written on a replica that you have promoted by hand is discarded."},

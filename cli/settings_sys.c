@@ -7,7 +7,7 @@
 #include "base/file_sys.h"
 #include "base/hosts_sys.h"
 #include "base/text.h"
-#include "cli/check/here_sys.h"
+#include "cli/kit/node_sys.h"
 #include "conf/load_sys.h"
 #include "conf/tls.h"
 
@@ -229,7 +229,7 @@ enum status settings_read(
     *settings = (struct settings){.scope = "", .own_name = ""};
     nodes->count = 0;
     settings->path = path != NULL ? path : find_default(tree);
-    status = conf_gather(tree, settings->path, here_environment(), &root, err);
+    status = conf_gather(tree, settings->path, this_node_environment(), &root, err);
     return status == STATUS_OK ? settings_take(tree, root, hosts, settings, nodes, err) : status;
 }
 

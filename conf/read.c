@@ -477,6 +477,7 @@ static bool may_be_foreign(const struct node *root, const char *path)
         {"ctl.force_without_quorum",         NULL                  },
         {"on_event",                         NULL                  },
         {"on_event_delay",                   NULL                  },
+        {"pgbaton_operation",                NULL                  },
         {"pgbouncer.kill_on_failover",       NULL                  },
         {"port_probe_interval",              NULL                  },
         {"tls",                              "tls.authority_secret"},

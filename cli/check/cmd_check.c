@@ -13,6 +13,7 @@
 #include "cli/check/here_postgres_sys.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
+#include "cli/kit/node_sys.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
@@ -318,7 +319,7 @@ static const struct node *find_trusted_view(struct ctl *ctl, const struct conf *
     struct err err;
 
     value_print_address(&conf->restapi.connect_address, address);
-    return conf->raft.data_dir != NULL && here_runs(conf->raft.data_dir) &&
+    return conf->raft.data_dir != NULL && this_node_runs(conf->raft.data_dir) &&
                    nodes_base(
                        address, conf->restapi.certfile != NULL ? "https" : "http", "8008", base) &&
                    ctl_get_at(ctl, base, "/cluster", &cluster, NULL, &err) == STATUS_OK
@@ -362,7 +363,7 @@ static void check_settings(
 
     problems_init(&problems);
     if (conf_load(
-            &judged, path, here_environment(), is_new ? CONF_CHECK_STRICT : CONF_CHECK_START,
+            &judged, path, this_node_environment(), is_new ? CONF_CHECK_STRICT : CONF_CHECK_START,
             &problems) == STATUS_OK) {
         certificates_check(&judged.conf, &problems);
         programs_check(&judged.conf, &problems);
@@ -387,7 +388,7 @@ static bool load(struct check *check, struct conf_file *file, const char *path)
     struct problems problems;
 
     problems_init(&problems);
-    if (conf_load(file, path, here_environment(), CONF_CHECK_CTL, &problems) != STATUS_OK) {
+    if (conf_load(file, path, this_node_environment(), CONF_CHECK_CTL, &problems) != STATUS_OK) {
         tell_problems(check, &problems, true);
         return false;
     }
@@ -428,10 +429,10 @@ static void look_at_all(struct look *look, const char *name)
     if (has_settings) {
         const char *store_dir = file.conf.raft.data_dir;
 
-        is_new = store_dir == NULL || !here_was_member(store_dir);
+        is_new = store_dir == NULL || !this_node_was_member(store_dir);
         node_count = file.conf.raft.partner_addrs.count + 1;
         check_settings(&look->check, &file, path, is_new);
-        if (store_dir == NULL || !here_runs(store_dir)) {
+        if (store_dir == NULL || !this_node_runs(store_dir)) {
             look_before_start(&look->check, &file);
         }
         check_services(&look->check, here_service("pgbaton"), here_service("postgresql"));

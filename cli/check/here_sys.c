@@ -33,11 +33,6 @@
 #define SYNC_WRITES 8
 #define PATH_SIZE   1024
 
-const char *const *here_environment(void)
-{
-    return (const char *const *)environ;
-}
-
 /* --- Addresses. --- */
 
 static void list_own_hosts(struct here *here)
@@ -234,16 +229,6 @@ static bool has_file(const char *dir, const char *name)
     const int length = snprintf(path, sizeof path, "%s/%s", dir, name);
 
     return length > 0 && (size_t)length < sizeof path && file_exists(path);
-}
-
-bool here_was_member(const char *store_dir)
-{
-    return this_node_was_member(store_dir);
-}
-
-bool here_runs(const char *store_dir)
-{
-    return this_node_runs(store_dir);
 }
 
 bool here_is_container(void)

@@ -14,15 +14,6 @@
 void here_look(
     const struct conf *conf, const struct conf_postgresql *postgresql, struct here *here);
 
-/* The variables of this process, for conf_load(). */
-const char *const *here_environment(void);
-
-/* True if a daemon has this raft.data_dir at the moment. */
-bool here_runs(const char *store_dir);
-
-/* True if a daemon has ever used it. */
-bool here_was_member(const char *store_dir);
-
 /* Asks systemd about a service. */
 enum here_service here_service(const char *name);
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "base/name.h"
-#include "cli/check/here_sys.h"
 #include "cli/cmd.h"
+#include "cli/kit/node_sys.h"
 #include "cli/prompt_sys.h"
 #include "conf/load_sys.h"
 #include "raft/disk_sys.h"
@@ -62,14 +62,14 @@ static int forget(struct ctl *ctl, const struct conf *conf, const char *scope, b
     if (!text_equal(scope, conf->scope)) {
         return ctl_error("this node is of the cluster \"%s\", not of \"%s\"", conf->scope, scope);
     }
-    if (here_runs(dir) || ctl_get(ctl, "/patroni", &answer, NULL, &err) == STATUS_OK) {
+    if (this_node_runs(dir) || ctl_get(ctl, "/patroni", &answer, NULL, &err) == STATUS_OK) {
         return ctl_error("the cluster still runs: first stop the daemons of all nodes. To take out "
                          "only one node, use \"member remove NAME\"");
     }
     if (!force && ask(scope) != CTL_OK) {
         return CTL_FAILED;
     }
-    if (here_was_member(dir) && set_store_aside(dir, &err) != STATUS_OK) {
+    if (this_node_was_member(dir) && set_store_aside(dir, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     (void)printf(
@@ -98,7 +98,7 @@ int cmd_remove(struct ctl *ctl, int argc, char **argv)
         return ctl_call_usage(&call, usage);
     }
     problems_init(&problems);
-    if (conf_load(&file, ctl->settings.path, here_environment(), CONF_CHECK_CTL, &problems) !=
+    if (conf_load(&file, ctl->settings.path, this_node_environment(), CONF_CHECK_CTL, &problems) !=
         STATUS_OK) {
         return ctl_error(
             "this command needs the settings file of the node on which it runs; `" CTL_NAME

@@ -48,7 +48,6 @@ enum status query_open(const struct query_target *target, struct query **query, 
         {"user",                      target->username                },
         {"dbname",                    target->database                },
         {"password",                  target->password                },
-        {"options",                   target->options                 },
         {"fallback_application_name", CTL_NAME                        },
     };
 

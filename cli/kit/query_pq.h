@@ -26,7 +26,6 @@ struct query_target {
     const char *username; /* This and what follows: NULL for the default of libpq. */
     const char *database;
     const char *password;
-    const char *options; /* As session.h makes them. */
 };
 
 struct query;

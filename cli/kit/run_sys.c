@@ -264,15 +264,3 @@ void run_become_owner(const char *path)
         exit(EXIT_FAILURE);
     }
 }
-
-int run_as_owner(const char *path, int (*work)(void *argument), void *argument)
-{
-    const struct run run = {
-        .work = work,
-        .argument = argument,
-        .user = access(path, F_OK) == 0 ? path : NULL,
-        .outlives_signals = true};
-    struct err err;
-
-    return run_process(&run, &err);
-}

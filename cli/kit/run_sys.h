@@ -58,8 +58,8 @@ int run_program(const char *const arguments[], char *output, size_t size);
  */
 MUST_CHECK enum status run_become(const char *user, struct err *err);
 
-/* Short forms that stay root if the file is missing. */
+/* For a command that only looks, and tells of a missing file itself. Any other failure ends the
+ * process. */
 void run_become_owner(const char *path);
-int run_as_owner(const char *path, int (*work)(void *argument), void *argument);
 
 #endif

@@ -11,8 +11,8 @@
 #include "base/name.h"
 #include "base/revision.h"
 #include "base/when.h"
-#include "cli/check/here_sys.h"
 #include "cli/cmd.h"
+#include "cli/kit/node_sys.h"
 #include "cli/member.h"
 #include "cli/output/listing.h"
 #include "cli/output/visible.h"
@@ -86,7 +86,7 @@ static void read_settings(struct support *support)
     *place =
         (struct support_place){.ctl = support->ctl, .settings_path = support->ctl->settings.path};
     if (conf_gather(
-            tree, place->settings_path, here_environment(), &support->settings,
+            tree, place->settings_path, this_node_environment(), &support->settings,
             &support->why_no_settings) != STATUS_OK) {
         support->settings = NULL;
     } else {
