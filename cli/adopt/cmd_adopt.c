@@ -517,7 +517,12 @@ static enum status keep(void *owner, char *text, struct err *err)
         job->takes_over = job->takes_over || tree_get(shared, TAKE_OVER) != NULL;
         status = write_new(job, shared, err);
     }
-    return status;
+    /* The first machine counts on this one as soon as this returns. */
+    job->over.is_first = false;
+    operation_init(&job->over.operation, &take_over_kind, job->ctl, ADOPT_STORE_DIR, &job->over);
+    text_copy_cut(job->over.code, sizeof job->over.code, job->meeting.code);
+    return status == STATUS_OK && job->takes_over ? operation_save(&job->over.operation, err)
+                                                  : status;
 }
 
 static int fetch_settings(void *argument)
@@ -535,7 +540,6 @@ static int take_over(void *argument)
     struct adoption *job = argument;
 
     job->over.is_first = job->meeting.from == NULL;
-    text_copy_cut(job->over.code, sizeof job->over.code, job->meeting.code);
     if (job->over.is_first && !job->takes_over) {
         (void)printf(
             "Each node has its settings. Now let " PRODUCT_NAME
@@ -546,7 +550,10 @@ static int take_over(void *argument)
             "    " CTL_NAME " list\n",
             job->over.patroni.service, job->over.name);
     }
-    return job->takes_over ? operation_begin(&job->over.operation) : CTL_OK;
+    if (!job->takes_over) {
+        return CTL_OK;
+    }
+    return (job->over.is_first ? operation_begin : operation_go_on)(&job->over.operation);
 }
 
 static const struct operation_step first_steps[] = {

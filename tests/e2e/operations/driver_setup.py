@@ -170,6 +170,17 @@ class AdoptStarted(Adopt):
     steps, ways = steps_of("cli/adopt/take_over.c", "first_steps")[2:], ("on",)
 
 
+class AdoptOther(Adopt):
+    """The first machine has taken over meanwhile, so it hands out no settings any more."""
+
+    steps, ways = ("settings", *steps_of("cli/adopt/take_over.c", "other_steps")), ("on",)
+    victim = "n2"
+
+    def await_kill(self) -> None:
+        self.lab.wait_for(lambda: "pgbaton" in test_interrupted.told_by(self.lab, "n1"), "daemon")
+        super().await_kill()
+
+
 class AdoptOfRelease(Adopt):
     """The journal has only what release 0.4.0 writes."""
 
