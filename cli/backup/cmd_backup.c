@@ -4,6 +4,7 @@
 #include "base/name.h"
 #include "cli/backup/job.h"
 #include "cli/cmd.h"
+#include "cli/kit/repository/welcome.h"
 #include "cli/member.h"
 
 static int list(const struct backup_job *job)
@@ -66,9 +67,13 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     static const char usage[] = "backup [OPTION]... enable [DIR] | list | now";
     static struct backup_job job; /* It is large. */
     const char *stanza = NULL;
+    const char *directory = NULL;
     bool is_full = false;
     const struct options_spec specs[] = {
-        OPTION_VALUE("stanza", 0, &stanza, "NAME", "enable: its name; default that of the cluster"),
+        OPTION_VALUE(
+            "stanza", 0, &stanza, "NAME", "enable, list: its name; default that of the cluster"),
+        OPTION_VALUE(
+            "repository", 0, &directory, "DIR", "list, with --stanza: where it is; needs no node"),
         OPTION_FLAG(
             "restart", 0, &job.restarts,
             "enable: then restart PostgreSQL where a restart is pending"),
@@ -76,12 +81,19 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     const char *verb = call.count == 0 ? "" : call.words[0];
-    const bool enables = text_equal(verb, "enable") && call.count <= 2 && !is_full;
-    const bool is_plain = call.count == 1 && stanza == NULL && !job.restarts;
+    const bool enables =
+        text_equal(verb, "enable") && call.count <= 2 && directory == NULL && !is_full;
+    const bool is_plain = call.count == 1 && stanza == NULL && directory == NULL && !job.restarts;
     const bool lists = is_plain && text_equal(verb, "list") && !is_full;
     struct err err;
     int status;
 
+    if (text_equal(verb, "list") && call.count == 1 && stanza != NULL && !job.restarts &&
+        !is_full) {
+        job.repository.backup = (struct conf_backup){.stanza = stanza, .directory = directory};
+        return welcome_check_names(&job.repository.backup, &err) == STATUS_OK ? list(&job)
+                                                                              : ctl_fail(&err);
+    }
     if (!enables && !lists && !(is_plain && text_equal(verb, "now"))) {
         return ctl_call_usage(&call, usage);
     }

@@ -137,7 +137,7 @@ static int plan(void *job)
     const struct node *members = tree_child(restore->cluster, "members");
     const struct node *state = ask(restore, "/state");
 
-    if (serving_as_owner(job, is_undo(restore) ? plan_undo : plan_restore) != CTL_OK) {
+    if ((is_undo(restore) ? serving_as_owner(job, plan_undo) : plan_restore(job)) != CTL_OK) {
         return CTL_FAILED;
     }
     for (const struct node *at = members->first; at != NULL; at = at->next) {
@@ -558,23 +558,23 @@ static int follow(void *job)
 
 /* --- The operation --- */
 
+static const struct operation_step table[] = {
+    {"plan",       plan,        NULL,          OPERATION_CHECK, RESTORE_BESIDE},
+    {"confirm",    confirm,     NULL,          OPERATION_ASK,   RESTORE_BESIDE},
+    {"switchover", take_over,   NULL,          OPERATION_ASK,   RESTORE_BESIDE},
+    {"recover",    recover,     discard,       OPERATION_WORK,  RESTORE_BESIDE},
+    {"leave",      leave,       NULL,          OPERATION_WORK,  RESTORE_BESIDE},
+    {"pause",      begin_pause, end_pause,     OPERATION_WORK,  RESTORE_HELD  },
+    {"seal",       seal,        NULL,          OPERATION_WORK,  RESTORE_HELD  },
+    {"exchange",   exchange,    exchange_back, OPERATION_WORK,  RESTORE_HELD  },
+    {"start",      start,       NULL,          OPERATION_WORK,  RESTORE_HELD  },
+    {"resume",     resume,      NULL,          OPERATION_FINAL, RESTORE_SERVED},
+    {"follow",     follow,      NULL,          OPERATION_FINAL, RESTORE_SERVED},
+    {NULL,         NULL,        NULL,          OPERATION_FINAL, 0             },
+};
+
 static const struct operation_step *steps(const void *job)
 {
-    static const struct operation_step table[] = {
-        {"plan",       plan,        NULL,          OPERATION_CHECK, RESTORE_BESIDE},
-        {"confirm",    confirm,     NULL,          OPERATION_ASK,   RESTORE_BESIDE},
-        {"switchover", take_over,   NULL,          OPERATION_ASK,   RESTORE_BESIDE},
-        {"recover",    recover,     discard,       OPERATION_WORK,  RESTORE_BESIDE},
-        {"leave",      leave,       NULL,          OPERATION_WORK,  RESTORE_BESIDE},
-        {"pause",      begin_pause, end_pause,     OPERATION_WORK,  RESTORE_HELD  },
-        {"seal",       seal,        NULL,          OPERATION_WORK,  RESTORE_HELD  },
-        {"exchange",   exchange,    exchange_back, OPERATION_WORK,  RESTORE_HELD  },
-        {"start",      start,       NULL,          OPERATION_WORK,  RESTORE_HELD  },
-        {"resume",     resume,      NULL,          OPERATION_FINAL, RESTORE_SERVED},
-        {"follow",     follow,      NULL,          OPERATION_FINAL, RESTORE_SERVED},
-        {NULL,         NULL,        NULL,          OPERATION_FINAL, 0             },
-    };
-
     (void)job;
     return table;
 }
@@ -626,6 +626,17 @@ int change_recall(struct restore *restore)
                            : "seal");
     }
     return CTL_OK;
+}
+
+bool change_has_served(const struct restore *restore)
+{
+    const struct sight sight = look(restore);
+
+    return sight.is_paused &&
+           (restore->stage == RESTORE_SERVED ||
+            (restore->stage == RESTORE_HELD && !restore->operation.is_undoing && sight.is_granted &&
+             sets_exists(restore->data, restore->facts.out) &&
+             !sets_exists(restore->data, restore->facts.in) && has_served(restore, &sight)));
 }
 
 /* If somebody has ended the pause, the cluster has commits of which the user has not been told. */

@@ -12,6 +12,9 @@
 /* Prepares `restore->operation`, and fills all that an earlier run has noted. */
 int change_recall(struct restore *restore);
 
+/* True if that run's data have served, and it still holds the pause. */
+bool change_has_served(const struct restore *restore);
+
 /* These go on with that run or show its worker, and take it back. */
 int change_go_on(struct restore *restore);
 int change_call_off(struct restore *restore);

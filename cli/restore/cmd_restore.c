@@ -20,7 +20,6 @@
 #include "cli/restore/sets_sys.h"
 #include "cli/zone_sys.h"
 #include "conf/backup.h"
-#include "conf/tree_json.h"
 
 #define FIRST_PORT 15432
 #define MEMBERS_MS 20000
@@ -34,6 +33,7 @@ struct request {
     const char *into;
     const char *port;
     const char *stanza;
+    const char *repository;
     const char *timeline;
     const char *cluster;
     bool only_check;
@@ -57,12 +57,24 @@ static int read_number(const char *option, const char *typed, uint32_t most, uin
 
 /* --- The node and its cluster --- */
 
+static int find_programs(struct restore *restore, uint32_t major)
+{
+    restore->recovery.programs = restore->programs;
+    return this_node_find_programs(&restore->node.file.conf.postgresql, major, restore->programs)
+               ? CTL_OK
+               : ctl_error("the programs of PostgreSQL %u are missing", major);
+}
+
 static int read_node(struct restore *restore, bool recalls)
 {
     const struct conf_postgresql *conf = &restore->node.file.conf.postgresql;
     char present[DIRS_PATH_SIZE];
     struct err err;
 
+    if (!recalls && restore->ctl->settings.path == NULL) {
+        restore->recovery.user = "postgres";
+        return CTL_OK;
+    }
     if (this_node_load(restore->ctl->settings.path, &restore->node, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
@@ -83,13 +95,10 @@ static int read_node(struct restore *restore, bool recalls)
     }
     this_node_find_config(conf, restore->data, &restore->config);
     sets_name(restore->data, RESTORE_NEW, restore->recovery.dir);
-    restore->recovery.programs = restore->programs;
     restore->recovery.user = conf->superuser.username;
     restore->recovery.live = restore->data;
     restore->recovery.live_config = restore->config.file;
-    return this_node_find_programs(conf, restore->major, restore->programs)
-               ? CTL_OK
-               : ctl_error("the programs of PostgreSQL %u are missing", restore->major);
+    return find_programs(restore, restore->major);
 }
 
 static enum status ask_cluster(struct restore *restore, const char *name, struct err *err)
@@ -124,28 +133,36 @@ static int find_cluster(struct restore *restore, const char *name)
 static const struct node *find_config(const struct restore *restore)
 {
     struct ctl *ctl = restore->ctl;
-    char path[LINKS_FILE_SIZE];
     struct node *config = NULL;
-    char *text = NULL;
-    size_t length = 0;
     struct err none;
 
-    (void)snprintf(path, sizeof path, "%s/patroni.dynamic.json", restore->data);
-    if ((restore->cluster == NULL || ctl_get(ctl, "/config", &config, NULL, &none) != STATUS_OK) &&
-        (file_read_alloc(path, CONF_FILE_BYTES, &text, &length, &none) != STATUS_OK ||
-         tree_json_parse(&ctl->tree, text, length, &config, &none) != STATUS_OK)) {
-        config = NULL;
-    }
-    free(text);
-    return config != NULL ? config : tree_get(restore->node.file.root, "bootstrap.dcs");
+    return restore->cluster != NULL && ctl_get(ctl, "/config", &config, NULL, &none) == STATUS_OK
+               ? config
+               : this_node_stored_config(&restore->node, &ctl->tree);
 }
 
 static int find_stanza(const struct request *request, struct restore *restore)
 {
     struct conf_backup *backup = &restore->recovery.backup;
+    struct node *state = NULL;
+    struct err unknown;
 
-    this_node_apply(&restore->node, find_config(restore));
-    *backup = restore->node.dynamic.backup;
+    if (restore->recovery.live != NULL) {
+        this_node_apply(&restore->node, find_config(restore));
+        *backup = restore->node.dynamic.backup;
+    } else if (request->stanza == NULL) {
+        return ctl_error("this machine has no settings of a node, so name the backups with "
+                         "--stanza, and with --repository unless pgbackrest.conf has their place");
+    }
+    if (restore->cluster != NULL &&
+        ctl_get(restore->ctl, "/state", &state, NULL, &unknown) == STATUS_OK) {
+        restore->recovery.cluster =
+            (uint32_t)(strtoull(member_field(tree_child(state, "raft"), "cluster_id"), NULL, 16) >> 32);
+    }
+    if (request->repository != NULL && backup_why_no_directory(request->repository) != NULL) {
+        return ctl_error("--repository: %s", backup_why_no_directory(request->repository));
+    }
+    backup->directory = request->repository != NULL ? request->repository : backup->directory;
     if (request->stanza != NULL && backup_why_no_stanza(request->stanza) != NULL) {
         return ctl_error("--stanza: %s", backup_why_no_stanza(request->stanza));
     }
@@ -168,7 +185,8 @@ static int make_copy(const struct request *request, struct restore *restore)
     }
     dirs_copy_path(dir, request->into);
     restore->recovery.use = RECOVERY_COPY;
-    if (ask_cluster(restore, request->cluster, &err) != STATUS_OK) {
+    if (restore->recovery.live != NULL &&
+        ask_cluster(restore, request->cluster, &err) != STATUS_OK) {
         if (request->cluster != NULL &&
             !text_equal(request->cluster, restore->node.file.conf.scope)) {
             return ctl_fail(&err);
@@ -178,8 +196,8 @@ static int make_copy(const struct request *request, struct restore *restore)
     if (recovery_find_port(&restore->recovery.port, request->port != NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    if (find_stanza(request, restore) != CTL_OK ||
-        serving_as_owner(restore, plan_restore) != CTL_OK ||
+    if (find_stanza(request, restore) != CTL_OK || plan_restore(restore) != CTL_OK ||
+        find_programs(restore, restore->recovery.plan.major) != CTL_OK ||
         (!request->only_check && serving_as_owner(restore, coming_recover) != CTL_OK)) {
         return CTL_FAILED;
     }
@@ -228,6 +246,25 @@ static int go_back(const struct request *request, struct restore *restore)
 
 /* --- The end of the data that were kept --- */
 
+static enum status take_kept(const char *data, const char *end, bool removes, struct err *err)
+{
+    char dir[DIRS_PATH_SIZE];
+    uint64_t bytes;
+
+    sets_name(data, end, dir);
+    if (!text_equal(end, RESTORE_NEW) && server_may_run(dir)) {
+        return ERR(err, REFUSED, "a PostgreSQL runs in \"%s\": stop it first", dir);
+    }
+    bytes = links_used_bytes(dir);
+    if (removes && sets_remove(data, end, err) != STATUS_OK) {
+        return err->status;
+    }
+    (void)printf(
+        "%s \"%s\", with its WAL and its tablespaces: %" PRIu64 " MB\n",
+        removes ? "Removed" : "This removes", dir, bytes / 1000000);
+    return STATUS_OK;
+}
+
 static enum status each_kept(const struct restore *restore, bool removes, struct err *err)
 {
     static const char *const kinds[] = {RESTORE_BEFORE, RESTORE_UNDONE};
@@ -235,8 +272,8 @@ static enum status each_kept(const struct restore *restore, bool removes, struct
     enum status status = STATUS_OK;
     bool has_some = sets_exists(data, RESTORE_NEW);
 
-    if (has_some && !removes) {
-        (void)printf("This removes \"%s" RESTORE_NEW "\"\n", data);
+    if (has_some) {
+        status = take_kept(data, RESTORE_NEW, removes, err);
     }
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         uint32_t timeline = UINT32_MAX;
@@ -245,18 +282,10 @@ static enum status each_kept(const struct restore *restore, bool removes, struct
                (status = sets_find(data, kinds[i], timeline, &timeline, err)) == STATUS_OK &&
                timeline != 0) {
             char end[RESTORE_END_SIZE];
-            char dir[DIRS_PATH_SIZE];
 
             has_some = true;
             (void)snprintf(end, sizeof end, "%s%" PRIu32, kinds[i], timeline);
-            sets_name(data, end, dir);
-            if (server_may_run(dir)) {
-                status = ERR(err, REFUSED, "a PostgreSQL runs in \"%s\": stop it first", dir);
-            } else if (removes) {
-                status = sets_remove(data, end, err);
-            } else {
-                (void)printf("This removes \"%s\", with its WAL and its tablespaces\n", dir);
-            }
+            status = take_kept(data, end, removes, err);
         }
     }
     return status != STATUS_OK || has_some
@@ -271,7 +300,9 @@ static enum status list_kept(struct restore *restore, struct err *err)
 
 static enum status remove_kept(struct restore *restore, struct err *err)
 {
-    return each_kept(restore, true, err) == STATUS_OK ? coming_discard(restore, err) : err->status;
+    return serving_stop(restore, restore->recovery.dir, err) == STATUS_OK
+               ? each_kept(restore, true, err)
+               : err->status;
 }
 
 static int stay(const struct request *request, struct restore *restore)
@@ -308,6 +339,13 @@ static int look_for_earlier_run(const struct request *request, struct restore *r
     if (restore->stage == RESTORE_SERVED && !member_flag(restore->cluster, "pause")) {
         return BEGIN_ANEW; /* That run only waits for the replicas. */
     }
+    if (!request->only_check && request->undo && change_has_served(restore)) {
+        (void)printf("The restored data have served, so that run ends before it is undone\n");
+        return (request->force || prompt_confirm("Go on?")) && change_go_on(restore) == CTL_OK &&
+                       find_cluster(restore, NULL) == CTL_OK
+                   ? BEGIN_ANEW
+                   : CTL_FAILED;
+    }
     if (!request->only_check && request->undo && restore->stage != RESTORE_SERVED) {
         return change_call_off(restore);
     }
@@ -324,6 +362,7 @@ static int run(struct ctl *ctl, const struct request *request)
     struct err err;
 
     restore.ctl = ctl;
+    restore.only_check = request->only_check;
     recovery->port = FIRST_PORT;
     if (read_node(&restore, is_whole) != CTL_OK ||
         (is_whole && find_cluster(&restore, request->cluster) != CTL_OK)) {
@@ -362,12 +401,16 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
     static const char usage[] = "restore --to TIME|--undo|--done [OPTION]... [CLUSTER]";
     struct request request = {.to = NULL};
     const struct options_spec specs[] = {
-        OPTION_VALUE("to", 0, &request.to, "TIME", "for example \"2026-08-01 03:00:00+02:00\""),
+        OPTION_VALUE(
+            "to", 0, &request.to, "TIME", "as \"2026-08-01 03:00:00+02:00\", an LSN, or latest"),
         OPTION_VALUE(
             "into", 0, &request.into, "DIR", "start a copy there, and leave the cluster as it is"),
         OPTION_VALUE(
             "port", 0, &request.port, "PORT", "of the copy; else a free one from 15432 on"),
         OPTION_VALUE("stanza", 0, &request.stanza, "NAME", "of pgBackRest, if you have set it up"),
+        OPTION_VALUE(
+            "repository", 0, &request.repository, "DIR",
+            "of the backups, for --into on any machine"),
         OPTION_VALUE(
             "timeline", 0, &request.timeline, "NUMBER",
             "follow this one, and not the one that served"),
@@ -386,7 +429,7 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
     }
     if (!call.ok || call.count > 1 || (request.to != NULL) + request.undo + request.done != 1 ||
         (request.to == NULL && (request.into != NULL || request.timeline != NULL)) ||
-        (request.into == NULL && request.port != NULL)) {
+        (request.into == NULL && (request.port != NULL || request.repository != NULL))) {
         return ctl_call_usage(&call, usage);
     }
     request.cluster = call.words[0];

@@ -42,7 +42,10 @@ enum status coming_recover(struct restore *restore, struct err *err)
 {
     enum status status;
 
-    serving_archive(restore);
+    if (restore->recovery.target.kind != RECOVERY_LATEST ||
+        restore->recovery.use != RECOVERY_COPY) {
+        serving_archive(restore);
+    }
     if (restore->recovery.use == RECOVERY_COPY) {
         return recovery_run(&restore->recovery, err);
     }

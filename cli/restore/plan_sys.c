@@ -11,7 +11,9 @@
 #include "base/name.h"
 #include "base/number.h"
 #include "cli/kit/place_sys.h"
+#include "cli/kit/recovery/fetch_sys.h"
 #include "cli/kit/recovery/line.h"
+#include "cli/kit/recovery/scan_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/restore/serving_sys.h"
@@ -44,8 +46,9 @@ static enum status check_into(const struct restore *restore, struct err *err)
         return ERR(
             err, INVALID, "--into: \"%s\" is no directory that PostgreSQL's user can reach", place);
     }
-    if (refuse_inside(&data, place, err) != STATUS_OK ||
-        links_each(restore->data, refuse_inside, place, err) != STATUS_OK) {
+    if (restore->recovery.live != NULL &&
+        (refuse_inside(&data, place, err) != STATUS_OK ||
+         links_each(restore->data, refuse_inside, place, err) != STATUS_OK)) {
         return err->status;
     }
     if (access(place, W_OK) != 0 || (file_exists(dir) && info.st_uid != geteuid())) {
@@ -129,19 +132,40 @@ static enum status tell_cluster(const struct restore *restore, struct err *err)
     return serving_tell_slots(restore, err);
 }
 
-enum status plan_restore(struct restore *restore, struct err *err)
+/* Only the WAL tells whether the target is before a new tablespace. A real run reads it anyway. */
+static enum status check_tablespaces(struct restore *restore, struct err *err)
+{
+    static struct fetch_tablespaces tablespaces;
+    const enum status status = fetch_find_tablespaces(&restore->recovery, &tablespaces, err);
+
+    if (status != STATUS_OK || tablespaces.newer[0] == '\0') {
+        return status;
+    }
+    serving_archive(restore);
+    return scan_tablespaces(&restore->recovery, err);
+}
+
+/* A copy is wanted most when the cluster is broken. Then the files and the archive tell. */
+static enum status find_timeline(struct restore *restore, struct err *err)
+{
+    const enum status status = serving_ask_timeline(restore, &restore->recovery.plan.timeline, err);
+
+    return restore->recovery.use == RECOVERY_COPY ? check_into(restore, err) : status;
+}
+
+static enum status plan_recovery(struct restore *restore, struct err *err)
 {
     struct recovery *recovery = &restore->recovery;
-    const bool is_copy = recovery->use == RECOVERY_COPY;
 
-    /* A copy is wanted most when the cluster is broken. Then the files and the archive tell. */
-    if ((is_copy && check_into(restore, err) != STATUS_OK) ||
-        (serving_ask_timeline(restore, &recovery->plan.timeline, err) != STATUS_OK && !is_copy) ||
-        recovery_plan(recovery, err) != STATUS_OK ||
+    if (recovery->target.kind == RECOVERY_LATEST && !restore->only_check) {
+        serving_archive(restore); /* The plan notes how far replay must get. */
+    }
+    if (recovery_plan(recovery, err) != STATUS_OK ||
+        (restore->only_check && check_tablespaces(restore, err) != STATUS_OK) ||
         check_room(restore, recovery->plan.bytes, err) != STATUS_OK) {
         return err->status;
     }
-    if (is_copy) {
+    if (recovery->use == RECOVERY_COPY) {
         (void)printf("The copy lacks all later commits. The cluster stays as it is\n");
         return STATUS_OK;
     }
@@ -155,6 +179,15 @@ enum status plan_restore(struct restore *restore, struct err *err)
         "All replication slots will be gone. The daemon creates those of the members and of the "
         "key `slots` anew\n");
     return tell_cluster(restore, err);
+}
+
+int plan_restore(struct restore *restore)
+{
+    if (serving_as_owner(restore, find_timeline) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    serving_await_backlog(restore);
+    return serving_as_owner(restore, plan_recovery);
 }
 
 /* The undo needs no repository, so it works while that is down. */
@@ -241,6 +274,6 @@ enum status plan_undo(struct restore *restore, struct err *err)
         "It takes \"%s\", whose server stopped at %s\n"
         "Each commit since that restore will be gone, and the replication slots will be those of "
         "before it\n",
-        dir, recovery_print_time(&restore->recovery, (uint64_t)info.st_mtime * 1000, time));
+        dir, recovery_print_time(&restore->recovery, (uint64_t)info.st_mtime * 1000000, time));
     return tell_cluster(restore, err);
 }

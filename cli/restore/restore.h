@@ -37,9 +37,11 @@ struct restore {
     struct operation operation;
     const char *what; /* The target as it was typed, or RESTORE_UNDO. */
     bool force;
+    bool only_check;
     struct this_node node;
     struct this_node_config config;
-    char data[DIRS_PATH_SIZE]; /* The node's data directory, without links in its path. */
+    char data[DIRS_PATH_SIZE]; /* The node's data directory, without links in its path; "": no node.
+                                */
     char programs[THIS_NODE_PATH_SIZE];
     uint32_t major;
     const struct node *cluster; /* NULL: no daemon answers. */

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
@@ -12,6 +13,7 @@
 #include "cli/restore/sets_sys.h"
 #include "pgctl/sql/session.h"
 
+#define NOTE_SIZE  64
 #define POLL_MS    100
 #define ARCHIVE_MS 20000 /* For each segment. */
 
@@ -28,8 +30,10 @@ static int run_step(void *argument)
 {
     struct work *work = argument;
     struct err err;
-    const enum status status = work->step(work->restore, &err);
+    enum status status;
 
+    (void)setvbuf(stdout, NULL, _IOLBF, BUFSIZ); /* A pipe gets the progress at once too. */
+    status = work->step(work->restore, &err);
     work->result.facts = work->restore->facts;
     work->result.plan = work->restore->recovery.plan;
     return status == STATUS_OK ? CTL_OK : ctl_fail(&err);
@@ -44,7 +48,7 @@ int serving_as_owner(struct restore *restore, serving_step *step)
     const struct run run = {
         .work = run_step,
         .argument = &work,
-        .user = owned,
+        .user = restore->recovery.live != NULL ? owned : RUN_POSTGRES,
         .dir = "/",
         .environment = tree_get(restore->node.file.root, "postgresql.environment"),
         .result = &work.result,
@@ -143,6 +147,54 @@ enum status serving_tell_slots(const struct restore *restore, struct err *err)
     return status;
 }
 
+/* False if the archiver has made no progress for too long. */
+static bool bear_with(struct await *await, bool has_moved)
+{
+    if (has_moved) {
+        await_extend(await);
+    }
+    if (await_more(await)) {
+        return true;
+    }
+    if (await->is_interrupted) {
+        exit(CTL_FAILED); /* Nothing was made yet. */
+    }
+    return false;
+}
+
+/* Each daemon notes the oldest file that the archive may lack, as "ID TIMELINE LSN". */
+void serving_await_backlog(const struct restore *restore)
+{
+    const uint32_t present = restore->recovery.plan.timeline;
+    struct await await = await_begin(NULL, ARCHIVE_MS, POLL_MS);
+    char path[LINKS_FILE_SIZE];
+    char before[NOTE_SIZE] = "";
+    char note[NOTE_SIZE];
+    struct err none;
+
+    if (present == 0) {
+        return;
+    }
+    (void)snprintf(path, sizeof path, "%s/unarchived", restore->node.file.conf.raft.data_dir);
+    while (file_read(path, note, sizeof note, NULL, &none) == STATUS_OK) {
+        const unsigned long timeline = strtoul(note + strcspn(note, " "), NULL, 16);
+
+        if (timeline == 0 || timeline >= present) {
+            return;
+        }
+        if (before[0] == '\0' || await_is_late(&await)) {
+            (void)printf(
+                "Waiting until the primary has archived the WAL of timeline %lu\n", timeline);
+            (void)fflush(stdout);
+        }
+        if (!bear_with(&await, !text_equal(note, before))) {
+            (void)printf("That makes no progress, so the restore goes on without it\n");
+            return;
+        }
+        text_copy_cut(before, sizeof before, note);
+    }
+}
+
 /* The archiver takes the oldest file first, and removes the mark of each. */
 static enum status await_archive(struct query *query, struct err *err)
 {
@@ -161,17 +213,11 @@ static enum status await_archive(struct query *query, struct err *err)
         if (count == 0) {
             return STATUS_OK;
         }
-        if (count < waiting) {
-            await_extend(&await);
-        }
-        waiting = count;
         await_tell(&await, "The archive still lacks %s files of WAL", query_value(query, 0, 0));
-        if (!await_more(&await)) {
-            if (await.is_interrupted) {
-                exit(CTL_FAILED); /* Nothing was made yet. */
-            }
+        if (!bear_with(&await, count < waiting)) {
             return ERR(err, TIMEOUT, "its archiver makes no progress; PostgreSQL's log says why");
         }
+        waiting = count;
     }
     return err->status;
 }
@@ -181,6 +227,9 @@ void serving_archive(const struct restore *restore)
     struct query *query;
     struct err err;
 
+    if (restore->recovery.live == NULL) {
+        return;
+    }
     if (ask(restore, SESSION_COMMIT_MESSAGE("'restore'"), &query, &err) != STATUS_OK ||
         query_run(query, "SELECT pg_walfile_name(pg_switch_wal())", &err) != STATUS_OK ||
         await_archive(query, &err) != STATUS_OK) {

@@ -1,7 +1,7 @@
 /*
  * cli/restore/serving_sys.h - speaks with the primary of the cluster.
  *
- * All functions but the first run as the owner of the data directory.
+ * All functions but the first two run as the owner of the data directory.
  */
 #ifndef PGBATON_CLI_RESTORE_SERVING_SYS_H
 #define PGBATON_CLI_RESTORE_SERVING_SYS_H
@@ -15,6 +15,9 @@
  */
 typedef enum status serving_step(struct restore *restore, struct err *err);
 int serving_as_owner(struct restore *restore, serving_step *step);
+
+/* Waits while the primary archives the WAL of earlier timelines, whose lack looks like a gap. */
+void serving_await_backlog(const struct restore *restore);
 
 /* The timeline on which the primary writes. */
 MUST_CHECK enum status serving_ask_timeline(

@@ -88,6 +88,65 @@ static void test_the_backup_is_the_newest_one_of_the_line_before_the_time(void *
     assert_null(line_choose_backup(&line, &backups, 300 * SECOND));
 }
 
+static void test_a_backup_that_is_foreign_or_damaged_is_passed_over(void **state)
+{
+    struct backups_item items[] = {made(1, 10, 1), made(1, 20, 2), made(1, 30, 3)};
+    const struct backups backups = {.count = ARRAY_SIZE(items), .items = items};
+    struct line line = {.system_id = 7, .major = 15, .timeline = 1, .history = "", .cluster = 5};
+
+    (void)state;
+    items[0].is_current = items[1].is_current = items[2].is_current = true;
+    items[0].cluster = items[2].cluster = 9;
+    assert_ptr_equal(line_choose_backup(&line, &backups, UINT64_MAX), &items[2]);
+    items[1].cluster = 5;
+    assert_ptr_equal(line_choose_backup(&line, &backups, UINT64_MAX), &items[1]);
+    items[1].has_bad_pages = line.wants_sound_pages = true;
+    assert_ptr_equal(line_choose_backup(&line, &backups, UINT64_MAX), &items[0]);
+    items[0].is_broken = true;
+    assert_null(line_choose_backup(&line, &backups, UINT64_MAX));
+}
+
+static void test_a_backup_from_before_the_beginning_of_its_timeline_is_foreign(void **state)
+{
+    struct backups_item item = made(2, 0x4000100, 1);
+    const struct backups backups = {.count = 1, .items = &item};
+    const struct line line = {.system_id = 7, .major = 15, .timeline = 4, .history = after_undo};
+
+    (void)state;
+    item.start_lsn = 0x4000028;
+    assert_null(line_choose_backup(&line, &backups, UINT64_MAX));
+}
+
+#define NAMED "# pgbaton begins timeline 0000000700000001\n"
+
+static void test_without_a_primary_only_the_own_timelines_are_followed(void **state)
+{
+    static const struct backups_archive archive = {
+        .run_count = 1, .runs = {{.timeline = 1, .end_lsn = 0x5000000}}};
+    static const struct {
+        const char *history;
+        struct line_seen seen;
+        uint32_t wanted;
+    } cases[] = {
+        {NAMED "1\t0/5000100\tfailover\n",               {1, 0, 0, true},         2},
+        {NAMED "1\t0/5000100\tclone\n",                  {1, 0, 0x5000200, true}, 1},
+        {NAMED "1\t0/5000000\tstaging\n",                {1, 0, 0, true},         1},
+        {NAMED "1\t0/4000000\twith a loss\n",            {1, 7, 0, true},         2},
+        {"1\t0/5000100\tby hand\n",                      {1, 0, 0, true},         1},
+        {"1\t0/5000100\tPatroni\n",                      {1, 0, 0, false},        2},
+        {"1\t0/4000000\tcopy\n",                         {1, 0, 0, false},        1},
+        {"1\t0/4000000\t\n" BACKUPS_RESTORED "1 at 5\n", {1, 0, 0, true},         2},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct line_seen seen = cases[i].seen;
+
+        line_follow(&seen, &archive, 2, cases[i].history);
+        assert_int_equal(seen.timeline, cases[i].wanted);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +154,9 @@ int main(void)
         cmocka_unit_test(test_a_new_history_has_each_comment_once),
         cmocka_unit_test(test_the_last_restore_names_its_node),
         cmocka_unit_test(test_the_backup_is_the_newest_one_of_the_line_before_the_time),
+        cmocka_unit_test(test_a_backup_that_is_foreign_or_damaged_is_passed_over),
+        cmocka_unit_test(test_a_backup_from_before_the_beginning_of_its_timeline_is_foreign),
+        cmocka_unit_test(test_without_a_primary_only_the_own_timelines_are_followed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,6 +20,18 @@
 
 #define COMMAND_SIZE (BACKUP_COMMAND_SIZE + (size_t)FETCH_TABLESPACES_MAX * 2 * DIRS_PATH_SIZE)
 #define MB           UINT64_C(1000000)
+
+#define SEGMENT_BYTES_MAX ((size_t)1 << 30)
+
+/* Exit statuses of pgBackRest. */
+enum {
+    NOT_ARCHIVED = 1,
+    BAD_CHECKSUM = 26,
+    BAD_FORMAT = 29,
+    BAD_READ = 42,
+    FILE_MISSING = 55,
+    BAD_CIPHER = 95
+};
 
 /* One call of pgBackRest. */
 struct call {
@@ -66,14 +79,48 @@ static enum status run_call(struct call *call, bool is_long, struct err *err)
     if (text_overflowed(&call->command)) {
         return ERR(err, INVALID, "the paths are too long for a command of pgBackRest");
     }
-    if (run_process(&run, err) != 0) {
+    switch (run_process(&run, err)) {
+    case 0:
+        return STATUS_OK;
+    case NOT_ARCHIVED:
+        return ERR(err, NOT_FOUND, "the archive lacks a file. %s", call->output.data);
+    case BAD_CHECKSUM:
+    case BAD_FORMAT:
+    case BAD_READ:
+    case FILE_MISSING:
+    case BAD_CIPHER:
+        (void)fputs(call->output.data, stderr);
+        return ERR(err, CORRUPT, "a file of the repository is missing or damaged");
+    default:
         (void)fputs(call->output.data, stderr);
         return ERR(err, IO, "pgBackRest has failed or was interrupted");
     }
-    return STATUS_OK;
 }
 
-/* The replay of CREATE TABLESPACE takes its path from the WAL, and nothing can change that. */
+enum status fetch_wal(
+    const struct recovery *recovery, const char *data, const char *name, char **bytes,
+    size_t *length, struct err *err)
+{
+    struct call call = begin_call(recovery, data);
+    char dir[] = "/tmp/" PRODUCT_NAME ".XXXXXX";
+    char path[LINKS_FILE_SIZE];
+    enum status status;
+    struct err why;
+
+    if (mkdtemp(dir) == NULL) {
+        return ERR(err, IO, "could not make a directory in /tmp: %s", strerror(errno));
+    }
+    (void)snprintf(path, sizeof path, "%s/wal", dir);
+    text_addf(&call.command, " --no-archive-async" BACKUP_QUIET " archive-get %s %s", name, path);
+    status = run_call(&call, false, err);
+    status =
+        status != STATUS_OK ? status : file_read_alloc(path, SEGMENT_BYTES_MAX, bytes, length, err);
+    if (file_remove_tree(dir, &why) != STATUS_OK) {
+        (void)ctl_fail(&why);
+    }
+    return status;
+}
+
 static enum status match_tablespace(const struct link *link, void *context, struct err *err)
 {
     struct fetch_tablespaces *tablespaces = context;
@@ -84,14 +131,11 @@ static enum status match_tablespace(const struct link *link, void *context, stru
             return STATUS_OK;
         }
     }
-    return link->oid == NULL
-               ? STATUS_OK
-               : ERR(err, REFUSED,
-                     "the tablespace in \"%s\" is newer than the backup, so a recovery on this "
-                     "machine could overwrite its present files. Choose a time after a later "
-                     "backup, run pgBackRest on another machine, or see \"Begin again at a point "
-                     "in time\" in the page on backups",
-                     link->target);
+    (void)err;
+    if (link->oid != NULL) {
+        text_copy_cut(tablespaces->newer, sizeof tablespaces->newer, link->target);
+    }
+    return STATUS_OK;
 }
 
 static enum status read_tablespaces(
@@ -128,6 +172,7 @@ enum status fetch_find_tablespaces(
     enum status status;
 
     tablespaces->count = 0;
+    tablespaces->newer[0] = '\0';
     tree_init(&tree, memory, sizeof memory);
     backup_add_option(&call.command, "set", recovery->plan.label);
     text_add(&call.command, " --log-level-console=off --log-level-stderr=error --output=json info");
@@ -136,8 +181,9 @@ enum status fetch_find_tablespaces(
         status = tree_json_parse(&tree, call.output.data, call.output.length, &info, err);
     }
     status = status != STATUS_OK ? status : read_tablespaces(info, tablespaces, err);
-    return status != STATUS_OK ? status
-                               : links_each(recovery->live, match_tablespace, tablespaces, err);
+    return status != STATUS_OK || recovery->live == NULL
+               ? status
+               : links_each(recovery->live, match_tablespace, tablespaces, err);
 }
 
 /* The WAL gets a directory on the volume that the node has for it. */
@@ -190,7 +236,7 @@ enum status fetch_backup(struct recovery *recovery, struct err *err)
     backup_add_option(&call.command, "set", recovery->plan.label);
     /* A restore empties the spool, which the primary may use. */
     backup_add_option(&call.command, "spool-path", recovery_path(recovery, "no-spool"));
-    for (uint32_t i = 0; i < tablespaces.count; i++) {
+    for (uint32_t i = 0; i < tablespaces.count && recovery->use != RECOVERY_ALONE; i++) {
         const struct fetch_tablespace *item = &tablespaces.items[i];
         char pair[LINKS_FILE_SIZE];
 
@@ -205,10 +251,18 @@ enum status fetch_backup(struct recovery *recovery, struct err *err)
     text_add(&call.command, options);
     (void)printf("Restoring the backup into \"%s\"\n", recovery->dir);
     if (run_call(&call, true, err) != STATUS_OK) {
+        /* A label begins with that of its full backup. */
+        const size_t full = strcspn(recovery->plan.label, "_");
+
+        (void)snprintf(data, sizeof data, "/%.*s/", (int)full, recovery->plan.label);
+        if (strstr(call.output.data, data) != NULL) {
+            recovery->plan.label[full] = '\0';
+        }
         return err->status;
     }
     if (!is_copy) {
-        return links_each(recovery->live, link_wal, recovery, err);
+        return recovery->live == NULL ? STATUS_OK
+                                      : links_each(recovery->live, link_wal, recovery, err);
     }
     if (dirs_each(data, move_up, recovery, err) != STATUS_OK) {
         return err->status;

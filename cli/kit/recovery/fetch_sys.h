@@ -1,5 +1,5 @@
 /*
- * cli/kit/recovery/fetch_sys.h - lets pgBackRest restore the files of the plan's backup.
+ * cli/kit/recovery/fetch_sys.h - lets pgBackRest restore the plan's backup, and files of WAL.
  */
 #ifndef PGBATON_CLI_KIT_RECOVERY_FETCH_SYS_H
 #define PGBATON_CLI_KIT_RECOVERY_FETCH_SYS_H
@@ -9,6 +9,7 @@
 #define FETCH_TABLESPACES_MAX 32
 
 struct fetch_tablespaces {
+    char newer[DIRS_PATH_SIZE]; /* The place of one that only this node has; "": none. */
     uint32_t count;
     struct fetch_tablespace {
         char oid[16];
@@ -16,10 +17,17 @@ struct fetch_tablespaces {
     } items[FETCH_TABLESPACES_MAX];
 };
 
-/* REFUSED if this node has a newer one. */
 MUST_CHECK enum status fetch_find_tablespaces(
     const struct recovery *recovery, struct fetch_tablespaces *tablespaces, struct err *err);
 
+/* CORRUPT if a file of the backup is missing or damaged. The plan's label then names the backup
+ * that has this file. */
 MUST_CHECK enum status fetch_backup(struct recovery *recovery, struct err *err);
+
+/* Reads a file of the archive into a heap block. NOT_FOUND if the archive lacks it. pgBackRest
+ * needs `data`, a data directory of the database. `length` may be NULL. */
+MUST_CHECK enum status fetch_wal(
+    const struct recovery *recovery, const char *data, const char *name, char **bytes,
+    size_t *length, struct err *err);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pgctl/format/history.h"
 #include "pgctl/format/wal.h"
 
 #define LEFT      BACKUPS_RESTORED
@@ -13,39 +14,18 @@
 #define KEPT      "# pgbaton keeps timeline "
 #define KEPT_ON   " on "
 
-struct left {
-    uint32_t timeline;
-    uint64_t wall_ms;
-};
-
-/* Reads the next comment and moves `text` behind it. False after the last one. */
-static bool next_left(const char **text, struct left *left)
-{
-    for (const char *at = strstr(*text, LEFT); at != NULL; at = strstr(at + 1, LEFT)) {
-        char *end;
-
-        left->timeline = (uint32_t)strtoul(at + strlen(LEFT), &end, 10);
-        if (left->timeline != 0 && text_starts_with(end, LEFT_AT)) {
-            left->wall_ms = strtoull(end + strlen(LEFT_AT), &end, 10);
-            *text = end;
-            return true;
-        }
-    }
-    return false;
-}
-
 uint32_t line_at(const char *history, uint32_t present, uint64_t wall_ms)
 {
     uint32_t line = present;
 
     /* Each restore begins a higher timeline, so the lowest one was left first. */
-    for (struct left left; next_left(&history, &left);) {
+    for (struct backups_left left; backups_next_left(&history, &left);) {
         line = left.wall_ms >= wall_ms && left.timeline < line ? left.timeline : line;
     }
     return line;
 }
 
-static void add_once(struct text *history, struct left left)
+static void add_once(struct text *history, struct backups_left left)
 {
     char comment[LEFT_SIZE];
 
@@ -58,10 +38,10 @@ static void add_once(struct text *history, struct left left)
 void line_add_left(
     struct text *history, const char *left_history, uint32_t left_timeline, uint64_t wall_ms)
 {
-    for (struct left left; next_left(&left_history, &left);) {
+    for (struct backups_left left; backups_next_left(&left_history, &left);) {
         add_once(history, left);
     }
-    add_once(history, (struct left){.timeline = left_timeline, .wall_ms = wall_ms});
+    add_once(history, (struct backups_left){.timeline = left_timeline, .wall_ms = wall_ms});
 }
 
 void line_add_kept(struct text *history, uint32_t timeline, const char *node)
@@ -90,21 +70,75 @@ uint32_t line_highest(const struct backups *backups, uint32_t present)
     return wal_segment_timeline(backups->archive_max, &last) && last > present ? last : present;
 }
 
+static bool has_ended_at(
+    const struct line_seen *seen, const struct backups_archive *archive, uint64_t lsn)
+{
+    for (uint32_t i = 0; i < archive->run_count; i++) {
+        const struct backups_run *run = &archive->runs[i];
+
+        if (run->timeline == seen->timeline && run->end_lsn + seen->is_node > lsn) {
+            return false;
+        }
+    }
+    return seen->lsn <= lsn;
+}
+
+void line_follow(
+    struct line_seen *seen, const struct backups_archive *archive, uint32_t timeline,
+    const char *history)
+{
+    const uint32_t namer = history_cluster(history);
+    const char *comments = history;
+    bool follows = namer != 0 && namer == seen->namer;
+
+    for (struct backups_left left; backups_next_left(&comments, &left);) {
+        follows |= left.timeline == seen->timeline;
+    }
+    for (struct pg_position end; history_next_end(&history, &end);) {
+        follows |= end.timeline == seen->timeline && (namer != 0 || !seen->is_node) &&
+                   has_ended_at(seen, archive, end.lsn);
+    }
+    if (follows) {
+        seen->timeline = timeline;
+        seen->namer = namer != 0 ? namer : seen->namer;
+        seen->lsn = 0;
+    }
+}
+
+/* A copy may have used the number of one of our timelines, at other positions. */
 static bool is_on_line(const struct line *line, const struct backups_item *backup)
 {
     return backup->system_id == line->system_id && backup->major == line->major &&
-           backups_lead_to(backup, line->timeline, line->history);
+           backups_lead_to(backup, line->timeline, line->history) &&
+           (backup->start_lsn == 0 ||
+            wal_history_timeline(line->history, backup->start_lsn, line->timeline) >=
+                backup->timeline);
+}
+
+static bool is_usable(const struct line *line, const struct backups_item *backup)
+{
+    return !backup->is_broken && !(line->wants_sound_pages && backup->has_bad_pages) &&
+           (line->before_lsn == 0 || backup->stop_lsn <= line->before_lsn) &&
+           (line->archive == NULL ||
+            backups_reach(line->archive, backup, line->timeline, line->history).is_consistent);
 }
 
 const struct backups_item *line_choose_backup(
     const struct line *line, const struct backups *backups, uint64_t wall_ms)
 {
+    const struct backups_item *own =
+        line->cluster == 0 ? NULL : backups_oldest_own(backups, line->cluster);
     const struct backups_item *chosen = NULL;
 
     for (uint32_t i = 0; i < backups->count; i++) {
         const struct backups_item *backup = &backups->items[i];
+        const bool is_foreign =
+            own != NULL && own < backup && backup->cluster != 0 && backup->cluster != line->cluster;
 
-        if (is_on_line(line, backup) &&
+        if (line->before_label != NULL && text_equal(backup->label, line->before_label)) {
+            break;
+        }
+        if (!is_foreign && is_on_line(line, backup) && is_usable(line, backup) &&
             (chosen == NULL || backups_first_wall_ms(backup) <= wall_ms)) {
             chosen = backup;
         }

@@ -9,7 +9,7 @@
 #define PGBATON_CLI_KIT_RECOVERY_LINE_H
 
 #include "base/text.h"
-#include "pgctl/format/backups.h"
+#include "pgctl/format/backups_archive.h"
 
 /* The last timeline of the line that served at this time. `history` is that of `present`. */
 uint32_t line_at(const char *history, uint32_t present, uint64_t wall_ms);
@@ -33,7 +33,27 @@ struct line {
     uint32_t major;
     uint32_t timeline;
     const char *history;
+    /* Each of the others may be 0, and narrows the choice of a backup. */
+    const struct backups_archive *archive; /* The backup's own WAL must be there. */
+    uint32_t cluster; /* Backups of others count only from before the first one of this cluster. */
+    uint64_t before_lsn;
+    const char *before_label;
+    bool wants_sound_pages;
 };
+
+/* Where a cluster was last seen, when no primary can be asked. */
+struct line_seen {
+    uint32_t timeline;
+    uint32_t namer; /* The last history_cluster() that was not 0. */
+    uint64_t lsn;   /* The files of this node reach that far on the timeline. */
+    bool is_node;   /* A node follows another timeline only on evidence. */
+};
+
+/* Moves `seen` to this higher timeline, if the cluster has gone on with it. A copy
+ * that archives into the same stanza begins its timeline in WAL that the archive has already. */
+void line_follow(
+    struct line_seen *seen, const struct backups_archive *archive, uint32_t timeline,
+    const char *history);
 
 /* The newest backup of the line from which a recovery reaches this time. If there is none, it is
  * the oldest backup of the line, and NULL if the line has no backup. */

@@ -12,7 +12,9 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/kit/await.h"
+#include "cli/kit/place_sys.h"
 #include "cli/kit/recovery/fetch_sys.h"
+#include "cli/kit/recovery/scan_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/run_sys.h"
 #include "conf/backup.h"
@@ -26,6 +28,11 @@
 #define LAST_BYTES   ((uint64_t)64 << 20) /* Of a volume stay free for the primary. */
 #define PORT_TRIES   100
 #define LOG_NAME     "restore.log"
+
+#define KEPT ".of-backup"
+
+static const char *const config_files[] = {
+    "postgresql.conf", "postgresql.auto.conf", "pg_hba.conf", "pg_ident.conf"};
 
 /* What PostgreSQL logs, with lc_messages = C. */
 #define LOG_TOO_SHORT   "recovery ended before configured recovery target was reached"
@@ -58,6 +65,21 @@ static enum status remove_all(
     return status;
 }
 
+/* The backup's own files stay under second names, because add_inherited() still reads them. */
+static enum status keep_config(const struct recovery *recovery, bool puts_back, struct err *err)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(config_files) && recovery->use == RECOVERY_ALONE; i++) {
+        const char *path = recovery_path(recovery, config_files[i]);
+        char kept[LINKS_FILE_SIZE + sizeof KEPT];
+
+        (void)snprintf(kept, sizeof kept, "%s" KEPT, path);
+        if ((puts_back ? rename(kept, path) : link(path, kept)) != 0 && errno != ENOENT) {
+            return ERR(err, IO, "could not keep \"%s\": %s", path, strerror(errno));
+        }
+    }
+    return STATUS_OK;
+}
+
 /* A parameter that this version lacks keeps its default, and so does each one if the node has a
  * mistake in its files. Then the recovery says what it misses. */
 static void add_inherited(const struct recovery *recovery, struct text *conf)
@@ -79,6 +101,16 @@ static void add_inherited(const struct recovery *recovery, struct text *conf)
     };
     char program[LINKS_FILE_SIZE];
     char value[4096];
+    const bool has_node = recovery->live != NULL;
+    struct controldata control;
+    struct err none;
+
+    /* The backup may have no configuration. */
+    if (!has_node &&
+        server_read_control(recovery->programs, recovery->dir, &control, &none) == STATUS_OK) {
+        text_addf(
+            conf, "max_prepared_transactions = %" PRIu32 "\n", control.max_prepared_transactions);
+    }
 
     (void)snprintf(program, sizeof program, "%s/postgres", recovery->programs);
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
@@ -88,8 +120,8 @@ static void add_inherited(const struct recovery *recovery, struct text *conf)
             "exec \"$0\" -C \"$1\" -D \"$2\" --config_file=\"$3\" 2>/dev/null",
             program,
             names[i],
-            recovery->live,
-            recovery->live_config,
+            has_node ? recovery->live : recovery->dir,
+            has_node ? recovery->live_config : recovery_path(recovery, config_files[0]),
             NULL};
 
         if (run_program(words, value, sizeof value) == 0 &&
@@ -103,7 +135,6 @@ static void add_inherited(const struct recovery *recovery, struct text *conf)
 static void add_target(const struct recovery *recovery, struct text *conf)
 {
     char bytes[BACKUP_COMMAND_SIZE];
-    struct text value;
 
     if (recovery->plan.label[0] == '\0') {
         text_add(conf, "restore_command = 'false'\nrecovery_target_timeline = 'current'\n");
@@ -113,9 +144,17 @@ static void add_target(const struct recovery *recovery, struct text *conf)
         &recovery->backup, NULL,
         "--pg1-path=\"$PWD\" --no-archive-async" BACKUP_QUIET " " BACKUP_GET, bytes);
     settings_add(conf, "restore_command", bytes);
-    text_init(&value, bytes, sizeof bytes);
-    when_format(&recovery->target.when, &value);
-    settings_add(conf, "recovery_target_time", bytes);
+    if (recovery->plan.last_lsn != 0 || recovery->target.kind == RECOVERY_LSN) {
+        const bool is_last = recovery->plan.last_lsn != 0;
+
+        pg_lsn_print(is_last ? recovery->plan.last_lsn : recovery->target.lsn, bytes);
+        settings_add(conf, "recovery_target_lsn", bytes);
+        settings_add(conf, "recovery_target_inclusive", is_last ? "on" : "off");
+    } else if (recovery->target.kind == RECOVERY_TIME) {
+        settings_add(
+            conf, "recovery_target_time",
+            recovery_print_time(recovery, recovery->target.wall_us, bytes));
+    }
     text_addf(conf, "recovery_target_timeline = '%" PRIu32 "'\n", recovery->plan.line);
     text_add(conf, "recovery_target_action = 'promote'\n");
 }
@@ -191,29 +230,33 @@ static const char *read_log(const struct recovery *recovery, const char *lines)
     return output;
 }
 
-/* "" if the recovery has replayed no commit. */
-static void find_last_commit(const struct recovery *recovery, char time[WHEN_SIZE])
+/* 0 if the recovery has replayed no commit. */
+static uint64_t find_last_commit_us(const struct recovery *recovery)
 {
     const char *at = strstr(read_log(recovery, "200"), LOG_LAST_COMMIT);
+    char time[WHEN_SIZE];
+    struct when when;
+    uint64_t wall_ms;
 
     at = at == NULL ? "" : at + strlen(LOG_LAST_COMMIT);
     (void)snprintf(time, WHEN_SIZE, "%.*s", (int)strcspn(at, "\n"), at);
+    return when_parse(time, &when) && when.has_zone && when_to_wall_ms(&when, &wall_ms)
+               ? wall_ms * 1000 + (uint64_t)when.microsecond % 1000
+               : 0;
+}
+
+static bool has_run_out(const struct recovery *recovery)
+{
+    return strstr(read_log(recovery, "200"), LOG_TOO_SHORT) != NULL;
 }
 
 static enum status explain_end(const struct recovery *recovery, struct err *err)
 {
-    char time[WHEN_SIZE];
-
-    (void)fputs(read_log(recovery, "8"), stderr);
-    if (strstr(read_log(recovery, "200"), LOG_TOO_SHORT) == NULL) {
-        return ERR(err, IO, "the recovery has failed; the end of its log is above");
+    if (!has_run_out(recovery) ||
+        scan_judge_end(recovery, find_last_commit_us(recovery), err) != STATUS_OK) {
+        (void)fputs(read_log(recovery, "8"), stderr);
     }
-    find_last_commit(recovery, time);
-    return ERR(
-        err, NOT_FOUND,
-        "the archive does not reach that time. It has %s%s, and the WAL behind that is missing or "
-        "cannot be read. Choose an earlier time, or repair the archive",
-        time[0] == '\0' ? "no commit after the backup" : "commits up to ", time);
+    return ERR(err, IO, "the recovery has failed; the end of its log is above");
 }
 
 static enum status await_promotion(const struct recovery *recovery, struct err *err)
@@ -273,51 +316,129 @@ enum status recovery_ask(
 
 enum status recovery_end(const struct recovery *recovery, struct err *err)
 {
-    static const char *const own[] = {
-        "postgresql.conf", "postgresql.auto.conf", "pg_hba.conf", "pg_ident.conf", LOG_NAME};
     enum status status = server_stop(recovery->programs, recovery->dir, STOP_SECONDS, true, err);
 
     status = status != STATUS_OK ? status : timelines_take_back(recovery, err);
-    return status != STATUS_OK ? status : remove_all(recovery, own, ARRAY_SIZE(own), err);
+    status = status != STATUS_OK
+                 ? status
+                 : remove_all(recovery, config_files, ARRAY_SIZE(config_files), err);
+    status = status != STATUS_OK ? status : keep_config(recovery, true, err);
+    return status != STATUS_OK ? status : file_remove(recovery_path(recovery, LOG_NAME), err);
 }
 
 /* --- The whole work --- */
 
+/* pgBackRest links a tablespace only after it has found its place empty. Replay does not look. */
+static enum status empty_fetched(const struct link *link, void *context, struct err *err)
+{
+    static struct fetch_tablespaces fetched;
+    enum status status = fetch_find_tablespaces(context, &fetched, err);
+
+    for (uint32_t i = 0; status == STATUS_OK && link->oid != NULL && i < fetched.count; i++) {
+        if (text_equal(link->oid, fetched.items[i].oid)) {
+            status = links_empty(link->target, RESTORE_NEW, err);
+        }
+    }
+    return status;
+}
+
 enum status recovery_discard(const struct recovery *recovery, struct err *err)
 {
-    return server_stop(recovery->programs, recovery->dir, STOP_SECONDS, true, err) == STATUS_OK
-               ? links_empty(recovery->dir, RESTORE_NEW, err)
-               : err->status;
+    struct recovery context = *recovery;
+    enum status status = server_stop(recovery->programs, recovery->dir, STOP_SECONDS, true, err);
+
+    if (status == STATUS_OK && recovery->use == RECOVERY_ALONE) {
+        status = links_each(recovery->dir, empty_fetched, &context, err);
+    }
+    return status != STATUS_OK ? status : links_empty(recovery->dir, RESTORE_NEW, err);
+}
+
+static enum status fetch_a_whole_backup(struct recovery *recovery, struct err *err)
+{
+    const bool scans = recovery->plan.last_lsn == 0;
+
+    for (;;) {
+        if (scans && recovery->live != NULL && scan_tablespaces(recovery, err) != STATUS_OK) {
+            return err->status;
+        }
+        if (fetch_backup(recovery, err) == STATUS_OK) {
+            return scans && recovery->live == NULL ? scan_tablespaces(recovery, err) : STATUS_OK;
+        }
+        if (err->status != STATUS_CORRUPT || !scans) {
+            return err->status;
+        }
+        (void)printf(
+            "The backup %s is damaged, so the restore goes on with an older one\n",
+            recovery->plan.label);
+        if (recovery_discard(recovery, err) != STATUS_OK ||
+            recovery_plan(recovery, err) != STATUS_OK) {
+            err_add_context(err, "no older backup can take the place of the damaged one");
+            return err->status;
+        }
+    }
+}
+
+/* PostgreSQL reaches a time only at a later commit. If the archive ends with the target itself,
+ * the server starts again without a target. */
+static enum status replay_to_target(const struct recovery *recovery, struct err *err)
+{
+    struct recovery to_end = *recovery;
+    enum status status = recovery_replay(recovery, err);
+    const uint64_t commit_us = find_last_commit_us(recovery);
+    char time[WHEN_SIZE];
+
+    if (status != STATUS_OK && has_run_out(recovery)) {
+        to_end.target.kind = RECOVERY_LATEST;
+        status = scan_judge_end(recovery, commit_us, err);
+        status = status != STATUS_OK ? status : recovery_replay(&to_end, err);
+        if (status == STATUS_OK && find_last_commit_us(recovery) > recovery->target.wall_us) {
+            status = ERR(err, REFUSED, "the archive has just grown. Run this command again");
+        }
+    }
+    if (status == STATUS_OK) {
+        (void)printf(
+            "The last commit of the restored data is %s%s\n",
+            commit_us == 0 ? "in the backup" : "that of ",
+            commit_us == 0 ? "" : recovery_print_time(recovery, commit_us, time));
+    }
+    return status;
 }
 
 static enum status make(struct recovery *recovery, struct err *err)
 {
     const char *dir = recovery->dir;
-    char time[WHEN_SIZE];
-    enum status status = dirs_make(dir, recovery->live, err);
+    enum status status = recovery->use == RECOVERY_BESIDE ? dirs_make(dir, recovery->live, err)
+                                                          : file_make_dirs(dir, 0700, err);
 
-    if (status == STATUS_OK && recovery->use == RECOVERY_COPY && chmod(dir, 0700) != 0) {
+    if (status == STATUS_OK && recovery->use != RECOVERY_BESIDE && chmod(dir, 0700) != 0) {
         status = ERR(err, IO, "could not set the mode of \"%s\": %s", dir, strerror(errno));
     }
-    if (status != STATUS_OK || fetch_backup(recovery, err) != STATUS_OK) {
-        return err->status;
+    /* Each further round stops earlier than the one before. */
+    while (status == STATUS_OK && (status = fetch_a_whole_backup(recovery, err)) == STATUS_OK) {
+        const uint64_t last_lsn = recovery->plan.last_lsn;
+
+        (void)printf("Replaying WAL from the archive\n");
+        status = keep_config(recovery, false, err);
+        status = status != STATUS_OK ? status : replay_to_target(recovery, err);
+        status = status != STATUS_OK ? status : scan_databases(recovery, err);
+        if (status != STATUS_OK || recovery->plan.last_lsn == last_lsn) {
+            break;
+        }
+        status = recovery_discard(recovery, err);
     }
-    (void)printf("Replaying WAL from the archive\n");
-    if (recovery_replay(recovery, err) != STATUS_OK) {
-        return err->status;
-    }
-    find_last_commit(recovery, time);
-    (void)printf(
-        "The last commit of the restored data is %s%s\n",
-        time[0] == '\0' ? "in the backup" : "that of ", time);
-    return STATUS_OK;
+    return status;
 }
 
 enum status recovery_run(struct recovery *recovery, struct err *err)
 {
     const bool was_there = file_exists(recovery->dir);
-    const enum status status = make(recovery, err);
+    enum status status;
     struct err why;
+
+    if (!place_is_empty(recovery->dir)) {
+        return ERR(err, INVALID, "\"%s\" is not empty; give a new directory", recovery->dir);
+    }
+    status = make(recovery, err);
 
     if (status != STATUS_OK &&
         (recovery_discard(recovery, &why) != STATUS_OK ||

@@ -15,11 +15,19 @@
 enum recovery_use {
     RECOVERY_BESIDE, /* Tablespaces and WAL lie beside those of `live`, and end in RESTORE_NEW. */
     RECOVERY_COPY,   /* All files lie in `dir`, and the server also listens at 127.0.0.1. */
+    RECOVERY_ALONE,  /* Tablespaces get the places that they had, which must be empty. */
 };
 
 struct recovery_target {
-    struct when when; /* With a date and a zone. */
+    enum recovery_kind {
+        RECOVERY_TIME,
+        RECOVERY_LSN,
+        RECOVERY_LATEST
+    } kind;
+    struct when when; /* With a date and a zone. The other kinds have the present time. */
     uint64_t wall_ms;
+    uint64_t wall_us; /* Only a time has this, ... */
+    uint64_t lsn;     /* ... and only an LSN this. Each record that begins before it is replayed. */
 };
 
 /* The plan has no pointers, so it can come from another process. */
@@ -27,8 +35,14 @@ struct recovery_plan {
     uint32_t line;     /* The timeline that the recovery follows. */
     uint32_t timeline; /* The one on which the cluster writes. */
     uint32_t highest;  /* That one, or a higher one that the archive has. */
+    bool is_named;     /* The user has chosen the line, so it may be that of another cluster. */
     char label[40];    /* Of the backup. */
+    uint32_t major;
     uint64_t bytes;
+    uint64_t start_lsn;
+    uint64_t first_wall_ms; /* The earliest time that the backup reaches. */
+    uint64_t least_lsn;     /* A replay to the archive's end gets beyond this; 0: not known. */
+    uint64_t last_lsn;      /* Replay ends with this record; 0: the target decides. */
 };
 
 struct recovery {
@@ -39,26 +53,28 @@ struct recovery {
     const char *user; /* A superuser. */
     char dir[DIRS_PATH_SIZE];
     uint32_t port;
-    const char *live;        /* The data directory that this machine has of the database, ... */
-    const char *live_config; /* ... and its postgresql.conf. */
+    const char *live; /* The data directory that this machine has of the database, or NULL, */
+    const char *live_config; /* and its postgresql.conf. */
+    uint32_t cluster;        /* As in the annotation of a backup; 0: not known. */
     struct recovery_plan plan;
 };
 
-/* Reads the option --to. */
+/* Reads the option --to: a time, an LSN or "latest". */
 MUST_CHECK enum status recovery_read_target(
     const char *typed, bool needs_zone, struct recovery_target *target, struct err *err);
 
 /* Prints in the zone of the target, so that people can compare times. Returns `bytes`. */
-const char *recovery_print_time(const struct recovery *recovery, uint64_t wall_ms, char *bytes);
+const char *recovery_print_time(const struct recovery *recovery, uint64_t wall_us, char *bytes);
 
 /* The first free port from `port` on, or only this one. NOT_FOUND if there is none. */
 MUST_CHECK enum status recovery_find_port(uint32_t *port, bool only_this, struct err *err);
 
-/* Fills the plan, and changes nothing. Its `line` and `timeline` stay, unless they are 0. */
+/* Fills the plan, and changes nothing. Its `line` and `timeline` may be given. If it has a backup
+ * already, it gets an older one. Without `live` this needs no `programs`. */
 MUST_CHECK enum status recovery_plan(struct recovery *recovery, struct err *err);
 
 /* Carries the plan out, in an empty or missing `dir`. Afterwards the server runs, on a timeline
- * above `highest`. A failure leaves nothing behind. */
+ * above `highest`, and replay has left no database invalid. A failure leaves nothing behind. */
 MUST_CHECK enum status recovery_run(struct recovery *recovery, struct err *err);
 
 /* Only starts the data that `dir` has, and waits for their new timeline. If the plan has no backup,
@@ -70,10 +86,12 @@ MUST_CHECK enum status recovery_ask(
     const struct recovery *recovery, const char *database, const char *sql, struct query **query,
     struct err *err);
 
-/* Stops the server, and removes its configuration. The new history waits for the next archiver. */
+/* Stops the server, and removes its configuration. The new history waits for the next archiver.
+ * RECOVERY_ALONE gets the backup's own configuration back, and must not repeat this call. */
 MUST_CHECK enum status recovery_end(const struct recovery *recovery, struct err *err);
 
-/* Stops the server, removes its tablespaces and WAL, and empties `dir`. */
+/* Stops the server, removes its tablespaces and WAL, and empties `dir`. RECOVERY_ALONE needs the
+ * plan for that. */
 MUST_CHECK enum status recovery_discard(const struct recovery *recovery, struct err *err);
 
 /* The path of a file in `dir`. It is valid until the next call. */

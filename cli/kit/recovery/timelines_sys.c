@@ -57,7 +57,8 @@ static enum status lend_history(const struct recovery *recovery, uint32_t timeli
     if (file_exists(path)) {
         return STATUS_OK;
     }
-    status = timelines_read(recovery->live, timeline, &lent, err);
+    status = recovery->live == NULL ? STATUS_NOT_FOUND
+                                    : timelines_read(recovery->live, timeline, &lent, err);
     if (status == STATUS_NOT_FOUND) {
         return is_later ? file_replace(path, NO_HISTORY, strlen(NO_HISTORY), 0600, err) : STATUS_OK;
     }

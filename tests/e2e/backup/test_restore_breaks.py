@@ -189,6 +189,7 @@ def test_what_would_harm_the_present_data_is_refused(lab):
     net.mount_memory(volume, 1024)
     own_by_postgres(volume)
     lab.sql("n1", f"CREATE TABLESPACE new LOCATION '{volume}'")
+    words = ("--to", write(lab, 10), "--force", *STANZA)
     for more in ((), ("--into", node.home / "copy")):
         assert "is newer than the backup" in refused(lab, "n1", *words, *more)
     pgbackrest(lab, "n1", "backup")
